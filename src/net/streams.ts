@@ -36,7 +36,6 @@ const BACKLOG = 511;
  */
 export async function openStreams(options: StreamsOptions): Promise<MachineStreams> {
   const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS });
-  server.maxConnections = options.connectionLimit ?? CONNECTION_LIMIT_DEFAULT;
   await listen(server, options);
   return new TcpStreams(server, options);
 }
@@ -57,7 +56,12 @@ class TcpStreams implements MachineStreams {
     this.#server = server;
     this.#connections = new TcpConnections(options);
     const log = options.log ?? (() => {});
-    server.on("connection", (socket) => this.onConnection(this.#connections.accept(socket, log)));
+    const limit = options.connectionLimit ?? CONNECTION_LIMIT_DEFAULT;
+    // Not `maxConnections`: the server no longer counts a socket that has given its handle away.
+    server.on("connection", (socket) => {
+      if (this.#connections.acceptedCount >= limit) socket.destroy();
+      else this.onConnection(this.#connections.accept(socket, log));
+    });
     this.#accepting = new Accepting(server, log, BACKLOG);
   }
 

@@ -1,10 +1,12 @@
 /**
  * One connection to another node over TCP, encrypted if there is a secret.
  */
+
 import type { Socket } from "node:net";
 import { type Address, formatAddress, isLoopbackHost } from "../base/address.ts";
 import type { Connection } from "../host/ports.ts";
 import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
+import type { SharedInput } from "./shared-input.ts";
 
 /** How every connection begins that is encrypted by TLS. No frame of a node does. */
 const TLS_HANDSHAKE = 0x16;
@@ -74,7 +76,7 @@ export class TcpConnection implements Connection {
   }
 
   /** An incoming connection. Whoever knows the secret begins with TLS. */
-  accepted(security: SecureLinks | null, log: (message: string) => void): void {
+  accepted(security: SecureLinks | null, input: SharedInput, log: (message: string) => void): void {
     const socket = this.#socket;
     socket.once("readable", () => {
       const first: Buffer | null = socket.read(1);
@@ -84,7 +86,8 @@ export class TcpConnection implements Connection {
         this.#isStranger = security?.allows(null) === false;
         if (this.#isStranger && first !== null)
           security?.secret.strangers.refused(this.remote.host, NOT_ENCRYPTED);
-        this.#read();
+        if (first === null || socket.bytesWritten > 0 || !socket.writable) this.#read();
+        else this.#readInto(input);
       } else if (security === null) {
         log(
           `refused ${this.remote.host}: it has the secret of a cluster, and this node has none (--secret-file)`,
@@ -138,7 +141,7 @@ export class TcpConnection implements Connection {
       this.#error ??= error;
     });
     socket.on("close", () => {
-      // The encrypted one ends after the one that carries it.
+      // Another has taken its place, which is encrypted or reads into shared memory.
       if (socket !== this.#socket) return;
       this.#stopDialTimer();
       this.#onGone();
@@ -149,6 +152,15 @@ export class TcpConnection implements Connection {
   #read(): void {
     this.#socket.on("data", (bytes) => this.onData(bytes));
     this.#socket.resume();
+  }
+
+  /** Goes on with a socket that reads into `input`, behind what this one has read already. */
+  #readInto(input: SharedInput): void {
+    const accepted = this.#socket;
+    const arrived: Buffer = accepted.read();
+    this.#socket = input.read(accepted, (bytes) => this.onData(bytes));
+    if (this.#socket !== accepted) this.#listenTo(this.#socket);
+    this.onData(arrived);
   }
 
   #stopDialTimer(): void {

@@ -2,11 +2,13 @@
  * The connections of one process to nodes over TCP, whoever dialled. Small frames leave at once (no Nagle), and a call of `write` is one write of
  * the socket.
  */
+
 import { connect as netConnect, type Socket } from "node:net";
 import type { Address } from "../base/address.ts";
 import type { Connection, Streams } from "../host/ports.ts";
 import { HostNames } from "./host-names.ts";
 import type { SecureLinks } from "./secret/secure-links.ts";
+import { SharedInput } from "./shared-input.ts";
 import { TcpConnection } from "./tcp-connection.ts";
 
 /** The kernel probes a connection that was idle for so long; the links above ping far more often. */
@@ -26,6 +28,8 @@ export class TcpConnections {
   readonly #security: SecureLinks | null;
   readonly #forgetSecret: () => void;
   readonly #connections = new Set<TcpConnection>();
+  readonly #input = new SharedInput();
+  readonly #accepted = new Set<TcpConnection>();
   #spokenFrom: string | null = null;
   #closing: Promise<void> | null = null;
   #onLastGone: () => void = () => {};
@@ -41,6 +45,11 @@ export class TcpConnections {
     return this.#spokenFrom;
   }
 
+  /** Connections that others have dialled. */
+  get acceptedCount(): number {
+    return this.#accepted.size;
+  }
+
   connect(to: Address, timeoutMs: number): Connection {
     const options = {
       host: to.host,
@@ -51,8 +60,9 @@ export class TcpConnections {
       keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,
     };
     const secure = this.#security?.dial(options) ?? null;
-    const socket = secure?.socket ?? netConnect(options);
-    const connection = this.#adopt(socket, to);
+    const onread = this.#input.reading((bytes) => connection.onData(bytes));
+    const socket = secure?.socket ?? netConnect({ ...options, onread });
+    const connection: TcpConnection = this.#adopt(socket, to);
     socket.once("connect", () => {
       this.#names.reached(to.host, socket.remoteAddress ?? "");
       if (!connection.isLocal) this.#spokenFrom = socket.localAddress ?? null;
@@ -65,7 +75,8 @@ export class TcpConnections {
   /** Somebody has dialled. */
   accept(socket: Socket, log: (message: string) => void): Connection {
     const connection = this.#adopt(socket, remoteOf(socket));
-    connection.accepted(this.#security, log);
+    this.#accepted.add(connection);
+    connection.accepted(this.#security, this.#input, log);
     return connection;
   }
 
@@ -91,6 +102,7 @@ export class TcpConnections {
   #adopt(socket: Socket, remote: Address): TcpConnection {
     const connection = new TcpConnection(socket, remote, () => {
       this.#connections.delete(connection);
+      this.#accepted.delete(connection);
       if (this.#connections.size === 0) this.#onLastGone();
     });
     this.#connections.add(connection);

@@ -6,6 +6,7 @@
  */
 import type { Socket } from "node:net";
 import { CremaError } from "../base/errors.ts";
+import type { SharedInput } from "../net/shared-input.ts";
 import { arityAllows } from "../redis/command-facts.ts";
 import { shardOfCall } from "../redis/gather.ts";
 import { fullName } from "../redis/subcommands.ts";
@@ -19,7 +20,6 @@ import { Request } from "./request.ts";
 import { type RequestHandler, RequestQueue } from "./request-queue.ts";
 import type { RespLimits } from "./resp-options.ts";
 import type { RespServices } from "./resp-services.ts";
-import type { SharedInput } from "./shared-input.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
 import type { StartRule } from "./start-rule.ts";
 import { queuedForm } from "./transactions/transaction.ts";

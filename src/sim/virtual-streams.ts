@@ -251,7 +251,14 @@ class VirtualConnection implements Connection, PipeSink {
   received(bytes: Uint8Array): void {
     if (this.#state === "gone") this.#resetFar();
     else if (this.#state === "open" || this.#state === "ended")
-      this.#owner.enter(ENTRY.bytes, checksum(bytes), () => this.onData(bytes));
+      this.#owner.enter(ENTRY.bytes, checksum(bytes), () => this.#lend(bytes));
+  }
+
+  /** A real socket reads into memory that the next read writes over: whoever keeps a view finds rubbish in it. */
+  #lend(bytes: Uint8Array): void {
+    const lent = new Uint8Array(bytes);
+    this.onData(lent);
+    lent.fill(0xa5);
   }
 
   finished(): void {

@@ -86,6 +86,7 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
       "scripts/script-rights.ts",
       "node",
       "net/accepting.ts",
+      "net/shared-input.ts",
       "cache/command.ts",
       "cache/query.ts",
       "cache/reply.ts",

@@ -170,6 +170,21 @@ describe("streams on loopback", () => {
     await until(() => farSeen.chunks.length > 0);
   });
 
+  test("a connection that has spoken counts against the limit until it ends", async () => {
+    const { a, b, near, farSeen } = await connected({ connectionLimit: 1 });
+    near.write(Buffer.from("first"));
+    await until(() => farSeen.chunks.length > 0);
+    const second = observe(a.connect(b.local, 5_000));
+    await until(() => second.closes.length > 0);
+    expect(farSeen.closes).toEqual([]);
+    near.end();
+    await until(() => farSeen.closes.length > 0);
+    b.onConnection = (connection) => connection.write(Buffer.from("welcome"));
+    const third = observe(a.connect(b.local, 5_000));
+    await until(() => third.chunks.length > 0);
+    expect(Buffer.concat(third.chunks).toString()).toBe("welcome");
+  });
+
   test("close ends everything that was opened, listener and dials included, and can be repeated", async () => {
     const { a, b, nearSeen, farSeen } = await connected();
     const idle = netConnect(b.local.port, "127.0.0.1");

@@ -1,5 +1,5 @@
 /**
- * One buffer for what all clients' sockets receive.
+ * One buffer for what many sockets receive.
  *
  * A socket of Node.js makes room for 64 KiB each time it reads, keeps as much of it as came, and hands that through a stream. To a request that comes alone this is a
  * tenth of all it costs (docs/decisions/0020). A socket that is made with `onread` reads into a buffer of its owner instead; but a server makes its sockets itself and
@@ -7,7 +7,7 @@
  * not have them as expected, the socket stays what it is and is read as a stream. So is one that is encrypted, for it has to decrypt first.
  */
 import { Buffer } from "node:buffer";
-import { Socket } from "node:net";
+import { type OnReadOpts, Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 
 /** As much as Node.js asks the system for at once. */
@@ -22,7 +22,7 @@ export class SharedInput {
   #view = this.#buffer;
 
   /**
-   * Begins to read `accepted`, a socket of a server with `pauseOnConnect` from which nothing was read. Answers the socket that is to be used from now on; it
+   * Begins to read `accepted`, a socket of a server that holds nothing unread or unsent. Answers the socket that is to be used from now on; it
    * emits all events but `data`.
    */
   read(accepted: Socket, onChunk: ChunkHandler): Socket {
@@ -31,19 +31,20 @@ export class SharedInput {
       accepted.on("data", onChunk);
       return accepted.resume();
     }
-    const options = {
-      handle,
-      allowHalfOpen: accepted.allowHalfOpen,
-      onread: {
-        buffer: this.#buffer,
-        callback: (bytes: number) => {
-          if (bytes !== this.#view.length) this.#view = this.#buffer.subarray(0, bytes);
-          onChunk(this.#view);
-          return true;
-        },
+    const options = { handle, allowHalfOpen: accepted.allowHalfOpen, onread: this.reading(onChunk) };
+    return new Socket(options).resume();
+  }
+
+  /** The option `onread`, for a socket that dials. */
+  reading(onChunk: ChunkHandler): OnReadOpts {
+    return {
+      buffer: this.#buffer,
+      callback: (bytes) => {
+        if (bytes !== this.#view.length) this.#view = this.#buffer.subarray(0, bytes);
+        onChunk(this.#view);
+        return true;
       },
     };
-    return new Socket(options).resume();
   }
 }
 

@@ -3,7 +3,8 @@ import type { CallArguments } from "./calls/shard-call.ts";
 import type { Command } from "./command.ts";
 import type { Step } from "./transactions/step.ts";
 
-const NONE: readonly CallArguments[] = Object.freeze([]);
+/** Not frozen: V8 walks frozen lists slowly. */
+const NONE: readonly CallArguments[] = [];
 
 export function callsIn(command: Command): readonly CallArguments[] {
   switch (command.type) {

@@ -2,10 +2,12 @@
  * The part of `wire/byte-writer` and `wire/byte-reader` that commands and queries need for their fields. So
  * each can declare its encoding here, in the pure room.
  */
+
 import { assert } from "../base/assert.ts";
 import { DATABASES } from "../base/databases.ts";
 import type { BootNonce, NodeId } from "../base/ids.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
+import { listFor } from "../base/short-list.ts";
 
 export interface FieldWriter {
   u8(value: number): void;
@@ -30,6 +32,8 @@ export interface FieldReader {
   f64(): number;
   bool(): boolean;
   latin1(bytesMax?: number): string;
+  /** As `latin1`, and faster for a text that recurs, such as the name of a command. */
+  name(bytesMax?: number): string;
   nodeId(): NodeId;
   bootNonce(): BootNonce;
   /** How many elements follow, each of at least `elementBytesMin` bytes. */
@@ -68,10 +72,19 @@ export function writeKeys(writer: FieldWriter, keys: readonly string[]): void {
 }
 
 export function readKeys(reader: FieldReader): string[] {
-  const count = reader.count(1);
-  const keys: string[] = [];
-  for (let done = 0; done < count; done++) keys.push(readKey(reader));
-  return keys;
+  return readList(reader, 1, readKey);
+}
+
+/** A count and so many elements, each of at least `elementBytesMin` bytes. */
+export function readList<Element>(
+  reader: FieldReader,
+  elementBytesMin: number,
+  read: (reader: FieldReader) => Element,
+): Element[] {
+  const count = reader.count(elementBytesMin);
+  const list = listFor<Element>(count);
+  for (let at = 0; at < count; at++) list[at] = read(reader);
+  return list;
 }
 
 export function readDatabase(reader: FieldReader): number {

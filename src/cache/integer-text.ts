@@ -8,14 +8,29 @@ const INT64_MAX = 2n ** 63n - 1n;
 const CANONICAL = /^(?:0|-?[1-9][0-9]{0,18})$/;
 /** Any canonical text of at most this many characters is a safe integer. */
 const SAFE_LENGTH_MAX = 15;
+const ZERO = 48;
 
 /** Reads a canonical 64-bit integer; null when `text` is not one. */
 export function parseInt64(text: string): number | bigint | null {
+  if (text.length <= SAFE_LENGTH_MAX) return parseShort(text);
   if (!CANONICAL.test(text)) return null;
-  if (text.length <= SAFE_LENGTH_MAX) return Number(text);
   const value = BigInt(text);
   if (value < INT64_MIN || value > INT64_MAX) return null;
   return narrowInt64(value);
+}
+
+/** By hand, because a pattern and `Number` are two calls into V8's runtime. */
+function parseShort(text: string): number | null {
+  if (text === "0") return 0;
+  const first = text.startsWith("-") ? 1 : 0;
+  if (first === text.length || text.charCodeAt(first) === ZERO) return null;
+  let value = 0;
+  for (let at = first; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - ZERO;
+    if (digit < 0 || digit > 9) return null;
+    value = value * 10 + digit;
+  }
+  return first === 0 ? value : -value;
 }
 
 /** The sum, or null when it leaves 64 bits. */

@@ -1,5 +1,5 @@
 /** Finds the declaration of a value's kind, by the value or by its tag in a snapshot. */
-import { assert } from "../base/assert.ts";
+import { assert, InvariantError } from "../base/assert.ts";
 import type { CollectionKind, ValueKind, ValueOf } from "./value-kind.ts";
 import * as all from "./values/all-values.ts";
 
@@ -13,7 +13,7 @@ export type Collection = Exclude<StoredValue, string>;
 export type AnyValueKind = ValueKind<StoredValue>;
 
 const { stringKind, ...others } = all;
-const collectionKinds = Object.freeze(Object.values(others)) as readonly CollectionKind<Collection>[];
+const collectionKinds = Object.values(others) as readonly CollectionKind<Collection>[];
 
 const byTag: (AnyValueKind | undefined)[] = [];
 for (const kind of [stringKind, ...collectionKinds] as readonly AnyValueKind[]) {
@@ -30,7 +30,8 @@ export function kindOf(value: StoredValue): AnyValueKind {
 }
 
 export function collectionKindOf(value: Collection): CollectionKind<Collection> {
-  return collectionKinds.find((kind) => kind.is(value)) as CollectionKind<Collection>;
+  for (const kind of collectionKinds) if (kind.is(value)) return kind;
+  throw new InvariantError("invariant broken: each collection has a kind");
 }
 
 /** undefined: no entry starts with this byte. */

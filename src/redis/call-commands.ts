@@ -1,9 +1,11 @@
 /** The commands on collections: what the state machine declares of them, as commands. */
+
 import { SINCE } from "../base/cluster-version.ts";
 import type { ShardId } from "../base/ids.ts";
 import { type CallForm, type CallMembers, type CallSpec, keyPositions } from "../cache/calls/call-spec.ts";
 import { CALLS } from "../cache/calls/call-table.ts";
 import { withGroupsOf } from "../cache/calls/stream-arguments.ts";
+import type { CallCommand } from "../cache/commands/call.ts";
 import { Fault, type Reply } from "../cache/reply.ts";
 import type { ShardDoor } from "../cache/shard-door.ts";
 import type { Call } from "./call.ts";
@@ -98,20 +100,24 @@ function runCall(call: Call, spec: CallSpec): void {
     call.refuse(PATTERN_ELSEWHERE);
     return;
   }
-  const time = spec.isTimed ? { atMs: Math.floor(door.wallMs()) } : {};
+  const atMs = spec.isTimed ? Math.floor(door.wallMs()) : null;
   if (waitsMs !== null && door.wait !== null && door.allows(SINCE.blocking)) {
-    call.waitForKey(first, { args, ...time }, waitsMs, form);
+    call.waitForKey(first, atMs === null ? { args } : { args, atMs }, waitsMs, form);
     return;
   }
   const asked = spec.flags.includes("write") ? (spec.asQuery?.(args) ?? null) : args;
-  const origin =
-    call.isScripted === true && spec.findPatterns !== undefined ? { isScripted: call.isScripted } : {};
-  if (asked !== null) call.readKey(first, { type: "call", args: asked, ...time, ...origin }, form);
-  else call.writeKey(first, { type: "call", args, ...time, ...packingOf(call, spec) }, form);
+  if (asked === null) call.writeKey(first, withPacking(callOf(args, atMs), call, spec), form);
+  else if (call.isScripted === true && spec.findPatterns !== undefined)
+    call.readKey(first, { ...callOf(asked, atMs), isScripted: true }, form);
+  else call.readKey(first, callOf(asked, atMs), form);
 }
 
-function packingOf({ packedBytesMax }: Call, { group }: CallSpec): { readonly packedBytesMax?: number } {
-  return packedBytesMax == null || group !== "list" ? {} : { packedBytesMax };
+function callOf(args: readonly string[], atMs: number | null): CallCommand {
+  return atMs === null ? { type: "call", args } : { type: "call", args, atMs };
+}
+
+function withPacking(command: CallCommand, { packedBytesMax }: Call, { group }: CallSpec): CallCommand {
+  return packedBytesMax == null || group !== "list" ? command : { ...command, packedBytesMax };
 }
 
 function trimmingArguments({ args, trimmedEntries }: Call, { name }: CallSpec): readonly string[] | null {

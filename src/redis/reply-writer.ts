@@ -9,6 +9,8 @@ export interface ReplyWriter {
   integer(value: number | bigint): void;
   /** A string of bytes. */
   bulk(value: string): void;
+  /** Several of them, one after the other. */
+  bulks(values: readonly string[]): void;
   /** No value. */
   null(): void;
   /** No array: what was asked for did not happen. */

@@ -14,9 +14,11 @@ const OUTCOMES: readonly CallOutcome[] = ["ok", "rejected", "failed"];
 
 /** How often each command was used, as text. One serves all scripts, because most runs come to the same as the one before. */
 export class CallCounts {
-  #names: string[] = [];
+  /** In the order of their first use. The lists are used again: only `#used` names are of this run. */
+  readonly #names: string[] = [];
   /** Of each name, how many have come to each of {@link OUTCOMES}. */
-  #counts: number[] = [];
+  readonly #counts: number[] = [];
+  #used = 0;
   /** What the last text was made of. */
   #toldNames: readonly string[] = [];
   #toldCounts: readonly number[] = [];
@@ -24,37 +26,39 @@ export class CallCounts {
 
   /** Begins anew. */
   reset(): void {
-    if (this.#names.length === 0) return;
-    this.#names = [];
-    this.#counts = [];
+    this.#used = 0;
   }
 
   /** `name`: of a command that there is, so that there are not many. */
   note(name: string, outcome: CallOutcome): void {
-    let at = this.#names.indexOf(name);
-    if (at < 0) {
-      at = this.#names.push(name) - 1;
-      this.#counts.push(0, 0, 0);
+    let at = 0;
+    while (at < this.#used && this.#names[at] !== name) at++;
+    const first = at * OUTCOMES.length;
+    if (at === this.#used) {
+      this.#names[this.#used++] = name;
+      for (let each = 0; each < OUTCOMES.length; each++) this.#counts[first + each] = 0;
     }
-    const place = at * OUTCOMES.length + (outcome === "ok" ? 0 : OUTCOMES.indexOf(outcome));
-    this.#counts[place] = (this.#counts[place] ?? 0) + 1;
+    (this.#counts[first + (outcome === "ok" ? 0 : OUTCOMES.indexOf(outcome))] as number)++;
   }
 
   /** As `countsOf` reads it; empty: there was none. */
   get text(): string {
-    if (!isSame(this.#names, this.#toldNames) || !isSame(this.#counts, this.#toldCounts)) {
-      this.#toldNames = [...this.#names];
-      this.#toldCounts = [...this.#counts];
+    const isTold =
+      this.#used === this.#toldNames.length &&
+      beginsWith(this.#names, this.#toldNames) &&
+      beginsWith(this.#counts, this.#toldCounts);
+    if (!isTold) {
+      this.#toldNames = this.#names.slice(0, this.#used);
+      this.#toldCounts = this.#counts.slice(0, this.#used * OUTCOMES.length);
       const counts = (at: number) => this.#counts.slice(at * OUTCOMES.length, (at + 1) * OUTCOMES.length);
-      this.#told = this.#names.map((name, at) => [name, ...counts(at)].join(" ")).join(" ");
+      this.#told = this.#toldNames.map((name, at) => [name, ...counts(at)].join(" ")).join(" ");
     }
     return this.#told;
   }
 }
 
-function isSame(one: readonly unknown[], other: readonly unknown[]): boolean {
-  if (one.length !== other.length) return false;
-  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false;
+function beginsWith(list: readonly unknown[], start: readonly unknown[]): boolean {
+  for (let at = 0; at < start.length; at++) if (list[at] !== start[at]) return false;
   return true;
 }
 

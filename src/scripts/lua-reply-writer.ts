@@ -47,6 +47,10 @@ export class LuaReplyWriter implements ReplyWriter {
     this.#put(value);
   }
 
+  bulks(values: readonly string[]): void {
+    for (const value of values) this.#put(value);
+  }
+
   null(): void {
     this.#put(this.#isResp3 ? undefined : false);
   }

@@ -1,5 +1,7 @@
 /** The library `redis`, by which scripts reach the data. */
+
 import { sha1 } from "../base/sha1.ts";
+import { listFor } from "../base/short-list.ts";
 import type { Arguments, Native } from "../lua/libraries/library.ts";
 import { toNumber, toText } from "../lua/runtime/arithmetic.ts";
 import { type LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
@@ -35,10 +37,11 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
     if (args.length === 0) {
       return new ScriptFailure("ERR Please specify at least one argument for this redis lib call");
     }
-    const texts: string[] = [];
-    for (const arg of args) {
-      if (typeof arg === "number") texts.push(argumentText(arg));
-      else if (typeof arg === "string") texts.push(arg);
+    const texts = listFor<string>(args.length);
+    for (let at = 0; at < args.length; at++) {
+      const arg = args[at];
+      if (typeof arg === "number") texts[at] = argumentText(arg);
+      else if (typeof arg === "string") texts[at] = arg;
       else return new ScriptFailure("ERR Lua redis lib command arguments must be strings or integers");
     }
     return current().call(texts, check.interpreter);

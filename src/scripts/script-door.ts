@@ -1,7 +1,7 @@
 /** The door that the commands of a script find: to the shard that it runs on, which answers at once. */
 
 import { SINCE } from "../base/cluster-version.ts";
-import type { ShardId } from "../base/ids.ts";
+import { type ShardId, shardId } from "../base/ids.ts";
 import { SCRIPT_MEMBERS_MAX } from "../base/limits.ts";
 import { Random } from "../base/random.ts";
 import type { KeyHashName } from "../base/slots.ts";
@@ -43,8 +43,8 @@ export class ScriptDoor implements ShardDoor {
   /** What a replica remembers of earlier scans would show in its answers. */
   #cursors: ScanCursors | null = null;
   /** The key that was looked for last: a script names the same one again and again. */
-  #lastKey = "";
-  #lastShard: ShardId | null = null;
+  #lastKey: string | undefined;
+  #lastShard: ShardId;
   readonly #atMs: number;
 
   constructor(
@@ -62,6 +62,9 @@ export class ScriptDoor implements ShardDoor {
     this.#findShard = findShard;
     this.#seed = command.seed;
     this.#atMs = command.atMs;
+    // Whoever was asked has found the shard by the keys that are declared.
+    this.#lastKey = command.keys[0];
+    this.#lastShard = shardId(command.shard);
   }
 
   /** Takes steps off those that the script has left. */
@@ -70,7 +73,7 @@ export class ScriptDoor implements ShardDoor {
   }
 
   shardOf(key: string): ShardId {
-    if (key !== this.#lastKey || this.#lastShard === null) {
+    if (key !== this.#lastKey) {
       this.#lastShard = this.#findShard(key, this.shardCount, this.keyHash);
       this.#lastKey = key;
     }

@@ -49,7 +49,7 @@ export class BatchBuilder {
     this.#header.varint(this.#count);
     const start = HEADER_BYTES - this.#header.length;
     this.#commands.patch(start, this.#header.view());
-    const whole = this.#commands.view().subarray(start);
+    const whole = this.#commands.view(start);
     if (this.bytes > KEPT_BYTES_MAX && 4 * whole.length >= 3 * whole.buffer.byteLength) {
       this.clear();
       return whole;

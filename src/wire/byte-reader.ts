@@ -3,8 +3,10 @@
  * trusted. No method reads beyond the end, and a count is checked against the remaining bytes before anybody
  * allocates memory for it. Invalid input throws a `WireError`.
  */
+
 import { Buffer } from "node:buffer";
 import { type BootNonce, bootNonce, type ClusterId, clusterId, type NodeId, nodeId } from "../base/ids.ts";
+import { readLatin1, readName } from "./latin1.ts";
 import { WireError } from "./wire-error.ts";
 
 /** A cursor over bytes. It never copies them: `bytes` and `raw` return views on the input. */
@@ -59,6 +61,21 @@ export class ByteReader {
   /** 0 .. 2^53-1. Encodings longer than needed are accepted up to 8 bytes; larger numbers are refused. */
   varint(): number {
     const buffer = this.#buffer;
+    // Up to four bytes fit into the integers that V8 is fast with.
+    const end = Math.min(this.#end, this.#offset + 4);
+    for (let at = this.#offset, value = 0, shift = 0; at < end; at++, shift += 7) {
+      const byte = buffer[at] as number;
+      value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) {
+        this.#offset = at + 1;
+        return value;
+      }
+    }
+    return this.#longVarint();
+  }
+
+  #longVarint(): number {
+    const buffer = this.#buffer;
     let value = 0;
     let scale = 1;
     for (let count = 0; count < 8; count++) {
@@ -82,8 +99,7 @@ export class ByteReader {
   }
 
   int64(): bigint {
-    const high = BigInt(this.u32());
-    return BigInt.asIntN(64, (high << 32n) | BigInt(this.u32()));
+    return this.#buffer.readBigInt64BE(this.#take(8));
   }
 
   f64(): number {
@@ -112,7 +128,14 @@ export class ByteReader {
   latin1(bytesMax: number = Number.MAX_SAFE_INTEGER): string {
     const length = this.count(1, bytesMax);
     const at = this.#take(length);
-    return this.#makesText ? this.#buffer.toString("latin1", at, at + length) : "";
+    return this.#makesText ? readLatin1(this.#buffer, at, length) : "";
+  }
+
+  /** As `latin1`, for a text that recurs: it is the same string as last time, which V8 has hashed already. */
+  name(bytesMax: number = Number.MAX_SAFE_INTEGER): string {
+    const length = this.count(1, bytesMax);
+    const at = this.#take(length);
+    return this.#makesText ? readName(this.#buffer, at, length) : "";
   }
 
   /** Malformed UTF-8 becomes U+FFFD. */

@@ -3,13 +3,14 @@
  * of the same names. Multi-byte numbers are big-endian. Arguments come from this node and are trusted, so a
  * wrong one is a bug and fails an assertion.
  */
+
 import { Buffer } from "node:buffer";
 import { assert } from "../base/assert.ts";
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
+import { writeLatin1 } from "./latin1.ts";
 
 const INITIAL_BYTES_DEFAULT = 256;
 const NOTHING = Buffer.alloc(0);
-const SHORT_TEXT_MAX = 24;
 /** Smaller pieces are copied, because that is cheaper than another write to the socket. */
 const LENT_BYTES_MIN = 64 * 1024;
 
@@ -70,6 +71,11 @@ export class ByteWriter {
 
   /** A safe integer >= 0: seven bits per byte, lowest first, 1 to 8 bytes. Small numbers stay small. */
   varint(value: number): void {
+    if (value === (value & 0x7f)) this.u8(value);
+    else this.#longVarint(value);
+  }
+
+  #longVarint(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, "a varint is an integer in 0 .. 2^53-1", { value });
     const limit = this.#reserve(8);
     let rest = value;
@@ -115,10 +121,7 @@ export class ByteWriter {
     const { length } = text;
     this.varint(length);
     const at = this.#grow(length);
-    const buffer = this.#buffer;
-    // For longer text one call into the runtime is faster than this loop.
-    if (length > SHORT_TEXT_MAX) buffer.write(text, at, length, "latin1");
-    else for (let unit = 0; unit < length; unit++) buffer[at + unit] = text.charCodeAt(unit);
+    writeLatin1(this.#buffer, at, text);
   }
 
   /** Any text: varint length in bytes, then UTF-8. */
@@ -203,10 +206,10 @@ export class ByteWriter {
     this.#buffer.set(bytes, offset);
   }
 
-  /** What was written, as a view that stays valid until the next call on this writer. */
-  view(): Uint8Array {
+  /** What was written from `start` on, as a view that stays valid until the next call on this writer. */
+  view(start = 0): Uint8Array {
     assert(this.#lentBytes === 0, "what is borrowed is taken in pieces");
-    return this.#buffer.subarray(0, this.#length);
+    return this.#buffer.subarray(start, this.#length);
   }
 
   /**

@@ -3,8 +3,10 @@
  * relies on well-formed messages, so the decoder accepts only what a correct replica can send: terms never
  * fall within a log, and none is above the sender's.
  */
+
 import { unreachable } from "../base/assert.ts";
 import { type LogIndex, logIndex, type NodeId, type Term, term as toTerm } from "../base/ids.ts";
+import { listFor } from "../base/short-list.ts";
 import type { Entry } from "../raft/entry.ts";
 import type { AppendRequest, InstallSnapshot, RaftMessage } from "../raft/messages.ts";
 import { ByteReader } from "./byte-reader.ts";
@@ -175,11 +177,11 @@ function readAppendRequest(
   const previousTerm = readTerm(reader);
   const commit = readIndex(reader);
   const count = reader.count(ENTRY_BYTES_MIN);
-  const entries: Entry[] = [];
+  const entries = listFor<Entry>(count);
   let lastTerm = previousTerm;
   for (let item = 0; item < count; item++) {
     const entry = decodeEntry(reader, logIndex(previousIndex + 1 + item), lastTerm, keeper);
-    entries.push(entry);
+    entries[item] = entry;
     lastTerm = entry.term;
   }
   notAbove(reader, lastTerm, term);

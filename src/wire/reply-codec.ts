@@ -2,6 +2,7 @@
  * The encoding of replies: a tag and its fields. Replies cross links and are part of snapshots (sessions
  * remember them), so existing tags never change.
  */
+import { listFor } from "../base/short-list.ts";
 import { FAULT_CODES, FAULTS, Fault, type Reply, refusal } from "../cache/reply.ts";
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
@@ -83,8 +84,8 @@ function decodeAt(reader: ByteReader, depth: number): Reply {
     case LIST: {
       if (depth === DEPTH_MAX) throw new WireError("lists nested too deep", reader.offset);
       const count = reader.count(1);
-      const parts: Reply[] = [];
-      for (let done = 0; done < count; done++) parts.push(decodeAt(reader, depth + 1));
+      const parts = listFor<Reply>(count);
+      for (let done = 0; done < count; done++) parts[done] = decodeAt(reader, depth + 1);
       return parts;
     }
     default:

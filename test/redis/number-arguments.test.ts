@@ -16,6 +16,13 @@ describe("integers", () => {
     );
   });
 
+  test.each([0, 7, -1, 10, -90, 999_999_999_999_999, -99_999_999_999_999])(
+    "that are short, too: %d",
+    (value) => {
+      expect(parseInteger(String(value))).toBe(value);
+    },
+  );
+
   test.each([
     "",
     " ",
@@ -24,6 +31,8 @@ describe("integers", () => {
     "+1",
     "01",
     "-0",
+    "1/",
+    "1:",
     "-01",
     "1.0",
     "1e3",

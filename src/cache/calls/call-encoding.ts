@@ -1,4 +1,6 @@
 /** The arguments of a call as a command and a query carry them. */
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { listFor } from "../../base/short-list.ts";
 import type { Payload } from "../command-spec.ts";
 import { type FieldReader, type FieldWriter, readValue, writeValue } from "../fields.ts";
 import { keyPositions } from "./call-spec.ts";
@@ -14,12 +16,20 @@ export function writeArguments(writer: FieldWriter, { args, atMs = 0, packedByte
 }
 
 export function readArguments(reader: FieldReader): CallArguments {
+  const { type: _, ...call } = readCall(reader);
+  return call;
+}
+
+/** The same as a command or query. Every replica does this for each call, and to spread an object would take longest. */
+export function readCall(reader: FieldReader): CallArguments & { readonly type: "call" } {
   const atMs = reader.varint();
   const both = reader.varint();
-  const packing = both % 2 === 0 ? {} : { packedBytesMax: reader.varint() };
-  const args: string[] = [];
-  for (let left = Math.floor(both / 2); left > 0; left--) args.push(readValue(reader));
-  return atMs === 0 ? { args, ...packing } : { args, atMs, ...packing };
+  const packedBytesMax = both % 2 === 0 ? null : reader.varint();
+  const count = Math.floor(both / 2);
+  const args = listFor<string>(count);
+  for (let at = 0; at < count; at++) args[at] = at === 0 ? reader.name(VALUE_BYTES_MAX) : readValue(reader);
+  const call = atMs === 0 ? { type: "call" as const, args } : { type: "call" as const, args, atMs };
+  return packedBytesMax === null ? call : { ...call, packedBytesMax };
 }
 
 /** Names the keys among `args`, and everything else as values. */
@@ -27,8 +37,9 @@ export function carryCall(args: readonly string[], payload: Payload): void {
   const spec = callSpec(args[0] ?? "");
   const keys = spec === undefined ? [] : keyPositions(spec, args);
   let next = 0;
-  for (const [at, arg] of args.entries()) {
-    if (at === keys[next]) {
+  for (let at = 0; at < args.length; at++) {
+    const arg = args[at] as string;
+    if (next < keys.length && at === keys[next]) {
       payload.key(arg);
       next++;
     } else {

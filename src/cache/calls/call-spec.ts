@@ -145,6 +145,7 @@ export function singleKeyCall(spec: Omit<CallSpec, "firstKey" | "lastKey" | "key
 export function keyPositions(spec: CallSpec, args: readonly string[]): readonly number[] {
   if (spec.findKeys !== undefined) return spec.findKeys(args);
   const { firstKey, lastKey, keyStep } = spec;
+  if (firstKey === lastKey && firstKey < args.length) return [firstKey];
   const positions: number[] = [];
   const last = lastKey < 0 ? args.length + lastKey : Math.min(lastKey, args.length - 1);
   for (let at = firstKey; at <= last; at += keyStep) positions.push(at);

@@ -1,5 +1,7 @@
 /** Scores, and ranges of scores and of names, as Redis reads them. */
+
 import type { SortedSet } from "../collections/sorted-set.ts";
+import { parseInt64 } from "../integer-text.ts";
 import { FAULTS, Fault, refusal } from "../reply.ts";
 import { type GivenRange, integerArgument, parseDouble, rangeArguments, within } from "./arguments.ts";
 
@@ -8,6 +10,8 @@ const NOT_A_NAME_RANGE = refusal("ERR min or max not valid string range item");
 
 /** A double that is neither NaN nor beyond the range of doubles; `otherwise` if `text` is none. */
 export function scoreArgument(text: string, otherwise: Fault = FAULTS["not-a-float"]): number | Fault {
+  const whole = parseInt64(text);
+  if (typeof whole === "number") return whole;
   const score = /^\s|^$/.test(text) ? null : parseDouble(text);
   if (score === null) return otherwise;
   const isTooLarge = !Number.isFinite(score) && /[0-9]/.test(text);

@@ -21,7 +21,13 @@ export function membersOf(
 
 /** Flat, with or without the scores. */
 export function toldMembers(members: readonly Member[], withScores: boolean): Reply {
-  return withScores ? members.flat() : members.map(([name]) => name);
+  // Not `flat`, which V8 does not optimise.
+  const told: Reply[] = [];
+  for (const member of members) {
+    told.push(member[0]);
+    if (withScores) told.push(member[1]);
+  }
+  return told;
 }
 
 /** Likewise, of very many; the last one first if `isReverse`. */

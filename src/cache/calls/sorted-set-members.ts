@@ -126,7 +126,20 @@ interface GivenOptions extends AddOptions {
   readonly at: number;
 }
 
+const NO_OPTIONS: GivenOptions = Object.freeze({
+  onlyNew: false,
+  onlyPresent: false,
+  onlyGreater: false,
+  onlyLower: false,
+  countsChanged: false,
+  increments: false,
+  at: 2,
+});
+/** Digits, signs and the point come before it, the letters of options behind. */
+const FIRST_LETTER = 0x41;
+
 function addOptions(args: readonly string[], increments: boolean): GivenOptions | Fault {
+  if (!increments && args.length % 2 === 0 && (args[2] ?? "").charCodeAt(0) < FIRST_LETTER) return NO_OPTIONS;
   const given = new Set<string>(increments ? ["INCR"] : []);
   let at = 2;
   for (; at < args.length; at++) {

@@ -57,7 +57,7 @@ export function pageBytes(page: OrderedPage): number {
 
 /** Adds a member whose key is greater than all others. */
 export function appendMember(page: OrderedPage, key: string, fields: Fields): OrderedPage {
-  return { ...page, count: page.count + 1, texts: append(page.texts, textsOf(page, key, fields)) };
+  return changed(page, page.count + 1, append(page.texts, textsOf(page, key, fields)));
 }
 
 /** A place in a page: that of a member, or empty where one would be. */
@@ -94,7 +94,7 @@ export function putMember(
 ): OrderedPage {
   const texts = member === null ? [] : textsOf(page, member.key, member.fields);
   const count = page.count + (member === null ? 0 : 1) - (isFound ? 1 : 0);
-  return { ...page, count, texts: splice(page.texts, from, to, texts) };
+  return changed(page, count, splice(page.texts, from, to, texts));
 }
 
 /** Fields of `key`; undefined when there is no such member. */
@@ -126,14 +126,14 @@ export function withoutRange(page: OrderedPage, from: string, to: string): Order
   const start = from <= page.first ? { index: 0, from: PAGE_START } : placeOf(page, from);
   const end = placeOf(page, to);
   const count = page.count - (end.index - start.index);
-  return { ...page, count, texts: splice(page.texts, start.from, end.from, []) };
+  return changed(page, count, splice(page.texts, start.from, end.from, []));
 }
 
 /** Removes those of `keys` that it has. */
 export function withoutKeys(page: OrderedPage, keys: ReadonlySet<string>): OrderedPage {
   const staying = membersOf(page).filter(({ key }) => !keys.has(key));
   const texts = staying.flatMap(({ key, fields }) => textsOf(page, key, fields));
-  return { ...page, count: staying.length, texts: pack(texts) };
+  return changed(page, staying.length, pack(texts));
 }
 
 /** Visits members from `key` on until `visit` returns false; then it does so, too. */
@@ -166,6 +166,11 @@ export function countMembers(page: OrderedPage): number {
     last = key;
   }
   return reader.endsExactly ? count : -1;
+}
+
+/** Written out: a spread copy of a spread copy gets another hidden class, and all code that reads pages slows down. */
+function changed({ first, names }: OrderedPage, count: number, texts: PackedTexts): OrderedPage {
+  return { first, count, names, texts };
 }
 
 /** The key as a page keeps it: how much of it is that of the first one, then the rest. */

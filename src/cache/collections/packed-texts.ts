@@ -23,6 +23,9 @@ const STRING_BYTES = 28;
 /** What the list of long texts takes itself. */
 const LIST_BYTES = 48;
 
+const COMPARED_SINGLY_MAX = 24;
+const COMPARED_FIRST = 4;
+
 export const NO_TEXTS: PackedTexts = "";
 
 /** Does `work`, while texts of more than `bytes` lie apart. It answers at once. */
@@ -117,12 +120,13 @@ export class TextReader {
     const length = packed.charCodeAt(this.at);
     if (length === APART) return this.#texts[this.apart] === text;
     if (length !== text.length) return false;
-    // From the end, because names often begin alike.
+    // From the end, because names often begin alike. The rest of a long one V8 compares faster.
     const start = this.at + 1;
-    for (let at = length - 1; at >= 0; at--) {
+    const first = length > COMPARED_SINGLY_MAX ? length - COMPARED_FIRST : 0;
+    for (let at = length - 1; at >= first; at--) {
       if (packed.charCodeAt(start + at) !== text.charCodeAt(at)) return false;
     }
-    return true;
+    return first === 0 || packed.slice(start, start + length) === text;
   }
 
   /** Below zero if the next text comes before `text`, above if behind, byte by byte. Stays where it is. */

@@ -1,4 +1,4 @@
-import { carryCall, readArguments, writeArguments } from "../calls/call-encoding.ts";
+import { carryCall, readCall, writeArguments } from "../calls/call-encoding.ts";
 import { type CallSpec, keyPositions, type MadeValue } from "../calls/call-spec.ts";
 import { callSpec, checkedCall } from "../calls/call-table.ts";
 import { effortOf } from "../calls/effort.ts";
@@ -43,7 +43,7 @@ export const callCommand: CommandSpec<CallCommand> = {
     writer.u8(CALL);
     writeArguments(writer, command);
   },
-  read: (reader) => ({ type: "call", ...readArguments(reader) }),
+  read: readCall,
   carry: ({ args }, payload) => carryCall(args, payload),
   mayGrow,
   /** At most: who gives a member another value may add less. */

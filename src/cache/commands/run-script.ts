@@ -31,7 +31,7 @@ export const runScriptCommand: CommandSpec<RunScriptCommand> = {
     writeOrder(writer, order);
   },
   read(reader) {
-    const name = reader.latin1();
+    const name = reader.name();
     const source = reader.bool() ? reader.latin1(SCRIPT_BYTES_MAX) : null;
     return { type: "run-script", source, order: readOrder(reader, name) };
   },

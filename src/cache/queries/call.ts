@@ -1,4 +1,4 @@
-import { carryCall, readArguments, writeArguments } from "../calls/call-encoding.ts";
+import { carryCall, readCall, writeArguments } from "../calls/call-encoding.ts";
 import { keyPositions } from "../calls/call-spec.ts";
 import { checkedCall } from "../calls/call-table.ts";
 import { type CallArguments, ShardCall } from "../calls/shard-call.ts";
@@ -20,7 +20,7 @@ export const callQuery: QuerySpec<CallQuery> = {
   tag: 20,
   uses: true,
   write: writeArguments,
-  read: (reader) => ({ type: "call", ...readArguments(reader) }),
+  read: readCall,
   carry: ({ args }, payload) => carryCall(args, payload),
   answer({ shard }, query, nowMs) {
     const { args } = query;

@@ -6,6 +6,7 @@ import {
   type FieldWriter,
   readDatabase,
   readKeys,
+  readList,
   readValue,
   writeKeys,
   writeValue,
@@ -36,8 +37,7 @@ export function writeOrder(writer: FieldWriter, order: ScriptOrder): void {
 /** All fields at once: every replica makes one of these for every run. */
 export function readOrder(reader: FieldReader, name: string): ScriptOrder {
   const keys = readKeys(reader);
-  const args: string[] = [];
-  for (let left = reader.count(1); left > 0; left--) args.push(readValue(reader));
+  const args = readList(reader, 1, readValue);
   return {
     name,
     keys,

@@ -7,8 +7,10 @@
  * fourfold, so a client that announces 16 MiB and sends nothing costs nothing. After a protocol error the
  * parser cannot be used any more.
  */
+
 import { Buffer } from "node:buffer";
 import { listFor } from "../../base/short-list.ts";
+import { readLatin1, readName } from "../latin1.ts";
 import { SpareBuffer } from "../spare-buffer.ts";
 import { splitInlineArguments } from "./inline-arguments.ts";
 import { DEFAULT_RESP_PARSER_LIMITS, type RespParserLimits } from "./resp-limits.ts";
@@ -29,8 +31,6 @@ const FAILED = -2;
 const BODY_BYTES_MIN = 4_096;
 /** Buffers of at least this size are reused for the next long argument. */
 const SPARE_BYTES_MIN = 256 * 1024;
-/** Longer than the name of any command. */
-const NAME_BYTES_MAX = 32;
 /** A length with more digits than this is too large in any case. */
 const DIGITS_MAX = 15;
 
@@ -44,8 +44,6 @@ export class RespRequestParser {
   #argsRead = 0;
   /** Arguments that are still expected; 0 between requests. */
   #argsLeft = 0;
-  /** The name of the last request. Most clients repeat it, and reusing the string costs nothing. */
-  #name = "";
   /** Length of the argument being read; -1 before its length line. */
   #bulkBytes = -1;
   #requestBytes = 0;
@@ -141,12 +139,7 @@ export class RespRequestParser {
   }
 
   #text(input: Buffer, at: number, end: number): string {
-    if (this.#argsRead > 0 || end - at > NAME_BYTES_MAX) return input.toString("latin1", at, end);
-    const name = this.#name;
-    let same = name.length === end - at;
-    for (let unit = 0; same && unit < name.length; unit++) same = input[at + unit] === name.charCodeAt(unit);
-    if (!same) this.#name = input.toString("latin1", at, end);
-    return this.#name;
+    return this.#argsRead === 0 ? readName(input, at, end - at) : readLatin1(input, at, end - at);
   }
 
   /** Adds to the argument that spans chunks. `wanted` is its length with the line end. */

@@ -4,13 +4,25 @@
  * write.
  */
 
+import { Buffer } from "node:buffer";
 import { scoreDigits } from "../../cache/score-digits.ts";
+import { readLatin1, writeLatin1 } from "../latin1.ts";
 
 /** The protocol a client speaks; 2 until it says HELLO 3. */
 export type RespVersion = 2 | 3;
 
 /** Beyond this a new string starts, so that no string comes near V8's limit of 2^29 code units. */
 const PIECE_BYTES_MAX = 1024 * 1024;
+
+/** Of a string that is copied together with its neighbours: its length has three digits at most. */
+const GATHERED_BYTES_MAX = 999;
+const FRAMING_BYTES_MAX = "$999\r\n\r\n".length;
+const DOLLAR = 36;
+const ZERO = 48;
+const CR = 13;
+const LF = 10;
+/** One for all writers: nothing stays in it between calls. */
+const gathered = Buffer.allocUnsafeSlow(16 * 1024);
 
 /** An append-only list of encoded replies for one connection. */
 export class RespWriter {
@@ -51,6 +63,21 @@ export class RespWriter {
     }
     this.#text += `$${value.length}\r\n${value}\r\n`;
     if (this.#text.length > PIECE_BYTES_MAX) this.#seal();
+  }
+
+  /** Strings of bytes, one after the other. Short ones become one flat text: joined, each would be four objects until it is sent. */
+  bulks(values: readonly string[]): void {
+    let at = 0;
+    for (const value of values) {
+      const { length } = value;
+      if (length > GATHERED_BYTES_MAX || at + length + FRAMING_BYTES_MAX > gathered.length) {
+        this.encoded(readLatin1(gathered, 0, at));
+        at = 0;
+      }
+      if (length > GATHERED_BYTES_MAX) this.bulk(value);
+      else at = gather(at, value);
+    }
+    this.encoded(readLatin1(gathered, 0, at));
   }
 
   /** No value; in RESP2 a null bulk string. */
@@ -149,4 +176,21 @@ export class RespWriter {
     this.#piecesBytes += this.#text.length;
     this.#text = "";
   }
+}
+
+/** Writes `value` as a bulk string at `start`, and returns where it ends. */
+function gather(start: number, value: string): number {
+  const { length } = value;
+  let at = start;
+  gathered[at++] = DOLLAR;
+  if (length >= 100) gathered[at++] = ZERO + Math.trunc(length / 100);
+  if (length >= 10) gathered[at++] = ZERO + (Math.trunc(length / 10) % 10);
+  gathered[at++] = ZERO + (length % 10);
+  gathered[at++] = CR;
+  gathered[at++] = LF;
+  writeLatin1(gathered, at, value);
+  at += length;
+  gathered[at++] = CR;
+  gathered[at++] = LF;
+  return at;
 }

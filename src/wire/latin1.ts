@@ -1,0 +1,98 @@
+/**
+ * Binary strings from the bytes of a buffer, and back. Every key and value passes here on each node, so short
+ * ones avoid the call into Node.js, which costs more than their bytes (docs/decisions/0020).
+ * Callers have checked the bounds.
+ */
+import { Buffer } from "node:buffer";
+
+const SHORT_READ_MAX = 16;
+const SHORT_WRITE_MAX = 20;
+const NAMES_KEPT = 256;
+/** That of a script, which is longer than that of any command. */
+const NAME_BYTES_MAX = 40;
+
+/** What `toString` and `write` end in, without their checks of arguments. */
+interface Latin1Methods {
+  latin1Slice(this: Buffer, start: number, end: number): string;
+  latin1Write(this: Buffer, text: string, start: number, length: number): number;
+}
+
+// Node.js has always had them, but does not document them.
+const {
+  latin1Slice = function (this: Buffer, start: number, end: number): string {
+    return this.toString("latin1", start, end);
+  },
+  latin1Write = function (this: Buffer, text: string, start: number, length: number): number {
+    return this.write(text, start, length, "latin1");
+  },
+}: Partial<Latin1Methods> = Buffer.prototype;
+
+/** A flat copy of `length` bytes. */
+export function readLatin1(bytes: Buffer, start: number, length: number): string {
+  return length > SHORT_READ_MAX
+    ? latin1Slice.call(bytes, start, start + length)
+    : readShort(bytes, start, length);
+}
+
+export function writeLatin1(bytes: Buffer, start: number, text: string): void {
+  const { length } = text;
+  if (length > SHORT_WRITE_MAX) latin1Write.call(bytes, text, start, length);
+  else for (let unit = 0; unit < length; unit++) bytes[start + unit] = text.charCodeAt(unit);
+}
+
+/** Names that were read lately, each at a place that follows from some of its bytes. */
+const names: string[] = new Array<string>(NAMES_KEPT).fill("");
+
+/** As {@link readLatin1}, for texts of which there are few: one that was read lately is not made and hashed again. */
+export function readName(bytes: Buffer, start: number, length: number): string {
+  if (length < 2 || length > NAME_BYTES_MAX) return readLatin1(bytes, start, length);
+  const mixed =
+    (bytes[start] as number) * 31 + (bytes[start + 1] as number) * 7 + (bytes[start + length - 1] as number);
+  const place = (mixed + length) % NAMES_KEPT;
+  if (!isLatin1(bytes, start, length, names[place] as string))
+    names[place] = readLatin1(bytes, start, length);
+  return names[place] as string;
+}
+
+function isLatin1(bytes: Buffer, start: number, length: number, text: string): boolean {
+  if (length !== text.length) return false;
+  for (let unit = 0; unit < length; unit++) if (bytes[start + unit] !== text.charCodeAt(unit)) return false;
+  return true;
+}
+
+/** One call for each length: a list of arguments takes twice as long, and joined pieces are not flat. */
+function readShort(bytes: Buffer, start: number, length: number): string {
+  if (length === 0) return "";
+  const a = bytes[start] as number;
+  if (length === 1) return String.fromCharCode(a);
+  const b = bytes[start + 1] as number;
+  if (length === 2) return String.fromCharCode(a, b);
+  const c = bytes[start + 2] as number;
+  if (length === 3) return String.fromCharCode(a, b, c);
+  const d = bytes[start + 3] as number;
+  if (length === 4) return String.fromCharCode(a, b, c, d);
+  const e = bytes[start + 4] as number;
+  if (length === 5) return String.fromCharCode(a, b, c, d, e);
+  const f = bytes[start + 5] as number;
+  if (length === 6) return String.fromCharCode(a, b, c, d, e, f);
+  const g = bytes[start + 6] as number;
+  if (length === 7) return String.fromCharCode(a, b, c, d, e, f, g);
+  const h = bytes[start + 7] as number;
+  if (length === 8) return String.fromCharCode(a, b, c, d, e, f, g, h);
+  const i = bytes[start + 8] as number;
+  if (length === 9) return String.fromCharCode(a, b, c, d, e, f, g, h, i);
+  const j = bytes[start + 9] as number;
+  if (length === 10) return String.fromCharCode(a, b, c, d, e, f, g, h, i, j);
+  const k = bytes[start + 10] as number;
+  if (length === 11) return String.fromCharCode(a, b, c, d, e, f, g, h, i, j, k);
+  const l = bytes[start + 11] as number;
+  if (length === 12) return String.fromCharCode(a, b, c, d, e, f, g, h, i, j, k, l);
+  const m = bytes[start + 12] as number;
+  if (length === 13) return String.fromCharCode(a, b, c, d, e, f, g, h, i, j, k, l, m);
+  const n = bytes[start + 13] as number;
+  if (length === 14) return String.fromCharCode(a, b, c, d, e, f, g, h, i, j, k, l, m, n);
+  const o = bytes[start + 14] as number;
+  if (length === 15) return String.fromCharCode(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o);
+  const p = bytes[start + 15] as number;
+  return String.fromCharCode(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p);
+}

@@ -45,9 +45,9 @@ export class Claim {
 
 export class Claims {
   /** In the order of arrival. */
-  readonly #all = new Set<Claim>();
+  #all = new Set<Claim>();
   /** By key, the last claim that names it. */
-  readonly #last = new Map<string, Claim>();
+  #last = new Map<string, Claim>();
   #lastOnAll: Claim | null = null;
   /** Not blocked any more, and not taken out yet. */
   readonly #free = new Set<Claim>();
@@ -81,9 +81,9 @@ export class Claims {
       for (const before of this.#all) follow(before, claim);
       this.#lastOnAll = claim;
     } else {
-      for (const key of new Set(claim.keys)) {
+      for (const key of claim.keys) {
         const before = this.#last.get(key);
-        if (before !== undefined) follow(before, claim);
+        if (before !== undefined && before !== claim) follow(before, claim);
         this.#last.set(key, claim);
       }
     }
@@ -106,6 +106,10 @@ export class Claims {
     if (this.#lastOnAll === claim) this.#lastOnAll = null;
     for (const key of claim.keys ?? []) if (this.#last.get(key) === claim) this.#last.delete(key);
     for (const follower of claim.followers) if (--follower.blockers === 0) this.#free.add(follower);
+    if (this.count > 0) return;
+    // V8 makes the next table of an old collection among the old objects, and each table that it has left keeps its members alive.
+    this.#all = new Set();
+    this.#last = new Map();
   }
 
   /**
@@ -113,6 +117,7 @@ export class Claims {
    * claims from a snapshot.
    */
   takeFree(): Claim | null {
+    if (this.#free.size === 0) return null;
     let oldest: Claim | null = null;
     for (const claim of this.#free) if (oldest === null || claim.order < oldest.order) oldest = claim;
     if (oldest !== null) this.#free.delete(oldest);

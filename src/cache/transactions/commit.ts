@@ -1,5 +1,6 @@
 import type { ShardId } from "../../base/ids.ts";
 import type { StagedCommandSpec } from "../command-spec.ts";
+import { readList } from "../fields.ts";
 import {
   carryPart,
   growthOfPart,
@@ -34,8 +35,7 @@ export const commitCommand: StagedCommandSpec<CommitCommand> = {
     writePart(writer, command);
   },
   read(reader) {
-    const participants: ShardId[] = [];
-    for (let left = reader.count(1); left > 0; left--) participants.push(readShard(reader));
+    const participants = readList(reader, 1, readShard);
     const { steps, conditions } = readPart(reader);
     return { type: "commit", participants, steps, conditions };
   },

@@ -54,8 +54,8 @@ export class Foretelling {
   replies(steps: readonly Step[], keys: readonly string[], index: number): readonly Reply[] | null {
     if (!steps.every(isForeseeable)) return null;
     const { keyspace } = this.#shard;
-    const named = new Set(keys);
-    if (!this.#shard.hasRoomFor(named.size)) return null;
+    const named = keys.length === 1 ? keys : [...new Set(keys)];
+    if (!this.#shard.hasRoomFor(named.length)) return null;
     for (const key of named) if (!isSimple(keyspace.entries.get(key))) return null;
     const { keyspace: tried } = this.#trial;
     for (const key of named) {

@@ -10,7 +10,8 @@ export function keysOf(command: Command): readonly string[] | null {
     case "prepare":
     case "commit": {
       const keys = keysOfSteps(command.steps);
-      return keys === null ? null : [...keys, ...command.conditions.map(({ key }) => key)];
+      for (const { key } of command.conditions) keys?.push(key);
+      return keys;
     }
     case "ask":
       return keysOfSteps([{ command: null, query: command.query }]);

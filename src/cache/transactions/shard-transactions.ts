@@ -135,7 +135,7 @@ export class ShardTransactions implements WaitingCalls {
   }
 
   #takeInLine(session: number, sequence: number, command: Command, index: number): Reply | LateReply {
-    const keys = keysOf(command);
+    const keys = this.claims.count === 0 ? null : keysOf(command);
     if (!this.claims.blocks(keys)) return this.#run(session, sequence, command, index);
     const claim = new Claim(session, sequence, command, keys);
     if (this.claims.bytes + claim.bytes > this.#shard.options.waitingBytesMax) return FAULTS["queue-full"];
@@ -176,6 +176,8 @@ export class ShardTransactions implements WaitingCalls {
     const claim = this.#prepared.get(name);
     if (claim?.command.type !== "prepare") return null;
     this.#prepared.delete(name);
+    // For the garbage collector, as in `Claims.release`.
+    if (this.#prepared.size === 0) this.#prepared = new Map();
     if (claim.heldSinceMs === null) {
       assert(!commits, "a transaction commits when all its shards are prepared", { ...id });
       this.#settle(claim, VOTE.no);

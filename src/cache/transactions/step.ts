@@ -1,8 +1,10 @@
 /**
  * One step of a transaction: a command or a query, encoded as it is anywhere else.
  */
+
 import { assert } from "../../base/assert.ts";
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
+import { listFor } from "../../base/short-list.ts";
 import { callSpec } from "../calls/call-table.ts";
 import { CommandIndex } from "../command-index.ts";
 import type { CommandOf, CommandSpec, Payload } from "../command-spec.ts";
@@ -100,11 +102,11 @@ class Applying implements Asked {
  */
 export function runSteps(shard: ShardState, steps: readonly Step[], index: number): Reply[] {
   const asked = new Applying(shard);
-  const replies: Reply[] = [];
+  const replies = listFor<Reply>(steps.length);
   let bytes = 0;
-  for (const step of steps) {
-    const reply = runStep(asked, step, index);
-    replies.push(reply);
+  for (let at = 0; at < steps.length; at++) {
+    const reply = runStep(asked, steps[at] as Step, index);
+    replies[at] = reply;
     bytes += replyBytes(reply);
   }
   for (let at = steps.length - 1; at >= 0 && bytes > COMMAND_BYTES_MAX; at--) {

@@ -1,6 +1,6 @@
 import type { CommandSpec, Payload } from "../command-spec.ts";
 import type { FieldReader, FieldWriter } from "../fields.ts";
-import { readKey, writeKey } from "../fields.ts";
+import { readKey, readList, writeKey } from "../fields.ts";
 import type { Growth } from "../growth.ts";
 import type { ShardState } from "../shard-state.ts";
 import { watchedExpiryOf } from "../watched-expiry.ts";
@@ -79,16 +79,14 @@ export function writePart(writer: FieldWriter, { steps, conditions }: Part): voi
 }
 
 export function readPart(reader: FieldReader): Part {
-  const conditions: Condition[] = [];
-  for (let left = reader.count(2); left > 0; left--)
-    conditions.push({
-      key: readKey(reader),
-      version: reader.varint(),
-      ...(reader.bool() ? { expiresAtMs: reader.f64() } : {}),
-    });
-  const steps: Step[] = [];
-  for (let left = reader.count(2); left > 0; left--) steps.push(readStep(reader));
-  return { steps, conditions };
+  const conditions = readList(reader, 2, readCondition);
+  return { steps: readList(reader, 2, readStep), conditions };
+}
+
+function readCondition(reader: FieldReader): Condition {
+  const key = readKey(reader);
+  const version = reader.varint();
+  return reader.bool() ? { key, version, expiresAtMs: reader.f64() } : { key, version };
 }
 
 export function carryPart({ steps, conditions }: Part, payload: Payload): void {

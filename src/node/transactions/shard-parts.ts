@@ -16,8 +16,11 @@ export function partsOf(
   steps: readonly TransactionStep[],
   conditions: readonly TransactionCondition[],
 ): readonly ShardPart[] {
+  const shard = steps[0]?.shard;
+  const isThere = (each: { readonly shard: ShardId }): boolean => each.shard === shard;
+  if (shard !== undefined && steps.every(isThere) && conditions.every(isThere))
+    return [{ shard, steps: [...steps], conditions: [...conditions] }];
   const parts = new Map<ShardId, ShardPart>();
-  // Mostly there is one.
   let latest: ShardPart | undefined;
   const partOf = (shard: ShardId): ShardPart => {
     if (latest?.shard === shard) return latest;

@@ -29,6 +29,15 @@ export type ReplyLetter =
   | "@"
   | ">";
 
+/** Commands that are told whole, of one script, and their arguments. */
+const CALLS_TOLD_MAX = 1_000;
+const BYTES_TOLD_MAX = 1024 * 1024;
+
+/** Whether a script tells no more of its commands, when it has told so many with arguments of so many bytes. */
+export function hasToldEnough(calls: number, bytes: number): boolean {
+  return calls >= CALLS_TOLD_MAX || bytes > BYTES_TOLD_MAX;
+}
+
 /** A message that the script publishes. */
 export interface ScriptMessage {
   readonly command: string;
@@ -112,7 +121,7 @@ function writePart(writer: ReplyWriter, letter: Reply | undefined, value: Reply)
       writer.bulk(text);
       break;
     case ":":
-      writer.integer(Number(value));
+      writer.integer(typeof value === "bigint" ? value : Number(value));
       break;
     case "+":
       writer.simple(text);

@@ -1,9 +1,8 @@
 /** What the commands of a script have come to. The node that was asked tells it in its figures, and to clients that watch. */
-import type { Reply } from "../cache/reply.ts";
 
-/** Commands that are told whole, of one script, and their arguments. */
-const CALLS_TOLD_MAX = 1_000;
-const BYTES_TOLD_MAX = 1024 * 1024;
+import type { Reply } from "../cache/reply.ts";
+import { hasToldEnough } from "../redis/script-reply.ts";
+
 /** Errors of one script that are told apart. */
 const ERRORS_MAX = 100;
 
@@ -87,7 +86,7 @@ export class CallReport {
       this.#errors ??= [];
       if (this.#errors.length < ERRORS_MAX) this.#errors.push(error);
     }
-    if (this.calls === null || this.calls.length >= CALLS_TOLD_MAX || this.#bytes > BYTES_TOLD_MAX) return;
+    if (this.calls === null || hasToldEnough(this.calls.length, this.#bytes)) return;
     for (const arg of args) this.#bytes += arg.length;
     this.calls.push(args);
   }

@@ -9,6 +9,7 @@ import { newsOf, type ScriptNews, scriptForm } from "../redis/script-reply.ts";
 import { withDebug } from "../scripts/script-rights.ts";
 import type { Request } from "./request.ts";
 import { rightsInScripts } from "./script-rights.ts";
+import { keysReadBy } from "./tracking/script-reads.ts";
 import type { Command, Reply } from "./vocabulary.ts";
 
 type Order = Extract<Command, { readonly type: "call-function" }>["order"];
@@ -37,10 +38,11 @@ export function refusalOfKeyCount({ args }: Request, notANumber: string): string
 
 /** An order to run what is called `name`, on the shard of its keys; without keys on that of the name. null: they are on several. */
 export function orderOf(
-  { args, database, door, client }: Request,
+  request: Request,
   name: string,
   isReadOnly: boolean,
 ): (Order & { readonly shard: ShardId }) | null {
+  const { args, database, door, client } = request;
   const keys = args.slice(KEYS_AT, KEYS_AT + Number(args[2]));
   // A name is no key: whatever the door says of keys that begin like it does not concern it.
   const shard =
@@ -62,7 +64,7 @@ export function orderOf(
         ? withDebug(rightsInScripts(client.user))
         : rightsInScripts(client.user),
     isShortOfMemory: client.services.tuning.isFull ? true : undefined,
-    tells: client.services.monitors.size === 0 ? "counts" : "calls",
+    tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",
   };
 }
 
@@ -70,6 +72,8 @@ export function orderOf(
 export function answerScript(request: Request, value: Reply): void {
   const news = newsOf(value);
   noteCommands(request, news);
+  const { tracking } = request.client;
+  if (tracking?.follows(request)) tracking.scriptHasRead(keysReadBy(news.calls, request.database));
   if (news.waitMs === 0) tell(request, value, news);
   else setTimeout(() => tell(request, value, news), news.waitMs);
 }

@@ -37,6 +37,7 @@ describe.each(["at-once", "later"] as const)("with answers that come %s", (answe
         "redis.setresp(3) return {true,false,redis.call('get','none') == nil}",
         "*3\\r\\n#t\\r\\n#f\\r\\n#t\\r\\n",
       ],
+      ["return {2^62, -2^63}", "*2\\r\\n:4611686018427387904\\r\\n:-9223372036854775808\\r\\n"],
       ["return {double=3.5}", ",3.5\\r\\n"],
       ["return {double=1e100}", ",1e+100\\r\\n"],
       ["return {big_number='12345678901234567890'}", "(12345678901234567890\\r\\n"],

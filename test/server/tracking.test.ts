@@ -233,3 +233,61 @@ describe("keyspace notifications", () => {
     );
   });
 });
+
+describe("nothing stale stays with a client", () => {
+  beforeEach(() => client.ask("CLIENT", "TRACKING", "ON").then(() => {}));
+
+  test.each([
+    ["ZUNION", "1", "{t}a"],
+    ["SINTERCARD", "1", "{t}a"],
+    ["XREAD", "STREAMS", "{t}a", "0"],
+    ["EVAL", "return redis.call('GET', KEYS[1])", "2", "{t}a", "{t}b"],
+    ["EVAL_RO", "return redis.call('GET', '{t}a')", "1", "{t}b"],
+  ])("that has read by %s", async (...request) => {
+    await client.ask(...request);
+    await fixture.ask("SET", "{t}b", "1");
+    await expectSilence();
+    await fixture.ask("SET", "{t}a", "1");
+    expect(await client.ask("PING")).toEqual(["invalidate", ["{t}a"]]);
+  });
+
+  test("whose script has read a key that changes before the answer arrives", async () => {
+    await client.ask("EVAL", "redis.call('GET', KEYS[1]) redis.call('SET', KEYS[1], 'new')", "1", "a");
+    expect(await client.ask("PING")).toEqual(["invalidate", ["a"]]);
+  });
+
+  test.each([
+    "for i = 1, 1000 do redis.call('PING') end redis.call('GET', KEYS[1])",
+    "redis.call('SELECT', 1) redis.call('GET', KEYS[1])",
+  ])("whose script reads what the node cannot follow: %s", async (script) => {
+    await client.ask("EVAL", script, "1", "a");
+    expect(await client.ask("PING")).toEqual(["invalidate", null]);
+  });
+
+  test("that always has another script under way", async () => {
+    await client.ask("GET", "a");
+    fixture.door.answers = "held";
+    client.write('EVAL "return 1" 0\r\n');
+    await expect.poll(() => fixture.door.waiting).toBe(1);
+    for (const follower of fixture.door.followers)
+      follower.changed({ type: "put", key: "a", value: "1", revision: 1 });
+    client.write('EVAL "return 2" 0\r\n');
+    await expect.poll(() => fixture.door.waiting).toBe(2);
+    fixture.door.release();
+    expect([await client.reply(), await client.reply(), await client.reply()]).toEqual([
+      1,
+      ["invalidate", ["a"]],
+      2,
+    ]);
+  });
+
+  test.each([
+    ["EXPIRE", "a", "500"],
+    ["PERSIST", "a"],
+  ])("that has read a time to live before %s", async (...request) => {
+    await fixture.ask("SET", "a", "1", "EX", "100");
+    await client.ask("TTL", "a");
+    await fixture.ask(...request);
+    expect(await client.ask("PING")).toEqual(["invalidate", ["a"]]);
+  });
+});

@@ -3,10 +3,10 @@
  * may keep: the answer may come from a leader elsewhere, later than the news of the next change. Nor is it told of its own write before the answer to that.
  */
 import { keyStart } from "../../base/databases.ts";
-import { type CommandFacts, forEachKey } from "../../redis/command-facts.ts";
+import { type CommandFacts, forEachKey, hasKeys } from "../../redis/command-facts.ts";
 import type { RequestDoor } from "../vocabulary.ts";
 import { OwnWrites } from "./own-writes.ts";
-import type { KeepingClient, TrackingTable } from "./tracking-table.ts";
+import type { ForgetCause, KeepingClient, TrackingTable } from "./tracking-table.ts";
 
 /** A request, as far as it matters here. */
 export interface TrackedRequest {
@@ -31,6 +31,17 @@ export type TellForget = (keys: readonly string[] | null) => boolean;
 /** What CLIENT CACHING has said counts for the next command but these: for all of a transaction. */
 const KEEPS_CACHING: ReadonlySet<string> = new Set(["client", "multi", "exec"]);
 
+/** Changes that are noted while scripts are under way. Beyond, whatever these have read counts as changed. */
+const OVERHEARD_MAX = 10_000;
+
+/** A write that is not answered yet, and what is told behind its answer. */
+interface OpenWrite {
+  /** null: it may change any. */
+  keys: Set<string> | null;
+  /** null: everything is to be forgotten. */
+  held: string[] | null;
+}
+
 export class ClientTracking implements KeepingClient {
   readonly wishes: TrackingWishes;
   /** Through which the client writes; null: it does not mind to hear of its own changes. */
@@ -49,11 +60,12 @@ export class ClientTracking implements KeepingClient {
   /** Those that have changed since. */
   readonly #changed = new Set<string>();
   #allChanged = false;
-  /** Writes that are not answered yet, by what answers them: their keys; null: they may change any. */
-  readonly #writing = new Map<TrackedRequest, Set<string> | null>();
-  /** Changed keys that it is told of behind the answer to such a write. */
-  #held: string[] = [];
-  #holdsAll = false;
+  /** By what answers them, oldest first. */
+  readonly #writing = new Map<TrackedRequest, OpenWrite>();
+  /** Unanswered scripts whose reads are kept, each with what answers it. */
+  readonly #scripts = new Map<TrackedRequest, TrackedRequest>();
+  /** Keys that have changed since there were none: what a script reads is known only when it is over. */
+  readonly #overheard = new Set<string>();
   /** Below its prefixes much may change at once: what does in one turn is told together. */
   #told: string[] = [];
 
@@ -79,13 +91,17 @@ export class ClientTracking implements KeepingClient {
   starts(request: TrackedRequest, answering = request): void {
     const { spec } = request;
     if (mayWrite(spec)) this.#writes(request, answering);
-    if (spec.firstKey === 0 || !spec.flags.includes("readonly")) {
+    if (!mayBeKept(request)) {
       if (answering === request && !KEEPS_CACHING.has(spec.name)) this.caching = null;
       return;
     }
     const isKept = this.#isKept();
     if (answering === request) this.caching = null;
     if (!isKept) return;
+    if (spec.group === "scripting") {
+      if (this.wishes.prefixes === null) this.#scripts.set(request, answering);
+      return;
+    }
     const reads = this.#reading.get(answering);
     if (reads === undefined) this.#reading.set(answering, [request]);
     else reads.push(request);
@@ -95,37 +111,62 @@ export class ClientTracking implements KeepingClient {
     });
   }
 
+  /** Whether it has to know what the script of `request` reads. */
+  follows(request: TrackedRequest): boolean {
+    return this.#scripts.has(request);
+  }
+
+  /** Before such a script is answered. null: it may have read any key. */
+  scriptHasRead(keys: ReadonlySet<string> | null): void {
+    if (keys === null) this.forgetAll();
+    for (const key of keys ?? []) {
+      if (this.#overheard.has(key) || this.#overheard.size === OVERHEARD_MAX) this.#forget(key);
+      else this.#table.remember(key, this.#client);
+    }
+  }
+
+  overhears(key: string): void {
+    if (this.#scripts.size > 0 && this.#overheard.size < OVERHEARD_MAX) this.#overheard.add(key);
+  }
+
   /** The answer of `request` is written. */
   answered(request: TrackedRequest): void {
     if (request.spec.name === "exec") this.caching = null;
     this.#readsAnswered(request);
-    if (this.#writing.delete(request)) this.#tellHeld();
+    const write = this.#writing.get(request);
+    if (write === undefined) return;
+    this.#writing.delete(request);
+    this.#scriptsAnswered(request);
+    if (write.held === null) this.#tellAll();
+    else for (const key of write.held) this.#tellOne(key);
+  }
+
+  /** Answers come in the order of the requests, so these scripts are the first. */
+  #scriptsAnswered(request: TrackedRequest): void {
+    for (const [script, answering] of this.#scripts) {
+      if (answering !== request) return;
+      this.#scripts.delete(script);
+    }
+    this.#overheard.clear();
   }
 
   #writes({ spec, args }: TrackedRequest, answering: TrackedRequest): void {
-    let keys = this.#writing.get(answering);
-    if (keys === null) return;
-    let isNamed = false;
-    forEachKey(spec, args, (key) => {
-      keys ??= new Set();
-      keys.add(key);
-      isNamed = true;
-    });
+    const write = this.#writing.get(answering) ?? { keys: new Set<string>(), held: [] };
+    this.#writing.set(answering, write);
     // A script may change keys that it does not name.
-    this.#writing.set(answering, isNamed && spec.group !== "scripting" && keys !== undefined ? keys : null);
+    if (!hasKeys(spec) || spec.group === "scripting") write.keys = null;
+    else forEachKey(spec, args, (key) => write.keys?.add(key));
   }
 
-  /** What was held, unless it has to wait for the answer to another write. */
-  #tellHeld(): void {
-    if (this.#holdsAll) this.forgetAll();
-    const held = this.#held;
-    this.#held = [];
-    for (const key of held) this.#forget(key);
-  }
-
-  #isWriting(key: string): boolean {
-    for (const keys of this.#writing.values()) if (keys?.has(key) !== false) return true;
-    return false;
+  /**
+   * The last write that may have changed `key`, or everything (null). News wait for that one and not for later ones, or a client that
+   * always has one under way would never hear them.
+   */
+  #lastWriteOf(key: string | null): OpenWrite | null {
+    let last: OpenWrite | null = null;
+    for (const write of this.#writing.values())
+      if (write.keys === null || (key !== null && write.keys.has(key))) last = write;
+    return last;
   }
 
   #readsAnswered(request: TrackedRequest): void {
@@ -150,17 +191,23 @@ export class ClientTracking implements KeepingClient {
   }
 
   /** `key` has changed. */
-  forget(key: string, revision: number | null): boolean {
-    const isForeign = revision === null || this.ownWrites === null || this.ownWrites.isForeign(key, revision);
+  forget(key: string, cause: ForgetCause): boolean {
+    // A new expiry has no revision, so nobody knows whose it is.
+    const isForeign =
+      cause === "room" ||
+      this.ownWrites === null ||
+      (cause !== "expiry" && this.ownWrites.isForeign(key, cause));
     if (isForeign) this.#forget(key);
     return isForeign;
   }
 
   #forget(key: string): void {
-    if (this.#writing.size > 0 && this.#isWriting(key)) {
-      this.#held.push(key);
-      return;
-    }
+    const write = this.#lastWriteOf(key);
+    if (write === null) this.#tellOne(key);
+    else write.held?.push(key);
+  }
+
+  #tellOne(key: string): void {
     if (this.#keysRead.has(key)) {
       // Told behind the answer, which may be from before.
       this.#changed.add(key);
@@ -176,9 +223,12 @@ export class ClientTracking implements KeepingClient {
 
   /** Anything may have changed. */
   forgetAll(): void {
-    this.#holdsAll = [...this.#writing.values()].includes(null);
-    if (this.#holdsAll) return;
-    this.#held = [];
+    const write = this.#lastWriteOf(null);
+    if (write === null) this.#tellAll();
+    else write.held = null;
+  }
+
+  #tellAll(): void {
     this.#allChanged = this.#reading.size > 0;
     this.#told = [];
     this.#send(null);
@@ -206,6 +256,13 @@ export class ClientTracking implements KeepingClient {
 
 /** Whether it may change keys, and is answered soon: who waits for another client hears meanwhile of what that one does. */
 function mayWrite({ flags, group }: CommandFacts): boolean {
-  if (flags.includes("blocking") || flags.includes("readonly")) return false;
-  return flags.includes("write") || group === "scripting";
+  // One that only reads counts, too: it is not known before which keys its answer depends on.
+  if (group === "scripting") return true;
+  return flags.includes("write") && !flags.includes("blocking");
+}
+
+/** Whether its answer follows from keys. That of a read that waits does not: news of its keys must not wait with it. */
+function mayBeKept({ spec, args }: TrackedRequest): boolean {
+  if (!hasKeys(spec)) return false;
+  return spec.group === "scripting" || (spec.flags.includes("readonly") && spec.mayWait?.(args) !== true);
 }

@@ -7,13 +7,18 @@ import type { Change, ChangeDoor, ChangeListener } from "../../node/change-tap.t
 
 const KEYS_MAX_DEFAULT = 1_000_000;
 
+/** The revision of a change; `expiry`: the key has another time to live; `room`: it has not changed, but the table is full. */
+export type ForgetCause = number | "expiry" | "room";
+
 /** A client that keeps keys. */
 export interface KeepingClient {
   /** It hears of every change below these, read or not. */
   readonly prefixes: readonly string[];
-  /** `revision`: of the change of `key`; null: it has not changed. False: the client may keep it, and is to be told of the next change. */
-  forget(key: string, revision: number | null): boolean;
+  /** False: the client may keep it, and is to be told of the next change. */
+  forget(key: string, cause: ForgetCause): boolean;
   forgetAll(): void;
+  /** Hears of every change, whether it has read the key or not. */
+  overhears(key: string): void;
 }
 
 /** Finds a client by its id; null: it is gone, or keeps nothing. */
@@ -87,14 +92,12 @@ export class TrackingTable implements ChangeListener {
   }
 
   changed({ type, key, revision }: Change): void {
-    if (type === "clear") {
-      this.missed();
-      return;
-    }
-    this.#tell(key, revision);
-    for (const client of this.#clients)
-      if (client.prefixes.some((prefix) => key.startsWith(prefix, keyStart(key))))
-        client.forget(key, revision);
+    if (type === "clear") this.missed();
+    else this.#tellAll(key, revision);
+  }
+
+  noted(key: string, note: string): void {
+    if (note === "expire" || note === "persist") this.#tellAll(key, "expiry");
   }
 
   missed(): void {
@@ -102,19 +105,27 @@ export class TrackingTable implements ChangeListener {
     for (const client of this.#clients) client.forgetAll();
   }
 
-  #tell(key: string, revision: number | null): void {
+  #tellAll(key: string, cause: ForgetCause): void {
+    this.#tell(key, cause);
+    for (const client of this.#clients) {
+      client.overhears(key);
+      if (client.prefixes.some((prefix) => key.startsWith(prefix, keyStart(key)))) client.forget(key, cause);
+    }
+  }
+
+  #tell(key: string, cause: ForgetCause): void {
     const readers = this.#readers.get(key);
     if (readers === undefined) return;
     this.#readers.delete(key);
     for (const client of readers)
-      if (this.#find(client)?.forget(key, revision) === false) this.remember(key, client);
+      if (this.#find(client)?.forget(key, cause) === false) this.remember(key, client);
   }
 
   #forgetOldest(): void {
     if (this.#keysMax === 0) return;
     for (const key of this.#readers.keys()) {
       if (this.#readers.size <= this.#keysMax) return;
-      this.#tell(key, null);
+      this.#tell(key, "room");
     }
   }
 }

@@ -216,7 +216,7 @@ export class SortedSet {
     return next;
   }
 
-  /** The set as it is now. Costs a reference for each dozen of members. */
+  /** The set as it is now. Costs a reference for thousands of members. */
   copy(): SortedSet {
     const copy = new SortedSet(this.#seed);
     copy.#order = this.#order instanceof MemberOrder ? this.#order.copy() : this.#order;

@@ -6,10 +6,12 @@
  * Replicas must have equal pages, because answers follow their order. So a table is a result of its seed and its
  * changes, and snapshots carry the pages as they are.
  */
+
 import type { Random } from "../../base/random.ts";
 import type { FieldReader, FieldWriter } from "../fields.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
+import { BlockList } from "./block-list.ts";
 import {
   collectMembers,
   findMember,
@@ -40,7 +42,7 @@ const PAGE_MEMBERS_MIN = 3;
 /** More than any page has: chance spreads the members. */
 const PAGE_MEMBERS_LIMIT = 64;
 /** What the list of pages takes itself, with what refers to it. */
-const LIST_BYTES = 112;
+const LIST_BYTES = 232;
 const HASHES = 2 ** 32;
 
 /** Gives the name of a member as the text that it is in memory already. */
@@ -50,14 +52,14 @@ export class TablePages {
   readonly #shape: MemberShape;
   readonly #width: MemberWidth;
   readonly #seed: number;
-  readonly #pages: PackedTexts[];
+  readonly #pages: BlockList<PackedTexts>;
   #size = 0;
   /** What the pages take. */
   #bytes = 0;
   /** Of a part: its first page belongs to the last one of the part before. */
   #continues = false;
 
-  private constructor(shape: MemberShape, seed: number, pages: PackedTexts[]) {
+  private constructor(shape: MemberShape, seed: number, pages = new BlockList<PackedTexts>()) {
     this.#shape = shape;
     this.#width = shape.width;
     this.#seed = seed;
@@ -66,7 +68,7 @@ export class TablePages {
 
   /** A table with the members of `page`. */
   static of(shape: MemberShape, seed: number, page: PackedTexts): TablePages {
-    const table = new TablePages(shape, seed, []);
+    const table = new TablePages(shape, seed);
     table.#add(page);
     table.#grow();
     return table;
@@ -74,7 +76,7 @@ export class TablePages {
 
   /** A table whose pages are still to be joined. */
   static awaiting(shape: MemberShape, seed: number): TablePages {
-    return new TablePages(shape, seed, []);
+    return new TablePages(shape, seed);
   }
 
   /** A table of members, none of which comes twice. Each page is made once. `values`: of a table that has some. */
@@ -105,7 +107,7 @@ export class TablePages {
       next[page] = place + 1;
       if (at % (8 * PIECE_MEMBERS) === 0) yield;
     }
-    const table = new TablePages(shape, seed, []);
+    const table = new TablePages(shape, seed);
     for (let page = 0; page < count; page++) {
       const texts: string[] = [];
       for (let place = starts[page] as number; place < (starts[page + 1] as number); place++) {
@@ -202,9 +204,9 @@ export class TablePages {
     return position % HASHES;
   }
 
-  /** The table as it is now. Costs a reference for each page. */
+  /** The table as it is now. Costs a reference for thousands of pages. */
   copy(): TablePages {
-    const copy = new TablePages(this.#shape, this.#seed, this.#pages.slice());
+    const copy = new TablePages(this.#shape, this.#seed, this.#pages.copy());
     copy.#size = this.#size;
     copy.#bytes = this.#bytes;
     return copy;
@@ -236,7 +238,8 @@ export class TablePages {
 
   /** Adds the part that follows. `stored`: if long names are in memory already. */
   join(next: TablePages, stored: StoredNames | null = null): void {
-    for (const [at, joined] of next.#pages.entries()) {
+    for (let at = 0; at < next.#pages.length; at++) {
+      const joined = next.#pageAt(at);
       const page = stored === null || typeof joined === "string" ? joined : this.#sharing(joined, stored);
       if (at === 0 && next.#continues) this.#extend(page);
       else this.#add(page);
@@ -259,7 +262,7 @@ export class TablePages {
 
   /** Reads a table, or a part of one, that {@link TablePages.write} wrote. */
   static read(reader: FieldReader, shape: MemberShape, seed: number): TablePages {
-    const table = new TablePages(shape, seed, []);
+    const table = new TablePages(shape, seed);
     table.#continues = reader.bool();
     for (let left = reader.count(2); left > 0; left--) {
       const page = readPacked(reader);
@@ -279,7 +282,7 @@ export class TablePages {
   }
 
   #part(): TablePages {
-    return new TablePages(this.#shape, this.#seed, []);
+    return new TablePages(this.#shape, this.#seed);
   }
 
   *#membersOf(page: PackedTexts): Generator<PackedTexts, void> {
@@ -305,12 +308,12 @@ export class TablePages {
   }
 
   #pageAt(at: number): PackedTexts {
-    return this.#pages[at] as PackedTexts;
+    return this.#pages.get(at);
   }
 
   #setPage(at: number, page: PackedTexts): void {
     this.#bytes += packedBytes(page) - packedBytes(this.#pageAt(at));
-    this.#pages[at] = page;
+    this.#pages.set(at, page);
   }
 
   #placeOf(name: string): number {

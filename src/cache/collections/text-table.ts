@@ -132,7 +132,7 @@ export class TextTable {
     return 0;
   }
 
-  /** The table as it is now. Costs a reference for each page. */
+  /** The table as it is now. Costs a reference for thousands of pages. */
   copy(): TextTable {
     return this.#with(typeof this.#members === "string" ? this.#members : this.#members.copy());
   }

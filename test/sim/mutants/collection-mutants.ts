@@ -11,7 +11,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/cache/collections/table-pages.ts",
-        find: "this.#seed, this.#pages.slice())",
+        find: "this.#seed, this.#pages.copy())",
         replace: "this.#seed, this.#pages)",
       },
     ],

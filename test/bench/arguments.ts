@@ -11,6 +11,7 @@ export interface BenchArguments {
   readonly seconds: number;
   readonly only: RegExp;
   readonly profile: string | null;
+  readonly against: string | null;
 }
 
 export const USAGE = `npm run bench -- [options]
@@ -19,6 +20,7 @@ export const USAGE = `npm run bench -- [options]
   --seconds S     length of one measurement; default 5
   --json          [{ "name", "ours", "peer", "ratio", "unit" }] instead of tables
   --list          names of the rows
+  --against DIR   only SET and GET, against the build in another checkout
   --profile DIR   the first of our nodes leaves a .cpuprofile and its log with garbage collections there`;
 
 const PAIRS_DEFAULT = "5";
@@ -35,6 +37,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
       seconds: { type: "string", default: SECONDS_DEFAULT },
       only: { type: "string", default: "" },
       profile: { type: "string" },
+      against: { type: "string" },
     },
   });
   return {
@@ -44,5 +47,6 @@ export function readArguments(argv: readonly string[]): BenchArguments {
     seconds: secondsOf("--seconds", values.seconds),
     only: new RegExp(values.only, "i"),
     profile: values.profile ?? null,
+    against: values.against ?? null,
   };
 }

@@ -11,14 +11,14 @@ import { type Measurement, measure } from "./measuring.ts";
 import { type Pair, runPairs } from "./pairing.ts";
 import { findPrograms, missingFor, type Program, type Programs } from "./programs.ts";
 import { figuresOf, type RowResult, tablesOf } from "./report.ts";
-import { ROWS, type Row, type Side } from "./rows.ts";
+import { ROWS, ROWS_AGAINST_BUILD, type Row, type Side } from "./rows.ts";
 import { type Performer, Stage } from "./stage.ts";
 
 const WARM_UP_SECONDS = 0.5;
 const PAIRS_FOR_PUBLICATION = 5;
 
 const given = understood(() => readArguments(process.argv.slice(2)), USAGE);
-const rows = ROWS.filter(({ name }) => given.only.test(name));
+const rows = (given.against === null ? ROWS : ROWS_AGAINST_BUILD).filter(({ name }) => given.only.test(name));
 if (rows.length === 0) {
   console.error(`no row's name matches ${given.only}: npm run bench -- --list names them all`);
   process.exitCode = 2;
@@ -32,7 +32,7 @@ async function run(): Promise<number> {
   const programs = findPrograms();
   const heading = headingOf(programs);
   console.error(heading);
-  const stage = new Stage(programs, given.profile);
+  const stage = new Stage(programs, given.profile, given.against ?? undefined);
   for (const signal of ["SIGINT", "SIGTERM"] as const)
     process.once(signal, () => void stage.close().finally(() => process.exit(130)));
   const results: RowResult[] = [];

@@ -66,7 +66,8 @@ export const ROWS: readonly Row[] = [
     [64, 1],
     [64, 16],
   ]),
-  ...underSecret(),
+  // What encryption between nodes takes.
+  ...setAndGet(" with a secret", "crema-secret", "without one", "crema"),
   ...localReads(),
   ...direct(),
   ...byRedisBenchmark(),
@@ -84,6 +85,9 @@ export const ROWS: readonly Row[] = [
   ]),
   ...embedded(),
 ];
+
+/** Instead of these, for `--against`. */
+export const ROWS_AGAINST_BUILD: readonly Row[] = setAndGet("", "crema", "the other build", "crema-other");
 
 function writesAgainstEtcd(name: string, cluster: ClusterKind): readonly Row[] {
   const shapes = [
@@ -149,16 +153,16 @@ function againstBare(
   });
 }
 
-/** What encryption between nodes takes. */
-function underSecret(): readonly Row[] {
+/** The commonest work on two clusters of ours. */
+function setAndGet(how: string, ours: ClusterKind, title: string, peer: ClusterKind): readonly Row[] {
   return (["SET", "GET"] as const).flatMap((command) =>
     [1, 16].map((pipeline) => {
       const work = resp(command, 64, pipeline);
       return {
-        name: `${command} with a secret, ${shapeText(64, pipeline)}, against without one`,
+        name: `${command}${how}, ${shapeText(64, pipeline)}, against ${title}`,
         figure: "rate" as const,
-        ours: side("crema-secret", work),
-        peer: side("crema", work),
+        ours: side(ours, work),
+        peer: side(peer, work),
       };
     }),
   );

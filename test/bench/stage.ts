@@ -30,9 +30,12 @@ export interface Performer {
 export class Stage {
   readonly #programs: Programs;
   readonly #profileDirectory: string | null;
+  readonly #otherCheckout: string;
   readonly #running = new Map<ClusterKind, Performer>();
 
-  constructor(programs: Programs, profileDirectory: string | null) {
+  /** `otherCheckout`: the build that this one is compared with. */
+  constructor(programs: Programs, profileDirectory: string | null, otherCheckout = ".") {
+    this.#otherCheckout = otherCheckout;
     this.#programs = programs;
     this.#profileDirectory = profileDirectory;
   }
@@ -99,6 +102,13 @@ export class Stage {
     switch (kind) {
       case "crema":
         return startCrema({ ...SHAPE, dataDirectory: null, profileDirectory });
+      case "crema-other":
+        return startCrema({
+          ...SHAPE,
+          dataDirectory: null,
+          profileDirectory: null,
+          checkout: this.#otherCheckout,
+        });
       case "crema-durable":
         return startCrema({ ...SHAPE, dataDirectory: directory, profileDirectory });
       case "crema-secret":

@@ -2,18 +2,20 @@
  * `npm run bench:steady`: how long reads take while nodes take checkpoints, while shards move, while large values pass, against the
  * same reads on the same nodes when nothing of it happens.
  */
+
 import { tmpdir } from "node:os";
 import { parseArgs } from "node:util";
 import { exitInOrder, expectBuilt, secondsOf, understood, wholeNumber } from "./command-line.ts";
 import { describeMachine } from "./machine.ts";
 import type { Pair } from "./pairing.ts";
 import { CHECKPOINTS } from "./steady/checkpoints.ts";
+import { LARGE_COLLECTIONS } from "./steady/large-collection.ts";
 import { REBALANCE } from "./steady/rebalance.ts";
 import { figuresOf, objectionsTo, tablesOf } from "./steady/steady-report.ts";
 import { type SteadyRow, type SteadyWindow, steadyRun } from "./steady/steady-run.ts";
 import { TRANSFERS } from "./steady/transfer.ts";
 
-const KINDS = [CHECKPOINTS, REBALANCE, ...TRANSFERS];
+const KINDS = [CHECKPOINTS, REBALANCE, ...TRANSFERS, ...LARGE_COLLECTIONS];
 const USAGE = `npm run bench:steady -- [options]
   --only PATTERN  what disturbs, as a regular expression: ${KINDS.map(({ name }) => name).join(", ")}
   --rounds N      pairs of a disturbed and a quiet window for each; default 5

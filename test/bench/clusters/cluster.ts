@@ -7,6 +7,7 @@ export type ClusterKind =
   | "crema"
   | "crema-durable"
   | "crema-secret"
+  | "crema-other"
   | "etcd"
   | "redis"
   | "redis-durable"

@@ -24,6 +24,8 @@ export interface ProcessOptions {
   readonly profileDirectory?: string | null;
   /** Whether {@link CremaProcess.collectGarbage} can be called. */
   readonly collects?: boolean;
+  /** The built checkout whose program runs. Default: this one. */
+  readonly checkout?: string;
 }
 
 export class CremaProcess {
@@ -35,7 +37,7 @@ export class CremaProcess {
   constructor(
     label: string,
     flags: Readonly<Record<string, string>>,
-    { profileDirectory = null, collects = false }: ProcessOptions = {},
+    { profileDirectory = null, collects = false, checkout = "." }: ProcessOptions = {},
   ) {
     const log =
       profileDirectory === null
@@ -55,7 +57,7 @@ export class CremaProcess {
       ...(collects
         ? ["--expose-gc", "--import", new URL("./collect-on-signal.js", import.meta.url).href]
         : []),
-      "dist/cli/crema-node.js",
+      join(checkout, "dist/cli/crema-node.js"),
       ...Object.entries({ ...defaults, ...flags }).flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",
     ];

@@ -20,6 +20,8 @@ export interface CremaOptions {
   readonly flags?: Readonly<Record<string, string>>;
   /** Garbage can be collected when it is wanted. @see CremaProcess.collected */
   readonly collects?: boolean;
+  /** The built checkout whose program runs. Default: this one. */
+  readonly checkout?: string;
 }
 
 export interface CremaCluster extends Cluster {
@@ -33,6 +35,7 @@ export async function startCrema({
   profileDirectory,
   flags = {},
   collects = false,
+  checkout = ".",
 }: CremaOptions): Promise<CremaCluster> {
   const flagsOf = (number: number): Readonly<Record<string, string>> => ({
     shards: String(shards),
@@ -44,11 +47,13 @@ export async function startCrema({
     await Promise.all(nodes.map(({ server }) => server.stop()));
   };
   try {
-    const first = new CremaProcess("node 1", flagsOf(1), { profileDirectory, collects });
+    const first = new CremaProcess("node 1", flagsOf(1), { profileDirectory, collects, checkout });
     nodes.push(first);
     const { cluster } = await first.untilReady();
     for (let number = 2; number <= count; number++)
-      nodes.push(new CremaProcess(`node ${number}`, { ...flagsOf(number), seed: cluster }, { collects }));
+      nodes.push(
+        new CremaProcess(`node ${number}`, { ...flagsOf(number), seed: cluster }, { collects, checkout }),
+      );
     await Promise.all(nodes.map((node) => node.untilReady()));
     await waitUntil("the cluster is settled", SETTLED_WITHIN_MS, async () =>
       missingToSettle(await first.status(), count),

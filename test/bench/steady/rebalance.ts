@@ -13,7 +13,7 @@ const DATA = Object.freeze({ firstKey: 0, keys: 320_000, valueBytes: 1_024 });
 /** It may take its time to leave. */
 const GUEST_FLAGS = Object.freeze({ "drain-timeout": "100s" });
 const JOINED_WITHIN_MS = 30_000;
-const MOVED_WITHIN_MS = 120_000;
+const MOVED_WITHIN_MS = 300_000;
 const ENDED_WITHIN_MS = 30_000;
 
 export const REBALANCE: DisturbanceKind = Object.freeze({
@@ -24,13 +24,16 @@ export const REBALANCE: DisturbanceKind = Object.freeze({
   create: async (cluster: CremaCluster) => new Rebalance(cluster),
 });
 
-class Rebalance implements Disturbance {
+export class Rebalance implements Disturbance {
   readonly #cluster: CremaCluster;
   readonly #first: CremaProcess;
+  readonly #weight: number;
   readonly #closing = new AbortController();
   #guest: CremaProcess | null = null;
 
-  constructor(cluster: CremaCluster) {
+  /** `weight`: of the guest, where that of the others is 1. */
+  constructor(cluster: CremaCluster, weight = 1) {
+    this.#weight = weight;
     const [first] = cluster.nodes;
     if (first === undefined) throw new Error("no node runs");
     this.#cluster = cluster;
@@ -56,6 +59,7 @@ class Rebalance implements Disturbance {
     await this.#first.order("/rebalance/pause");
     const guest = new CremaProcess("node 4", {
       ...GUEST_FLAGS,
+      weight: String(this.#weight),
       seed: this.#first.ready.cluster,
     });
     this.#guest = guest;
@@ -68,11 +72,19 @@ class Rebalance implements Disturbance {
 
   /** Until it is over, however long that takes. */
   async run(): Promise<void> {
-    const residents = this.#cluster.nodes.length;
+    await this.moveThere();
+    await this.moveBack();
+  }
+
+  protected async moveThere(): Promise<void> {
     await this.#first.order("/rebalance/resume");
-    await this.#untilBalanced(residents + 1);
-    await this.#guest?.order("/admin/leave");
-    await this.#untilBalanced(residents);
+    await this.#untilBalanced(this.#cluster.nodes.length + 1);
+  }
+
+  protected async moveBack(): Promise<void> {
+    if (this.#guest === null) return;
+    await this.#guest.order("/admin/leave");
+    await this.#untilBalanced(this.#cluster.nodes.length);
   }
 
   async settle(): Promise<void> {

@@ -1,23 +1,25 @@
 /**
  * The last changes of a shard, kept so that a watcher that lost its connection can continue. Limited in
- * number and bytes. Parallel arrays instead of objects, so that recording a change allocates nothing.
+ * number and bytes. One flat array instead of objects, so that recording a change allocates nothing and
+ * touches one place in memory.
  */
 import { assert } from "../base/assert.ts";
 import type { Change } from "./change.ts";
 
+/** Where the fields of a change lie, from its first. */
+const TYPE = 0;
+const KEY = 1;
+const VALUE = 2;
+const EVENT = 3;
+/** Of key and value. With it, dropping a change does not touch its strings, which have long left the processor's cache. */
+const SIZE = 4;
+const FIELDS = 5;
+
 export class ChangeHistory {
   readonly #capacity: number;
   readonly #bytesMax: number;
-  /** Rings: the change of revision r sits at r % capacity. */
-  readonly #types: (Change["type"] | undefined)[];
-  readonly #keys: (string | undefined)[];
-  readonly #values: (string | null | undefined)[];
-  readonly #events: (string | undefined)[];
-  /**
-   * Sizes of key and value together. With them, dropping a change does not touch its strings, which have long
-   * left the processor's cache.
-   */
-  readonly #sizes: Uint32Array;
+  /** The change of revision r is the (r % capacity)th. */
+  readonly #ring: (string | number | null | undefined)[];
   /** Revision of the last change ever recorded. */
   #last: number;
   /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
@@ -28,11 +30,7 @@ export class ChangeHistory {
   constructor(capacity: number, bytesMax: number, revision: number) {
     this.#capacity = capacity;
     this.#bytesMax = bytesMax;
-    this.#types = new Array(capacity);
-    this.#keys = new Array(capacity);
-    this.#values = new Array(capacity);
-    this.#events = new Array(capacity);
-    this.#sizes = new Uint32Array(capacity);
+    this.#ring = new Array(capacity * FIELDS).fill(undefined);
     this.#last = revision;
   }
 
@@ -42,16 +40,16 @@ export class ChangeHistory {
 
   /** Records the next change and answers its revision. A change larger than the byte limit forgets everything. */
   record(type: Change["type"], key: string, value: string | null, event?: string): number {
-    if (this.#count === this.#capacity) this.#forgetOldest();
-    this.#last++;
-    this.#count++;
-    const at = this.#last % this.#capacity;
-    this.#types[at] = type;
-    this.#keys[at] = key;
-    this.#values[at] = value;
-    this.#events[at] = event;
+    const ring = this.#ring;
+    const at = this.#placeOf(++this.#last);
+    if (this.#count === this.#capacity) this.#bytes -= ring[at + SIZE] as number;
+    else this.#count++;
     const size = key.length + (value === null ? 0 : value.length);
-    this.#sizes[at] = size;
+    ring[at + TYPE] = type;
+    ring[at + KEY] = key;
+    ring[at + VALUE] = value;
+    ring[at + EVENT] = event;
+    ring[at + SIZE] = size;
     this.#bytes += size;
     while (this.#bytes > this.#bytesMax) this.#forgetOldest();
     return this.#last;
@@ -70,19 +68,27 @@ export class ChangeHistory {
   }
 
   #changeOf(revision: number): Change {
-    const at = revision % this.#capacity;
-    const type = this.#types[at];
+    const ring = this.#ring;
+    const at = this.#placeOf(revision);
+    const type = ring[at + TYPE];
     assert(type !== undefined, "a kept revision has its change", { revision });
-    const event = this.#events[at];
-    return { revision, type, key: this.#keys[at] ?? "", value: this.#values[at] ?? null, event };
+    return {
+      revision,
+      type,
+      key: ring[at + KEY],
+      value: ring[at + VALUE],
+      event: ring[at + EVENT],
+    } as Change;
   }
 
   #forgetOldest(): void {
-    const at = (this.#last - this.#count + 1) % this.#capacity;
-    this.#bytes -= this.#sizes[at] ?? 0;
-    this.#types[at] = undefined;
-    this.#keys[at] = undefined;
-    this.#values[at] = undefined;
+    const at = this.#placeOf(this.#last - this.#count + 1);
+    this.#bytes -= this.#ring[at + SIZE] as number;
+    this.#ring.fill(undefined, at, at + FIELDS);
     this.#count--;
+  }
+
+  #placeOf(revision: number): number {
+    return (revision % this.#capacity) * FIELDS;
   }
 }

@@ -3,7 +3,7 @@
  * time. It is cleared by creating a new one, so that walks over the old one are not disturbed.
  */
 import { databaseOf } from "../base/databases.ts";
-import { CacheEntry, NO_EXPIRY_SLOT } from "./cache-entry.ts";
+import { CacheEntry, NO_EXPIRY_SLOT, NOT_SHORT } from "./cache-entry.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
 import {
   DATABASE_OVERHEAD_BYTES,
@@ -68,7 +68,7 @@ export class Keyspace {
 
   /** Gives an existing key another value. Its place and expiry stay. */
   replace(entry: CacheEntry, value: StoredValue, version: number): void {
-    this.#count(entry.value, bytesOf(entry.value), -1);
+    this.#discount(entry);
     this.#count(value, bytesOf(value), 1);
     entry.value = value;
     entry.version = version;
@@ -89,7 +89,7 @@ export class Keyspace {
       this.otherKeys--;
     }
     this.keyBytes -= key.length;
-    this.#count(entry.value, bytesOf(entry.value), -1);
+    this.#discount(entry);
   }
 
   /** Keys in `database`, those included whose time is over. */
@@ -114,6 +114,12 @@ export class Keyspace {
   #madeFor(database: number): Map<string, CacheEntry> {
     this.#others[database] ??= new Map();
     return this.#others[database];
+  }
+
+  /** Takes the value of `entry` from the totals. */
+  #discount({ value, shortLength }: CacheEntry): void {
+    if (shortLength === NOT_SHORT) this.#count(value, bytesOf(value), -1);
+    else this.#count("", shortLength, -1);
   }
 
   /** Adds `bytes` of `value` to the totals, or takes them away. */

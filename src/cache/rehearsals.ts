@@ -96,7 +96,8 @@ export class Rehearsals implements RehearsedCalls {
     if (command.type === "call") return isLong(this.#shard, command);
     if (command.type === "restore") return isLarge(command);
     if (command.type === "end") return claimed.haveCalls;
-    return callsIn(command).some((call) => isLong(this.#shard, call));
+    for (const call of callsIn(command)) if (isLong(this.#shard, call)) return true;
+    return false;
   }
 
   *#rehearse(

@@ -115,7 +115,7 @@ const WAIT: ReplyLetter = "@";
 const MESSAGE: ReplyLetter = ">";
 
 function writePart(writer: ReplyWriter, letter: Reply | undefined, value: Reply): void {
-  const text = String(value);
+  const text = typeof value === "string" ? value : "";
   switch (letter as ReplyLetter) {
     case "$":
       writer.bulk(text);

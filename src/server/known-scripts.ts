@@ -21,6 +21,8 @@ export class KnownScripts {
   readonly #byName = new Map<string, KnownScript>();
   /** Clients send the same text again and again: finding it is quicker than its sum. */
   readonly #bySource = new Map<string, KnownScript>();
+  /** The one that was found last. */
+  #latest: KnownScript | undefined;
   #bytes = 0;
   #countsText = "";
   #counts: readonly CommandCount[] = [];
@@ -31,8 +33,9 @@ export class KnownScripts {
 
   /** The name of a script, its SHA-1, from now on known here. */
   learn(source: string): string {
-    const known = this.#bySource.get(source);
-    if (known !== undefined) return known.name;
+    // To compare a text is quicker than to hash it.
+    if (this.#latest?.source !== source) this.#latest = this.#bySource.get(source);
+    if (this.#latest !== undefined) return this.#latest.name;
     const script = { name: sha1(source), source, shards: new Set<ShardId>() };
     this.#byName.set(script.name, script);
     this.#bySource.set(source, script);
@@ -67,6 +70,7 @@ export class KnownScripts {
   }
 
   clear(): void {
+    this.#latest = undefined;
     this.#byName.clear();
     this.#bySource.clear();
     this.#bytes = 0;

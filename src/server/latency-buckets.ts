@@ -2,10 +2,10 @@
  * The latency histogram's arithmetic: cumulative counts per upper bound, without allocation per observation.
  */
 
-/** Upper bounds in milliseconds, inclusive. What is slower is counted by the total alone. */
-export const LATENCY_BOUNDS_MS: readonly number[] = Object.freeze([
+/** Upper bounds in milliseconds, inclusive. What is slower is counted by the total alone. Not frozen: V8 reads frozen lists slowly. */
+export const LATENCY_BOUNDS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000,
-]);
+];
 
 /** Counts of observations by bucket. */
 export class LatencyBuckets {

@@ -17,8 +17,8 @@ type Order = Extract<Command, { readonly type: "call-function" }>["order"];
 /** Behind the script or function, and the number of keys. */
 const KEYS_AT = 3;
 
-/** Of most scripts. */
-const ONE_KEY: readonly number[] = Object.freeze([KEYS_AT]);
+/** Of most scripts. Not frozen: V8 walks frozen lists slowly. */
+const ONE_KEY: readonly number[] = [KEYS_AT];
 
 /** Where the keys stand; none when their number is wrong, which the command itself will say. */
 function scriptKeyPositions(args: readonly string[]): readonly number[] {

@@ -18,9 +18,10 @@ export class ByteReader {
 
   /** Reads `input` from `offset` up to, and not including, `end`. */
   constructor(input: Uint8Array, offset = 0, end = input.length) {
-    this.#buffer = Buffer.isBuffer(input)
-      ? input
-      : Buffer.from(input.buffer, input.byteOffset, input.byteLength);
+    this.#buffer =
+      input.constructor === Buffer
+        ? (input as Buffer)
+        : Buffer.from(input.buffer, input.byteOffset, input.byteLength);
     if (offset < 0 || end > input.length || offset > end)
       throw new WireError("bounds outside the input", offset);
     this.#offset = offset;

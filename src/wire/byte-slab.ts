@@ -3,7 +3,9 @@
  * share one allocation. Separate buffers would each cost a call into the allocator and another one at their
  * collection, several times the cost of a copy.
  */
+
 import { Buffer } from "node:buffer";
+import { ByteViews } from "./byte-views.ts";
 
 /** Each slab is larger than the one before, so that thousands of quiet logs need little memory. */
 const SLAB_BYTES_MIN = 1_024;
@@ -14,7 +16,7 @@ const SLAB_BYTES_MAX = 16 * 1_024;
 const SHARE_MAX = 1 / 8;
 
 export class ByteSlab {
-  #slab: Buffer | null = null;
+  #slab: { readonly bytes: Buffer; readonly views: ByteViews } | null = null;
   #used = 0;
   #slabBytes = SLAB_BYTES_MIN / 2;
 
@@ -30,14 +32,15 @@ export class ByteSlab {
       return own;
     }
     let slab = this.#slab;
-    if (slab === null || this.#used + length > slab.length) {
+    if (slab === null || this.#used + length > this.#slabBytes) {
       this.#slabBytes = Math.min(SLAB_BYTES_MAX, Math.max(2 * this.#slabBytes, length));
-      this.#slab = slab = Buffer.allocUnsafeSlow(this.#slabBytes);
+      const fresh = Buffer.allocUnsafeSlow(this.#slabBytes);
+      this.#slab = slab = { bytes: fresh, views: new ByteViews(fresh) };
       this.#used = 0;
     }
     const at = this.#used;
-    slab.set(bytes, at);
+    slab.bytes.set(bytes, at);
     this.#used = at + length;
-    return slab.subarray(at, this.#used);
+    return slab.views.of(at, this.#used);
   }
 }

@@ -7,6 +7,7 @@
 import { Buffer } from "node:buffer";
 import { assert } from "../base/assert.ts";
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
+import { ByteViews } from "./byte-views.ts";
 import { writeLatin1 } from "./latin1.ts";
 
 const INITIAL_BYTES_DEFAULT = 256;
@@ -25,6 +26,8 @@ export class ByteWriter {
   readonly #initialBytes: number;
   readonly #borrows: boolean;
   #buffer: Buffer;
+  /** On that buffer; null until one is wanted. */
+  #views: ByteViews | null = null;
   /** Bytes written to the buffer. */
   #length = 0;
   #lent: Lent[] = [];
@@ -209,7 +212,8 @@ export class ByteWriter {
   /** What was written from `start` on, as a view that stays valid until the next call on this writer. */
   view(start = 0): Uint8Array {
     assert(this.#lentBytes === 0, "what is borrowed is taken in pieces");
-    return this.#buffer.subarray(start, this.#length);
+    this.#views ??= new ByteViews(this.#buffer);
+    return this.#views.of(start, this.#length);
   }
 
   /**
@@ -221,7 +225,7 @@ export class ByteWriter {
     // Memory of its own would cost more than the copy, and these are two of three buffers that a node makes
     // (docs/decisions/0020).
     const copy = Buffer.allocUnsafe(this.#length);
-    this.#buffer.copy(copy, 0, 0, this.#length);
+    copy.set(this.view());
     return copy;
   }
 
@@ -232,6 +236,7 @@ export class ByteWriter {
   take(): Uint8Array {
     const taken = this.view();
     this.#buffer = NOTHING;
+    this.#views = null;
     this.#length = 0;
     return taken;
   }
@@ -307,6 +312,7 @@ export class ByteWriter {
       const larger = Buffer.allocUnsafeSlow(Math.max(needed, this.#initialBytes, this.#buffer.length * 2));
       this.#buffer.copy(larger, 0, 0, this.#length);
       this.#buffer = larger;
+      this.#views = null;
     }
     return this.#buffer;
   }

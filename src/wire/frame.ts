@@ -3,9 +3,11 @@
  * big-endian. The network may cut a stream anywhere, and the reader joins the frames again. It checks each
  * length before it allocates memory.
  */
+
 import { Buffer } from "node:buffer";
 import { assert } from "../base/assert.ts";
 import { FRAME_BYTES_MAX } from "../base/limits.ts";
+import { ByteViews } from "./byte-views.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { SpareBuffer } from "./spare-buffer.ts";
 import { WireError } from "./wire-error.ts";
@@ -89,27 +91,28 @@ export class FrameReader {
 
   /** Reads the next chunk, of any size, and keeps no view of it. */
   push(chunk: Uint8Array): void {
+    const views = new ByteViews(chunk);
     let at = 0;
     while (at < chunk.length && !this.#stopped) {
       if (this.#headerBytes === LENGTH_BYTES) {
         at = this.#continue(chunk, at);
       } else if (this.#headerBytes === 0 && chunk.length - at >= LENGTH_BYTES) {
         const length = this.#checked(readU32(chunk, at), at);
-        at = this.#start(chunk, at + LENGTH_BYTES, length);
+        at = this.#start(chunk, views, at + LENGTH_BYTES, length);
       } else {
         this.#header[this.#headerBytes++] = chunk[at++] as number;
         if (this.#headerBytes === LENGTH_BYTES) {
-          at = this.#start(chunk, at, this.#checked(readU32(this.#header, 0), at));
+          at = this.#start(chunk, views, at, this.#checked(readU32(this.#header, 0), at));
         }
       }
     }
   }
 
   /** A frame of `length` bytes starts at `at`. Delivers it from the chunk, or starts to assemble it. */
-  #start(chunk: Uint8Array, at: number, length: number): number {
+  #start(chunk: Uint8Array, views: ByteViews, at: number, length: number): number {
     if (chunk.length - at >= length) {
       this.#headerBytes = 0;
-      this.#onFrame(chunk[at] as number, chunk.subarray(at + 1, at + length));
+      this.#onFrame(chunk[at] as number, views.of(at + 1, at + length));
       return at + length;
     }
     if (this.#assembly.length < length)

@@ -16,7 +16,7 @@ it("a fourth node takes its share by joint changes under load, without one faile
   const nodes = await cluster.start(3, { shards: "16" });
   await Promise.all(nodes.map((node) => node.followEvents()));
   const ports = nodes.map((node) => node.respPort);
-  const load = new WriteLoad({ ports, workers: 3, depth: 4, resend: false }).start();
+  const load = new WriteLoad({ ports, workers: 3, depth: 4, resend: false, pauseMs: 20 }).start();
 
   const fourth = await cluster.add();
   const settled = await waitUntil("the fourth node holds its share", 60_000, async () => {

@@ -2,14 +2,20 @@
  * Every change of the whole cluster, for those who tell clients of this node about them. The shards are followed once for all listeners, and only
  * while there are any. Where the flow breaks, listeners are told that they missed something, and again when it goes on.
  */
+import { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
 import type { Change } from "../cache/change.ts";
 import type { Clock, Timer } from "../host/ports.ts";
-import type { ChangeFlow, ChangeSink } from "./watches.ts";
+import type { RequestDoor } from "./door.ts";
+import { HeardRevisions } from "./heard-revisions.ts";
+import type { ChangeFlow, ChangeSink, Watches } from "./watches.ts";
 
 export type { Change } from "../cache/change.ts";
 
 /** How often it is tried again where nothing flows. */
 const RETRY_MS = 200;
+/** How long somebody waits for changes that he knows of. */
+export const CATCH_UP_MS = 1_000;
 
 export interface ChangeListener {
   changed(change: Change): void;
@@ -24,11 +30,17 @@ export interface ChangeDoor {
   /** Tells `listener` of every change from when `started` is called; perhaps at once. */
   follow(listener: ChangeListener, started: () => void): void;
   leave(listener: ChangeListener): void;
+  /**
+   * Calls `done` once listeners have heard of all that was written to `shard` through this node and acknowledged; perhaps at once. Or
+   * with false, if that is not so within {@link CATCH_UP_MS}.
+   */
+  catchUp(shard: ShardId, done: (isHeard: boolean) => void): void;
 }
 
-/** Where changes come from: the watches of a node. */
+/** Where changes come from: a node. */
 export interface ChangeSource {
-  flowTo(sink: ChangeSink): ChangeFlow | null;
+  readonly watches: Pick<Watches, "flowTo">;
+  readonly router: Pick<RequestDoor, "read">;
 }
 
 export class ChangeTap implements ChangeDoor, ChangeSink {
@@ -37,6 +49,8 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
   readonly #listeners = new Set<ChangeListener>();
   #flow: ChangeFlow | null = null;
   #flows = false;
+  /** Of the present flow. */
+  #heard = new HeardRevisions();
   /** Listeners may have missed something. */
   #isBroken = false;
   #awaiting: (() => void)[] = [];
@@ -64,8 +78,45 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
     this.#stop();
   }
 
-  changed(change: Change): void {
+  catchUp(shard: ShardId, done: (isHeard: boolean) => void): void {
+    const [flow, heard, source] = [this.#flow, this.#heard, this.#source()];
+    if (flow === null || source === null) {
+      done(false);
+      return;
+    }
+    let isOver = false;
+    let stop: (() => void) | null = null;
+    const end = (isHeard: boolean): void => {
+      if (isOver) return;
+      isOver = true;
+      timer.cancel();
+      stop?.();
+      done(isHeard);
+    };
+    const timer = this.#clock.setTimer(CATCH_UP_MS, () => end(false));
+    // A shard in which nothing has changed since the flow began tells nothing by itself.
+    if (!heard.knows(shard))
+      void flow.toldUpTo(shard).then((told) => told !== null && heard.note(shard, told));
+    try {
+      // A local read is not older than what callers of this node were told.
+      source.router.read(shard, { type: "stats" }, "local", CATCH_UP_MS, {
+        reply: (stats) => {
+          // Not from within a change: an entry is heard as a whole.
+          const reached = (): void => this.#clock.defer(() => end(true));
+          if (!Array.isArray(stats)) end(false);
+          else if (!isOver) stop = heard.expect(shard, stats[2] as number, reached);
+        },
+        fail: () => end(false),
+      });
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      end(false);
+    }
+  }
+
+  changed(change: Change, shard: ShardId): void {
     for (const listener of this.#listeners) listener.changed(change);
+    this.#heard.note(shard, change.revision);
   }
 
   noted(key: string, note: string): void {
@@ -97,7 +148,8 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
   }
 
   #open(): void {
-    const flow = this.#source()?.flowTo(this) ?? null;
+    this.#heard = new HeardRevisions();
+    const flow = this.#source()?.watches.flowTo(this) ?? null;
     this.#flow = flow;
     if (flow === null) this.#retryLater();
     else void flow.started.then(() => this.#started(flow));

@@ -63,7 +63,7 @@ export class RunningNode {
     this.#orders = new OrderLog(world.log);
     this.#door = new CurrentDoor(node.router);
     this.#messages = new CurrentMessages(node.messages);
-    this.#changes = new ChangeTap(() => (this.node.control.isListed ? this.node.watches : null), world.clock);
+    this.#changes = new ChangeTap(() => (this.node.control.isListed ? this.node : null), world.clock);
     this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes);
     this.#keyspaceEvents.flags = keyspaceFlags(node.options.keyspaceEvents) ?? "";
     this.#tuning = new Tuning(node);

@@ -165,7 +165,7 @@ export class Client {
 
   /** To the shards. */
   get door(): RequestDoor {
-    return this.#tracking?.ownWrites ?? this.services.door;
+    return this.#tracking?.door ?? this.services.door;
   }
 
   /** What it has asked for with CLIENT TRACKING; null: nothing. */

@@ -13,6 +13,19 @@ function ioredis(node: NodeProcess): Redis {
   return redis;
 }
 
+async function caching(node: NodeProcess) {
+  const cache = new BasicClientSideCache({ recordStats: true });
+  const reader = createClient({
+    socket: { host: "127.0.0.1", port: node.respPort },
+    RESP: 3,
+    clientSideCache: cache,
+  });
+  reader.on("error", () => undefined);
+  await reader.connect();
+  onTestFinished(() => reader.destroy());
+  return { reader, cache };
+}
+
 it("what is published through one node is heard at another in order, also while a third one is killed", async () => {
   const cluster = new TestCluster();
   const [first, second, victim] = await cluster.start(3);
@@ -54,15 +67,7 @@ it("the cache of node-redis forgets what is changed through another node", async
   const cluster = new TestCluster();
   const [first, second] = await cluster.start(3);
   if (first === undefined || second === undefined) throw new Error("three nodes were started");
-  const cache = new BasicClientSideCache({ recordStats: true });
-  const reader = createClient({
-    socket: { host: "127.0.0.1", port: first.respPort },
-    RESP: 3,
-    clientSideCache: cache,
-  });
-  reader.on("error", () => undefined);
-  await reader.connect();
-  onTestFinished(() => reader.destroy());
+  const { reader, cache } = await caching(first);
   const writer = ioredis(second);
   for (let n = 0; n < 50; n++) {
     await writer.set("key", String(n));
@@ -72,4 +77,22 @@ it("the cache of node-redis forgets what is changed through another node", async
     expect(await reader.get("key")).toBe(String(n));
   }
   expect(cache.stats().hitCount).toBeGreaterThanOrEqual(50);
+});
+
+it("the cache of node-redis never shows what its own client has overwritten, wherever the shard is", async () => {
+  // Of four nodes each leads some shards, follows others, and lacks the rest.
+  const [first] = await new TestCluster().start(4);
+  if (first === undefined) throw new Error("four nodes were started");
+  const { reader, cache } = await caching(first);
+  const keys = Array.from({ length: 16 }, (_, n) => `key:${n}`);
+  const readTwice = async (key: string) => [await reader.get(key), await reader.get(key)];
+  for (let round = 0; round < 10; round++) {
+    for (const key of keys) {
+      await reader.set(key, `single ${round}`);
+      expect(await readTwice(key)).toEqual([`single ${round}`, `single ${round}`]);
+    }
+    await reader.mSet(keys.map((key): [string, string] => [key, `together ${round}`]));
+    for (const key of keys) expect(await readTwice(key)).toEqual([`together ${round}`, `together ${round}`]);
+  }
+  expect(cache.stats().hitCount).toBe(2 * 10 * keys.length);
 });

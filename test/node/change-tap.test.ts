@@ -1,14 +1,18 @@
 /** Every change of a cluster, as nodes tell their clients of them, in virtual time. */
 import { describe, expect, test } from "vitest";
-import { ChangeTap } from "../../src/node/change-tap.ts";
+import type { ShardId } from "../../src/base/ids.ts";
+import { CATCH_UP_MS, ChangeTap } from "../../src/node/change-tap.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
-async function openCluster(): Promise<{ cluster: VirtualCluster; members: readonly VirtualMember[] }> {
+async function openCluster(
+  copies = 1,
+  machines = 2,
+): Promise<{ cluster: VirtualCluster; members: readonly VirtualMember[] }> {
   const cluster = new VirtualCluster(5);
-  cluster.start(1, [], { shards: 4, replicationFactor: 1 });
+  cluster.start(1, [], { shards: 4, replicationFactor: copies });
   expect(await cluster.until(() => cluster.ready, 10_000)).toBe(true);
-  cluster.start(2, [1]);
-  expect(await cluster.until(() => cluster.ready && cluster.settledWith(1), 60_000)).toBe(true);
+  for (let machine = 2; machine <= machines; machine++) cluster.start(machine, [1]);
+  expect(await cluster.until(() => cluster.ready && cluster.settledWith(copies), 60_000)).toBe(true);
   return { cluster, members: cluster.members };
 }
 
@@ -26,7 +30,7 @@ describe("who follows all changes", () => {
   test("hears of those of shards that other nodes hold, and of a break", async () => {
     const { cluster, members } = await openCluster();
     const [first, second] = members as [VirtualMember, VirtualMember];
-    const tap = new ChangeTap(() => second.node.watches, second.clock);
+    const tap = new ChangeTap(() => second.node, second.clock);
     const { told, started } = listen(tap);
     await cluster.settle(started);
     const keys = Array.from({ length: 20 }, (_, n) => `key:${n}`);
@@ -47,7 +51,7 @@ describe("who follows all changes", () => {
   test("hears of new keys and expiries wherever they are, if it wants to", async () => {
     const { cluster, members } = await openCluster();
     const [first, second] = members as [VirtualMember, VirtualMember];
-    const tap = new ChangeTap(() => second.node.watches, second.clock);
+    const tap = new ChangeTap(() => second.node, second.clock);
     const noted: string[] = [];
     const listener = {
       changed: () => {},
@@ -59,6 +63,40 @@ describe("who follows all changes", () => {
     for (const key of keys) await cluster.settle(first.node.cache.put(key, "v", { ttlMs: 60_000 }));
     await cluster.run(500);
     expect([...noted].sort()).toEqual(keys.flatMap((key) => [`expire ${key}`, `new ${key}`]).sort());
+    tap.close();
+  });
+});
+
+describe("who catches up with a shard", () => {
+  const catchUp = (tap: ChangeTap, shard: ShardId): Promise<boolean> =>
+    new Promise((resolve) => tap.catchUp(shard, resolve));
+
+  test("has heard what was written through its node, whether that leads the shard, follows or lacks it", async () => {
+    const { cluster, members } = await openCluster(3, 5);
+    for (const { node, clock } of members) {
+      const tap = new ChangeTap(() => node, clock);
+      const { told, started } = listen(tap);
+      await cluster.settle(started);
+      for (let n = 0; n < 12; n++) {
+        const key = `key:${n}`;
+        const shard = node.router.shardOf(key);
+        // Also where nothing has changed since it listens.
+        expect(await cluster.settle(catchUp(tap, shard))).toBe(true);
+        const heard = node.cache.put(key, "v").then(async () => [await catchUp(tap, shard), told.at(-1)]);
+        expect(await cluster.settle(heard)).toEqual([true, `put ${key}`]);
+      }
+      tap.close();
+    }
+  });
+
+  test("is told in time that the changes do not come", async () => {
+    const { cluster, members } = await openCluster();
+    const [first, second] = members as [VirtualMember, VirtualMember];
+    const tap = new ChangeTap(() => second.node, second.clock);
+    await cluster.settle(listen(tap).started);
+    const elsewhere = cluster.leaders().indexOf(first.node.nodeId) as ShardId;
+    cluster.kill(first);
+    expect(await cluster.settle(catchUp(tap, elsewhere), CATCH_UP_MS + 100)).toBe(false);
     tap.close();
   });
 });

@@ -117,6 +117,8 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
   notReady: CremaError | null = null;
   /** What all members of the cluster speak. */
   clusterVersion = CLUSTER_VERSION_MAX;
+  /** What it says to those who wait for their changes. */
+  tellsChanges = true;
   /** Added to the wall clock. */
   skewMs = 0;
   readonly #shards: FakeShard[];
@@ -149,6 +151,10 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
 
   leave(listener: ChangeListener): void {
     this.followers.delete(listener);
+  }
+
+  catchUp(_shard: ShardId, done: (isHeard: boolean) => void): void {
+    done(this.tellsChanges);
   }
 
   /** Answers with the error `choose` names, without doing anything, until it is taken back with null. */

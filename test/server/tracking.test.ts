@@ -75,6 +75,19 @@ describe("a client that tracks", () => {
     await expectSilence();
   });
 
+  test("is told of its own write together with the answer, also in BCAST mode", async () => {
+    await client.ask("CLIENT", "TRACKING", "ON", "BCAST");
+    client.write("SET a 1\r\nPING\r\n");
+    for (const expected of [OK, ["invalidate", ["a"]], new Status("PONG")])
+      expect(await client.reply()).toEqual(expected);
+  });
+
+  test("forgets everything before the answer to a write whose news do not come", async () => {
+    await client.ask("CLIENT", "TRACKING", "ON");
+    fixture.door.tellsChanges = false;
+    expect([await client.ask("SET", "a", "1"), await client.reply()]).toEqual([["invalidate", null], OK]);
+  });
+
   test("is still told of what it read before it asked for tracking again", async () => {
     await client.ask("CLIENT", "TRACKING", "ON");
     await client.ask("GET", "a");

@@ -5,6 +5,7 @@
 import { keyStart } from "../../base/databases.ts";
 import { type CommandFacts, forEachKey, hasKeys } from "../../redis/command-facts.ts";
 import type { RequestDoor } from "../vocabulary.ts";
+import { HeardWrites } from "./heard-writes.ts";
 import { OwnWrites } from "./own-writes.ts";
 import type { ForgetCause, KeepingClient, TrackingTable } from "./tracking-table.ts";
 
@@ -44,8 +45,10 @@ interface OpenWrite {
 
 export class ClientTracking implements KeepingClient {
   readonly wishes: TrackingWishes;
-  /** Through which the client writes; null: it does not mind to hear of its own changes. */
-  readonly ownWrites: OwnWrites | null;
+  /** Through which the client writes. */
+  readonly door: RequestDoor;
+  /** null: it does not mind to hear of its own changes. */
+  readonly #ownWrites: OwnWrites | null;
   readonly #client: number;
   readonly #table: TrackingTable;
   readonly #tell: TellForget;
@@ -80,7 +83,8 @@ export class ClientTracking implements KeepingClient {
     this.#client = client;
     this.#table = table;
     this.#tell = tell;
-    this.ownWrites = wishes.noLoop ? new OwnWrites(door, (key) => this.#forget(key)) : null;
+    this.#ownWrites = wishes.noLoop ? new OwnWrites(door, (key) => this.#forget(key)) : null;
+    this.door = this.#ownWrites ?? new HeardWrites(door, table, () => this.forgetAll());
   }
 
   get prefixes(): readonly string[] {
@@ -139,6 +143,8 @@ export class ClientTracking implements KeepingClient {
     this.#scriptsAnswered(request);
     if (write.held === null) this.#tellAll();
     else for (const key of write.held) this.#tellOne(key);
+    // With the answer: the client may look into its cache as soon as it has that.
+    if (this.#told.length > 0) this.#tellTurn();
   }
 
   /** Answers come in the order of the requests, so these scripts are the first. */
@@ -195,8 +201,8 @@ export class ClientTracking implements KeepingClient {
     // A new expiry has no revision, so nobody knows whose it is.
     const isForeign =
       cause === "room" ||
-      this.ownWrites === null ||
-      (cause !== "expiry" && this.ownWrites.isForeign(key, cause));
+      this.#ownWrites === null ||
+      (cause !== "expiry" && this.#ownWrites.isForeign(key, cause));
     if (isForeign) this.#forget(key);
     return isForeign;
   }

@@ -3,6 +3,7 @@
  * changes may have been missed, they are told to forget everything.
  */
 import { keyStart } from "../../base/databases.ts";
+import type { ShardId } from "../../base/ids.ts";
 import type { Change, ChangeDoor, ChangeListener } from "../../node/change-tap.ts";
 
 const KEYS_MAX_DEFAULT = 1_000_000;
@@ -78,6 +79,11 @@ export class TrackingTable implements ChangeListener {
     if (!this.#clients.delete(client) || this.#clients.size > 0) return;
     this.#readers.clear();
     this.#changes.leave(this);
+  }
+
+  /** @see ChangeDoor.catchUp */
+  catchUp(shard: ShardId, done: (isHeard: boolean) => void): void {
+    this.#changes.catchUp(shard, done);
   }
 
   /** The client with the id `client` has read `key`. */

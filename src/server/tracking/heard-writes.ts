@@ -1,0 +1,61 @@
+/**
+ * The door of a client that is told of its own changes. The answer to a write may come from a leader elsewhere, before this node hears of
+ * the change, and the client would find the old value in its cache. So the answer waits for the news, and both go out together.
+ */
+import { NO_SHARD, type ShardId } from "../../base/ids.ts";
+import type { ChangeDoor } from "../../node/change-tap.ts";
+import { CurrentDoor } from "../../node/current-door.ts";
+import type {
+  Command,
+  ReplySink,
+  RequestDoor,
+  TransactionCondition,
+  TransactionStep,
+} from "../vocabulary.ts";
+
+export class HeardWrites extends CurrentDoor {
+  readonly #changes: Pick<ChangeDoor, "catchUp">;
+  readonly #forgetAll: () => void;
+
+  /** `forgetAll`: tells the client so, where the news do not come. */
+  constructor(door: RequestDoor, changes: Pick<ChangeDoor, "catchUp">, forgetAll: () => void) {
+    super(door);
+    this.#changes = changes;
+    this.#forgetAll = forgetAll;
+  }
+
+  override write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void {
+    super.write(shard, command, timeoutMs, this.#behindNews([shard], sink));
+  }
+
+  override transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    timeoutMs: number,
+    sink: ReplySink,
+  ): void {
+    const written = steps.filter(({ command }) => command !== null).map(({ shard }) => shard);
+    super.transact(steps, conditions, timeoutMs, this.#behindNews(written, sink));
+  }
+
+  #behindNews(written: readonly ShardId[], sink: ReplySink): ReplySink {
+    const shards = new Set(written);
+    // Keys of eventual keyspaces lie on none.
+    shards.delete(NO_SHARD);
+    if (shards.size === 0) return sink;
+    return {
+      reply: (value) => {
+        let left = shards.size;
+        let isAllHeard = true;
+        for (const shard of shards)
+          this.#changes.catchUp(shard, (isHeard) => {
+            isAllHeard &&= isHeard;
+            if (--left > 0) return;
+            if (!isAllHeard) this.#forgetAll();
+            sink.reply(value);
+          });
+      },
+      fail: (error) => sink.fail(error),
+    };
+  }
+}

@@ -16,13 +16,19 @@ const TICK_MS = 100;
 export const USES_MAX = Object.freeze({ none: 0, lru: 1, lfu: 7 });
 
 export class HeatMeter {
-  readonly #usesMax: number;
+  /** May change: what was counted beyond it fades as the hand passes. */
+  usesMax: number;
   readonly #nowMs: (() => number) | null;
 
   /** `nowMs` returns monotonic milliseconds and is called at every use; null if idle times are not needed. */
   constructor(usesMax: number, nowMs: (() => number) | null) {
-    this.#usesMax = usesMax;
+    this.usesMax = usesMax;
     this.#nowMs = nowMs;
+  }
+
+  /** Whether anybody wants to know of a use. */
+  get isNeeded(): boolean {
+    return this.usesMax > 0 || this.#nowMs !== null;
   }
 
   /** Whether {@link HeatMeter.idleMs} says anything. */
@@ -32,7 +38,7 @@ export class HeatMeter {
 
   /** Whether one use more can be told from many. */
   get countsUses(): boolean {
-    return this.#usesMax > 1;
+    return this.usesMax > 1;
   }
 
   /** For a new key, which has not been used yet. */
@@ -43,7 +49,7 @@ export class HeatMeter {
   /** After one more use. Allocates nothing. */
   touched(heat: number): number {
     const uses = heat & USES_MASK;
-    return this.fresh() | (uses < this.#usesMax ? uses + 1 : uses);
+    return this.fresh() | (uses < this.usesMax ? uses + 1 : uses);
   }
 
   /** How long the key has not been used, in milliseconds, rounded down to a tick. */

@@ -118,7 +118,7 @@ export class ShardState {
 
   /** Notes that the key was read or written. Only this replica knows. */
   touch(entry: CacheEntry): void {
-    if (this.meter !== null) entry.heat = this.meter.touched(entry.heat);
+    if (this.meter?.isNeeded === true) entry.heat = this.meter.touched(entry.heat);
   }
 
   /** Adds an absent key, without expiry. Here and below `event` is that of the change. */

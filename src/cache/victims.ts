@@ -86,7 +86,7 @@ export class Victims {
   keepPace(victims: number): void {
     const own = Math.min(this.#chosenHere, victims);
     this.#chosenHere -= own;
-    if (this.#shard.meter === null) return;
+    if (this.#shard.meter?.isNeeded !== true) return;
     const hand = this.#hand;
     for (let step = (victims - own) * STEPS_PER_VICTIM; step > 0 && hand.next(); step--) {
       const { entry } = hand;

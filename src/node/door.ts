@@ -259,7 +259,9 @@ export type NodeEvent =
 export interface TuningDoor {
   /** Accounted bytes of all replicas that the node may hold; 0: as many as come. */
   maxMemoryBytes: number;
-  /** Settles when the nodes that lead its shards obey this limit, too, or do not answer. */
+  /** What gives way at its limits. */
+  evictionPolicy: "lru" | "lfu" | "none";
+  /** Settles when the nodes that lead its shards obey both, too, or do not answer. */
   readonly limitKnown: Promise<void>;
   /** The limit leaves no room for even the smallest key. */
   readonly isFull: boolean;

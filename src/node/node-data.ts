@@ -36,7 +36,7 @@ export function openShardMachine(node: DataNode, shard: ShardId): ShardMachine {
   machine.onChange = (change) => node.watches.onLocalChange(shard, change);
   machine.onNote = (key, note) => node.watches.onLocalNote(shard, key, note);
   machine.onReplaced = () => node.watches.onReplicaChanged(shard);
-  if (node.capacity.counts) machine.onHolding = () => node.capacity.changed(shard, machine.cache);
+  machine.onHolding = () => node.capacity.changed(shard, machine.cache);
   return machine;
 }
 
@@ -55,7 +55,7 @@ export function openCapacity(node: DataNode, calls: Calls, memory: DataBounds | 
     emit: (event) => node.events.emit(event),
   });
   shards.gate = capacity.gate;
-  if (capacity.meter !== null) shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);
+  shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);
   return capacity;
 }
 

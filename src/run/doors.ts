@@ -85,7 +85,7 @@ export class Doors {
       slowRequestMs,
     };
     if (respPort !== null) {
-      const { maxMemoryBytes, maxEntries, evictionPolicy, pipelineOrder, fsync } = options;
+      const { pipelineOrder, fsync } = options;
       const { openRespServer } = await import("../server/resp-server.ts");
       const certificate = await CertificateFiles.open(
         { cert: options.respTlsCert, key: options.respTlsKey, ca: options.respTlsCa },
@@ -105,7 +105,7 @@ export class Doors {
         limits: { clientsMax: Math.min(DEFAULT_RESP_LIMITS.clientsMax, connections.redis) },
         clientsPossible: connections.redis,
         cremaVersion: VERSION,
-        facts: { maxMemoryBytes, maxEntries, evictionPolicy, durable, fsync: fsyncPolicy(fsync).type },
+        facts: { durable, fsync: fsyncPolicy(fsync).type },
         pipelineOrder,
         users: access.users,
         userStore: access.store,

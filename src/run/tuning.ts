@@ -2,23 +2,38 @@
 import type { ClusterNode } from "../node/cluster-node.ts";
 import type { TuningDoor } from "../node/door.ts";
 
+type Limits = Pick<TuningDoor, "maxMemoryBytes" | "evictionPolicy">;
+
 export class Tuning implements TuningDoor {
   #node: ClusterNode;
-  #maxMemoryBytes: number;
+  #limits: Limits;
+  #isChanged = false;
   limitKnown: Promise<void> = Promise.resolve();
 
   constructor(node: ClusterNode) {
     this.#node = node;
-    this.#maxMemoryBytes = node.options.maxMemoryBytes;
+    const { isLimited, policy } = node.capacity.limits;
+    // Who gave no limit has not asked for eviction, and does not by giving one later.
+    this.#limits = {
+      maxMemoryBytes: node.options.maxMemoryBytes,
+      evictionPolicy: isLimited ? policy : "none",
+    };
   }
 
   get maxMemoryBytes(): number {
-    return this.#maxMemoryBytes;
+    return this.#limits.maxMemoryBytes;
   }
 
-  set maxMemoryBytes(bytes: number) {
-    this.#maxMemoryBytes = bytes;
-    this.limitKnown = this.#node.capacity.limitMemory(bytes);
+  set maxMemoryBytes(maxMemoryBytes: number) {
+    this.#change({ maxMemoryBytes });
+  }
+
+  get evictionPolicy(): Limits["evictionPolicy"] {
+    return this.#limits.evictionPolicy;
+  }
+
+  set evictionPolicy(evictionPolicy: Limits["evictionPolicy"]) {
+    this.#change({ evictionPolicy });
   }
 
   get isFull(): boolean {
@@ -28,6 +43,12 @@ export class Tuning implements TuningDoor {
   /** `node` is the next life. */
   adopt(node: ClusterNode): void {
     this.#node = node;
-    if (this.#maxMemoryBytes !== node.options.maxMemoryBytes) this.maxMemoryBytes = this.#maxMemoryBytes;
+    if (this.#isChanged) this.#change({});
+  }
+
+  #change(changed: Partial<Limits>): void {
+    this.#isChanged = true;
+    this.#limits = { ...this.#limits, ...changed };
+    this.limitKnown = this.#node.capacity.changeLimits(this.#limits);
   }
 }

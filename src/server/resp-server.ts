@@ -166,7 +166,7 @@ class RespDoor implements RespServer, ConnectionOwner, TlsHandler {
       userStore: options.userStore ?? null,
       accessLog: new AccessLog(),
       settings: new ServerSettings(
-        options.facts ?? { maxMemoryBytes: 0, durable: false },
+        options.facts ?? { durable: false },
         this.limits.clientsMax,
         options.clientsPossible,
         { slowLog, latency, trackingTable, keyspaceEvents: options.keyspaceEvents, tuning: options.tuning },

@@ -13,12 +13,6 @@ import type { TuningDoor } from "./vocabulary.ts";
 
 /** What the node tells the door about itself. */
 export interface NodeFacts {
-  /** Accounted bytes this node may hold; 0 is no limit. */
-  readonly maxMemoryBytes: number;
-  /** Keys this node may hold; 0 is no limit. Default 0. */
-  readonly maxEntries?: number;
-  /** What gives way at these limits. Default lru. */
-  readonly evictionPolicy?: "lru" | "lfu" | "none";
   /** Whether what is stored outlives the process. */
   readonly durable: boolean;
   /** When a write counts as durable, if any does. Default `always`. */
@@ -27,6 +21,9 @@ export interface NodeFacts {
 
 /** As Redis calls it: it knows no other interval. */
 const APPEND_FSYNC = { always: "always", interval: "everysec", never: "no" } as const;
+
+/** As Redis calls them. */
+const POLICY_NAMES = { lru: "allkeys-lru", lfu: "allkeys-lfu", none: "noeviction" } as const;
 
 /** An integer that may change while the door is open. */
 interface Changeable {
@@ -52,7 +49,7 @@ export interface SettingOwners {
   /** As `notify-keyspace-events`. */
   readonly keyspaceEvents: { flags: string };
   readonly trackingTable: { keysMax: number };
-  readonly tuning: Pick<TuningDoor, "maxMemoryBytes">;
+  readonly tuning: Pick<TuningDoor, "maxMemoryBytes" | "evictionPolicy">;
 }
 
 const NO_OWNERS: SettingOwners = {
@@ -60,7 +57,7 @@ const NO_OWNERS: SettingOwners = {
   latency: { thresholdMs: Number.POSITIVE_INFINITY },
   keyspaceEvents: { flags: "" },
   trackingTable: { keysMax: 0 },
-  tuning: { maxMemoryBytes: 0 },
+  tuning: { maxMemoryBytes: 0, evictionPolicy: "none" },
 };
 
 /** The door's settings: fixed ones and those that may change while it runs. */
@@ -163,6 +160,17 @@ export class ServerSettings {
           refusal: "argument must be a memory value",
         },
       ],
+      [
+        "maxmemory-policy",
+        {
+          get: () => POLICY_NAMES[tuning.evictionPolicy],
+          read: (name) => (policyOf(name) === undefined ? null : name),
+          set: (name) => {
+            tuning.evictionPolicy = policyOf(name) ?? tuning.evictionPolicy;
+          },
+          refusal: `argument(s) must be one of the following: ${Object.values(POLICY_NAMES).join(", ")}`,
+        },
+      ],
     ]);
     this.#fixed = new Map([
       ["appendfsync", facts.durable ? APPEND_FSYNC[facts.fsync ?? "always"] : "no"],
@@ -173,7 +181,6 @@ export class ServerSettings {
       ["databases", String(DATABASES)],
       ["list-compress-depth", "0"],
       ["masterauth", ""],
-      ["maxmemory-policy", policyName(facts)],
       ["proto-max-bulk-len", String(VALUE_BYTES_MAX)],
       ["requirepass", ""],
       ["save", ""],
@@ -255,10 +262,9 @@ function memoryBytes(text: string): string | null {
   return Number.isSafeInteger(bytes) ? String(bytes) : null;
 }
 
-/** As Redis calls it. */
-function policyName({ maxMemoryBytes, maxEntries = 0, evictionPolicy = "lru" }: NodeFacts): string {
-  if ((maxMemoryBytes === 0 && maxEntries === 0) || evictionPolicy === "none") return "noeviction";
-  return `allkeys-${evictionPolicy}`;
+/** The policy that Redis calls `name`; undefined: there is none like it. */
+function policyOf(name: string): TuningDoor["evictionPolicy"] | undefined {
+  return (["lru", "lfu", "none"] as const).find((policy) => POLICY_NAMES[policy] === name.toLowerCase());
 }
 
 const MAX_CLIENTS_MAX = 4_294_967_295;

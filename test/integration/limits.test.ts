@@ -105,3 +105,21 @@ it("with --idle-ttl keys that nobody uses go, those in use stay", async () => {
   expect(await info(client, "crema_idle_expired_keys")).toBe(1);
   client.close();
 });
+
+it("a node that started without limits evicts once CONFIG SET has asked for it, and not before", async () => {
+  const [node] = await new TestCluster().start(1, { shards: "4" });
+  if (node === undefined) throw new Error("a node was started");
+  const client = await RespClient.open(node.respPort);
+  const fill = (name: string) =>
+    pipelined(1_000, (at) => client.send("SET", `${name}:${at}`, "v".repeat(1_000)));
+  expect(await client.ask("CONFIG", "SET", "maxmemory", "500kb")).toBe("OK");
+  expect(await client.ask("CONFIG", "GET", "maxmemory-policy")).toEqual(["maxmemory-policy", "noeviction"]);
+  expect((await fill("first")).at(-1)).toBeInstanceOf(RespError);
+  expect(await info(client, "evicted_keys")).toBe(0);
+  expect(await client.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")).toBe("OK");
+  expect(new Set(await fill("second"))).toEqual(new Set(["OK"]));
+  await waitUntil("the node is within its limit", 10_000, async () =>
+    (await info(client, "crema_dataset_bytes")) <= 500 * 1024 ? true : null,
+  );
+  expect(await info(client, "evicted_keys")).toBeGreaterThan(900);
+});

@@ -311,13 +311,10 @@ export function clusterError(code: CremaErrorCode, options: CremaErrorOptions = 
 
 /** What CONFIG SET changes; a test says whether the node is full. */
 export class FakeTuning implements TuningDoor {
-  maxMemoryBytes: number;
+  maxMemoryBytes = 0;
+  evictionPolicy: TuningDoor["evictionPolicy"] = "none";
   limitKnown: Promise<void> = Promise.resolve();
   isFull = false;
-
-  constructor(maxMemoryBytes = 0) {
-    this.maxMemoryBytes = maxMemoryBytes;
-  }
 }
 
 export class FakeAdmin implements AdminDoor {

@@ -40,7 +40,7 @@ export interface RespFixtureOptions extends FakeDoorOptions {
 export async function openRespDoor(options: RespFixtureOptions = {}): Promise<RespDoorFixture> {
   const door = new FakeDoor(options);
   const admin = new FakeAdmin(options.voters);
-  const tuning = new FakeTuning(options.facts?.maxMemoryBytes);
+  const tuning = new FakeTuning();
   const log: LogLine[] = [];
   const write = (level: LogLine["level"]) => (fields: object, text: string) =>
     void log.push({ level, fields: fields as Record<string, unknown>, text });

@@ -1,6 +1,7 @@
 /**
  * What a node may hold, over all replicas on it, and what happens beyond: options made into numbers to act upon.
  */
+import { USES_MAX } from "../../cache/heat.ts";
 import type { Wanted } from "../../cache/victims.ts";
 import type { NodeOptions } from "../options.ts";
 
@@ -59,9 +60,9 @@ export class CapacityLimits {
     return this.limit.bytes !== Number.POSITIVE_INFINITY || this.limit.entries !== Number.POSITIVE_INFINITY;
   }
 
-  /** It matters which keys are in use. */
-  get needsUse(): boolean {
-    return this.idleTtlMs > 0 || (this.isLimited && this.policy !== "none");
+  /** How many uses of a key are told apart; 0: it does not matter which keys are in use. */
+  get usesMax(): number {
+    return this.isLimited || this.idleTtlMs > 0 ? USES_MAX[this.policy] : 0;
   }
 
   isOver({ bytes, entries }: Holding): boolean {

@@ -8,7 +8,7 @@
  */
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import type { CacheMachine } from "../../cache/cache-machine.ts";
-import { HeatMeter, USES_MAX } from "../../cache/heat.ts";
+import { HeatMeter } from "../../cache/heat.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../../cache/memory-cost.ts";
 import type { Query } from "../../cache/query.ts";
 import type { Calls } from "../../host/links/calls.ts";
@@ -69,8 +69,8 @@ export class Capacity {
   readonly held = new ShardHoldings();
   readonly #memory: MemoryRoom;
   readonly gate: GrowthGate;
-  /** For the machines of this node; null when it does not matter which keys are in use. */
-  readonly meter: HeatMeter | null;
+  /** For the machines of this node. */
+  readonly meter: HeatMeter;
   readonly #node: CapacitySurroundings;
   readonly #evictions: ShardEvictions;
   readonly #idle: IdleRemoval;
@@ -94,9 +94,9 @@ export class Capacity {
     const { clock, options, shards, calls } = node;
     this.#node = node;
     this.#limits = new CapacityLimits(options);
-    const { policy, idleTtlMs, needsUse } = this.limits;
+    const { idleTtlMs, usesMax } = this.limits;
     const nowMs = (): number => clock.nowMs();
-    this.meter = needsUse ? new HeatMeter(USES_MAX[policy], idleTtlMs > 0 ? nowMs : null) : null;
+    this.meter = new HeatMeter(usesMax, idleTtlMs > 0 ? nowMs : null);
     this.#memory = new MemoryRoom(node.memory, this.held, node.beside);
     this.gate = new GrowthGate(this.limits, this.held, this.#memory, nowMs);
     // A write may be too large for a node that is not full.
@@ -117,14 +117,12 @@ export class Capacity {
   }
 
   /**
-   * Holds up to `maxMemoryBytes` (0: as much as comes) from now on. A node that began without limits has not noted which keys are in use, so it
-   * removes none, but refuses writes. Settles when the leaders of its shards know whether they may let them grow, or do not answer.
+   * Keeps another limit, or by another policy, from now on. Keys whose use was not noted so far count as unused. Settles when the leaders of its
+   * shards know whether they may let them grow, or do not answer.
    */
-  async limitMemory(maxMemoryBytes: number): Promise<void> {
-    const { options } = this.#node;
-    const isNoted = new CapacityLimits(options).isLimited;
-    const evictionPolicy = isNoted ? options.evictionPolicy : "none";
-    this.#limits = new CapacityLimits({ ...options, maxMemoryBytes, evictionPolicy });
+  async changeLimits(changed: Pick<NodeOptions, "maxMemoryBytes" | "evictionPolicy">): Promise<void> {
+    this.#limits = new CapacityLimits({ ...this.#node.options, ...changed });
+    this.meter.usesMax = this.#limits.usesMax;
     this.gate.limits = this.#limits;
     this.#recount();
     await Promise.all([...this.#requests(false)].map(([leader, request]) => this.#ask(leader, request)));
@@ -148,6 +146,7 @@ export class Capacity {
 
   /** The replica of `shard` on this node has changed. Called for every applied entry. */
   changed(shard: ShardId, cache: CacheMachine): void {
+    if (!this.counts) return;
     this.#count(shard, cache);
     if (this.#checkScheduled || !this.limits.isOver(this.held)) return;
     this.#checkScheduled = true;
@@ -161,7 +160,7 @@ export class Capacity {
 
   /** A query was answered by a replica here that may not be the leader's. */
   readHere(shard: ShardId, query: Query): void {
-    if (this.meter !== null && this.#node.shards.group(shard)?.isLeader !== true)
+    if (this.meter.isNeeded && this.#node.shards.group(shard)?.isLeader !== true)
       this.#hints.note(shard, query);
   }
 
@@ -172,7 +171,7 @@ export class Capacity {
       this.#keepLimit();
     }
     if (this.limits.idleTtlMs > 0) this.#idle.sweep(this.#node.groups());
-    if (this.meter !== null) this.#sendHints();
+    if (this.meter.isNeeded) this.#sendHints();
   }
 
   counters(): Record<string, number> {

@@ -74,6 +74,7 @@ function setParameters(request: Request): void {
   const { settings, tuning } = request.client.services;
   const refusal = settings.apply(wanted);
   if (refusal !== null) request.refuse(refusal);
-  else if (wanted.has("maxmemory")) void tuning.limitKnown.then(() => request.ok());
+  else if (wanted.has("maxmemory") || wanted.has("maxmemory-policy"))
+    void tuning.limitKnown.then(() => request.ok());
   else request.ok();
 }

@@ -12,7 +12,7 @@ describe("the limits of a node", () => {
   it("are none by default, and then nothing is over, beyond or worth counting", () => {
     const none = limits({});
     expect(none.isLimited).toBe(false);
-    expect(none.needsUse).toBe(false);
+    expect(none.usesMax).toBe(0);
     expect(none.isOver({ bytes: 1e15, entries: 1e15 })).toBe(false);
     expect(none.isBeyondCeiling({ bytes: 1e15, entries: 1e15 }, { bytes: 1, entries: 1 })).toBe(false);
   });
@@ -62,12 +62,13 @@ describe("the limits of a node", () => {
   });
 
   it.each([
-    [{ maxEntries: 5 }, true],
-    [{ maxEntries: 5, evictionPolicy: "none" }, false],
-    [{ idleTtlMs: 1_000, evictionPolicy: "none" }, true],
-    [{ evictionPolicy: "lfu" }, false],
-  ] as const)("need to know of use only where somebody chooses by it: %j is %s", (options, needed) => {
-    expect(limits(options).needsUse).toBe(needed);
+    [{ maxEntries: 5 }, 1],
+    [{ maxEntries: 5, evictionPolicy: "lfu" }, 7],
+    [{ maxEntries: 5, evictionPolicy: "none" }, 0],
+    [{ idleTtlMs: 1_000, evictionPolicy: "none" }, 0],
+    [{ evictionPolicy: "lfu" }, 0],
+  ] as const)("count uses only where somebody chooses by them: %j counts up to %s", (options, uses) => {
+    expect(limits(options).usesMax).toBe(uses);
   });
 
   it.each([

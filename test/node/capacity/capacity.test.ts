@@ -348,13 +348,13 @@ test("a limit that comes while the node runs holds at once: writes are refused, 
   const { node } = member(cluster, 0);
   await cluster.settle(node.cache.put("key", "value"));
   expect(node.capacity.isFull).toBe(false);
-  await node.capacity.limitMemory(1);
+  await node.capacity.changeLimits({ maxMemoryBytes: 1, evictionPolicy: "none" });
   expect(node.capacity.isFull).toBe(true);
   await expect(cluster.settle(node.cache.put("another", "value"))).rejects.toMatchObject({
     code: "CREMA_CAPACITY",
   });
   expect(await cluster.settle(node.cache.get("key"))).toBe("value");
-  await node.capacity.limitMemory(0);
+  await node.capacity.changeLimits({ maxMemoryBytes: 0, evictionPolicy: "none" });
   expect(node.capacity.isFull).toBe(false);
   await cluster.settle(node.cache.put("another", "value"));
 });
@@ -374,9 +374,9 @@ test("the leaders of all shards obey a new limit of one member as soon as it is 
         ),
       ),
     );
-  await cluster.settle(capacity.limitMemory(1));
+  await cluster.settle(capacity.changeLimits({ maxMemoryBytes: 1, evictionPolicy: "none" }));
   expect(await outcomes()).toEqual(keys.map(() => "CREMA_CAPACITY"));
-  await cluster.settle(capacity.limitMemory(0));
+  await cluster.settle(capacity.changeLimits({ maxMemoryBytes: 0, evictionPolicy: "none" }));
   expect(await outcomes()).toEqual(keys.map(() => "written"));
 });
 
@@ -384,7 +384,25 @@ test("a node that notes which keys are in use removes them when its limit falls"
   const cluster = await clusterOf(78, 1, { maxMemoryBytes: 16 * 1024 * 1024 });
   const of = member(cluster, 0);
   for (let at = 0; at < 50; at++) await cluster.settle(of.node.cache.put(`key${at}`, "x".repeat(1_000)));
-  await of.node.capacity.limitMemory(20_000);
+  await of.node.capacity.changeLimits({ maxMemoryBytes: 20_000, evictionPolicy: "lru" });
   expect(await cluster.until(() => bytesOn(of) <= 20_000, 5_000)).toBe(true);
   expect(keysOn(of)).toBeGreaterThan(5);
+});
+
+test("nodes that began without limits and are told to evict keep what is used, and stay equal", async () => {
+  const cluster = await clusterOf(80, 3, {});
+  const { cache } = member(cluster, 0).node;
+  const value = "x".repeat(1_000);
+  const used = names("used", 5);
+  for (const key of used) await cluster.settle(cache.put(key, value));
+  for (const { node } of cluster.members)
+    await cluster.settle(node.capacity.changeLimits({ maxMemoryBytes: 60_000, evictionPolicy: "lfu" }));
+  for (const key of names("once", 200)) {
+    await cluster.settle(cache.put(key, value));
+    const found = await cluster.settle(Promise.all(used.map((each) => cache.consistentGet(each))));
+    expect(found).toEqual(used.map(() => value));
+  }
+  await cluster.run(1_000);
+  for (const of of cluster.members) expect(bytesOn(of)).toBeLessThanOrEqual(60_000);
+  expect(new Set(cluster.members.map(keysOn)).size).toBe(1);
 });

@@ -3,10 +3,11 @@ import { ServerSettings } from "../../../src/server/server-settings.ts";
 import { OK } from "../resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
 
-const use = useDoor({ facts: { maxMemoryBytes: 1_000, durable: true } });
+const use = useDoor({ facts: { durable: true } });
 
 describe("CONFIG", () => {
   test("GET tells what the node said about itself", async () => {
+    Object.assign(use.fixture.tuning, { maxMemoryBytes: 1_000, evictionPolicy: "lru" });
     expect(await use.ask("CONFIG GET maxmemory appendonly")).toEqual([
       "maxmemory",
       "1000",
@@ -17,14 +18,22 @@ describe("CONFIG", () => {
     expect(await use.ask("CONFIG GET databases")).toEqual(["databases", "16"]);
   });
 
-  test.each([
-    [{ maxMemoryBytes: 0, durable: false }, "noeviction"],
-    [{ maxMemoryBytes: 0, evictionPolicy: "lfu", durable: false }, "noeviction"],
-    [{ maxMemoryBytes: 1, evictionPolicy: "lru", durable: false }, "allkeys-lru"],
-    [{ maxMemoryBytes: 0, maxEntries: 5, evictionPolicy: "lfu", durable: false }, "allkeys-lfu"],
-    [{ maxMemoryBytes: 1, evictionPolicy: "none", durable: false }, "noeviction"],
-  ] as const)("calls the policy of %o as Redis does: %s", (facts, policy) => {
-    expect(new ServerSettings(facts, 1).get("maxmemory-policy")).toBe(policy);
+  test("SET changes what gives way at the limit, by Redis' names", async () => {
+    for (const [name, policy] of [
+      ["ALLKEYS-LRU", "lru"],
+      ["noeviction", "none"],
+      ["allkeys-lfu", "lfu"],
+    ] as const) {
+      expect(await use.ask(`CONFIG SET maxmemory-policy ${name}`)).toEqual(OK);
+      expect(use.fixture.tuning.evictionPolicy).toBe(policy);
+      expect(await use.ask("INFO memory")).toContain(`maxmemory_policy:${name.toLowerCase()}\r\n`);
+    }
+    expect(await use.ask("CONFIG SET maxmemory-policy volatile-ttl")).toEqual(
+      refusal(
+        "ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - argument(s) must be one of the following: allkeys-lru, allkeys-lfu, noeviction",
+      ),
+    );
+    expect(use.fixture.tuning.evictionPolicy).toBe("lfu");
   });
 
   test.each([
@@ -34,7 +43,7 @@ describe("CONFIG", () => {
     [{ durable: true, fsync: "never" }, "no"],
     [{ durable: false, fsync: "always" }, "no"],
   ] as const)("says when %o syncs: %s", (facts, policy) => {
-    expect(new ServerSettings({ maxMemoryBytes: 0, ...facts }, 1).get("appendfsync")).toBe(policy);
+    expect(new ServerSettings(facts, 1).get("appendfsync")).toBe(policy);
   });
 
   test("GET takes globs", async () => {

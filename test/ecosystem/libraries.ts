@@ -57,6 +57,8 @@ export const LIBRARIES: readonly Library[] = Object.freeze([
   { name: "@nest-lab/throttler-storage-redis", program: "nestjs-throttler.mjs", needs: NOTHING },
   { name: "@socket.io/redis-adapter", program: "socket.io-redis-adapter.mjs", needs: NOTHING },
   { name: "@socket.io/redis-streams-adapter", program: "redis-streams-adapter.mjs", needs: NOTHING },
+  { name: "@socket.io/redis-emitter", program: "socket.io-redis-emitter.mjs", needs: NOTHING },
+  { name: "@nestjs/microservices", program: "nestjs-microservices.mjs", needs: NOTHING },
   { name: "mqemitter-redis", program: "mqemitter-redis.mjs", needs: NOTHING },
   { name: "graphql-redis-subscriptions", program: "graphql-redis-subscriptions.mjs", needs: NOTHING },
 ]);

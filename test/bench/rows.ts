@@ -181,19 +181,19 @@ function direct(): readonly Row[] {
   });
 }
 
-/** Redis' other types. Elements are read after a hundred of them were stored under each of some keys. */
+/** Redis' other types, beside SET in the same minutes. Elements are read after a hundred of them were stored under each of some keys. */
 function collections(): readonly Row[] {
-  const writes = (["HSET", "LPUSH", "SADD", "ZADD", "XADD"] as const).flatMap((command) =>
-    [1, 16].map((pipeline) => {
-      const work = resp(command, 64, pipeline);
-      return against.redisWait(
-        `${command}, ${shapeText(64, pipeline)}`,
-        side("crema", work),
-        "redis",
-        work,
-        "with-batch",
-      );
-    }),
+  const writes = (["SET", "HSET", "LPUSH", "SADD and SREM", "ZADD INCR", "XADD"] as const).flatMap(
+    (command) =>
+      [1, 16].flatMap((pipeline): Row[] => {
+        const work = resp(command, 64, pipeline);
+        const name = `types: ${command}, ${shapeText(64, pipeline)}`;
+        const ours = side("crema", work);
+        return [
+          against.redisWait(name, ours, "redis", work, "with-batch"),
+          { name: `${name}, against Redis without WAIT`, figure: "rate", ours, peer: side("redis", work) },
+        ];
+      }),
   );
   const reads = (
     [
@@ -204,7 +204,7 @@ function collections(): readonly Row[] {
     [1, 16].map((pipeline): Row => {
       const work = { ...resp(command, 64, pipeline), data: { ...DEFAULT_DATA, keys: 1_600 } };
       return {
-        name: `${command}, ${shapeText(64, pipeline)}, against redis-server`,
+        name: `types: ${command}, ${shapeText(64, pipeline)}, against redis-server`,
         figure: "rate",
         ours: { ...side("crema", work), stored },
         peer: { ...side("redis", work), stored },

@@ -29,10 +29,14 @@ export function deedOf({ command, mayMiss, data }: RespWork): Deed {
       return one("any", (number) => ["HSET", keyText(number, "hash"), "field", value(number)]);
     case "LPUSH":
       return one("any", (number) => ["LPUSH", keyText(number, "list"), value(number)]);
-    case "SADD":
-      return one("any", (number) => ["SADD", keyText(number, "sadd"), value(number)]);
-    case "ZADD":
-      return one("any", (number) => ["ZADD", keyText(number, "zadd"), String(number), value(number)]);
+    // Requests come round again, and must change something each time: else Redis tells its replicas nothing, and WAIT is free.
+    case "SADD and SREM":
+      return {
+        requests: (number) => ["SADD", "SREM"].map((name) => [name, keyText(number, "sadd"), value(number)]),
+        replies: ["any", "any"],
+      };
+    case "ZADD INCR":
+      return one("any", (number) => ["ZADD", keyText(number, "zadd"), "INCR", "1", value(number)]);
     case "XADD":
       return one("any", (number) => ["XADD", keyText(number, "xadd"), "*", "field", value(number)]);
     case "RPUSH 100":

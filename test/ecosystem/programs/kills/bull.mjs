@@ -6,7 +6,7 @@ import { untilAllDone, work } from "./jobs.mjs";
 const patient = { maxRetriesPerRequest: null, enableReadyCheck: false };
 const [queue, worker] = hosts.map(
   (host) =>
-    new Queue("kills", {
+    new Queue("bull", {
       redis: { ...host, ...patient },
       prefix: "{bull}",
       settings: { stalledInterval: 5_000 },

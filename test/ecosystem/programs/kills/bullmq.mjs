@@ -10,8 +10,8 @@ const connect = () => {
   return cluster;
 };
 const prefix = "{bull}";
-const queue = new Queue("kills", { connection: connect(), prefix });
-const worker = new Worker("kills", (job) => work(job.data), {
+const queue = new Queue("bullmq", { connection: connect(), prefix });
+const worker = new Worker("bullmq", (job) => work(job.data), {
   connection: connect(),
   prefix,
   concurrency: 20,

@@ -85,7 +85,8 @@ describe("a client that tracks", () => {
   test("forgets everything before the answer to a write whose news do not come", async () => {
     await client.ask("CLIENT", "TRACKING", "ON");
     fixture.door.tellsChanges = false;
-    expect([await client.ask("SET", "a", "1"), await client.reply()]).toEqual([["invalidate", null], OK]);
+    expect(await client.ask("SET", "a", "1")).toEqual(["invalidate", null]);
+    expect(await client.reply()).toEqual(OK);
   });
 
   test("is still told of what it read before it asked for tracking again", async () => {

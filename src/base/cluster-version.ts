@@ -5,7 +5,7 @@
  * | version | first release | what it brought |
  * |---|---|---|
  * | 1 | 0.1.0 | everything that is not named below |
- * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases |
+ * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases; feeds for replicas of Redis |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -51,6 +51,8 @@ export const SINCE = Object.freeze({
   rateLimits: 2,
   /** Requests that say to which trace they belong. */
   tracing: 2,
+  /** Calls by which a node gathers keys and changes for a replica of Redis. */
+  feeds: 2,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

@@ -4,9 +4,11 @@
  *
  * This is the public face of the room. Nothing in it knows about Raft, sockets or clients.
  */
+
 import { assert } from "../base/assert.ts";
 import type { LogIndex, NodeId } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
+import { applyCommand } from "./apply-command.ts";
 import { type CacheOptions, resolveCacheOptions } from "./cache-options.ts";
 import { isLong } from "./calls/effort.ts";
 import type { Change, KeyNote } from "./change.ts";
@@ -15,6 +17,7 @@ import { ChunkSource } from "./chunk-source.ts";
 import type { Command, SessionCommand } from "./command.ts";
 import { type AnyCommandSpec, commandSpec } from "./command-table.ts";
 import type { EvictItem } from "./commands/evict.ts";
+import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
 import type { ExpiredFirst } from "./expired-first.ts";
 import type { ExpiryItem } from "./expiry-index.ts";
 import { type Growth, neverGrows } from "./growth.ts";
@@ -126,6 +129,7 @@ export class CacheMachine {
       const { revision } = shard;
       replies[at] = this.#applyOne(index, commands[at] as SessionCommand);
       if (shard.revision !== revision) this.#commandsChanging++;
+      if (shard.effects !== null) shard.effects.ended();
       if (this.waits.count !== 0) this.waits.serve();
     }
     this.#rehearsals.forget();
@@ -249,6 +253,18 @@ export class CacheMachine {
     this.#shard.onNote = listener;
   }
 
+  /** Tells `listener` the effects of all that is applied from now on. Answers how to stop. All listeners have the same `setting`. */
+  followEffects(setting: EffectSetting, listener: EffectListener): () => void {
+    const shard = this.#shard;
+    const recorder =
+      shard.effects instanceof EffectRecorder ? shard.effects : new EffectRecorder(shard, setting);
+    shard.effects = recorder;
+    recorder.listeners.add(listener);
+    return () => {
+      if (recorder.listeners.delete(listener) && recorder.listeners.size === 0) shard.effects = null;
+    };
+  }
+
   /** Revision of the last change; 0 before the first. */
   get revision(): number {
     return this.#shard.revision;
@@ -317,6 +333,11 @@ export class CacheMachine {
     return new ChunkSource(this.#shard, this.#transactions.records(), isPlain);
   }
 
+  /** Likewise, but a collection of any size is one record: for a reader in this process. */
+  beginWholeSnapshot(): ChunkSource {
+    return new ChunkSource(this.#shard, [], true, Number.POSITIVE_INFINITY);
+  }
+
   /**
    * Starts to receive a snapshot. Its `finish` replaces everything that this machine holds, including its
    * change history.
@@ -341,7 +362,7 @@ export class CacheMachine {
     if (known !== undefined) return known;
     const reply =
       shard.claimed.count === 0
-        ? spec.apply(shard, command, index)
+        ? applyCommand(spec, shard, command, index)
         : this.#transactions.take(sent.session, sent.sequence, command, index);
     session.remember(sent.sequence, reply);
     this.#commandsApplied++;
@@ -355,7 +376,7 @@ export class CacheMachine {
       if (command.type === "evict" && command.reason === "memory")
         this.#victims.keepPace(command.items.length);
       this.#commandsApplied++;
-      return spec.apply(this.#shard, command, index);
+      return applyCommand(spec, this.#shard, command, index);
     }
     const session = this.#shard.sessions.find(id);
     if (command.type !== "ask") {

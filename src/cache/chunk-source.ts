@@ -48,6 +48,7 @@ export class ChunkSource implements PreImageKeeper {
   readonly #scripts: readonly (readonly [name: string, source: string])[];
   readonly #libraries: readonly Library[];
   readonly #isPlain: boolean;
+  readonly #partBytes: number;
   readonly #walk: Generator<undefined, void>;
   #slice: SnapshotRecord[] = [];
   /** Bytes that the slice may still take. */
@@ -66,9 +67,15 @@ export class ChunkSource implements PreImageKeeper {
   #entriesDone = 0;
 
   /** `transactions`: what is to be told of them. `isPlain`: each record of an entry has whole members. */
-  constructor(shard: ShardState, transactions: readonly TransactionRecord[], isPlain: boolean) {
+  constructor(
+    shard: ShardState,
+    transactions: readonly TransactionRecord[],
+    isPlain: boolean,
+    partBytes = PART_BYTES,
+  ) {
     this.#shard = shard;
     this.#isPlain = isPlain;
+    this.#partBytes = partBytes;
     this.#transactions = transactions;
     this.#waits = shard.waits.records();
     this.#keyspace = shard.keyspace;
@@ -173,12 +180,12 @@ export class ChunkSource implements PreImageKeeper {
   /** Adds an entry, in parts if it is large. */
   *#addEntry(record: SnapshotEntry): Generator<undefined, void> {
     const { value } = record;
-    if (typeof value === "string" || bytesOf(value) <= PART_BYTES) {
+    if (typeof value === "string" || bytesOf(value) <= this.#partBytes) {
       if (this.#add(record)) yield;
       return;
     }
     let isFirst = true;
-    for (const part of collectionKindOf(value).split(value, PART_BYTES, this.#isPlain)) {
+    for (const part of collectionKindOf(value).split(value, this.#partBytes, this.#isPlain)) {
       if (this.#add(isFirst ? { ...record, value: part } : { type: "more", value: part })) yield;
       isFirst = false;
     }

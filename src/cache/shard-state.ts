@@ -10,6 +10,7 @@ import { Chance } from "./chance.ts";
 import { type Change, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
 import { type ClaimedKeys, NOTHING_CLAIMED } from "./claimed-keys.ts";
+import type { EffectNotes } from "./effects/effect-notes.ts";
 import type { HeatMeter } from "./heat.ts";
 import { Keyspace } from "./keyspace.ts";
 import { NOTHING_REHEARSED, type RehearsedCalls } from "./rehearsed-calls.ts";
@@ -56,6 +57,8 @@ export class ShardState {
   misses = 0;
   onChange: ((change: Change) => void) | null = null;
   onNote: ((key: string, note: KeyNote) => void) | null = null;
+  /** null: nobody follows what commands do. */
+  effects: EffectNotes | null = null;
   readonly keepers: PreImageKeeper[] = [];
   /** Set by whoever carries out transactions. */
   claimed: ClaimedKeys = NOTHING_CLAIMED;
@@ -174,6 +177,8 @@ export class ShardState {
   /** Changes when a present key expires; `NEVER_MS` for never. Not a change that watchers see. */
   setExpiry(key: string, entry: CacheEntry, expiresAtMs: number): void {
     if (this.keepers.length !== 0) this.#keep(key, entry);
+    if (this.effects !== null && this.keyspace.expiryOf(entry) !== expiresAtMs)
+      this.effects.changed(key, "update");
     this.keyspace.setExpiry(key, entry, expiresAtMs);
   }
 
@@ -196,6 +201,7 @@ export class ShardState {
 
   /** Removes every key of every database, in O(1): running snapshots keep the old keyspace. */
   clear(): void {
+    this.effects?.clearing(null);
     this.#record("clear", "", null);
     this.keyspace = new Keyspace();
   }
@@ -203,6 +209,7 @@ export class ShardState {
   /** Removes every key of one database. It takes as long as there are some, unless the shard has no others. */
   clearDatabase(database: number): void {
     const { keyspace } = this;
+    this.effects?.clearing(database);
     this.#record("clear", nameIn(database, ""), null);
     if (keyspace.sizeOf(database) === keyspace.size) {
       this.keyspace = new Keyspace();
@@ -254,6 +261,7 @@ export class ShardState {
   #record(type: Change["type"], key: string, value: string | null, event?: string): number {
     const revision = this.history.record(type, key, value, event);
     if (this.waits.count !== 0) this.waits.changed(type === "clear" ? null : key);
+    if (this.effects !== null) this.effects.changed(key, type);
     if (this.onChange !== null) this.onChange({ revision, type, key, value, event });
     return revision;
   }

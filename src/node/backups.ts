@@ -34,16 +34,21 @@ import type { Identity } from "../wire/handshake-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { BackupSource } from "./backup-source.ts";
 import type { BackupSink } from "./door.ts";
+import {
+  atReadBarrier,
+  BARRIER_TIMEOUT_MS,
+  isAboutLeader,
+  LEADER_POLL_MS,
+  noLeader,
+  notLeader,
+} from "./read-barrier.ts";
 import type { ShardService } from "./shard-service.ts";
 
 const METHOD_BACKUP = "node.backup-shard";
 /** Streams to readers at this node, and streams of shards led here: each of both. Half of what bulk streams may be. */
 export const BACKUP_STREAMS_MAX = 2;
-/** How long a leader is looked for, and a barrier waited for. */
-const BEGIN_TIMEOUT_MS = 5_000;
 /** For the leader to open its stream: dialling and a handshake. */
 const OPEN_TIMEOUT_MS = 10_000;
-const LEADER_POLL_MS = 50;
 
 export interface BackupParts {
   readonly self: NodeId;
@@ -92,7 +97,7 @@ export class Backups {
     if (this.#reading >= BACKUP_STREAMS_MAX) throw tooMany(this.#reading);
     this.#reading++;
     const counted = new CountingSink(sink);
-    const deadlineMs = this.#parts.clock.nowMs() + BEGIN_TIMEOUT_MS;
+    const deadlineMs = this.#parts.clock.nowMs() + BARRIER_TIMEOUT_MS;
     try {
       for (;;) {
         const failure = await this.#attempt(shard, counted, signal);
@@ -134,11 +139,7 @@ export class Backups {
   async #attempt(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<Error | null> {
     const leader = this.#parts.leaderOf(groupOfShard(shard));
     try {
-      if (leader === null) {
-        throw new CremaError("CREMA_NO_LEADER", `shard ${shard} has no leader that is known here`, {
-          retryable: true,
-        });
-      }
+      if (leader === null) throw noLeader(shard);
       if (leader === this.#parts.self) await this.#readHere(shard, sink, signal);
       else await this.#fetch(shard, leader, sink, signal);
       return null;
@@ -182,7 +183,7 @@ export class Backups {
       this.#awaited.set(ticket, awaited);
       signal.addEventListener("abort", onAbort);
       this.#parts.calls
-        .call(leader, METHOD_BACKUP, [shard, ticket], { timeoutMs: BEGIN_TIMEOUT_MS + OPEN_TIMEOUT_MS })
+        .call(leader, METHOD_BACKUP, [shard, ticket], { timeoutMs: BARRIER_TIMEOUT_MS + OPEN_TIMEOUT_MS })
         .catch((error: Error) => {
           // Once the stream is here, it says itself how it ends.
           if (!awaited.opened) awaited.end(error);
@@ -226,35 +227,13 @@ export class Backups {
   /** A snapshot of `shard` behind a read barrier. Rejects with CREMA_NOT_LEADER or CREMA_TIMEOUT. */
   #begin(shard: ShardId): Promise<BackupSource> {
     const { shards, clock } = this.#parts;
-    const group = shards.group(shard);
-    const refused = new CremaError("CREMA_NOT_LEADER", `this node does not lead shard ${shard}`, {
-      retryable: true,
-    });
-    if (group === undefined) return Promise.reject(refused);
-    return new Promise((resolve, reject) => {
-      let waiting = true;
-      const timer = clock.setTimer(BEGIN_TIMEOUT_MS, () => {
-        waiting = false;
-        reject(new CremaError("CREMA_TIMEOUT", `no quorum of shard ${shard} answered`, { retryable: true }));
-      });
-      const settle = (act: () => void): void => {
-        if (!waiting) return;
-        waiting = false;
-        timer.cancel();
-        act();
-      };
-      group.read({
-        granted: () =>
-          settle(() => {
-            const machine = shards.machine(shard);
-            const clusterId = this.#parts.clusterId();
-            if (machine === undefined || clusterId === null || !group.isReadyLeader) reject(refused);
-            else {
-              const moment = { clusterId, machineNowMs: group.machineClock.nowMs(), wallMs: clock.wallMs() };
-              resolve(new BackupSource(shard, machine.cache, moment));
-            }
-          }),
-        dropped: () => settle(() => reject(refused)),
+    return atReadBarrier(shards, clock, shard, ({ machineClock }, cache) => {
+      const clusterId = this.#parts.clusterId();
+      if (clusterId === null) throw notLeader(shard);
+      return new BackupSource(shard, cache, {
+        clusterId,
+        machineNowMs: machineClock.nowMs(),
+        wallMs: clock.wallMs(),
       });
     });
   }
@@ -298,12 +277,6 @@ function readRequest(params: unknown): { readonly shard: ShardId; readonly ticke
     throw new WireError("a request for a backup names a shard and a ticket", 0);
   }
   return { shard: shardId(shard), ticket: Number(ticket) };
-}
-
-/** A failure that another leader, or the same one a moment later, may not have. */
-function isAboutLeader(error: Error): boolean {
-  if (!(error instanceof CremaError)) return false;
-  return ["CREMA_NO_LEADER", "CREMA_NOT_LEADER", "CREMA_UNREACHABLE"].includes(error.code);
 }
 
 function tooMany(streams: number): CremaError {

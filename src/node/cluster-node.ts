@@ -40,6 +40,7 @@ import { ClusterView } from "./cluster-view.ts";
 import type { LeaveManner } from "./departure.ts";
 import type { LogLevel } from "./door.ts";
 import { ExpirySweep } from "./expiry-sweep.ts";
+import { Feeds } from "./feeds/feeds.ts";
 import { Forwarding } from "./forwarding.ts";
 import { KnownLeaders } from "./known-leaders.ts";
 import type { LeaderGossip } from "./leader-gossip.ts";
@@ -59,7 +60,7 @@ import { NodeEvents } from "./node-events.ts";
 import { openEventual } from "./node-eventual.ts";
 import { openGossip } from "./node-gossip.ts";
 import { openGroups } from "./node-groups.ts";
-import { linkIdentity, openLinks, openOwnAddress } from "./node-links.ts";
+import { linkIdentity, memberIdentity, openLinks, openOwnAddress } from "./node-links.ts";
 import { collectMetrics } from "./node-metrics.ts";
 import type { NodePorts } from "./node-ports.ts";
 import { openMessages, openRouter, openWatches } from "./node-requests.ts";
@@ -111,6 +112,7 @@ export class ClusterNode {
   readonly bulk: Bulk;
   readonly transfers: SnapshotTransfer;
   readonly backups: Backups;
+  readonly feeds: Feeds;
   readonly view: ClusterView;
   readonly moves = new ShardMoves(this);
   readonly lookout: Lookout;
@@ -244,6 +246,7 @@ export class ClusterNode {
     this.messageApi = new MessageApi(this.messages, this.version, clock);
     this.transfers = openTransfers(this, this.#background);
     this.backups = openBackups(this, this.#calls, this.#background);
+    this.feeds = new Feeds(this, this.#calls, this.#background);
     this.#membership = new Membership({
       node: this,
       ports,
@@ -351,17 +354,7 @@ export class ClusterNode {
   }
 
   identity(): MemberIdentity {
-    const { name, zone, weight } = this.options;
-    return {
-      nodeId: this.nodeId,
-      boot: this.boot,
-      address: this.address,
-      name: name === "" ? formatAddress(this.address) : name,
-      zone,
-      weight,
-      respPort: this.#respPort,
-      httpPort: this.#httpPort,
-    };
+    return memberIdentity(this, this.#respPort, this.#httpPort);
   }
 
   /** The doors for users are open at these ports (0 = closed). Before `start`. */
@@ -449,6 +442,7 @@ export class ClusterNode {
     this.portWatch.close();
     this.router.close();
     this.watches.close();
+    this.feeds.close();
     this.messageApi.close();
     this.messages.close();
     this.eventual.close();

@@ -19,6 +19,7 @@ import type {
 import type { RebalanceProgress } from "../cluster/rebalance-progress.ts";
 import type { RecoveryPlan } from "../cluster/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
+import type { Feed, FeedWishes } from "./feeds/feed.ts";
 
 /**
  * Order: the requests of one node to one shard are decided in the order they were asked, across retries and changes of
@@ -311,6 +312,8 @@ export interface AdminDoor {
   upgrade(by: string): Promise<UpgradePlan>;
   /** Writes the section of one shard, as `wire/backup-codec.ts` describes it. @see Backups.send */
   backupShard(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void>;
+  /** All keys and their changes, for a replica of Redis. @see Feeds.open */
+  openFeed(wishes: FeedWishes): Feed;
   /**
    * Stops or resumes moving replicas for the sake of balance; resolves once it is committed. What has begun is finished, and what
    * died is replaced all the same.

@@ -1,8 +1,9 @@
 /** Where a node is to be found, and how it speaks to others. */
-import type { Address } from "../base/address.ts";
+import { type Address, formatAddress } from "../base/address.ts";
 import type { ClusterVersion } from "../base/cluster-version.ts";
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
+import type { MemberIdentity } from "../cluster/cluster-map.ts";
 import { Calls } from "../host/links/calls.ts";
 import { PeerLinks } from "../host/links/peer-links.ts";
 import type { Clock } from "../host/ports.ts";
@@ -23,6 +24,25 @@ export interface ReachableMember {
   readonly clock: Clock;
   readonly version: ClusterVersion;
   readonly log: (level: LogLevel, message: string) => void;
+}
+
+/** As the cluster map lists it. */
+export function memberIdentity(
+  { nodeId, boot, address, options }: ReachableMember,
+  respPort: number,
+  httpPort: number,
+): MemberIdentity {
+  const { name, zone, weight } = options;
+  return {
+    nodeId,
+    boot,
+    address,
+    name: name === "" ? formatAddress(address) : name,
+    zone,
+    weight,
+    respPort,
+    httpPort,
+  };
 }
 
 export function openOwnAddress(

@@ -286,6 +286,7 @@ export class RunningNode {
       upgradePlan: () => Promise.resolve(this.node.control.upgrade.plan()),
       upgrade: (by) => this.upgrade(by),
       backupShard: (shard, sink, signal) => this.node.backups.send(shard, sink, signal),
+      openFeed: (wishes) => this.node.feeds.open(wishes),
       setRebalancePaused: (paused, by) => this.setRebalancePaused(paused, by),
       rebalanceStatus: () => this.node.rebalancing.status(),
       setExpiring: (isOn) => {

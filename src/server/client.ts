@@ -8,6 +8,7 @@ import type { CremaError } from "../base/errors.ts";
 import type { Denial, DenialContext } from "./access-log.ts";
 import type { PushedConnection } from "./messages/push-line.ts";
 import { Subscriber } from "./messages/subscriber.ts";
+import type { RedisReplica, ReplicaConnection, ReplicaWishes } from "./replicas/redis-replica.ts";
 import type { Request } from "./request.ts";
 import type { RespServices } from "./resp-services.ts";
 import { LOCAL_READS, type StartRule, StrictOrder } from "./start-rule.ts";
@@ -25,7 +26,7 @@ export type ReplyMode = "on" | "off" | "skip-next";
 export type PipelineOrder = "shard" | "strict";
 
 /** What commands may ask of the connection that a client came on. */
-export interface ClientConnection extends PushedConnection {
+export interface ClientConnection extends PushedConnection, ReplicaConnection {
   /** host:port of the other end. */
   readonly remoteAddress: string;
   /** host:port of this end. */
@@ -80,6 +81,9 @@ export class Client {
   waitingRequest: Pick<Request, "spec" | "args"> | null = null;
   /** What CLIENT UNBLOCK has it told if nothing came for it; null: that its time is over. */
   unblockedWith: string | null = null;
+  /** What it gets since SYNC or PSYNC; null: it is no replica. */
+  replica: RedisReplica | null = null;
+  readonly replicaWishes: ReplicaWishes = { knowsMarks: false, wantsFileOnly: false, host: null, port: 0 };
   hasLeft = false;
   #tracking: ClientTracking | null = null;
   /** Who it came as; nobody, who may do nothing, before it has said so. */
@@ -100,6 +104,12 @@ export class Client {
   /** Who keeps what it reads has to have what the shard had when changes began to be told. */
   get consistency(): Consistency {
     return this.#tracking === null ? this.#consistency : "linearizable";
+  }
+
+  /** As CLIENT LIST and CLIENT KILL call it. */
+  get type(): "normal" | "pubsub" | "replica" {
+    if (this.replica !== null) return "replica";
+    return this.subscriber?.isListening === true ? "pubsub" : "normal";
   }
 
   get order(): PipelineOrder {
@@ -151,6 +161,7 @@ export class Client {
   /** It has gone, or is about to: nothing is sent to it any more that it does not wait for. */
   leave(): void {
     this.hasLeft = true;
+    this.replica?.close();
     this.waiting?.leave();
     this.waiting = null;
     this.waitingRequest = null;
@@ -210,7 +221,7 @@ export class Client {
     const listens = subscriber?.isListening === true;
     const inMulti = this.transaction !== null;
     const flags =
-      `${inMulti ? "x" : ""}${listens ? "P" : ""}${trackingFlags(tracking)}${this.waiting === null ? "" : "b"}${this.consistency === "local" ? "r" : ""}${this.noEvict ? "e" : ""}` ||
+      `${this.replica === null ? "" : "S"}${inMulti ? "x" : ""}${listens ? "P" : ""}${trackingFlags(tracking)}${this.waiting === null ? "" : "b"}${this.consistency === "local" ? "r" : ""}${this.noEvict ? "e" : ""}` ||
       "N";
     const topics = `sub=${subscriber?.count("channel") ?? 0} psub=${subscriber?.count("pattern") ?? 0} ssub=${subscriber?.count("shard-channel") ?? 0}`;
     return (

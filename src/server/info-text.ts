@@ -48,6 +48,19 @@ export function infoText(
   return texts.join("\r\n");
 }
 
+/** The replicas of Redis that are connected here. */
+function replicaFields({ clients }: RespServices): readonly Field[] {
+  const lines: string[] = [];
+  for (const { replica, replicaWishes, connection } of clients.values()) {
+    if (replica === null) continue;
+    const host = replicaWishes.host ?? connection.remoteAddress.replace(/:\d+$/, "");
+    const state = replica.state === "online" ? "online" : "send_bulk";
+    const lag = Math.floor((performance.now() - replica.heardAtMs) / 1_000);
+    lines.push(`ip=${host},port=${replicaWishes.port},state=${state},offset=${replica.offset},lag=${lag}`);
+  }
+  return [["connected_slaves", lines.length], ...lines.map((line, at): Field => [`slave${at}`, line])];
+}
+
 function fieldsOf(
   section: InfoSection,
   services: RespServices,
@@ -77,11 +90,11 @@ function fieldsOf(
     case "stats":
       return statsFields(services);
     case "replication":
-      // Each node takes writes for every shard; where the replicas are is the business of `crema status`. The offset
+      // Each node takes writes for every shard; where the replicas of those are is the business of `crema status`. The offset
       // counts the commands that those on this node have applied.
       return [
         ["role", "master"],
-        ["connected_slaves", 0],
+        ...replicaFields(services),
         ["master_repl_offset", services.admin.metrics().counters.cache_commands_applied_total ?? 0],
       ];
     case "cpu":

@@ -37,6 +37,10 @@ export class Monitors {
     return this.#clients.size;
   }
 
+  has(client: Watcher): boolean {
+    return this.#clients.has(client);
+  }
+
   add(client: Watcher): void {
     this.#clients.add(client);
   }

@@ -68,6 +68,8 @@ export class RespConnection implements RequestHandler, ClientConnection {
   #unsentBytes = 0;
   /** What is written in part; nothing may be written behind it. */
   #longAnswer: LongAnswer | null = null;
+  /** Who has more to write once the client has read. */
+  #awaitingRoom: (() => void)[] = [];
   #pendingBytes = 0;
   #arrivedMs = 0;
   #reading = true;
@@ -175,6 +177,13 @@ export class RespConnection implements RequestHandler, ClientConnection {
     this.#owner.flushSoon(this);
   }
 
+  drained(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#socketFull) this.#awaitingRoom.push(resolve);
+      else resolve();
+    });
+  }
+
   brokenBy({ entry }: Request, error: unknown): CremaError {
     const command = entry.spec.name;
     this.#owner.logger.error({ client: this.client.id, command, error }, "a command failed");
@@ -275,6 +284,8 @@ export class RespConnection implements RequestHandler, ClientConnection {
     }
     if (this.#longAnswer !== null && !this.#socketFull) this.#goOn();
     if (!this.outputFull) this.#queue.beginTurn();
+    if (this.#awaitingRoom.length > 0 && !this.#socketFull)
+      for (const goOn of this.#awaitingRoom.splice(0)) goOn();
     this.#regulate();
     if (this.#finishing && this.#queue.size === 0 && this.#writer.length === 0 && !this.#hasMore) this.#end();
   }

@@ -180,6 +180,7 @@ class RespDoor implements RespServer, ConnectionOwner, TlsHandler {
       latency,
       times: new CommandTimes(),
       monitors: new Monitors(),
+      logger: options.logger,
       clients: this.#clients,
       requestTimeoutMs,
       pipelineOrder: options.pipelineOrder ?? "shard",

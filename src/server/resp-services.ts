@@ -11,6 +11,7 @@ import type { CommandTable } from "./command-table.ts";
 import type { CommandTimes } from "./command-times.ts";
 import type { KnownScripts } from "./known-scripts.ts";
 import type { LatencyEvents } from "./latency-events.ts";
+import type { Logger } from "./logger.ts";
 import type { MessageTexts } from "./messages/message-texts.ts";
 import type { PushLimits } from "./messages/push-line.ts";
 import type { Monitors } from "./monitors.ts";
@@ -46,6 +47,7 @@ export interface RespServices {
   readonly latency: LatencyEvents;
   readonly times: CommandTimes;
   readonly monitors: Monitors;
+  readonly logger: Logger;
   /** Connected clients by id, oldest first. */
   readonly clients: ReadonlyMap<number, Client>;
   /** One deadline for everything a request sets in motion. */

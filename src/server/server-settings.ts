@@ -8,6 +8,7 @@ import { SLOW_REQUESTS_KEPT_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { keyspaceFlags } from "../node/keyspace-flags.ts";
 import { EncodingSettings } from "./encoding-settings.ts";
 import { isNamePattern, namePattern } from "./name-pattern.ts";
+import { ReplicaSettings } from "./replicas/replica-settings.ts";
 import { SlowLog } from "./slow-log.ts";
 import type { TuningDoor } from "./vocabulary.ts";
 
@@ -65,6 +66,7 @@ export class ServerSettings {
   /** Connections beyond this are refused. */
   maxClients: number;
   readonly encodings = new EncodingSettings();
+  readonly replicas = new ReplicaSettings();
   readonly #clientsPossible: number;
   readonly #fixed: ReadonlyMap<string, string>;
   readonly #changeable: ReadonlyMap<string, Changeable>;
@@ -100,6 +102,17 @@ export class ServerSettings {
           get: () => (Number.isFinite(latency.thresholdMs) ? latency.thresholdMs : 0),
           set: (ms) => {
             latency.thresholdMs = ms || Number.POSITIVE_INFINITY;
+          },
+        },
+      ],
+      [
+        "repl-ping-replica-period",
+        {
+          least: 1,
+          most: Number.MAX_SAFE_INTEGER,
+          get: () => this.replicas.pingSeconds,
+          set: (seconds) => {
+            this.replicas.pingSeconds = seconds;
           },
         },
       ],
@@ -147,6 +160,17 @@ export class ServerSettings {
             keyspaceEvents.flags = flags;
           },
           refusal: "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
+        },
+      ],
+      [
+        "lazyfree-lazy-server-del",
+        {
+          get: () => (this.replicas.unlinks ? "yes" : "no"),
+          read: (word) => (/^(?:yes|no)$/i.test(word) ? word.toLowerCase() : null),
+          set: (word) => {
+            this.replicas.unlinks = word === "yes";
+          },
+          refusal: "argument must be 'yes' or 'no'",
         },
       ],
       [

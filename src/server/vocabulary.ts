@@ -24,4 +24,5 @@ export type {
   WaitingCall,
 } from "../node/door.ts";
 export { NO_TURN_NOTES, type TurnNotes } from "../node/door.ts";
+export type { Feed } from "../node/feeds/feed.ts";
 export { NO_REQUEST_NOTES, type RequestNotes } from "../node/request-log.ts";

@@ -432,6 +432,10 @@ export class FakeAdmin implements AdminDoor {
   expires = true;
   reloads = 0;
 
+  openFeed(): never {
+    throw new CremaError("CREMA_NOT_READY", "there is no cluster behind this door");
+  }
+
   setExpiring(isOn: boolean): void {
     this.expires = isOn;
   }

@@ -17,6 +17,8 @@ const SHORT_BYTES_MAX = 8_192;
 /** So many texts are worth pages of their own. */
 const MANY_TEXTS = 256;
 
+const PIECE_BYTES = 16 * 1024;
+
 export class TextList {
   /** Packed texts, if one page holds them. */
   #texts: string | TextPages = "";
@@ -86,6 +88,11 @@ export class TextList {
   /** The texts from `first` to `last`, both included: 0 .. size-1. */
   range(first: number, last: number): string[] {
     return this.#open().range(first, last);
+  }
+
+  /** All texts, some hundreds at a time. */
+  *inPieces(): Generator<readonly string[], void> {
+    for (const part of this.#open().split(PIECE_BYTES)) yield part.range(0, part.size - 1);
   }
 
   /** Removes all texts but those from `first` to `last`, both included: 0 .. size-1. All if `first` is greater. */

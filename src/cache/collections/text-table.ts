@@ -116,6 +116,18 @@ export class TextTable {
     return texts;
   }
 
+  /** All members with their values, some hundreds at a time. */
+  *inPieces(): Generator<readonly string[], void> {
+    const members = this.#members;
+    const pages = typeof members === "string" ? 1 : members.pageCount;
+    for (let at = 0; at < pages; at += PAGES_PER_PIECE) {
+      const texts: string[] = [];
+      if (typeof members === "string") this.collect(texts, "both");
+      else members.collect(texts, "both", at, Math.min(at + PAGES_PER_PIECE, pages));
+      yield texts;
+    }
+  }
+
   /** Some member with its value, each as likely as the others. Not of an empty table. */
   draw(random: Random): readonly string[] {
     if (typeof this.#members !== "string") return this.#members.draw(random);

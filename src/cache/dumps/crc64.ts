@@ -22,18 +22,35 @@ export function crc64(text: string): string {
 }
 
 export function* crc64InPieces(text: string): Work<string> {
-  let high = 0;
-  let low = 0;
+  const checksum = new Crc64();
   for (let from = 0; from < text.length; from += PIECE_BYTES) {
-    const end = Math.min(from + PIECE_BYTES, text.length);
-    for (let at = from; at < end; at++) {
+    checksum.add(text.slice(from, from + PIECE_BYTES));
+    yield;
+  }
+  return checksum.text;
+}
+
+/** Of texts that come one after the other. */
+export class Crc64 {
+  #high = 0;
+  #low = 0;
+
+  /** As {@link crc64} answers it. */
+  get text(): string {
+    return littleEndian(this.#low) + littleEndian(this.#high);
+  }
+
+  add(text: string): void {
+    let high = this.#high;
+    let low = this.#low;
+    for (let at = 0; at < text.length; at++) {
       const byte = (low ^ text.charCodeAt(at)) & 0xff;
       low = ((low >>> 8) | (high << 24)) ^ (LOW[byte] as number);
       high = (high >>> 8) ^ (HIGH[byte] as number);
     }
-    yield;
+    this.#high = high;
+    this.#low = low;
   }
-  return littleEndian(low) + littleEndian(high);
 }
 
 function littleEndian(word: number): string {

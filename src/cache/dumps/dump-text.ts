@@ -6,6 +6,7 @@ import { parseDouble } from "../calls/arguments.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import { Stream } from "../collections/stream.ts";
 import { TextList } from "../collections/text-list.ts";
+import type { TextTable } from "../collections/text-table.ts";
 import type { StoredValue } from "../value-table.ts";
 import { hashKind } from "../values/hash.ts";
 import { setKind } from "../values/set.ts";
@@ -90,29 +91,48 @@ export function* restoringFrom(dump: string): Work<Restored> {
 }
 
 function* bodyOf(value: StoredValue): Work<string> {
-  if (typeof value === "string") return String.fromCharCode(STRING) + stringText(value);
-  if (value instanceof Stream) return String.fromCharCode(STREAM) + (yield* streamText(value));
-  if (value instanceof SortedSet) {
-    const { names, scores } = yield* value.range(0, value.size);
-    const told = yield* joined(names, (name, at) => stringText(name) + doubleText(scores[at] as number));
-    return String.fromCharCode(SORTED_SET) + lengthText(value.size) + told;
-  }
-  const isList = value instanceof TextList;
-  const kind = isList ? LIST : hashKind.is(value) ? HASH : SET;
-  const texts = isList ? value.range(0, value.size - 1) : yield* value.collecting("both");
-  return String.fromCharCode(kind) + lengthText(value.size) + (yield* joined(texts, stringText));
-}
-
-function* joined(texts: readonly string[], told: (text: string, at: number) => string): Work<string> {
-  let all = "";
-  for (let from = 0; from < texts.length; from += PIECE_MEMBERS) {
-    all += texts
-      .slice(from, from + PIECE_MEMBERS)
-      .map((text, at) => told(text, from + at))
-      .join("");
+  let body = kindText(value);
+  for (const piece of valuePieces(value)) {
+    body += piece;
     yield;
   }
-  return all;
+  return body;
+}
+
+/** The byte that tells what kind of value follows. */
+export function kindText(value: StoredValue): string {
+  if (typeof value === "string") return String.fromCharCode(STRING);
+  if (value instanceof Stream) return String.fromCharCode(STREAM);
+  if (value instanceof SortedSet) return String.fromCharCode(SORTED_SET);
+  return String.fromCharCode(value instanceof TextList ? LIST : hashKind.is(value) ? HASH : SET);
+}
+
+/** What follows that byte, in pieces that take a millisecond at most. An empty one only marks a pause. `value` must not change meanwhile. */
+export function* valuePieces(value: StoredValue): Generator<string, void> {
+  if (typeof value === "string") {
+    yield stringText(value);
+  } else if (value instanceof Stream) {
+    const work = streamText(value);
+    let step = work.next();
+    for (; step.done !== true; step = work.next()) yield "";
+    yield step.value;
+  } else {
+    yield lengthText(value.size);
+    yield* value instanceof SortedSet ? scoredPieces(value) : textPieces(value);
+  }
+}
+
+function* scoredPieces(set: SortedSet): Generator<string, void> {
+  for (let from = 0; from < set.size; from += PIECE_MEMBERS) {
+    const texts: string[] = [];
+    const end = Math.min(from + PIECE_MEMBERS, set.size);
+    set.visit(from, end, (name, score) => texts.push(stringText(name), doubleText(score)));
+    yield texts.join("");
+  }
+}
+
+function* textPieces(value: TextList | TextTable): Generator<string, void> {
+  for (const texts of value.inPieces()) yield texts.map(stringText).join("");
 }
 
 function isWork(value: StoredValue | Work<StoredValue> | undefined): value is Work<StoredValue> {

@@ -6,7 +6,11 @@ import { sealed, unsealed } from "./dump-seal.ts";
 const LIBRARY = 245;
 
 export function dumpOfLibraries(sources: readonly string[]): string {
-  return sealed(sources.map((source) => String.fromCharCode(LIBRARY) + stringText(source)).join(""));
+  return sealed(sources.map(libraryText).join(""));
+}
+
+export function libraryText(source: string): string {
+  return String.fromCharCode(LIBRARY) + stringText(source);
 }
 
 /** null: no dump of libraries, or changed on its way. */

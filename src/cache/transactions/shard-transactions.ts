@@ -3,9 +3,11 @@
  * was decided here and is not done everywhere yet. All of it is state that replicas share, moved by log entries alone.
  * @see docs/decisions/0033-transactions.md for why nothing is lost, done twice or seen by half
  */
+
 import { assert } from "../../base/assert.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { LateResult } from "../../base/late-result.ts";
+import { applyCommand } from "../apply-command.ts";
 import type { Command } from "../command.ts";
 import { commandSpec } from "../command-table.ts";
 import type { WaitingCalls } from "../rehearsals.ts";
@@ -249,7 +251,7 @@ export class ShardTransactions implements WaitingCalls {
     if (command.type === "commit") return this.#commit(session, sequence, command, index);
     const spec = commandSpec(command);
     assert(spec.applied !== "staged", "a staged command is carried out here", { type: command.type });
-    return spec.apply(this.#shard, command, index);
+    return applyCommand(spec, this.#shard, command, index);
   }
 
   #commit(session: number, sequence: number, command: CommitCommand, index: number): Reply {

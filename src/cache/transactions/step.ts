@@ -5,6 +5,7 @@
 import { assert } from "../../base/assert.ts";
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import { listFor } from "../../base/short-list.ts";
+import { applyCommand } from "../apply-command.ts";
 import { callSpec } from "../calls/call-table.ts";
 import { CommandIndex } from "../command-index.ts";
 import type { CommandOf, CommandSpec, Payload } from "../command-spec.ts";
@@ -119,7 +120,7 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
 
 /** Does one step. What it asks is answered at machine time. */
 export function runStep(asked: Asked, { command, query }: Step, index: number): Reply {
-  if (command !== null) return commands.of(command).apply(asked.shard, command, index);
+  if (command !== null) return applyCommand(commands.of(command), asked.shard, command, index);
   if (query === null) return null;
   const reply = querySpec(query).answer(asked, query, null);
   assert(!(reply instanceof ExpiredFirst), "at machine time nothing is left to expire first");

@@ -59,7 +59,7 @@ export class Waits implements WaitLine {
     const { waits } = spec;
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
     const call = new ShardCall(this.#shard, { args, atMs }, true);
-    const answer = spec.run(call);
+    const answer = this.#run(spec, call);
     if (answer !== null) return answer;
     const sinceMs = this.#shard.machineTimeMs;
     const kept = waits.kept?.(call) ?? args;
@@ -163,7 +163,8 @@ export class Waits implements WaitLine {
         keyPositions(waiter.spec, args).some((at) => claimed.has(args[at] as string))
       )
         return false;
-      const answer = waiter.spec.run(call);
+      const answer = this.#run(waiter.spec, call);
+      this.#shard.effects?.ended();
       if (answer === null) continue;
       this.#remove(waiter);
       this.served++;
@@ -171,6 +172,13 @@ export class Waits implements WaitLine {
       this.#answered.set(nameOf(record.owner, record.ticket), { ...record, answer });
     }
     return true;
+  }
+
+  #run(spec: CallSpec, call: ShardCall): Reply {
+    const answer = spec.run(call);
+    const command = { type: "call", args: call.args };
+    this.#shard.effects?.applied(command, answer);
+    return answer;
   }
 
   /** What `waiter` asks of `key` now. */
@@ -196,12 +204,14 @@ export class Waits implements WaitLine {
     for (const record of [...ended].reverse()) {
       if (record === undefined) continue;
       const { args, answer } = record;
-      if (typeof answer === "string")
+      if (typeof answer === "string") {
         waitingOf(args)?.moveBack?.(new ShardCall(this.#shard, { args }, true), answer);
+        this.#shard.effects?.applied(null, null);
+      }
       const undo = undoing(args, answer);
       const spec = undo === null ? null : checkedCall(undo);
       if (undo === null || spec === null || spec instanceof Fault) continue;
-      spec.run(new ShardCall(this.#shard, { args: undo }, true));
+      this.#run(spec, new ShardCall(this.#shard, { args: undo }, true));
     }
   }
 

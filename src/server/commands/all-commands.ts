@@ -32,5 +32,6 @@ export {
   SUNSUBSCRIBE,
   UNSUBSCRIBE,
 } from "./subscribe.ts";
+export { PSYNC, REPLCONF, SYNC } from "./sync.ts";
 export { WAIT } from "./wait.ts";
 export { UNWATCH, WATCH } from "./watch.ts";

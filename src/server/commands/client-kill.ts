@@ -62,10 +62,7 @@ function readOptions({ args, client, client: { services } }: Request): readonly 
       case "type": {
         const type = value.toLowerCase();
         if (!TYPES.includes(type)) return `ERR Unknown client type '${value}'`;
-        // There are no connections between nodes here.
-        conditions.push(
-          ({ subscriber }) => type === (subscriber?.isListening === true ? "pubsub" : "normal"),
-        );
+        conditions.push((other) => other.type === (type === "slave" ? "replica" : type));
         break;
       }
       case "user":

@@ -123,9 +123,7 @@ function listClients(request: Request): void {
       request.refuse(`ERR Unknown client type '${first}'`);
       return;
     }
-    if (type === "pubsub" || type === "normal")
-      listed = listed.filter(({ subscriber }) => (subscriber?.isListening === true) === (type === "pubsub"));
-    else listed = [];
+    listed = listed.filter((client) => client.type === (type === "slave" ? "replica" : type));
   } else if (option?.toUpperCase() === "ID" && first !== undefined) {
     const ids = new Set([first, ...more].map(parseInteger));
     if (ids.has(null)) {

@@ -1,0 +1,15 @@
+import type { CommandSpec } from "./command-spec.ts";
+import type { Reply } from "./reply.ts";
+import type { ShardState } from "./shard-state.ts";
+
+/** Applies a command by its declaration. Whoever follows the effects learns which command had them. */
+export function applyCommand<Some extends { readonly type: string }>(
+  spec: CommandSpec<Some>,
+  shard: ShardState,
+  command: Some,
+  index: number,
+): Reply {
+  const reply = spec.apply(shard, command, index);
+  if (shard.effects !== null) shard.effects.applied(command, reply);
+  return reply;
+}

@@ -1,0 +1,20 @@
+/** A feed as its reader sees it: all keys of the cluster, and then what changes. */
+
+export interface FeedWishes {
+  /** Else the file is all. */
+  readonly withEffects: boolean;
+  /** Something is missing from what follows, or would be. Called once at most, and not after `close`. */
+  readonly onFailed: (error: Error) => void;
+}
+
+/** What a door asks of a feed. After a failure nothing more comes. */
+export interface Feed {
+  /** False once it has failed, or was closed. */
+  readonly isOpen: boolean;
+  /** In pieces. It holds every write that was acknowledged before it was begun. */
+  file(): AsyncIterable<string>;
+  /** Once the file is read: a stream from each node that feeds, as `feed-backlog.ts` describes it. A shard's effects are all in one. */
+  effects(): readonly AsyncIterable<Uint8Array>[];
+  /** Idempotent. */
+  close(): void;
+}

@@ -1,0 +1,121 @@
+/** SYNC, PSYNC and REPLCONF: how a redis-server becomes a replica of the cluster, and `redis-cli --rdb` gets a file. */
+import { SINCE } from "../../base/cluster-version.ts";
+import { type CommandSpec, keylessSpec } from "../../redis/command-spec.ts";
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../redis/error-text.ts";
+import { parseInteger } from "../../redis/number-arguments.ts";
+import { RedisReplica, type ReplicaWishes } from "../replicas/redis-replica.ts";
+import type { Request } from "../request.ts";
+
+const NOT_IN_MULTI = "ERR Command not allowed inside a transaction";
+const HOST = /^[\w.:%-]{1,255}$/;
+
+export const SYNC = syncSpec("sync", 1, "");
+export const PSYNC = syncSpec("psync", -3, "replicationid offset:integer");
+
+export const REPLCONF = keylessSpec<Request>({
+  name: "replconf",
+  arity: -1,
+  flags: ["admin", "noscript", "loading", "stale"],
+  family: "connection",
+  order: "free",
+  group: "server",
+  syntax: "[option value [option value ...]]",
+  summary: "An internal command for configuring the replication stream.",
+  refusedInMulti: () => NOT_IN_MULTI,
+  run(request) {
+    const { args, client } = request;
+    if (args[1]?.toLowerCase() === "ack") {
+      client.replica?.acknowledged(Number(parseInteger(args[2] ?? "") ?? 0));
+      request.silent = true;
+      request.ok();
+      return;
+    }
+    let refusal = args.length % 2 === 0 ? SYNTAX_ERROR : null;
+    for (let at = 1; at < args.length; at += 2)
+      refusal ??= takeWish(client.replicaWishes, request.arg(at), request.arg(at + 1));
+    if (refusal === null) request.ok();
+    else request.refuse(refusal);
+  },
+});
+
+/** Answers why not; null: it is taken. */
+function takeWish(wishes: ReplicaWishes, option: string, value: string): string | null {
+  switch (option.toLowerCase()) {
+    case "capa":
+      wishes.knowsMarks ||= value.toLowerCase() === "eof";
+      return null;
+    case "listening-port": {
+      const port = parseInteger(value);
+      if (port === null || port < 0 || port > 65_535) return NOT_AN_INTEGER;
+      wishes.port = Number(port);
+      return null;
+    }
+    case "ip-address":
+      if (!HOST.test(value)) return "ERR REPLCONF ip-address is no name of a host";
+      wishes.host = value;
+      return null;
+    case "rdb-only":
+      if (value !== "0" && value !== "1") return NOT_AN_INTEGER;
+      wishes.wantsFileOnly = value === "1";
+      return null;
+    default:
+      return `ERR Unrecognized REPLCONF option: ${option.slice(0, 64)}`;
+  }
+}
+
+function syncSpec(name: string, arity: number, syntax: string): CommandSpec<Request> {
+  return keylessSpec<Request>({
+    name,
+    arity,
+    flags: ["admin", "noscript"],
+    family: "server",
+    order: "alone",
+    group: "server",
+    syntax,
+    summary: "Sends all keys of the cluster, and then every change, as Redis does to a replica.",
+    since: SINCE.feeds,
+    refusedInMulti: () => NOT_IN_MULTI,
+    run(request) {
+      const refusal = refusalOf(request);
+      if (refusal === null) attach(request);
+      else request.refuse(refusal);
+    },
+  });
+}
+
+function refusalOf({ client }: Request): string | null {
+  const { user, connection, replica } = client;
+  if (!user.mayReadAll) {
+    client.noteDenial({ reason: "key", object: "*", username: user.name });
+    return "NOPERM No permissions to access a key: a replica reads all of them";
+  }
+  if (replica !== null) return "ERR this client is a replica already";
+  if (client.subscriber !== null || client.tracking !== null || client.services.monitors.has(client))
+    return "ERR SYNC and PSYNC are invalid for a client that is sent anything else";
+  return connection.outputBytes > 0 ? "ERR SYNC and PSYNC are invalid with pending output" : null;
+}
+
+function attach(request: Request): void {
+  const { client } = request;
+  const { admin, settings, logger } = client.services;
+  client.replica = new RedisReplica({
+    connection: client.connection,
+    admin,
+    settings: settings.replicas,
+    logger,
+    wishes: { ...client.replicaWishes },
+    request: {
+      isPartial: request.spec.name === "psync",
+      accept() {
+        // It would take answers for commands.
+        client.replyMode = "off";
+        request.silent = true;
+        request.ok();
+      },
+      refuse(text) {
+        client.replica = null;
+        request.refuse(text);
+      },
+    },
+  });
+}

@@ -56,6 +56,8 @@ export const FAULT_KINDS = [
   "shortage",
   // What programs do that share locks.
   "locks",
+  // Replicas of Redis that follow the cluster.
+  "feeds",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -14,6 +14,7 @@ import { CLOCK_DRIFT_MAX, CLOCK_FAULTS } from "./faults/clock-faults.ts";
 import { CollectionBooks, collectionFaults } from "./faults/collection-faults.ts";
 import { diskFaults } from "./faults/disk-faults.ts";
 import type { Fault } from "./faults/fault.ts";
+import { FeedBooks, feedFaults } from "./faults/feed-faults.ts";
 import { FLEET_FAULTS } from "./faults/fleet-faults.ts";
 import { founderFaults } from "./faults/founder-faults.ts";
 import { LoadBooks, loadFaults } from "./faults/load-faults.ts";
@@ -61,6 +62,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "locks",
   "waiting",
   "streams",
+  "feeds",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
@@ -89,6 +91,7 @@ class Run {
   readonly #transactions = new TransactionBooks(() => this.#fleet.nowMs);
   readonly #collections = new CollectionBooks();
   readonly #locks = new LockBooks();
+  readonly #feeds = new FeedBooks();
   readonly #waiting = new WaitingBooks();
   readonly #streams = new StreamBooks(() => this.#fleet.nowMs);
   /** null: nodes hold whatever comes. */
@@ -264,6 +267,8 @@ class Run {
     const wrong = ended ? await reckoning : "the reading back does not end";
     if (this.#locks.wrong !== null)
       this.#judge.fail("locks", "a lock has one holder at a time", this.#locks.wrong, []);
+    if (this.#feeds.wrong !== null)
+      this.#judge.fail("feeds", "a replica of Redis is told each write once", this.#feeds.wrong, []);
     if (wrong !== null)
       this.#judge.fail("counters", "what was acknowledged is there, once", wrong, this.#judge.everybody());
     if (this.#judge.failure === null && this.#enabled.includes("transactions"))
@@ -330,6 +335,7 @@ class Run {
       ...lockFaults(this.#locks),
       ...waitingFaults(this.#waiting),
       ...streamFaults(this.#streams),
+      ...feedFaults(this.#feeds),
     ];
     return all.filter(({ kind }) => this.#enabled.includes(kind));
   }
@@ -385,6 +391,7 @@ class Run {
     this.#locks.evicted(eviction.key);
     this.#waiting.evicted(eviction.key);
     this.#streams.evicted(eviction.key);
+    this.#feeds.evicted(eviction.key);
     this.#workload.evicted(eviction);
   }
 }

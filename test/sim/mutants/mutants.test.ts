@@ -23,6 +23,7 @@ const OTHER_FINDERS = [
   "locks",
   "waiting",
   "streams",
+  "feeds",
   "crash",
   "one-answer",
   "scenario",

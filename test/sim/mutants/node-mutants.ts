@@ -175,4 +175,18 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "moves",
     caughtBy: ["liveness", "counters"],
   },
+  {
+    name: "feed-begins-late",
+    room: "node",
+    what: "A feed records the effects of a shard from a later moment than that of its snapshot: a replica of Redis misses what came between.",
+    edits: [
+      {
+        file: "src/node/feeds/served-feed.ts",
+        find: "    this.#backlog.add(effects);\n",
+        replace: "    if (this.#keys === null) this.#backlog.add(effects);\n",
+      },
+    ],
+    world: "feeds",
+    caughtBy: ["feeds"],
+  },
 ] satisfies readonly Mutant[]);

@@ -105,6 +105,17 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["waiting", "streams", "partition", "isolation", "crash", "pause", "heavy-tail"],
     },
   },
+  /** Replicas of Redis follow while answers are late or lost, and leaders change. */
+  feeds: {
+    patience: 3,
+    options: {
+      ...SMALL,
+      shards: 2,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["feeds", "stream-reset", "stream-stall", "isolation", "pause", "heavy-tail"],
+    },
+  },
   /** Programs share locks while clocks are wrong, ways break and processes stand still. */
   locks: {
     patience: 3,

@@ -44,3 +44,6 @@ export const FORMER_BOOTS_MAX = 64;
 export const MEMBERS_MAX = 4_096;
 /** Ids of removed members that a cluster map remembers; older ones are forgotten. */
 export const REMOVED_MEMBERS_MAX = 1_024;
+
+/** Pages at each end of a compressed list that stay as they are. Each change looks at them all. */
+export const LIST_DEPTH_MAX = 1_000;

@@ -21,7 +21,7 @@ import type {
   TransactionRecord,
 } from "./snapshot-record.ts";
 import { payloadBytes } from "./transactions/keys-of.ts";
-import { bytesOf, collectionKindOf, kindOf } from "./value-table.ts";
+import { collectionKindOf, kindOf, plainBytesOf } from "./value-table.ts";
 import type { WaitRecord } from "./waits/wait-line.ts";
 
 /** Bytes of a record besides its text. */
@@ -180,7 +180,7 @@ export class ChunkSource implements PreImageKeeper {
   /** Adds an entry, in parts if it is large. */
   *#addEntry(record: SnapshotEntry): Generator<undefined, void> {
     const { value } = record;
-    if (typeof value === "string" || bytesOf(value) <= this.#partBytes) {
+    if (typeof value === "string" || plainBytesOf(value) <= this.#partBytes) {
       if (this.#add(record)) yield;
       return;
     }
@@ -235,9 +235,9 @@ function freeze(session: Session): FrozenSession {
 }
 
 function recordBytes(record: SnapshotRecord): number {
-  if (record.type === "entry") return RECORD_BYTES + record.key.length + bytesOf(record.value);
+  if (record.type === "entry") return RECORD_BYTES + record.key.length + plainBytesOf(record.value);
   if (record.type === "script" || record.type === "library") return RECORD_BYTES + record.source.length;
-  if (record.type === "more") return RECORD_BYTES + bytesOf(record.value);
+  if (record.type === "more") return RECORD_BYTES + plainBytesOf(record.value);
   if (record.type === "reply") return RECORD_BYTES + replyBytes(record.reply);
   if (record.type === "wait") return RECORD_BYTES + replyBytes(record.args) + replyBytes(record.answer);
   if (record.type === "claim") return RECORD_BYTES + payloadBytes(record.command);

@@ -30,8 +30,10 @@ export interface ValueKind<Value> {
 
 /** A kind of value that consists of members, is changed in place, and disappears with its last member. */
 export interface CollectionKind<Value> extends ValueKind<Value> {
-  /** `seed`: 31 bits for whatever should look random, equal on all replicas. */
-  readonly create: (seed: number) => Value;
+  /** `seed`: 31 bits for whatever should look random, equal on all replicas. `compressDepth`: for a list. */
+  readonly create: (seed: number, compressDepth?: number) => Value;
+  /** By how much it takes less memory than to write it, in constant time. Left out: it is never compressed. */
+  readonly savedBytesOf?: (value: Value) => number;
   /** Number of members, in constant time. */
   readonly sizeOf: (value: Value) => number;
   /** What OBJECT ENCODING answers. */

@@ -42,3 +42,10 @@ export function kindOfTag(tag: number): AnyValueKind | undefined {
 export function bytesOf(value: StoredValue): number {
   return typeof value === "string" ? value.length : collectionKindOf(value).bytesOf(value);
 }
+
+/** As {@link bytesOf}, if nothing of it were compressed: about what it takes on its way. */
+export function plainBytesOf(value: StoredValue): number {
+  if (typeof value === "string") return value.length;
+  const kind = collectionKindOf(value);
+  return kind.bytesOf(value) + (kind.savedBytesOf?.(value) ?? 0);
+}

@@ -116,8 +116,11 @@ function callOf(args: readonly string[], atMs: number | null): CallCommand {
   return atMs === null ? { type: "call", args } : { type: "call", args, atMs };
 }
 
-function withPacking(command: CallCommand, { packedBytesMax }: Call, { group }: CallSpec): CallCommand {
-  return packedBytesMax == null || group !== "list" ? command : { ...command, packedBytesMax };
+function withPacking(command: CallCommand, call: Call, { group }: CallSpec): CallCommand {
+  if (group !== "list") return command;
+  const { packedBytesMax, compressDepth = 0 } = call;
+  const packed = packedBytesMax == null ? command : { ...command, packedBytesMax };
+  return compressDepth === 0 ? packed : { ...packed, compressDepth };
 }
 
 function trimmingArguments({ args, trimmedEntries }: Call, { name }: CallSpec): readonly string[] | null {

@@ -33,6 +33,8 @@ export interface Call extends ReplySink {
   readonly trimmedEntries?: number | null;
   /** Longer texts of lists lie apart from others in memory; null or left out: only those that have to. */
   readonly packedBytesMax?: number | null;
+  /** New lists are compressed but for so many pages at each end; 0 or left out: not at all. */
+  readonly compressDepth?: number;
 
   /** The argument at `index`, which the arity promises to exist. */
   arg(index: number): string;

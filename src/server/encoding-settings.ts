@@ -1,7 +1,8 @@
 /**
- * The settings of Redis that decide how it keeps collections. Here they decide what OBJECT ENCODING answers through this node, and how much of a
- * stream goes at once where it is trimmed approximately.
+ * The settings of Redis that decide how it keeps collections. Here they decide what OBJECT ENCODING answers through this node, how much of a
+ * stream goes at once where it is trimmed approximately, and whether new lists are compressed.
  */
+import { LIST_DEPTH_MAX } from "../base/limits.ts";
 import { ENCODING_LIMITS, type EncodingLimits } from "./vocabulary.ts";
 
 /** Each setting by its names, the older one last. */
@@ -31,6 +32,9 @@ export class EncodingSettings {
   /** As `Call.packedBytesMax`. */
   packedBytesMax: number | null = null;
 
+  /** As `Call.compressDepth`. */
+  compressDepth = 0;
+
   /** null: as many as there are on a page. */
   get trimmedEntries(): number | null {
     return this.#streamPageEntries === STREAM_PAGE_ENTRIES ? null : this.#streamPageEntries;
@@ -52,6 +56,15 @@ export class EncodingSettings {
       },
     };
     yield ["stream-node-max-entries", streamPage];
+    const depth = {
+      least: 0,
+      most: LIST_DEPTH_MAX,
+      get: () => this.compressDepth,
+      set: (pages: number) => {
+        this.compressDepth = pages;
+      },
+    };
+    yield ["list-compress-depth", depth];
     for (const [limit, ...names] of SETTINGS) {
       const setting = {
         least: limit === "listSize" ? Number.MIN_SAFE_INTEGER : 0,

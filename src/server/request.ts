@@ -105,6 +105,10 @@ export class Request implements Call {
     return this.client.services.settings.encodings.packedBytesMax;
   }
 
+  get compressDepth(): number {
+    return this.client.services.settings.encodings.compressDepth;
+  }
+
   get trimmedEntries(): number | null {
     return this.client.services.settings.encodings.trimmedEntries;
   }

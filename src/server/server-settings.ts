@@ -203,7 +203,6 @@ export class ServerSettings {
       ["cluster-enabled", "no"],
       ["daemonize", "no"],
       ["databases", String(DATABASES)],
-      ["list-compress-depth", "0"],
       ["masterauth", ""],
       ["proto-max-bulk-len", String(VALUE_BYTES_MAX)],
       ["requirepass", ""],

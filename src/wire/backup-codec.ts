@@ -18,7 +18,7 @@ import { databaseOf } from "../base/databases.ts";
 import type { CremaError } from "../base/errors.ts";
 import type { ClusterId, ShardId } from "../base/ids.ts";
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
-import { bytesOf, kindOf, kindOfTag, type StoredValue } from "../cache/value-table.ts";
+import { kindOf, kindOfTag, plainBytesOf, type StoredValue } from "../cache/value-table.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { readCremaError, writeCremaError } from "./call-codec.ts";
@@ -327,7 +327,7 @@ export function decodeBackupEntries(block: BackupBlock): readonly BackupEntry[] 
 
 /** Bytes of key and value, as a backup counts them. */
 export function backupEntryBytes({ key, value }: BackupEntry): number {
-  return key.length + bytesOf(value);
+  return key.length + plainBytesOf(value);
 }
 
 /** Collects the entries of one block after the other. */

@@ -2,7 +2,7 @@
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { dumping } from "../dumps/dump-text.ts";
 import { refusal } from "../reply.ts";
-import { bytesOf } from "../value-table.ts";
+import { plainBytesOf } from "../value-table.ts";
 import { singleKeyCall } from "./call-spec.ts";
 import { inSteps } from "./in-steps.ts";
 
@@ -23,12 +23,12 @@ export const DUMP = singleKeyCall({
   ...inSteps(
     (call) => {
       const value = call.valueOf(call.arg(1));
-      return value === undefined ? 0 : bytesOf(value) / BYTES_PER_MEMBER;
+      return value === undefined ? 0 : plainBytesOf(value) / BYTES_PER_MEMBER;
     },
     function* (call) {
       const value = call.valueOf(call.arg(1));
       if (value === undefined) return null;
-      return typeof value !== "string" && bytesOf(value) > VALUE_BYTES_MAX
+      return typeof value !== "string" && plainBytesOf(value) > VALUE_BYTES_MAX
         ? TOO_LARGE
         : yield* dumping(value);
     },

@@ -1,4 +1,5 @@
 /** Lists at their ends: LPUSH, RPOP and their like. */
+import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import type { ListEnd, TextList } from "../collections/text-list.ts";
 import { FAULTS, Fault } from "../reply.ts";
 import { listKind } from "../values/list.ts";
@@ -53,12 +54,20 @@ export const LLEN = singleKeyCall({
   },
 });
 
+/** False where the texts from `first` to `last` are compressed, and more than any answer holds: to read them could fill the memory. */
+export function mayRead(list: TextList, first: number, last: number): boolean {
+  return list.savedBytes <= COMMAND_BYTES_MAX || list.savedBetween(first, last) <= COMMAND_BYTES_MAX;
+}
+
 /** Takes up to `count` texts from an end of `list`; or none and a fault, if they are too large for an answer. */
 export function popMany(list: TextList, count: number, end: ListEnd): readonly string[] | Fault {
   const { size } = list;
   const taken = Math.min(count, size);
   if (taken > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
-  const texts = end === "left" ? list.range(0, taken - 1) : list.range(size - taken, size - 1).reverse();
+  const first = end === "left" ? 0 : size - taken;
+  if (!mayRead(list, first, first + taken - 1)) return FAULTS["value-too-large"];
+  const texts = list.range(first, first + taken - 1);
+  if (end === "right") texts.reverse();
   if (!fitsAnswer(texts)) return FAULTS["value-too-large"];
   if (taken === 1) list.pop(end);
   else if (end === "left") list.keep(taken, size - 1);

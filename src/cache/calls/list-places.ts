@@ -14,6 +14,7 @@ import {
 } from "./arguments.ts";
 import { singleKeyCall } from "./call-spec.ts";
 import { EFFORT_AT_ONCE_MAX, inSteps } from "./in-steps.ts";
+import { mayRead } from "./list-ends.ts";
 import type { ShardCall } from "./shard-call.ts";
 
 const TOLD_PER_PIECE = 8 * PIECE_MEMBERS;
@@ -102,11 +103,12 @@ export const LRANGE = singleKeyCall({
   summary: "Returns a range of elements from a list.",
   effort(call) {
     const list = call.find(call.arg(1), listKind);
-    if (list === undefined || list instanceof Fault || list.size <= EFFORT_AT_ONCE_MAX) return 0;
+    if (list === undefined || list instanceof Fault || list.size + list.savedBytes <= EFFORT_AT_ONCE_MAX)
+      return 0;
     const range = rangeArguments(call.arg(2), call.arg(3));
     if (range instanceof Fault) return 0;
     const [first, last] = within(range, list.size);
-    return last - first;
+    return last - first + list.savedBetween(first, last) * EFFORT_OF_LOOK;
   },
   *work(call) {
     const range = rangeArguments(call.arg(2), call.arg(3));
@@ -115,6 +117,7 @@ export const LRANGE = singleKeyCall({
       return list instanceof Fault ? list : [];
     const [first, last] = within(range, list.size);
     if (last - first >= MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+    if (!mayRead(list, first, last)) return FAULTS["value-too-large"];
     const texts: string[] = [];
     for (let at = first; at <= last; at += TOLD_PER_PIECE) {
       for (const text of list.range(at, Math.min(last, at + TOLD_PER_PIECE - 1))) texts.push(text);
@@ -128,7 +131,8 @@ export const LRANGE = singleKeyCall({
     const list = call.find(call.arg(1), listKind);
     if (list === undefined || list instanceof Fault) return list ?? [];
     const [first, last] = within(range, list.size);
-    return last - first >= MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : list.range(first, last);
+    if (last - first >= MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+    return mayRead(list, first, last) ? list.range(first, last) : FAULTS["value-too-large"];
   },
 });
 
@@ -213,9 +217,10 @@ export const LPOS = singleKeyCall({
   ),
 });
 
+/** To unpack a byte takes as long as to look at a text. */
 function sizeOfList(call: ShardCall): number {
   const list = call.find(call.arg(1), listKind);
-  return list === undefined || list instanceof Fault ? 0 : list.size;
+  return list === undefined || list instanceof Fault ? 0 : list.size + list.savedBytes;
 }
 
 interface SearchOptions {

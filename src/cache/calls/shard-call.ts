@@ -19,6 +19,8 @@ export interface CallArguments {
   readonly atMs?: number;
   /** Of a call on lists: longer texts lie apart from others in memory. Left out: only those that have to. @see packingUpTo */
   readonly packedBytesMax?: number;
+  /** Of a call on lists: as `TextList.depth`, for those that it makes. Left out: 0. */
+  readonly compressDepth?: number;
   /** Of a call by patterns: a script has made it. It is asked on the shard of the script, so this never travels. */
   readonly isScripted?: true;
 }
@@ -49,16 +51,22 @@ export class ShardCall {
   readonly isScripted: boolean;
   readonly #shard: ShardState;
   readonly #writes: boolean;
+  readonly #compressDepth: number;
   #random: Random | null = null;
   #stage: CallStage | null = null;
 
   /** `writes`: it is part of an entry that is being applied. Otherwise it changes nothing. */
-  constructor(shard: ShardState, { args, atMs = 0, isScripted }: CallArguments, writes: boolean) {
+  constructor(
+    shard: ShardState,
+    { args, atMs = 0, isScripted, compressDepth = 0 }: CallArguments,
+    writes: boolean,
+  ) {
     this.#shard = shard;
     this.args = args;
     this.nowMs = atMs;
     this.isScripted = isScripted === true;
     this.#writes = writes;
+    this.#compressDepth = compressDepth;
   }
 
   /** From now on it may pause: what it reads and changes goes through `stage`. */
@@ -109,7 +117,7 @@ export class ShardCall {
     const found = this.open(key, kind);
     if (found !== undefined) return found;
     if (this.#shard.full) return FAULTS["shard-full"];
-    const created = kind.create(this.#nextSeed());
+    const created = this.create(kind);
     if (this.#stage !== null) return this.#staged(key, created, true);
     return new LiveCollection(this.#shard, kind, key, created, undefined, this.arg(0));
   }
@@ -120,7 +128,7 @@ export class ShardCall {
 
   /** An empty collection, for {@link ShardCall.store}. */
   create<Value extends Collection>(kind: CollectionKind<Value>): Value {
-    return kind.create(this.#nextSeed());
+    return kind.create(this.#nextSeed(), this.#compressDepth);
   }
 
   /** Gives `key` this value instead of whatever it has, and no expiry; an empty one removes the key. Returns why it did not. */

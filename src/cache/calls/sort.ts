@@ -2,7 +2,7 @@
  * SORT and SORT_RO. Patterns name further keys: `weight_*` is the string at weight_ and the element, `data_*->field` a
  * field of the hash there, `#` the element itself. Only keys of the same shard are found.
  */
-import { Fault, refusal } from "../reply.ts";
+import { FAULTS, Fault, refusal } from "../reply.ts";
 import { collectionKindOf } from "../value-table.ts";
 import { hashKind } from "../values/hash.ts";
 import { listKind } from "../values/list.ts";
@@ -13,6 +13,7 @@ import { orderOf, PIECE_MEMBERS, type Work } from "../work.ts";
 import { MEMBERS_AT_ONCE_MAX, parseDouble, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "./arguments.ts";
 import { type CallSpec, singleKeyCall } from "./call-spec.ts";
 import { inSteps } from "./in-steps.ts";
+import { mayRead } from "./list-ends.ts";
 import type { ShardCall } from "./shard-call.ts";
 import { type SortOptions, sortOptions } from "./sort-options.ts";
 
@@ -110,7 +111,8 @@ function* elementsOf(call: ShardCall): Work<readonly string[] | Fault> {
   if (elementCount(call) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const list = call.find(key, listKind);
   if (list === undefined) return [];
-  if (!(list instanceof Fault)) return list.range(0, list.size - 1);
+  if (!(list instanceof Fault))
+    return mayRead(list, 0, list.size - 1) ? list.range(0, list.size - 1) : FAULTS["value-too-large"];
   const sorted = call.find(key, sortedSetKind);
   if (sorted !== undefined && !(sorted instanceof Fault)) return (yield* sorted.range(0, sorted.size)).names;
   const set = call.find(key, setKind);

@@ -2,6 +2,7 @@
  * Texts in an order. Most lists are short: then one packed page is all there is. A longer one has a list of pages, which
  * a short one gets only while it is read or changed.
  */
+import { LIST_DEPTH_MAX } from "../../base/limits.ts";
 import type { FieldReader, FieldWriter } from "../fields.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
@@ -23,7 +24,17 @@ export class TextList {
   /** Packed texts, if one page holds them. */
   #texts: string | TextPages = "";
   #size = 0;
-  #isLong = false;
+  /** Twice {@link TextList.depth}, plus 1 if it is long: another field would cost every short list 8 bytes. */
+  #form: number;
+
+  constructor(depth = 0) {
+    this.#form = 2 * depth;
+  }
+
+  /** So many pages at each end are kept as they are, and those between them compressed; 0: none is. */
+  get depth(): number {
+    return this.#form >>> 1;
+  }
 
   get size(): number {
     return this.#size;
@@ -34,14 +45,24 @@ export class TextList {
     return LIST_BYTES + this.#textBytes;
   }
 
+  /** By how much it takes less for being compressed. */
+  get savedBytes(): number {
+    return typeof this.#texts === "string" ? 0 : this.#texts.savedBytes;
+  }
+
+  /** The same of the texts from `first` to `last`: reading them takes this memory, and time for it. */
+  savedBetween(first: number, last: number): number {
+    return typeof this.#texts === "string" ? 0 : this.#texts.savedBetween(first, last);
+  }
+
   /** Whether Redis would keep it as a quicklist. */
   get isLong(): boolean {
-    return this.#isLong;
+    return (this.#form & 1) === 1;
   }
 
   /** What Redis would need for all of it in one piece, nearly. */
   get packedBytes(): number {
-    return this.#textBytes + this.#size;
+    return this.#textBytes + this.savedBytes + this.#size;
   }
 
   push(text: string, end: ListEnd): void {
@@ -75,14 +96,14 @@ export class TextList {
   set(index: number, text: string): void {
     const pages = this.#open();
     pages.set(index, text);
-    this.#close(pages);
+    this.#close(pages, "anywhere");
   }
 
   /** Adds `text` in front of what is at `index`: 0 .. size-1. */
   insert(index: number, text: string): void {
     const pages = this.#open();
     pages.insert(index, text);
-    this.#close(pages);
+    this.#close(pages, "anywhere");
   }
 
   /** The texts from `first` to `last`, both included: 0 .. size-1. */
@@ -106,7 +127,7 @@ export class TextList {
   remove(places: readonly number[]): void {
     const pages = this.#open();
     pages.remove(places);
-    this.#close(pages);
+    this.#close(pages, "anywhere");
   }
 
   /** The places of equal texts, in the order in which they are met. */
@@ -119,24 +140,26 @@ export class TextList {
     const copy = new TextList();
     copy.#texts = typeof this.#texts === "string" ? this.#texts : this.#texts.copy();
     copy.#size = this.#size;
-    copy.#isLong = this.#isLong;
+    copy.#form = this.#form;
     return copy;
   }
 
   /** Parts of `bytesMax` at most, or of one text, which {@link TextList.join} puts together again. */
   *split(bytesMax: number): Generator<TextList, void> {
-    for (const part of this.#open().split(bytesMax)) yield TextList.#of(part, this.#isLong);
+    for (const part of this.#open().split(bytesMax)) yield TextList.#of(part, this.#form);
   }
 
   /** Adds the part that follows. */
   join(next: TextList): void {
     const pages = this.#open();
     pages.join(next.#open());
-    this.#close(pages, next.#isLong);
+    this.#form = next.#form;
+    this.#close(pages, "anywhere");
   }
 
-  /** Adds all texts of `other` at the end. */
+  /** Adds all texts of `other` at the end. An empty list is compressed as `other` is. */
   *merge(other: TextList): Work<void> {
+    if (this.#size === 0) this.#form = 2 * other.depth;
     for (let from = 0; from < other.#size; from += PIECE_MEMBERS) {
       this.pushAll(other.range(from, Math.min(from + PIECE_MEMBERS, other.#size) - 1), "right");
       yield;
@@ -145,24 +168,28 @@ export class TextList {
 
   /** Adds everything that must be equal on all replicas. */
   digest(hash: TextHash): void {
-    hash.number(this.#isLong ? 1 : 0);
+    hash.number(this.#form);
     this.#open().digest(hash);
   }
 
   write(writer: FieldWriter): void {
-    writer.bool(this.#isLong);
+    writer.varint(this.#form);
     this.#open().write(writer);
   }
 
   /** Reads a list, or a part of one, that {@link TextList.write} wrote. */
   static read(reader: FieldReader): TextList {
-    const isLong = reader.bool();
-    return TextList.#of(TextPages.read(reader), isLong);
+    const form = reader.varint();
+    if (form > 2 * LIST_DEPTH_MAX + 1) reader.fail("a list of an unknown form");
+    const list = TextList.#of(TextPages.read(reader), form);
+    if (list.depth > 0) list.#close(list.#open());
+    return list;
   }
 
-  static #of(pages: TextPages, isLong: boolean): TextList {
+  static #of(pages: TextPages, form: number): TextList {
     const list = new TextList();
-    list.#close(pages, isLong);
+    list.#form = form;
+    list.#take(pages);
     return list;
   }
 
@@ -175,10 +202,16 @@ export class TextList {
     return typeof this.#texts === "string" ? TextPages.of(this.#texts, this.#size) : this.#texts;
   }
 
-  #close(pages: TextPages, isLong = this.#isLong): void {
+  #close(pages: TextPages, changed: "at-ends" | "anywhere" = "at-ends"): void {
+    if (this.depth > 0) pages.compress(this.depth, changed);
+    this.#take(pages);
+  }
+
+  #take(pages: TextPages): void {
     this.#texts = pages.only ?? pages;
     this.#size = pages.size;
     const bytes = this.packedBytes;
-    this.#isLong = bytes > SHORT_BYTES_MAX || (isLong && bytes > SHORT_BYTES_MAX / 2);
+    const isLong = bytes > SHORT_BYTES_MAX || (this.isLong && bytes > SHORT_BYTES_MAX / 2);
+    this.#form = 2 * this.depth + Number(isLong);
   }
 }

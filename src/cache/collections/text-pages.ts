@@ -5,6 +5,7 @@
 import type { FieldReader, FieldWriter } from "../fields.ts";
 import type { TextHash } from "../text-hash.ts";
 import type { Work } from "../work.ts";
+import { CompressedPage, type ListPage, plainBytes, plainPage, savedBytes } from "./compressed-page.ts";
 import {
   append,
   countTexts,
@@ -26,6 +27,7 @@ const COUNT_BYTES = 8;
 
 /** To look through so many takes about a millisecond. */
 const PAGES_PER_PIECE = 512;
+const COMPRESSED_PER_PIECE = 64;
 
 const PAGE_START = Object.freeze({ at: 0, apart: 1 });
 
@@ -43,12 +45,13 @@ export interface ListSearch {
 }
 
 export class TextPages {
-  #pages: PackedTexts[] = [];
+  #pages: ListPage[] = [];
   /** Texts of each page, at least 1. */
   #counts: number[] = [];
   #size = 0;
-  /** What the pages take. */
+  /** What the pages would take if none were compressed, and by how much they take less. */
   #bytes = 0;
+  #savedBytes = 0;
 
   get size(): number {
     return this.#size;
@@ -56,7 +59,44 @@ export class TextPages {
 
   /** What it takes in memory. */
   get bytes(): number {
-    return LISTS_BYTES + this.#bytes;
+    return LISTS_BYTES + this.#bytes - this.#savedBytes;
+  }
+
+  get savedBytes(): number {
+    return this.#savedBytes;
+  }
+
+  /** By how much the texts from `first` to `last` grow when they are read, with their neighbours on the same pages. */
+  savedBetween(first: number, last: number): number {
+    if (this.#savedBytes === 0 || first > last) return 0;
+    let bytes = 0;
+    for (let at = this.#find(first).page, end = this.#find(last).page; at <= end; at++)
+      bytes += savedBytes(this.#pages[at] as ListPage);
+    return bytes;
+  }
+
+  /**
+   * Compresses all pages but `depth` at each end, and no others, whatever was done to the list before: so a replica that has read it from
+   * a snapshot takes as much. `changed`: where pages may have come since the last call.
+   */
+  compress(depth: number, changed: "at-ends" | "anywhere"): void {
+    const pages = this.#pages;
+    const end = pages.length - depth;
+    for (let at = 0; at < Math.min(depth, pages.length); at++) {
+      this.#turn(at, false);
+      this.#turn(pages.length - 1 - at, false);
+    }
+    if (changed === "anywhere") for (let at = depth; at < end; at++) this.#turn(at, true);
+    for (let at = depth; at < end && this.#turn(at, true); ) at++;
+    for (let at = end - 1; at >= depth && this.#turn(at, true); ) at--;
+  }
+
+  /** Whether the page was in the other form. */
+  #turn(at: number, isCompressed: boolean): boolean {
+    const page = this.#pages[at] as ListPage;
+    if (page instanceof CompressedPage === isCompressed) return false;
+    this.#setPage(at, page instanceof CompressedPage ? page.texts() : new CompressedPage(page), 0);
+    return true;
   }
 
   /** All texts, if they are packed in one page; null otherwise. */
@@ -68,7 +108,7 @@ export class TextPages {
 
   push(text: string, end: ListEnd): void {
     const at = end === "left" ? 0 : this.#pages.length - 1;
-    const page = this.#pages[at];
+    const page = this.#size === 0 ? undefined : this.#page(at);
     if (page === undefined || packedBytes(page) + text.length >= PAGE_BYTES_MAX) {
       this.#replace(end === "left" ? 0 : this.#pages.length, 0, [text]);
     } else {
@@ -80,8 +120,8 @@ export class TextPages {
   /** Removes the text at an end; undefined when there is none. */
   pop(end: ListEnd): string | undefined {
     const at = end === "left" ? 0 : this.#pages.length - 1;
-    const page = this.#pages[at];
-    if (page === undefined) return undefined;
+    if (this.#size === 0) return undefined;
+    const page = this.#page(at);
     const reader = new TextReader(page);
     const count = this.#counts[at] as number;
     if (end === "right") for (let left = count - 1; left > 0; left--) reader.skip();
@@ -95,7 +135,7 @@ export class TextPages {
   /** The text at `index`: 0 .. size-1. */
   get(index: number): string {
     const { page, before } = this.#find(index);
-    const reader = new TextReader(this.#pages[page] as PackedTexts);
+    const reader = new TextReader(this.#page(page));
     for (let left = index - before; left > 0; left--) reader.skip();
     return reader.next();
   }
@@ -122,7 +162,7 @@ export class TextPages {
     if (first > last) return texts;
     let { page, before } = this.#find(first);
     while (texts.length <= last - first) {
-      const reader = new TextReader(this.#pages[page++] as PackedTexts);
+      const reader = new TextReader(this.#page(page++));
       for (; before < first; before++) reader.skip();
       while (!reader.isAtEnd && texts.length <= last - first) texts.push(reader.next());
     }
@@ -152,24 +192,25 @@ export class TextPages {
     this.#counts = [];
     this.#size = 0;
     this.#bytes = 0;
+    this.#savedBytes = 0;
     let index = 0;
     let next = 0;
     for (const [at, page] of before.#pages.entries()) {
       const end = index + (before.#counts[at] as number);
       if (next === places.length || (places[next] as number) >= end) {
-        this.#add(page);
+        this.#add(page, end - index);
         index = end;
         continue;
       }
       const kept: string[] = [];
-      for (const reader = new TextReader(page); index < end; index++) {
+      for (const reader = new TextReader(plainPage(page)); index < end; index++) {
         if (index !== places[next]) kept.push(reader.next());
         else {
           reader.skip();
           next++;
         }
       }
-      if (kept.length > 0) this.#add(pack(kept));
+      if (kept.length > 0) this.#addPlain(pack(kept));
     }
   }
 
@@ -177,6 +218,7 @@ export class TextPages {
   *search({ text, from, skipped, countMax, looksMax }: ListSearch): Work<number[]> {
     const places: number[] = [];
     const isForward = from === "left";
+    const pagesPerPiece = this.#savedBytes === 0 ? PAGES_PER_PIECE : COMPRESSED_PER_PIECE;
     let left = looksMax;
     let matchesLeft = skipped;
     let before = isForward ? 0 : this.#size;
@@ -184,7 +226,7 @@ export class TextPages {
       const at = isForward ? turn : this.#pages.length - 1 - turn;
       const count = this.#counts[at] as number;
       if (!isForward) before -= count;
-      const found = matchesIn(this.#pages[at] as PackedTexts, text, before);
+      const found = matchesIn(this.#page(at), text, before);
       if (!isForward) found.reverse();
       for (const place of found) {
         const looks = isForward ? place - before + 1 : before + count - place;
@@ -195,7 +237,7 @@ export class TextPages {
       }
       left -= count;
       if (isForward) before += count;
-      if ((turn + 1) % PAGES_PER_PIECE === 0) yield;
+      if ((turn + 1) % pagesPerPiece === 0) yield;
     }
     return places;
   }
@@ -207,37 +249,40 @@ export class TextPages {
     copy.#counts = this.#counts.slice();
     copy.#size = this.#size;
     copy.#bytes = this.#bytes;
+    copy.#savedBytes = this.#savedBytes;
     return copy;
   }
 
-  /** Parts of `bytesMax` at most, or of one text, which {@link TextPages.join} puts together again. */
+  /** Parts of `bytesMax` at most, or of one text, which {@link TextPages.join} puts together again. None is compressed. */
   *split(bytesMax: number): Generator<TextPages, void> {
     let part = new TextPages();
     for (const page of this.#pages) {
-      if (part.#size > 0 && part.#bytes + packedBytes(page) > bytesMax) {
+      if (part.#size > 0 && part.#bytes + plainBytes(page) > bytesMax) {
         yield part;
         part = new TextPages();
       }
-      part.#add(page);
+      part.#addPlain(plainPage(page));
     }
     yield part;
   }
 
   /** Adds the part that follows. */
   join(next: TextPages): void {
-    for (const page of next.#pages) this.#add(page);
+    for (const [at, page] of next.#pages.entries()) this.#add(page, next.#counts[at] as number);
   }
 
   /** Adds everything that must be equal on all replicas. */
   digest(hash: TextHash): void {
-    for (const page of this.#pages) {
+    hash.number(this.#savedBytes);
+    for (let at = 0; at < this.#pages.length; at++) {
+      const page = this.#page(at);
       for (const text of typeof page === "string" ? [page] : page) hash.text(text);
     }
   }
 
   write(writer: FieldWriter): void {
     writer.varint(this.#pages.length);
-    for (const page of this.#pages) writePacked(writer, page);
+    for (const page of this.#pages) writePacked(writer, plainPage(page));
   }
 
   /** Reads a list, or a part of one, that {@link TextPages.write} wrote. */
@@ -246,7 +291,7 @@ export class TextPages {
     for (let left = reader.count(2); left > 0; left--) {
       const page = readPacked(reader);
       if (countTexts(page) < 1) reader.fail("a damaged page of a list");
-      list.#add(page);
+      list.#addPlain(page);
     }
     return list;
   }
@@ -275,32 +320,42 @@ export class TextPages {
     }
   }
 
+  #page(at: number): PackedTexts {
+    return plainPage(this.#pages[at] as ListPage);
+  }
+
   #textsOf(page: number): string[] {
     const texts: string[] = [];
-    const reader = new TextReader(this.#pages[page] as PackedTexts);
+    const reader = new TextReader(this.#page(page));
     while (!reader.isAtEnd) texts.push(reader.next());
     return texts;
   }
 
   /** Another page of `more` texts more. */
-  #setPage(at: number, page: PackedTexts, more: number): void {
-    this.#bytes += packedBytes(page) - packedBytes(this.#pages[at] as PackedTexts);
+  #setPage(at: number, page: ListPage, more: number): void {
+    const before = this.#pages[at] as ListPage;
+    this.#bytes += plainBytes(page) - plainBytes(before);
+    this.#savedBytes += savedBytes(page) - savedBytes(before);
     this.#pages[at] = page;
     this.#counts[at] = (this.#counts[at] as number) + more;
     this.#size += more;
   }
 
-  #add(page: PackedTexts, count = countTexts(page)): void {
+  #addPlain(page: PackedTexts): void {
+    this.#add(page, countTexts(page));
+  }
+
+  #add(page: ListPage, count: number): void {
     this.#pages.push(page);
     this.#counts.push(count);
     this.#size += count;
-    this.#bytes += packedBytes(page) + COUNT_BYTES;
+    this.#bytes += plainBytes(page) + COUNT_BYTES;
+    this.#savedBytes += savedBytes(page);
   }
 
   /** Adds many `texts` at the end, in pages of their own. */
   extend(texts: readonly string[]): void {
-    const added = TextPages.#with(texts);
-    for (const [at, page] of added.#pages.entries()) this.#add(page, added.#counts[at]);
+    this.join(TextPages.#with(texts));
   }
 
   static #with(texts: readonly string[]): TextPages {
@@ -309,13 +364,13 @@ export class TextPages {
     let bytes = 0;
     for (const [at, text] of texts.entries()) {
       if (at > start && bytes + text.length > PAGE_BYTES_MAX) {
-        added.#add(pack(texts.slice(start, at)));
+        added.#addPlain(pack(texts.slice(start, at)));
         start = at;
         bytes = 0;
       }
       bytes += text.length + 1;
     }
-    if (start < texts.length) added.#add(pack(texts.slice(start)));
+    if (start < texts.length) added.#addPlain(pack(texts.slice(start)));
     return added;
   }
 
@@ -324,7 +379,8 @@ export class TextPages {
     const added = TextPages.#with(texts);
     for (let at = from; at < from + count; at++) {
       this.#size -= this.#counts[at] as number;
-      this.#bytes -= packedBytes(this.#pages[at] as PackedTexts) + COUNT_BYTES;
+      this.#bytes -= plainBytes(this.#pages[at] as ListPage) + COUNT_BYTES;
+      this.#savedBytes -= savedBytes(this.#pages[at] as ListPage);
     }
     this.#size += added.#size;
     this.#bytes += added.#bytes;

@@ -4,7 +4,7 @@
  */
 import { dumping } from "../../cache/dumps/dump-text.ts";
 import { DUMP_AT, type Effect } from "../../cache/effects/effect.ts";
-import { bytesOf } from "../../cache/value-table.ts";
+import { plainBytesOf } from "../../cache/value-table.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 
 export const TOGETHER = "(";
@@ -71,7 +71,7 @@ export class FeedBacklog {
 }
 
 function effectBytes({ args, dumped }: Effect): number {
-  let bytes = EFFECT_BYTES + (dumped === undefined ? 0 : bytesOf(dumped));
+  let bytes = EFFECT_BYTES + (dumped === undefined ? 0 : plainBytesOf(dumped));
   for (const arg of args) bytes += ARGUMENT_BYTES + arg.length;
   return bytes;
 }

@@ -17,6 +17,9 @@ const KEYS: readonly (readonly [key: string, kind: Kind])[] = [
   ["hash1", "hash"],
   ["hash2", "hash"],
 ];
+/** Its members are long enough for a few dozen to fill pages between the ends. */
+const COMPRESSED = "list2";
+const COMPRESSED_BYTES = 120;
 /** Members added at once: with some more a collection is no longer small. */
 const ADDED_MAX = 60;
 const TIMEOUT_MS = { min: 300, max: 4_000 };
@@ -90,10 +93,13 @@ export class CollectionBooks {
     count: number,
     timeoutMs: number,
   ): Promise<void> {
-    const added = Array.from({ length: count }, () => `m${++this.#numbers}`);
+    const added = Array.from({ length: count }, () =>
+      `m${++this.#numbers}`.padEnd(key === COMPRESSED ? COMPRESSED_BYTES : 0, "."),
+    );
     for (const member of added) this.#members.set(member, { key, isCertain: false, isTaken: false });
     const texts = kind === "hash" ? added.flatMap((member) => [member, `of ${member}`]) : added;
-    const reply = await ask(life, { args: [name, key, ...texts] }, "write", timeoutMs);
+    const packing = key === COMPRESSED ? { compressDepth: 1 } : {};
+    const reply = await ask(life, { args: [name, key, ...texts], ...packing }, "write", timeoutMs);
     if (reply === "refused") for (const member of added) this.#members.delete(member);
     else if (reply !== "unknown") for (const member of added) this.#known(member).isCertain = true;
   }

@@ -48,24 +48,56 @@ function change(random: Random, list: TextList, model: string[], grows: boolean)
   }
 }
 
-it("a list holds what an array holds, through all changes, and so does a copy of any moment", () => {
-  const random = new Random(6, 1);
-  const list = new TextList();
-  const model: string[] = [];
-  for (let round = 0; round < 12; round++) {
-    const copy = list.copy();
-    const then = [...model];
-    for (let step = 0; step < 700; step++) change(random, list, model, round % 6 < 4);
-    expect(textsOf(list)).toEqual(model);
-    expect(textsOf(copy)).toEqual(then);
-    for (let look = 0; look < 50 && model.length > 0; look++) {
-      const place = random.nextBelow(model.length);
-      expect(list.get(place)).toBe(model[place]);
-      const last = random.nextBetween(place, model.length - 1);
-      expect(list.range(place, last)).toEqual(model.slice(place, last + 1));
+it.each([0, 1, 3])(
+  "a list of depth %i holds what an array holds, through all changes, and so does a copy of any moment",
+  (depth) => {
+    const random = new Random(6, 1);
+    const list = new TextList(depth);
+    const model: string[] = [];
+    for (let round = 0; round < 12; round++) {
+      const copy = list.copy();
+      const then = [...model];
+      for (let step = 0; step < 700; step++) change(random, list, model, round % 6 < 4);
+      expect(textsOf(list)).toEqual(model);
+      expect(textsOf(copy)).toEqual(then);
+      for (let look = 0; look < 50 && model.length > 0; look++) {
+        const place = random.nextBelow(model.length);
+        expect(list.get(place)).toBe(model[place]);
+        const last = random.nextBetween(place, model.length - 1);
+        expect(list.range(place, last)).toEqual(model.slice(place, last + 1));
+      }
     }
-  }
-});
+  },
+);
+
+function reread(list: TextList): TextList {
+  const writer = new ByteWriter();
+  list.write(writer);
+  return TextList.read(new ByteReader(writer.view()));
+}
+
+it.each([1, 2])(
+  "a compressed list of depth %i takes the same after any history as when it is read, whole or in parts",
+  (depth) => {
+    const random = new Random(9, depth);
+    const list = new TextList(depth);
+    const model: string[] = [];
+    let savedMost = 0;
+    for (let round = 0; round < 60; round++) {
+      for (let step = 0; step < 60; step++) change(random, list, model, round % 20 < 15);
+      if (round % 5 === 0)
+        list.pushAll(Array(300).fill("the same again"), round % 2 === 0 ? "left" : "right");
+      if (round % 7 === 0) list.keep(Math.floor(list.size / 5), Math.floor(list.size * 0.8));
+      model.splice(0, model.length, ...textsOf(list));
+      const [joined, ...parts] = [...list.split(9_000)].map(reread) as [TextList, ...TextList[]];
+      for (const part of parts) joined.join(part);
+      for (const read of [reread(list), joined])
+        expect([read.bytes, digestOf(read)]).toEqual([list.bytes, digestOf(list)]);
+      savedMost = Math.max(savedMost, list.savedBytes);
+    }
+    expect(savedMost).toBeGreaterThan(10_000);
+  },
+);
 
 it("equal texts are found from both ends, as far as was asked", () => {
   const random = new Random(7, 1);

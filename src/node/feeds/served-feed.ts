@@ -82,15 +82,16 @@ export class ServedFeed implements EffectListener {
     return text.slice(0, READ_BYTES_MAX);
   }
 
-  /** Some more effects, in a later turn; none if there were none for a while. */
+  /** Some more effects, never at once; none if there were none for a while. */
   async nextEffects(): Promise<string> {
     await new Promise<void>((resolve) => {
-      const timer = this.#clock.setTimer(QUIET_MS, () => this.#answerSoon());
+      const timer = this.#clock.setTimer(QUIET_MS, () => this.#answer());
       this.#wake = () => {
         timer.cancel();
         resolve();
       };
-      if (!this.#backlog.isEmpty || this.#failure !== null) this.#answerSoon();
+      // Not at once: a reader in this process would leave nobody else a turn.
+      if (!this.#backlog.isEmpty || this.#failure !== null) this.#clock.defer(() => this.#answer());
     });
     if (this.#failure !== null) throw this.#failure;
     return this.#backlog.read(READ_BYTES_MAX);
@@ -113,14 +114,14 @@ export class ServedFeed implements EffectListener {
     this.#backlog.add(effects);
     if (this.#backlog.bytes > BACKLOG_BYTES_MAX)
       this.lost(`more than ${BACKLOG_BYTES_MAX} bytes of changes waited`);
-    else this.#answerSoon();
+    else this.#answer();
   }
 
   lost(reason: string): void {
     if (this.#failure !== null) return;
     this.#failure = new CremaError("CREMA_WATCH_LAGGED", reason, { retryable: true });
     this.#backlog = new FeedBacklog();
-    this.#answerSoon();
+    this.#answer();
     // Not from within an entry.
     this.#clock.defer(() => {
       this.#keys?.snapshot.close();
@@ -129,8 +130,9 @@ export class ServedFeed implements EffectListener {
     });
   }
 
-  #answerSoon(): void {
-    if (this.#wake !== null) this.#clock.defer(this.#wake);
+  /** The answer is made when the present piece of work is over, and leaves together with those to the writers. */
+  #answer(): void {
+    this.#wake?.();
     this.#wake = null;
   }
 }

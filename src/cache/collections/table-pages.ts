@@ -37,6 +37,8 @@ import { hashText, reversedBits } from "./table-hash.ts";
 
 /** Members of a page on average, at most: beyond, pages are added. */
 const PAGE_MEMBERS = 8;
+/** A table that grows has one page up to here: records with a few long values keep the order of their fields. */
+const ONE_PAGE_MEMBERS_MAX = 16;
 /** Below this many on average pages are removed. */
 const PAGE_MEMBERS_MIN = 3;
 /** More than any page has: chance spreads the members. */
@@ -331,7 +333,7 @@ export class TablePages {
 
   /** Divides one page after the other until they are short enough. */
   #grow(): void {
-    while (this.#size > this.#pages.length * PAGE_MEMBERS) {
+    while (this.#size > Math.max(ONE_PAGE_MEMBERS_MAX, this.#pages.length * PAGE_MEMBERS)) {
       const added = this.#pages.length;
       const divided = added & (maskOf(added + 1) >>> 1);
       const texts: string[] = [];

@@ -108,3 +108,11 @@ describe("on hashes", () => {
     expect(shard.get("s")).toBe("text");
   });
 });
+
+it("a hash of 16 fields keeps their order, however long their values are", () => {
+  const shard = new CallDriver();
+  const fields = Array.from({ length: 16 }, (_, at) => `field${at}`);
+  for (const [at, field] of fields.entries()) shard.callWith(["hset", "h", field, "v".repeat(at * 40)]);
+  shard.callWith(["hset", "h", "field3", "other"]);
+  expect(shard.call("HKEYS h")).toEqual(fields);
+});

@@ -53,6 +53,8 @@ export const SINCE = Object.freeze({
   tracing: 2,
   /** Calls by which a node gathers keys and changes for a replica of Redis. */
   feeds: 2,
+  /** The call that has a member stop or go on removing expired keys by itself. */
+  expirySwitch: 2,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

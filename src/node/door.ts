@@ -320,8 +320,8 @@ export interface AdminDoor {
    */
   setRebalancePaused(paused: boolean, by: string): Promise<void>;
   rebalanceStatus(): Promise<RebalanceStatus>;
-  /** Whether the shards that this node leads remove expired keys before somebody asks for them; until it restarts. */
-  setExpiring(isOn: boolean): void;
+  /** Whether shards remove expired keys before somebody asks for them. @see switchExpiry */
+  setExpiring(isOn: boolean): Promise<void>;
   /** Has a node with a disk write its replicas there, so that a restart begins with them; false: it has none. */
   takeCheckpoints(): boolean;
   /** Writes the replicas on this node and reads them again. Answers why not; null: it is done. @see debugging.ts */

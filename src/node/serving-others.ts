@@ -1,6 +1,7 @@
 /** What a node does for whoever speaks to it over its links: other members, clients, and programs that call its services. */
 import type { Calls } from "../host/links/calls.ts";
 import { type ServingNode, serveClients } from "./client-door.ts";
+import { type ExpiringMember, serveExpirySwitch } from "./expiry-switch.ts";
 import { serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
 import { type EventualSource, OwnKeyspaces } from "./keyspaces/own-keyspaces.ts";
 import { type LinkedMember, readLinks } from "./link-readers.ts";
@@ -9,6 +10,7 @@ import type { ServiceRegistry } from "./services/service-registry.ts";
 
 export type ServingMember = LinkedMember &
   ServingNode &
+  ExpiringMember &
   EventualSource & { readonly calls: Calls; readonly services: ServiceRegistry };
 
 export function serveOthers(node: ServingMember): void {
@@ -16,5 +18,6 @@ export function serveOthers(node: ServingMember): void {
   readLinks(node);
   serveClients(node, calls);
   serveServices(calls, services);
+  serveExpirySwitch(node);
   serveKeyspaces(calls, new OwnKeyspaces(() => node), clock);
 }

@@ -12,6 +12,7 @@ import { CurrentDoor } from "../node/current-door.ts";
 import { reloadReplicas } from "../node/debugging.ts";
 import type { AdminDoor, JoinOptions, LeaveOptions, RecoveryPlan, UpgradePlan } from "../node/door.ts";
 import { drainOther, Endings } from "../node/endings.ts";
+import { switchExpiry } from "../node/expiry-switch.ts";
 import { refuseGivingUp } from "../node/giving-up.ts";
 import { KeyspaceEvents } from "../node/keyspace-events.ts";
 import { keyspaceFlags } from "../node/keyspace-flags.ts";
@@ -289,9 +290,7 @@ export class RunningNode {
       openFeed: (wishes) => this.node.feeds.open(wishes),
       setRebalancePaused: (paused, by) => this.setRebalancePaused(paused, by),
       rebalanceStatus: () => this.node.rebalancing.status(),
-      setExpiring: (isOn) => {
-        this.node.shards.expiresByItself = isOn;
-      },
+      setExpiring: (isOn) => switchExpiry(this.node, isOn),
       takeCheckpoints: () => {
         const { groups } = this.node;
         for (const group of groups.groups()) group.takeCheckpoint();

@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { crema, testFolder } from "./backup-process.ts";
 import { TestCluster } from "./harness.ts";
 import { RespClient } from "./resp-client.ts";
+import { waitUntil } from "./wait-until.ts";
 
 /** Part of every key, value, name and password here. */
 const MARK = "Qx7Private";
@@ -74,3 +75,21 @@ test("the archive tells of slow and failed requests, and has no key, value, name
   expect(all).toContain("cannot be reached (ECONNREFUSED)");
   expect([...texts].filter(([, text]) => text.toLowerCase().includes(MARK.toLowerCase()))).toEqual([]);
 });
+
+test("DEBUG SET-ACTIVE-EXPIRE through one node counts for the shards of all", async () => {
+  const cluster = new TestCluster();
+  const [node] = await cluster.start(3, { shards: "6" });
+  await cluster.untilBalanced();
+  const redis = await RespClient.open(node?.respPort ?? 0);
+  onTestFinished(() => redis.close());
+  const expired = async () =>
+    Number(/expired_keys:(\d+)/.exec(String(await redis.ask("INFO", "stats")))?.[1]);
+
+  await redis.ask("DEBUG", "SET-ACTIVE-EXPIRE", "0");
+  for (let key = 0; key < 50; key++) await redis.ask("SET", `k${key}`, "v", "PX", "1");
+  await redis.ask("DEBUG", "SLEEP", "0.5");
+  expect(await expired()).toBe(0);
+
+  await redis.ask("DEBUG", "SET-ACTIVE-EXPIRE", "1");
+  await waitUntil("all have expired", 5_000, async () => (await expired()) === 50);
+}, 120_000);

@@ -436,7 +436,7 @@ export class FakeAdmin implements AdminDoor {
     throw new CremaError("CREMA_NOT_READY", "there is no cluster behind this door");
   }
 
-  setExpiring(isOn: boolean): void {
+  async setExpiring(isOn: boolean): Promise<void> {
     this.expires = isOn;
   }
 

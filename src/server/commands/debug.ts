@@ -64,7 +64,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
   "set-active-expire": {
     arity: 3,
     usage: "SET-ACTIVE-EXPIRE <0|1>",
-    summary: "With 0 the shards that this node leads keep expired keys until somebody asks for them.",
+    summary: "With 0 all shards keep expired keys until somebody asks for them.",
     run: setExpiring,
   },
   "set-disable-deny-scripts": {
@@ -104,8 +104,10 @@ function setExpiring(request: Request): void {
     request.refuse("ERR DEBUG SET-ACTIVE-EXPIRE takes 0 or 1");
     return;
   }
-  request.client.services.admin.setExpiring(isOn === "1");
-  request.ok();
+  void request.client.services.admin.setExpiring(isOn === "1").then(
+    () => request.ok(),
+    (error) => request.threw(error),
+  );
 }
 
 function answerLate(request: Request): void {

@@ -55,6 +55,8 @@ export interface CommandFacts {
   readonly order: CommandOrder;
   /** Whether it may wait with such arguments until somebody writes: then it runs alone. Left out: it never does. */
   readonly mayWait?: (args: readonly string[]) => boolean;
+  /** Whether it may find out that it belongs on another shard: then what was sent behind it must not overtake it. */
+  readonly mayMove?: (args: readonly string[]) => boolean;
   /** Redis' own grouping, for COMMAND DOCS. */
   readonly group: "string" | "connection" | "pubsub" | "scripting" | "server" | "transactions" | CallGroup;
   /** Groups of the access rules that it belongs to, beside what its flags say. Default: that of its group. */

@@ -8,7 +8,8 @@ import type { ReplyWriter } from "./reply-writer.ts";
 
 /**
  * The letters of RESP3, and of what stands in front of the result, in this order: `!` how often each command was used, `?` first words of errors
- * that the script was told, `&` the commands themselves, `@` how many milliseconds the client waits for the answer, `>` a message to be published.
+ * that the script was told, `&` the commands themselves, `@` how many milliseconds the client waits for the answer, `>` a message to be published,
+ * `^` the shard on which it should run instead.
  */
 export type ReplyLetter =
   | "$"
@@ -27,7 +28,8 @@ export type ReplyLetter =
   | "?"
   | "&"
   | "@"
-  | ">";
+  | ">"
+  | "^";
 
 /** Commands that are told whole, of one script, and their arguments. */
 const CALLS_TOLD_MAX = 1_000;
@@ -63,6 +65,8 @@ export interface ScriptNews {
   readonly calls: readonly (readonly string[])[];
   readonly waitMs: number;
   readonly messages: readonly ScriptMessage[];
+  /** It has done nothing, because its first key lies on this shard; null: that is not so. */
+  readonly movesTo: number | null;
   /** The error that the result is; null: it is none. */
   readonly error: string | null;
 }
@@ -73,6 +77,7 @@ export function newsOf(value: Reply): ScriptNews {
   let errors: readonly string[] = [];
   let calls: readonly (readonly string[])[] = [];
   let waitMs = 0;
+  let movesTo: number | null = null;
   const messages: ScriptMessage[] = [];
   let at = 0;
   for (; at < parts.length; at += 2) {
@@ -82,9 +87,18 @@ export function newsOf(value: Reply): ScriptNews {
     else if (parts[at] === CALLS) calls = replyArray(told).map((args) => replyArray(args).map(String));
     else if (parts[at] === WAIT) waitMs = Number(told);
     else if (parts[at] === MESSAGE) messages.push(readMessage(told));
+    else if (parts[at] === MOVE) movesTo = Number(told);
     else break;
   }
-  return { counts, errors, calls, waitMs, messages, error: parts[at] === "-" ? String(parts[at + 1]) : null };
+  return {
+    counts,
+    errors,
+    calls,
+    waitMs,
+    messages,
+    movesTo,
+    error: parts[at] === "-" ? String(parts[at + 1]) : null,
+  };
 }
 
 /** Reads the text in which `CallCounts` tells them. */
@@ -113,6 +127,7 @@ const ERRORS: ReplyLetter = "?";
 const CALLS: ReplyLetter = "&";
 const WAIT: ReplyLetter = "@";
 const MESSAGE: ReplyLetter = ">";
+const MOVE: ReplyLetter = "^";
 
 function writePart(writer: ReplyWriter, letter: Reply | undefined, value: Reply): void {
   const text = typeof value === "string" ? value : "";
@@ -155,6 +170,7 @@ function writePart(writer: ReplyWriter, letter: Reply | undefined, value: Reply)
     case CALLS:
     case WAIT:
     case MESSAGE:
+    case MOVE:
       break;
     default:
       writer.null();

@@ -17,7 +17,7 @@ import { failureTextOf, returnedErrorOf } from "./script-error.ts";
 import { headerOf, readHeader, type ScriptHeader } from "./script-header.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
-import { ScriptRun } from "./script-run.ts";
+import { ScriptRun, WrongShard } from "./script-run.ts";
 
 const CHUNK = "user_script";
 /** Compiled scripts that are kept. Others are compiled again, which changes nothing but the time it takes. */
@@ -117,6 +117,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       if (result.bytes > COMMAND_BYTES_MAX) return RESULT_TOO_LARGE;
       return result.parts;
     } catch (error) {
+      if (error instanceof WrongShard) return error.parts;
       const text = failureTextOf(error, name);
       const isSilent = run.messages.length === 0 && run.sleepMs === 0 && run.report?.isEmpty !== false;
       if (isSilent) return refusal(text);

@@ -55,6 +55,8 @@ export class ScriptRun {
   sleepMs = 0;
   /** null: nobody wants to know. */
   readonly report: CallReport | null;
+  /** It has declared no key, and used none: it could as well begin anew on another shard. */
+  #isUnbound: boolean;
   /** The one that its next command concerns. */
   #database: number;
   readonly #command: ScriptOrder;
@@ -74,6 +76,7 @@ export class ScriptRun {
     this.#command = command;
     this.report = command.tells === undefined ? null : new CallReport(counts, command.tells === "calls");
     this.#database = command.database;
+    this.#isUnbound = command.keys.length === 0;
     this.#limits = limits;
     this.#door = door;
     this.#rights = rights;
@@ -233,7 +236,11 @@ export class ScriptRun {
   /** Why a key cannot be used that lies elsewhere, or belongs to somebody; null when it can. */
   #refusalOfPlace(key: string): string | null {
     // Whoever was asked has found the shard by the keys that are declared.
-    if (key !== this.#command.keys[0] && this.#door.shardOf(key) !== this.#command.shard) return ELSEWHERE;
+    if (key !== this.#command.keys[0] && this.#door.shardOf(key) !== this.#command.shard) {
+      if (this.#isUnbound) throw new WrongShard(this.#door.shardOf(key));
+      return ELSEWHERE;
+    }
+    this.#isUnbound = false;
     return this.#door.shard.isClaimed(key) && !this.#declares(key) ? CLAIMED : null;
   }
 
@@ -252,6 +259,16 @@ export class ScriptRun {
     return isDenied
       ? "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments"
       : null;
+  }
+}
+
+/** Ends a script that has done nothing yet, and whose first key lies elsewhere. It cannot catch this. */
+export class WrongShard {
+  /** Its error, where it cannot be sent on: in a transaction. */
+  readonly parts: readonly Reply[];
+
+  constructor(shard: number) {
+    this.parts = ["^", shard, "-", ELSEWHERE];
   }
 }
 

@@ -79,6 +79,8 @@ export class Client {
   waiting: WaitingCall | null = null;
   /** The request that began {@link waiting}. */
   waitingRequest: Pick<Request, "spec" | "args"> | null = null;
+  /** Those who have unblocked it, and wait until its shard has heard of that. */
+  readonly whenWaitEnds: (() => void)[] = [];
   /** What CLIENT UNBLOCK has it told if nothing came for it; null: that its time is over. */
   unblockedWith: string | null = null;
   /** What it gets since SYNC or PSYNC; null: it is no replica. */
@@ -163,9 +165,17 @@ export class Client {
     this.hasLeft = true;
     this.replica?.close();
     this.waiting?.leave();
+    this.waitEnded();
+    this.#forgetTopics();
+  }
+
+  /** `answer`: tells it what came of it, before anybody else hears. */
+  waitEnded(answer?: () => void): void {
     this.waiting = null;
     this.waitingRequest = null;
-    this.#forgetTopics();
+    const told = this.whenWaitEnds.splice(0);
+    answer?.();
+    for (const tell of told) tell();
   }
 
   #forgetTopics(): void {

@@ -119,7 +119,8 @@ export class Request implements Call {
 
   /** That of its command; but what is taken in steps runs beside nothing else. `wide`: it changes several shards at one moment. */
   get order(): Exclude<CommandOrder, "shard"> | "wide" {
-    const { order, mayWait } = this.entry.spec;
+    const { order, mayWait, mayMove } = this.entry.spec;
+    if (mayMove?.(this.args) === true && this.client.services.door.shardCount > 1) return "alone";
     if (mayWait !== undefined && this.client.transaction === null && mayWait(this.args)) return "alone";
     if (order !== "keys" && order !== "shard") return order;
     if (this.args.length > KEYS_AT_ONCE_MAX) return "alone";
@@ -172,23 +173,19 @@ export class Request implements Call {
     const { door } = client.services;
     const beganMs = performance.now();
     client.unblockedWith = null;
-    const ended = (): void => {
-      client.waiting = null;
-      client.waitingRequest = null;
+    const ended = (answer: () => void): void => {
       this.waitedMs = performance.now() - beganMs;
+      client.waitEnded(answer);
     };
     this.form = form;
     const waiting = door.wait(door.shardOf(key), call, forMs, timeoutMs, {
       reply: (value) => {
         const { unblockedWith } = client;
-        ended();
-        if (value === null && unblockedWith !== null) this.refuse(unblockedWith);
-        else this.reply(value);
+        ended(() =>
+          value === null && unblockedWith !== null ? this.refuse(unblockedWith) : this.reply(value),
+        );
       },
-      fail: (error) => {
-        ended();
-        this.fail(error);
-      },
+      fail: (error) => ended(() => this.fail(error)),
     });
     if (this.settled) return;
     client.waiting = waiting;

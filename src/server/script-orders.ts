@@ -13,6 +13,7 @@ import { keysReadBy } from "./tracking/script-reads.ts";
 import type { Command, Reply } from "./vocabulary.ts";
 
 type Order = Extract<Command, { readonly type: "call-function" }>["order"];
+type PlacedOrder = Order & { readonly shard: ShardId };
 
 /** Behind the script or function, and the number of keys. */
 const KEYS_AT = 3;
@@ -37,11 +38,7 @@ export function refusalOfKeyCount({ args }: Request, notANumber: string): string
 }
 
 /** An order to run what is called `name`, on the shard of its keys; without keys on that of the name. null: they are on several. */
-export function orderOf(
-  request: Request,
-  name: string,
-  isReadOnly: boolean,
-): (Order & { readonly shard: ShardId }) | null {
+export function orderOf(request: Request, name: string, isReadOnly: boolean): PlacedOrder | null {
   const { args, database, door, client } = request;
   const keys = args.slice(KEYS_AT, KEYS_AT + Number(args[2]));
   // A name is no key: whatever the door says of keys that begin like it does not concern it.
@@ -68,9 +65,39 @@ export function orderOf(
   };
 }
 
+export interface ScriptSending {
+  readonly order: PlacedOrder;
+  /** What is sent to the shard of an order. */
+  readonly commandOf: (order: PlacedOrder) => Command;
+  /** Hears what each shard has answered. */
+  readonly heard?: (shard: ShardId, value: Reply) => void;
+}
+
+/** Has the script run, and answers. One that declares no key follows the first that it uses to its shard, once; it has done nothing until then. */
+export function sendScript(request: Request, sending: ScriptSending, mayMove = true): void {
+  const { order, commandOf, heard } = sending;
+  const { door } = request;
+  door.write(order.shard, commandOf(order), request.timeoutMs, {
+    reply(value) {
+      heard?.(order.shard, value);
+      const news = newsOf(value);
+      // A transaction is over when its steps are answered.
+      if (news.movesTo === null || !mayMove || door.transact === null) {
+        answerScript(request, value, news);
+        return;
+      }
+      try {
+        sendScript(request, { ...sending, order: { ...order, shard: shardId(news.movesTo) } }, false);
+      } catch (error) {
+        request.threw(error);
+      }
+    },
+    fail: (error) => request.fail(error),
+  });
+}
+
 /** Answers what the shard has said, when the script has slept as long as it wanted. */
-export function answerScript(request: Request, value: Reply): void {
-  const news = newsOf(value);
+function answerScript(request: Request, value: Reply, news: ScriptNews): void {
   noteCommands(request, news);
   const { tracking } = request.client;
   if (tracking?.follows(request)) tracking.scriptHasRead(keysReadBy(news.calls, request.database));
@@ -120,6 +147,7 @@ export function scriptSpec({
     lastKey: 0,
     keyStep: 0,
     findKeys: scriptKeyPositions,
+    mayMove: (args) => args[2] === "0",
     keyAccess: isReadOnly ? "read" : "read-write",
     family: "write",
     order: "keys",

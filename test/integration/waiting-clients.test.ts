@@ -93,3 +93,17 @@ it("CLIENT UNBLOCK ends the waiting of a client, and what follows on its connect
   expect(await answers[1]).toBe("PONG");
   expect(await other.ask("CLIENT", "UNBLOCK", id)).toBe(0);
 });
+
+it("a client does not wait any more when CLIENT UNBLOCK is answered", async () => {
+  const [node] = await new TestCluster().start(3);
+  if (node === undefined) throw new Error("three nodes were started");
+  const [client, other] = [await connect(node), await connect(node)];
+  const id = String(await client.ask("CLIENT", "ID"));
+  for (let round = 0; round < 10; round++) {
+    const popped = client.send("BLPOP", `queue${round}`, "0");
+    await untilWaiting(node, 1);
+    await other.ask("CLIENT", "UNBLOCK", id);
+    expect(await other.ask("INFO", "clients")).toContain("blocked_clients:0\r\n");
+    expect(await popped).toBeNull();
+  }
+});

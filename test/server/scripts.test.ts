@@ -5,6 +5,7 @@ import { SCRIPT_BYTES_MAX } from "../../src/base/limits.ts";
 import { sha1 } from "../../src/base/sha1.ts";
 import { BoundKeys } from "../../src/node/keyspaces/bound-keys.ts";
 import { OwnKeyspaces } from "../../src/node/keyspaces/own-keyspaces.ts";
+import { encodeRequest } from "./resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 import { printable, readTranscript } from "./transcript.ts";
 
@@ -81,6 +82,29 @@ describe("over several shards", () => {
     expect(await fixture.ask("EVAL", script, "1", key, other)).toMatchObject({
       text: expect.stringMatching(/^CROSSSLOT Script attempted to access .* on @user_script:1\.$/),
     });
+  });
+
+  it("a script that declares no key runs once, where its first key lies, and is not overtaken", async () => {
+    const client = await fixture.connect();
+    const script = "return redis.pcall('incr', ARGV[1])";
+    fixture.door.answers = "later";
+    for (const key of strangers()) {
+      client.write(encodeRequest("EVAL", script, "0", key) + encodeRequest("INCR", key));
+      expect([await client.reply(), await client.reply()]).toEqual([1, 2]);
+    }
+  });
+
+  it("a script that declares no key stays where it has used one, and cannot leave a transaction", async () => {
+    const [key, other] = strangers();
+    const both = "redis.call('incr', ARGV[1]) return redis.call('incr', ARGV[2])";
+    expect(await fixture.ask("EVAL", both, "0", key, other)).toMatchObject({
+      text: expect.stringMatching(/^CROSSSLOT /),
+    });
+    expect(await fixture.ask("MGET", key, other)).toEqual(["1", null]);
+    await fixture.ask("MULTI");
+    for (const each of [key, other])
+      await fixture.ask("EVAL", "return redis.call('get', ARGV[1])", "0", each);
+    expect(await fixture.ask("EXEC")).toContainEqual({ text: expect.stringMatching(/^CROSSSLOT /) });
   });
 
   it("what concerns all shards is refused inside", async () => {

@@ -281,11 +281,11 @@ describe("nothing stale stays with a client", () => {
   test("that always has another script under way", async () => {
     await client.ask("GET", "a");
     fixture.door.answers = "held";
-    client.write('EVAL "return 1" 0\r\n');
+    client.write('EVAL "return 1" 1 b\r\n');
     await expect.poll(() => fixture.door.waiting).toBe(1);
     for (const follower of fixture.door.followers)
       follower.changed({ type: "put", key: "a", value: "1", revision: 1 });
-    client.write('EVAL "return 2" 0\r\n');
+    client.write('EVAL "return 2" 1 b\r\n');
     await expect.poll(() => fixture.door.waiting).toBe(2);
     fixture.door.release();
     expect([await client.reply(), await client.reply(), await client.reply()]).toEqual([

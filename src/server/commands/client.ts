@@ -138,7 +138,7 @@ function listClients(request: Request): void {
   request.answer(verbatimForm, listed.map((client) => `${client.describe()}\n`).join(""));
 }
 
-/** Answers 1 if the client waited for somebody to write. */
+/** Answers 1 if the client waited for somebody to write, once it does not any more: what is written after that is not for it. */
 function unblock(request: Request): void {
   const reason = request.args[3]?.toUpperCase() ?? "TIMEOUT";
   const id = parseInteger(request.arg(2));
@@ -149,11 +149,13 @@ function unblock(request: Request): void {
   } else {
     const client = request.client.services.clients.get(Number(id));
     const waiting = client?.waiting ?? null;
-    if (client !== undefined && waiting !== null) {
+    if (client === undefined || waiting === null) {
+      request.answer(integerForm, 0);
+    } else {
+      client.whenWaitEnds.push(() => request.answer(integerForm, 1));
       client.unblockedWith = reason === "ERROR" ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : null;
       waiting.stop();
     }
-    request.answer(integerForm, waiting === null ? 0 : 1);
   }
 }
 

@@ -6,7 +6,7 @@ import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../../redis/command-spec.ts";
 import { CROSS_SLOT, NOT_AN_INTEGER } from "../../redis/error-text.ts";
 import type { Request } from "../request.ts";
-import { answerScript, orderOf, refusalOfKeyCount, scriptSpec } from "../script-orders.ts";
+import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../script-orders.ts";
 import { Fault } from "../vocabulary.ts";
 
 export const EVAL = evalSpec("eval", false, "Executes a server-side Lua script.");
@@ -44,15 +44,15 @@ function evaluate(request: Request, isNamed: boolean, isReadOnly: boolean): void
     request.refuse(CROSS_SLOT);
     return;
   }
-  const { shard } = order;
-  const source = isNamed ? scripts.textFor(name, shard) : text;
-  request.door.write(shard, { type: "run-script", source, order }, request.timeoutMs, {
-    reply(value) {
-      const isUnknown = value instanceof Fault && value.text.startsWith("NOSCRIPT ");
-      scripts.note(name, shard, !isUnknown);
-      answerScript(request, value);
-    },
-    fail: (error) => request.fail(error),
+  sendScript(request, {
+    order,
+    commandOf: (placed) => ({
+      type: "run-script",
+      source: isNamed ? scripts.textFor(name, placed.shard) : text,
+      order: placed,
+    }),
+    heard: (shard, value) =>
+      scripts.note(name, shard, !(value instanceof Fault && value.text.startsWith("NOSCRIPT "))),
   });
 }
 

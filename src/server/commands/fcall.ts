@@ -3,7 +3,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { CommandSpec } from "../../redis/command-spec.ts";
 import { CROSS_SLOT } from "../../redis/error-text.ts";
 import type { Request } from "../request.ts";
-import { answerScript, orderOf, refusalOfKeyCount, scriptSpec } from "../script-orders.ts";
+import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../script-orders.ts";
 
 export const FCALL = callingSpec("fcall", false, "Invokes a function.");
 export const FCALL_RO = callingSpec("fcall_ro", true, "Invokes a read-only function.");
@@ -26,8 +26,5 @@ function call(request: Request, isReadOnly: boolean): void {
     request.refuse(refusal ?? CROSS_SLOT);
     return;
   }
-  request.door.write(order.shard, { type: "call-function", order }, request.timeoutMs, {
-    reply: (value) => answerScript(request, value),
-    fail: (error) => request.fail(error),
-  });
+  sendScript(request, { order, commandOf: (placed) => ({ type: "call-function", order: placed }) });
 }

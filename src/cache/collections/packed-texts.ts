@@ -226,8 +226,15 @@ export function readPacked(reader: FieldReader): PackedTexts {
 
 /** How many texts there are; -1 when `texts` is damaged. */
 export function countTexts(texts: PackedTexts): number {
-  const reader = new TextReader(texts);
+  // Without a reader: a snapshot counts millions of pages, and each would leave one as garbage.
+  const packed = typeof texts === "string" ? texts : (texts[0] as string);
+  let apart = typeof texts === "string" ? 0 : texts.length - 1;
   let count = 0;
-  for (; !reader.isAtEnd; count++) reader.skip();
-  return reader.endsExactly ? count : -1;
+  let at = 0;
+  for (; at < packed.length; count++) {
+    const length = packed.charCodeAt(at);
+    if (length === APART) apart--;
+    at += length === APART ? 1 : 1 + length;
+  }
+  return at === packed.length && apart === 0 ? count : -1;
 }

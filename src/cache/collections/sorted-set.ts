@@ -246,7 +246,13 @@ export class SortedSet {
     for (const { parts, counts } of this.#ordered().leaves()) {
       for (let at = 0; at < parts.length; at++) {
         const whole = parts[at] as PackedTexts;
-        const isLong = packedBytes(whole) > bytesMax;
+        const wholeBytes = packedBytes(whole);
+        // Nearly always; the loop below would leave garbage for each leaf.
+        if (part.#size > 0 && part.#orderBytes + wholeBytes <= bytesMax) {
+          part.#append(whole, counts[at] as number, wholeBytes);
+          continue;
+        }
+        const isLong = wholeBytes > bytesMax;
         for (const leaf of isLong ? singles(whole) : [whole]) {
           const bytes = packedBytes(leaf);
           if (part.#size === 0 || part.#orderBytes + bytes > bytesMax) {

@@ -217,7 +217,9 @@ export class TablePages {
   /** Parts of `bytesMax` at most, or of one member, which {@link TablePages.join} puts together again. */
   *split(bytesMax: number): Generator<TablePages, void> {
     let part = this.#part();
-    for (const page of this.#pages) {
+    // Without an iterator, whose garbage would stop a sender more often.
+    for (let at = 0; at < this.#pages.length; at++) {
+      const page = this.#pageAt(at);
       const bytes = packedBytes(page);
       if (part.#size > 0 && part.#bytes + bytes > bytesMax) {
         yield part;
@@ -259,7 +261,7 @@ export class TablePages {
   write(writer: FieldWriter): void {
     writer.bool(this.#continues);
     writer.varint(this.#pages.length);
-    for (const page of this.#pages) writePacked(writer, page);
+    for (let at = 0; at < this.#pages.length; at++) writePacked(writer, this.#pageAt(at));
   }
 
   /** Reads a table, or a part of one, that {@link TablePages.write} wrote. */
@@ -268,8 +270,9 @@ export class TablePages {
     table.#continues = reader.bool();
     for (let left = reader.count(2); left > 0; left--) {
       const page = readPacked(reader);
-      if (countTexts(page) % shape.width !== 0) reader.fail("a damaged page of a collection");
-      table.#add(page);
+      const texts = countTexts(page);
+      if (texts < 0 || texts % shape.width !== 0) reader.fail("a damaged page of a collection");
+      table.#add(page, texts);
     }
     return table;
   }
@@ -294,9 +297,9 @@ export class TablePages {
       yield this.#pack(texts.slice(at, at + this.#width));
   }
 
-  #add(page: PackedTexts): void {
+  #add(page: PackedTexts, texts = countTexts(page)): void {
     this.#pages.push(page);
-    this.#size += countTexts(page) / this.#width;
+    this.#size += texts / this.#width;
     this.#bytes += packedBytes(page);
   }
 

@@ -85,7 +85,13 @@ export class Client {
   unblockedWith: string | null = null;
   /** What it gets since SYNC or PSYNC; null: it is no replica. */
   replica: RedisReplica | null = null;
-  readonly replicaWishes: ReplicaWishes = { knowsMarks: false, wantsFileOnly: false, host: null, port: 0 };
+  readonly replicaWishes: ReplicaWishes = {
+    knowsMarks: false,
+    wantsFileOnly: false,
+    wantsNoKeys: false,
+    host: null,
+    port: 0,
+  };
   hasLeft = false;
   #tracking: ClientTracking | null = null;
   /** Who it came as; nobody, who may do nothing, before it has said so. */

@@ -235,6 +235,19 @@ it("a file with a mark is whole, and commands follow only when the replica says 
   await waitUntil("it is closed", 5_000, () => replica.isClosed);
 });
 
+it("who wants changes only gets an empty file", async () => {
+  const [port] = await portsOf(1, 4);
+  const client = clientAt(port);
+  await client.set("before", "1");
+  const replica = new TestReplica(port);
+  expect(await replica.ask("REPLCONF rdb-filter-only ")).toBe("+OK");
+  replica.send("SYNC");
+
+  expect(await replica.untilFile()).not.toContain("before");
+  await client.set("after", "1");
+  expect((await replica.upTo("after")).at(-1)).toEqual(["SET", "after", "1"]);
+});
+
 it("a replica is closed where it would miss something, and writes go on", async () => {
   const [port] = await portsOf(1, 2);
   const client = clientAt(port);
@@ -272,7 +285,8 @@ it("a replica needs the right to read all keys, a connection of its own, and a f
   expect(await answers("MULTI", "PSYNC ? -1")).toBe("-ERR Command not allowed inside a transaction");
   expect(await answers("SUBSCRIBE news", "UNSUBSCRIBE", "SYNC")).toMatch(/^-ERR SYNC and PSYNC are invalid/);
   expect(await answers("REPLCONF listening-port many")).toMatch(/^-ERR value is not an integer/);
-  expect(await answers("REPLCONF rdb-filter-only functions")).toMatch(/^-ERR Unrecognized REPLCONF option/);
+  expect(await answers("REPLCONF rdb-filter-only functions")).toMatch(/^-ERR Unsupported rdb-filter-only/);
+  expect(await answers("REPLCONF speed high")).toMatch(/^-ERR Unrecognized REPLCONF option/);
   const replicas: TestReplica[] = [];
   while (replicas.length < FEEDS_MAX) replicas.push(await TestReplica.attached(port));
   expect(await answers("SYNC")).toMatch(/^-BUSY node \w+ feeds 4 replicas already/);

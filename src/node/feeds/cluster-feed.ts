@@ -100,9 +100,9 @@ export class ClusterFeed implements Feed {
 
   async #beginAt(leader: NodeId | null, shard: ShardId): Promise<NodeId> {
     if (leader === null) throw noLeader(shard);
-    const { withEffects } = this.#wishes;
+    const { content } = this.#wishes;
     const isFirst = !this.#feeders.has(leader);
-    await this.#ask(leader, { type: "begin", feed: this.#name, shard, isFirst, withEffects });
+    await this.#ask(leader, { type: "begin", feed: this.#name, shard, isFirst, content });
     this.#feeders.add(leader);
     if (this.#closed) this.#end(leader);
     return leader;

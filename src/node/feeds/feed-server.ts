@@ -8,13 +8,14 @@ import { WireError } from "../../wire/wire-error.ts";
 import type { Member } from "../member.ts";
 import { atReadBarrier } from "../read-barrier.ts";
 import type { ShardService } from "../shard-service.ts";
+import type { FeedContent } from "./feed.ts";
 import { ServedFeed } from "./served-feed.ts";
 
 /** Each may keep a backlog. */
 export const FEEDS_MAX = 4;
-/** A reader shows so often that he is there, and is waited for five times as long. */
+/** A reader shows so often that he is there. */
 export const KEEP_EVERY_MS = 1_000;
-const SILENT_MS_MAX = 5 * KEEP_EVERY_MS;
+const SILENT_MS_MAX = 15_000;
 
 /** All shards know the same libraries of functions: this one tells them. */
 const SHARD_WITH_LIBRARIES = 0;
@@ -26,7 +27,7 @@ export type FeedQuestion =
       readonly feed: string;
       readonly shard: ShardId;
       readonly isFirst: boolean;
-      readonly withEffects: boolean;
+      readonly content: FeedContent;
     }
   | { readonly type: "keys" | "effects" | "keep" | "end"; readonly feed: string };
 
@@ -61,12 +62,7 @@ export class FeedServer {
     for (const name of this.#feeds.keys()) this.#end(name, "the node has stopped");
   }
 
-  #begin({
-    feed: name,
-    shard,
-    isFirst,
-    withEffects,
-  }: Extract<FeedQuestion, { type: "begin" }>): Promise<null> {
+  #begin({ feed: name, shard, isFirst, content }: Extract<FeedQuestion, { type: "begin" }>): Promise<null> {
     const { shards, clock, router } = this.#node;
     return atReadBarrier(shards, clock, shard, ({ machineClock }, cache) => {
       const setting = {
@@ -77,7 +73,7 @@ export class FeedServer {
       const isHeld = (): boolean => shards.machine(shard)?.cache === cache;
       const hasLeader = (): boolean => this.#node.leaderOf(groupOfShard(shard)) !== null;
       const feed = isFirst ? this.#open(name) : this.#find(name);
-      feed.begin({ shard, cache, setting, isHeld, hasLeader }, withEffects);
+      feed.begin({ shard, cache, setting, isHeld, hasLeader }, content);
       return null;
     });
   }

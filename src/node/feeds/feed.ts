@@ -1,8 +1,10 @@
 /** A feed as its reader sees it: all keys of the cluster, and then what changes. */
 
+/** `keys`: the file is all. `effects`: the file is empty. */
+export type FeedContent = "keys" | "effects" | "both";
+
 export interface FeedWishes {
-  /** Else the file is all. */
-  readonly withEffects: boolean;
+  readonly content: FeedContent;
   /** Something is missing from what follows, or would be. Called once at most, and not after `close`. */
   readonly onFailed: (error: Error) => void;
 }

@@ -13,6 +13,7 @@ import { shardPieces } from "../../cache/dumps/dump-file.ts";
 import type { Effect } from "../../cache/effects/effect.ts";
 import type { EffectListener, EffectSetting } from "../../cache/effects/effect-recorder.ts";
 import type { Clock } from "../../host/ports.ts";
+import type { FeedContent } from "./feed.ts";
 import { FeedBacklog } from "./feed-backlog.ts";
 
 /** Of effects that wait here for one reader. */
@@ -58,13 +59,13 @@ export class ServedFeed implements EffectListener {
     this.askedAtMs = clock.nowMs();
   }
 
-  /** From this very moment. `withEffects`: else its keys are all. */
-  begin(fed: FedShard, withEffects: boolean): void {
+  /** From this very moment. */
+  begin(fed: FedShard, content: FeedContent): void {
     this.check();
     this.#keys?.snapshot.close();
-    const snapshot = fed.cache.beginWholeSnapshot();
-    this.#keys = { snapshot, pieces: shardPieces(snapshot, fed.setting), rest: "" };
-    if (!withEffects) return;
+    const snapshot = content === "effects" ? null : fed.cache.beginWholeSnapshot();
+    this.#keys = snapshot && { snapshot, pieces: shardPieces(snapshot, fed.setting), rest: "" };
+    if (content === "keys") return;
     const stop = fed.cache.followEffects(fed.setting, this);
     this.#followed.push({ ...fed, stop, ledAtMs: this.#clock.nowMs() });
   }

@@ -58,6 +58,10 @@ function takeWish(wishes: ReplicaWishes, option: string, value: string): string 
       if (value !== "0" && value !== "1") return NOT_AN_INTEGER;
       wishes.wantsFileOnly = value === "1";
       return null;
+    case "rdb-filter-only":
+      if (value !== "") return "ERR Unsupported rdb-filter-only option: only the empty one is";
+      wishes.wantsNoKeys = true;
+      return null;
     default:
       return `ERR Unrecognized REPLCONF option: ${option.slice(0, 64)}`;
   }

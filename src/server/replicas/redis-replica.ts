@@ -24,6 +24,7 @@ export interface ReplicaWishes {
   /** It takes a file that ends with a mark, instead of one that begins with its length. */
   knowsMarks: boolean;
   wantsFileOnly: boolean;
+  wantsNoKeys: boolean;
   /** Where its own clients find it; null: not told. */
   host: string | null;
   port: number;
@@ -34,7 +35,6 @@ export interface ReplicaConnection {
   write(text: string): void;
   /** Resolves when no more is written and unread than should be. Not after the connection has closed. */
   drained(): Promise<void>;
-  closeAfterReplies(): void;
   destroy(): void;
 }
 
@@ -70,8 +70,9 @@ export class RedisReplica {
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts;
-    const withEffects = !parts.wishes.wantsFileOnly;
-    this.#feed = parts.admin.openFeed({ withEffects, onFailed: (error) => this.#fail(error) });
+    const { wantsFileOnly, wantsNoKeys } = parts.wishes;
+    const content = wantsNoKeys ? "effects" : wantsFileOnly ? "keys" : "both";
+    this.#feed = parts.admin.openFeed({ content, onFailed: (error) => this.#fail(error) });
     this.#sendFile().catch((error: Error) => this.#fail(error));
   }
 
@@ -93,12 +94,12 @@ export class RedisReplica {
   }
 
   async #sendFile(): Promise<void> {
-    const { connection, wishes } = this.#parts;
+    const { wishes } = this.#parts;
     await (wishes.knowsMarks ? this.#sendMarked() : this.#sendGathered());
     if (this.#isClosed) return;
     if (wishes.wantsFileOnly) {
+      // The client ends the connection: from here that would cut the file of a slow one short.
       this.close();
-      connection.closeAfterReplies();
     } else if (wishes.knowsMarks) {
       // It finds the mark only where nothing follows.
       this.state = "loading";

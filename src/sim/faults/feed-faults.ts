@@ -48,7 +48,7 @@ export class FeedBooks {
       // Else the node has no shards to ask.
       else if (length === "refused") break;
       if (number !== EARLY_APPENDS) continue;
-      feed = feeds.open({ withEffects: true, onFailed: () => {} });
+      feed = feeds.open({ content: "both", onFailed: () => {} });
       void this.#follow(feed, key, acknowledged);
     }
     feed?.close();

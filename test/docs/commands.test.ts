@@ -32,6 +32,10 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npm run bench/, "takes minutes"],
   [/^npm ci && npm/, "whoever runs this test has done it"],
   [/^node --(cpu|perf-basic)-prof/, "runs until it is stopped, and only adds flags of Node.js"],
+  [
+    /^redis-server |^redis-cli .*--(rdb|replica)/,
+    "needs Redis' own programs; test/integration/redis-replicas.test.ts asks as they do",
+  ],
   [/^perf /, "needs perf, and the right to use it"],
 ];
 

@@ -6,6 +6,7 @@
  * |---|---|---|
  * | 1 | 0.1.0 | everything that is not named below |
  * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases; feeds for replicas of Redis |
+ * | 3 | 0.3.0 | metered log entries |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -13,7 +14,7 @@
 
 /** Oldest and newest cluster version that this program speaks. */
 export const CLUSTER_VERSION_MIN = 1;
-export const CLUSTER_VERSION_MAX = 2;
+export const CLUSTER_VERSION_MAX = 3;
 
 /** The cluster version that each of these needs. */
 export const SINCE = Object.freeze({
@@ -55,6 +56,8 @@ export const SINCE = Object.freeze({
   feeds: 2,
   /** The call that has a member stop or go on removing expired keys by itself. */
   expirySwitch: 2,
+  /** Log entries that carry their limits, and are applied with the prices of the entry meter. */
+  meteredEntries: 3,
 });
 
 /** Cluster versions that a program speaks, both ends included. */
@@ -75,7 +78,7 @@ export interface VersionGate {
 }
 
 /** The first release that speaks each version, the oldest first. */
-const FIRST_RELEASES: readonly string[] = ["0.1.0", "0.2.0"];
+const FIRST_RELEASES: readonly string[] = ["0.1.0", "0.2.0", "0.3.0"];
 
 /** The oldest release that speaks `version`, in words: "0.2.0"; of a version that is not known here "newer than 0.2.0". */
 export function firstRelease(version: number): string {

@@ -17,7 +17,7 @@ import { errorTextOf } from "./script-error.ts";
 const CHUNK = "user_function";
 /** Libraries that are kept ready. Others are compiled again, which changes nothing but the time it takes. */
 const COMPILED_MAX = 200;
-const LIMITS = Object.freeze({ steps: LIBRARY_STEPS_MAX, bytes: SCRIPT_MEMORY_BYTES_MAX });
+const LIMITS = Object.freeze({ steps: LIBRARY_STEPS_MAX, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered: false });
 
 export class LuaLibraries {
   readonly #engine: LuaEngine;

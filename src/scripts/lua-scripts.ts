@@ -22,7 +22,7 @@ import { ScriptRun, WrongShard } from "./script-run.ts";
 const CHUNK = "user_script";
 /** Compiled scripts that are kept. Others are compiled again, which changes nothing but the time it takes. */
 const COMPILED_MAX = 500;
-const LIMITS = Object.freeze({ steps: SCRIPT_STEPS_MAX, bytes: SCRIPT_MEMORY_BYTES_MAX });
+const LIMITS = Object.freeze({ steps: SCRIPT_STEPS_MAX, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered: false });
 
 const RESULT_TOO_LARGE = refusal(
   `ERR the result of the script is too large: it may have ${COMMAND_BYTES_MAX} bytes. What the script wrote stays`,

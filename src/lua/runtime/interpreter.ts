@@ -24,6 +24,8 @@ export interface RunLimits {
   readonly steps: number;
   /** Bytes of the strings and tables that it may make, whether it still uses them or not. */
   readonly bytes: number;
+  /** Whether the prices of cluster version 3 apply. Without them a script has the result that it has in release 0.2.0. */
+  readonly isMetered: boolean;
 }
 
 export class Interpreter implements TailCall {

@@ -1,0 +1,43 @@
+/** The quick run: fixed seeds of every target, in child processes as in the long run. */
+import { execFileSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { loadTarget, quickSeedsOf, targetNames } from "./target.ts";
+import { TargetProcess } from "./target-process.ts";
+
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+const COMPILED = `${ROOT}node_modules/.cache/crema-fuzz/test/fuzz`;
+
+beforeAll(() => {
+  execFileSync(process.execPath, [`${ROOT}node_modules/typescript/bin/tsc`, "-p", `${ROOT}test/fuzz`]);
+});
+
+function processOf(folder: string, target: { name: string; heapMb?: number }, hangMs?: number) {
+  const child = new TargetProcess(`${COMPILED}/${folder}`, target, hangMs);
+  onTestFinished(() => child.close());
+  return child;
+}
+
+describe("the fuzzer", () => {
+  it.each(targetNames(`${ROOT}test/fuzz/targets`))("finds nothing in %s", async (name) => {
+    const target = await loadTarget(`${COMPILED}/targets`, name);
+    const child = processOf("targets", target);
+    for (const seed of quickSeedsOf(target)) {
+      const finding = await child.run(seed);
+      if (finding !== null)
+        expect.fail(`${finding}\nreplay: npm run fuzz -- --target ${name} --seed ${seed}`);
+    }
+  });
+
+  it("reports an exception, a crash and heap exhaustion, and continues", async () => {
+    const child = processOf("faulty-targets", { name: "faulty", heapMb: 32 });
+    expect(await child.run(1)).toContain("wrong result");
+    expect(await child.run(2)).toContain("crash: the process ended with code 7");
+    expect(await child.run(3)).toContain("heap exhausted");
+    expect(await child.run(5)).toBeNull();
+  });
+
+  it("reports a hang", async () => {
+    expect(await processOf("faulty-targets", { name: "faulty" }, 100).run(4)).toContain("hang");
+  });
+});

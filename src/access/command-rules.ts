@@ -44,6 +44,18 @@ export class CommandRules {
     return isFamily ? this.#allowed.has(whole) : this.#firstArguments.has(whole);
   }
 
+  /** Whether `command`, in lower case, is allowed with every subcommand and first argument. */
+  allowsWhole(command: string): boolean {
+    return this.allowsAll || this.#rights.covered(command).every((name) => this.#allowed.has(name));
+  }
+
+  /** The allowed `command|subcommand` and `command|argument` pairs of `command`, in lower case. */
+  allowedPartsOf(command: string): readonly string[] {
+    if (!this.#rights.isFamily(command))
+      return [...this.#firstArguments].filter((name) => name.startsWith(`${command}|`));
+    return this.#rights.covered(command).filter((name) => name !== command && this.#allowed.has(name));
+  }
+
   allowAll(): void {
     this.#begin(true);
     for (const name of this.#rights.names) this.#allowed.add(name);

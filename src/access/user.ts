@@ -56,6 +56,16 @@ export class User {
     return this.isUnrestricted || this.#commands.allows(command, subcommand);
   }
 
+  /** Whether `command`, in lower case, may be run with every subcommand and first argument. */
+  mayRunWhole(command: string): boolean {
+    return this.#commands.allowsWhole(command);
+  }
+
+  /** The allowed `command|subcommand` and `command|argument` pairs of `command`, in lower case. */
+  allowedPartsOf(command: string): readonly string[] {
+    return this.#commands.allowedPartsOf(command);
+  }
+
   /** `key`: a binary string, as all keys of the doors. */
   mayRead(key: string): boolean {
     return this.mayUse(key, "read");

@@ -1,7 +1,7 @@
 /** The commands that scripts can use: those about data. */
 import { REDIS_COMMANDS } from "../access/redis-commands.ts";
 import { CALL_COMMANDS } from "../redis/call-commands.ts";
-import { hasOneKey } from "../redis/command-facts.ts";
+import { type CommandFacts, hasOneKey } from "../redis/command-facts.ts";
 import type { CommandSpec } from "../redis/command-spec.ts";
 import * as ofData from "../redis/commands/all-commands.ts";
 
@@ -34,8 +34,26 @@ for (const spec of [...Object.values(ofData), ...CALL_COMMANDS]) {
   bySpelling.set(name.toUpperCase(), command);
 }
 
-/** What scripts publish goes out when they are over. */
-export const PUBLISHING: readonly string[] = ["publish", "spublish"];
+const KEYLESS = {
+  arity: 3,
+  flags: [],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  family: "server",
+  order: "free",
+  group: "server",
+  syntax: "",
+  summary: "",
+} as const;
+const ONE_CHANNEL = { last: 1, arePatterns: false };
+
+/** The commands that a script run implements itself, with the facts that the access check reads. */
+export const BUILT_IN_COMMANDS = Object.freeze({
+  publish: { ...KEYLESS, name: "publish", channels: ONE_CHANNEL },
+  spublish: { ...KEYLESS, name: "spublish", channels: ONE_CHANNEL },
+  wait: { ...KEYLESS, name: "wait" },
+} satisfies Record<string, CommandFacts>);
 
 /** `name`: in any case. */
 export function scriptCommand(name: string): ScriptCommand | undefined {
@@ -44,7 +62,7 @@ export function scriptCommand(name: string): ScriptCommand | undefined {
 
 /** Names of all of them. */
 export function scriptCommandNames(): readonly string[] {
-  return [...byName.keys(), ...PUBLISHING, "wait"];
+  return [...byName.keys(), ...Object.keys(BUILT_IN_COMMANDS)];
 }
 
 /** Whether there is such a command, for scripts or not. `name`: in lower case. */

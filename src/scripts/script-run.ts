@@ -6,18 +6,19 @@ import type { ScriptOrder } from "../cache/scripts/script-runner.ts";
 import { bytesOf } from "../cache/value-table.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
 import type { LuaValue } from "../lua/runtime/value.ts";
-import { arityAllows, forEachKey, keyAccessOf } from "../redis/command-facts.ts";
+import { arityAllows, forEachKey } from "../redis/command-facts.ts";
 import type { CommandSpec } from "../redis/command-spec.ts";
 import { argumentsIn, refusalOfKey } from "../redis/database-arguments.ts";
 import { SLEEP_SECONDS_MAX, sleepMsOf } from "../redis/debug-sleep.ts";
 import { channelTooLong, NOT_AN_INTEGER, SHORT_OF_MEMORY, valueTooLarge } from "../redis/error-text.ts";
 import { parseInteger } from "../redis/number-arguments.ts";
+import { type CheckedCommand, missingPermission } from "../redis/permission-check.ts";
 import { exampleOf } from "../redis/protocol-examples.ts";
 import { integerForm, type ReplyForm } from "../redis/reply-forms.ts";
 import { type CallCounts, CallReport } from "./call-report.ts";
 import { LuaReplyWriter, tableWith, VALUE_BYTES } from "./lua-reply-writer.ts";
 import { ScriptCall } from "./script-call.ts";
-import { isCommand, PUBLISHING, type ScriptCommand, scriptCommand } from "./script-commands.ts";
+import { BUILT_IN_COMMANDS, isCommand, type ScriptCommand, scriptCommand } from "./script-commands.ts";
 import type { ScriptDoor } from "./script-door.ts";
 import type { ScriptRights } from "./script-rights.ts";
 
@@ -30,9 +31,12 @@ const FURTHER_STEPS = 50_000;
 
 const WRONG_NUMBER = "ERR Wrong number of args calling Redis command from script";
 const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
-const MAY_NOT_RUN = "ERR The user executing the script can't run this command or subcommand";
-const MAY_NOT_PUBLISH =
-  "ERR The user executing the script can't access at least one of the channels mentioned in the command arguments";
+const DENIED = Object.freeze({
+  command: "ERR The user executing the script can't run this command or subcommand",
+  key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
+  channel:
+    "ERR The user executing the script can't access at least one of the channels mentioned in the command arguments",
+});
 const SLEEPS_TOO_LONG = `ERR a script sleeps for ${SLEEP_SECONDS_MAX} seconds at most`;
 const ELSEWHERE =
   "CROSSSLOT Script attempted to access a key on another shard: declare all keys, with one {hash tag}";
@@ -121,7 +125,7 @@ export class ScriptRun {
 
   /** What scripts have besides the commands about data. */
   #carryOutOther(name: string, args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
-    if (PUBLISHING.includes(name)) return this.#publish(name, args, interpreter);
+    if (name === "publish" || name === "spublish") return this.#publish(name, args, interpreter);
     if (name === "wait") return this.#wait(args, interpreter);
     if (name === "debug" && this.#rights.mayDebug) return this.#debug(args, interpreter);
     return new ScriptFailure(
@@ -146,7 +150,8 @@ export class ScriptRun {
   #wait(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
     if (args.length !== 3) return new ScriptFailure(WRONG_NUMBER);
     if (args.slice(1).some((arg) => parseInteger(arg) === null)) return new ScriptFailure(NOT_AN_INTEGER);
-    if (!this.#rights.mayRun("wait")) return new ScriptFailure(MAY_NOT_RUN);
+    const denial = this.#denialOf(BUILT_IN_COMMANDS.wait, args);
+    if (denial !== null) return new ScriptFailure(denial);
     interpreter.spend(COMMAND_STEPS);
     return 0;
   }
@@ -175,14 +180,18 @@ export class ScriptRun {
   }
 
   /** How many will hear it nobody knows while a script runs: the answer is 0. */
-  #publish(name: string, args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+  #publish(
+    name: "publish" | "spublish",
+    args: readonly string[],
+    interpreter: Interpreter,
+  ): LuaValue | ScriptFailure {
     const [, channel = "", text = ""] = args;
     if (args.length !== 3) return new ScriptFailure(WRONG_NUMBER);
     if (this.#limits.isReadOnly) return new ScriptFailure(READ_ONLY);
     if (channel.length > KEY_BYTES_MAX) return new ScriptFailure(channelTooLong(channel.length));
     if (text.length > VALUE_BYTES_MAX) return new ScriptFailure(valueTooLarge(text.length));
-    if (!this.#rights.mayRun(name)) return new ScriptFailure(MAY_NOT_RUN);
-    if (!this.#rights.mayPublishTo(channel)) return new ScriptFailure(MAY_NOT_PUBLISH);
+    const denial = this.#denialOf(BUILT_IN_COMMANDS[name], args);
+    if (denial !== null) return new ScriptFailure(denial);
     interpreter.spend(COMMAND_STEPS);
     interpreter.allocate(channel.length + text.length);
     this.messages.push([name, channel, text]);
@@ -204,9 +213,8 @@ export class ScriptRun {
   mayRun(args: readonly string[]): boolean | null {
     const name = (args[0] as string).toLowerCase();
     const command = scriptCommand(name);
-    if (PUBLISHING.includes(name))
-      return this.#rights.mayRun(name) && this.#rights.mayPublishTo(args[1] ?? "");
-    if (name === "wait") return this.#rights.mayRun(name);
+    if (name === "publish" || name === "spublish" || name === "wait")
+      return this.#denialOf(BUILT_IN_COMMANDS[name], [name, args[1] ?? ""]) === null;
     if (command === undefined) return isCommand(name) ? this.#rights.mayAll : null;
     return this.#denialOf(command.spec, args) === null;
   }
@@ -249,16 +257,10 @@ export class ScriptRun {
     return this.#declared.has(key);
   }
 
-  #denialOf(spec: CommandSpec, args: readonly string[]): string | null {
+  #denialOf(spec: CheckedCommand, args: readonly string[]): string | null {
     if (this.#rights.mayAll) return null;
-    if (!this.#rights.mayRun(spec.name)) return MAY_NOT_RUN;
-    let isDenied = false;
-    forEachKey(spec, args, (key, at) => {
-      isDenied ||= !this.#rights.mayUse(key, keyAccessOf(spec, args, at));
-    });
-    return isDenied
-      ? "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments"
-      : null;
+    const missing = missingPermission(this.#rights, spec, args);
+    return missing === null ? null : DENIED[missing.reason];
   }
 }
 

@@ -3,7 +3,8 @@
  * needs is told by its spec, so that none can be forgotten.
  */
 import type { User } from "../access/user.ts";
-import { arityAllows, forEachKey, keyAccessOf } from "../redis/command-facts.ts";
+import { arityAllows } from "../redis/command-facts.ts";
+import { missingPermission } from "../redis/permission-check.ts";
 import { refusalOfMember } from "../redis/subcommands.ts";
 import type { Denial } from "./access-log.ts";
 import type { DoorCommand } from "./command-table.ts";
@@ -42,32 +43,8 @@ export function refusalInExec({ client, entry, sent: args }: Request): string | 
 
 /** What forbids `user` to run `spec` with `args`; null when nothing does. */
 export function denialOf(user: User, spec: DoorCommand, args: readonly string[]): Denial | null {
-  const { name, flags } = spec;
-  if (flags.includes("no_auth")) return null;
-  if (!user.mayRun(name, args[1])) {
-    const isFamily = spec.subcommands !== undefined && args.length > 1;
-    const object = isFamily ? `${name}|${args[1]?.toLowerCase()}` : name;
-    return { reason: "command", object, username: user.name };
-  }
-  if (spec.channels !== undefined) return channelDenialOf(user, spec.channels, args);
-  let denied: string | null = null;
-  forEachKey(spec, args, (key, at) => {
-    if (denied === null && !user.mayUse(key, keyAccessOf(spec, args, at))) denied = key;
-  });
-  const [patternAt] = spec.findPatterns?.(args) ?? [];
-  // Whatever the elements are: only who may read all keys may let them name some.
-  if (patternAt !== undefined && !user.mayReadAll) denied ??= args[patternAt] ?? null;
-  return denied === null ? null : { reason: "key", object: denied, username: user.name };
-}
-
-function channelDenialOf(
-  user: User,
-  { last, arePatterns }: NonNullable<DoorCommand["channels"]>,
-  args: readonly string[],
-): Denial | null {
-  const channels = args.slice(1, last < 0 ? args.length + last + 1 : last + 1);
-  const denied = channels.find((name) => !user.mayHear(name, arePatterns));
-  return denied === undefined ? null : { reason: "channel", object: denied, username: user.name };
+  const missing = missingPermission(user, spec, args);
+  return missing === null ? null : { ...missing, username: user.name };
 }
 
 /** Whether there is such a command, with so many arguments. */

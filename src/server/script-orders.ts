@@ -45,6 +45,7 @@ export function orderOf(request: Request, name: string, isReadOnly: boolean): Pl
   const shard =
     keys.length === 0 ? shardId(shardOfSlot(slotOf(name), door.shardCount)) : commonShard(door, keys);
   if (shard === null) return null;
+  const rights = rightsInScripts(client.user, door);
   return {
     name,
     keys,
@@ -56,10 +57,7 @@ export function orderOf(request: Request, name: string, isReadOnly: boolean): Pl
     shard,
     shardCount: door.shardCount,
     keyHash: door.keyHash === "crc16" ? door.keyHash : undefined,
-    rights:
-      client.services.scripts.mayDebug && client.user.mayRun("debug")
-        ? withDebug(rightsInScripts(client.user))
-        : rightsInScripts(client.user),
+    rights: client.services.scripts.mayDebug && client.user.mayRun("debug") ? withDebug(rights) : rights,
     isShortOfMemory: client.services.tuning.isFull ? true : undefined,
     tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",
   };

@@ -1,19 +1,30 @@
-/** What a user may do by a script, in the words that travel with it. */
+/** Encodes what a user may do in a script, for the log entry that runs it. */
 import type { User } from "../access/user.ts";
-import { scriptCommandNames } from "../scripts/script-commands.ts";
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
+import { scriptCommand, scriptCommandNames } from "../scripts/script-commands.ts";
 import { describeRights } from "../scripts/script-rights.ts";
 
-/** Of users as they are now: changed rules make another text. */
-const told = new WeakMap<User, { readonly rules: string; readonly text: string }>();
+/** The last encoding for each user, and the rules and cluster version that it was made from. */
+const encoded = new WeakMap<User, { readonly source: string; readonly text: string }>();
 
-/** Empty for who may do everything. */
-export function rightsInScripts(user: User): string {
+/**
+ * Empty for a user who may do everything. Cluster version 2 can only allow or forbid whole commands, so there a command is forbidden when any
+ * use of it is: XGROUP for a user who lacks one subcommand, SORT for a user who may not read all keys.
+ */
+export function rightsInScripts(user: User, gate: VersionGate): string {
   if (user.isUnrestricted) return "";
-  const rules = `${user.keyRules} ${user.channelRules} ${user.commandRules}`;
-  const known = told.get(user);
-  if (known?.rules === rules) return known.text;
-  const forbidden = scriptCommandNames().filter((name) => !user.mayRun(name));
-  const text = describeRights(user.keyRules, forbidden, user.channelRules);
-  told.set(user, { rules, text });
+  const isExact = gate.allows(SINCE.exactScriptRights);
+  const { keyRules, channelRules } = user;
+  const source = `${isExact} ${keyRules} ${channelRules} ${user.commandRules}`;
+  const known = encoded.get(user);
+  if (known?.source === source) return known.text;
+  const forbidsPatterns = !isExact && !user.mayReadAll;
+  const forbidden = scriptCommandNames().filter(
+    (name) =>
+      !user.mayRunWhole(name) || (forbidsPatterns && scriptCommand(name)?.spec.findPatterns !== undefined),
+  );
+  const exceptions = isExact ? forbidden.flatMap((name) => user.allowedPartsOf(name)) : null;
+  const text = describeRights({ keyRules, channelRules, forbidden, exceptions });
+  encoded.set(user, { source, text });
   return text;
 }

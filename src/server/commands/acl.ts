@@ -168,9 +168,9 @@ function tryOut(request: Request): void {
     else
       request.answer(
         bulkForm,
-        denial.reason === "key"
-          ? `User ${name} has no permissions to access the '${denial.object}' key`
-          : `User ${name} has no permissions to run the '${denial.object}' command`,
+        denial.reason === "command"
+          ? `User ${name} has no permissions to run the '${denial.object}' command`
+          : `User ${name} has no permissions to access the '${denial.object}' ${denial.reason}`,
       );
   }
 }

@@ -2,6 +2,9 @@
  * What a user must be allowed for a route to serve them: the same rights as those of Redis' access rules, so that one rule counts at both doors.
  */
 import type { User } from "../../access/user.ts";
+import { hasKeys } from "../../redis/command-facts.ts";
+import { missingPermission } from "../../redis/permission-check.ts";
+import { scriptCommand } from "../../scripts/script-commands.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 
 /**
@@ -10,22 +13,20 @@ import { binaryFromText } from "../../wire/binary-text.ts";
  */
 export type RouteRight = "nothing" | OneRight | readonly OneRight[];
 
-type OneRight = CremaRight | "scan" | keyof typeof KEY_COMMANDS;
+type OneRight = CremaRight | CommandRight;
 type CremaRight = "crema|status" | "crema|manage" | "crema|backup" | "crema|restore";
-
-/** What each command does with its key. */
-const KEY_COMMANDS = Object.freeze({
-  get: "read",
-  set: "write",
-  del: "write",
-  type: "exists",
-  ttl: "exists",
-  hscan: "read",
-  lrange: "read",
-  sscan: "read",
-  zrange: "read",
-  xrange: "read",
-});
+type CommandRight =
+  | "scan"
+  | "get"
+  | "set"
+  | "del"
+  | "type"
+  | "ttl"
+  | "hscan"
+  | "lrange"
+  | "sscan"
+  | "zrange"
+  | "xrange";
 
 /** A rule that would let `user` use a route, if none does; null when they may. `parameter`: of the route, decoded. */
 export function lackingRule(user: User, right: RouteRight, parameter: string): string | null {
@@ -35,12 +36,12 @@ export function lackingRule(user: User, right: RouteRight, parameter: string): s
 }
 
 function lackingFor(user: User, right: OneRight, parameter: string): string | null {
-  const [command = "", subcommand] = right.split("|");
-  if (!user.mayRun(command, subcommand)) return `+${right}`;
-  if (!isKeyCommand(right)) return null;
-  return user.mayUse(binaryFromText(parameter), KEY_COMMANDS[right]) ? null : `~${parameter}`;
-}
-
-function isKeyCommand(right: OneRight): right is keyof typeof KEY_COMMANDS {
-  return Object.hasOwn(KEY_COMMANDS, right);
+  const spec = scriptCommand(right)?.spec;
+  if (spec === undefined) {
+    const [command = "", subcommand] = right.split("|");
+    return user.mayRun(command, subcommand) ? null : `+${right}`;
+  }
+  const missing = missingPermission(user, spec, hasKeys(spec) ? [right, binaryFromText(parameter)] : [right]);
+  if (missing === null) return null;
+  return missing.reason === "command" ? `+${right}` : `~${parameter}`;
 }

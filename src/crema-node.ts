@@ -252,7 +252,7 @@ export class CremaNode extends CremaCache {
   /**
    * Drains a member for good: it hands over what it leads, its replicas are made anew elsewhere, the cluster forgets it, and it
    * closes. Of another node it resolves once the cluster map does not list it any more; of this one (no `nodeId`) once it is closed,
-   * like {@link leave}, but a drain that cannot begin is an error and the node goes on.
+   * like {@link leave}, but a drain that cannot begin is an error and the node goes on. The only node of a cluster ends as by `leave`.
    * Rejects with `TypeError` for what is no node id, CREMA_UNREACHABLE when no member has it, CREMA_LEAVE_REFUSED when something would be
    * lost with it (`force` accepts that), CREMA_NO_LEADER when the cluster could not be told, CREMA_TIMEOUT when the drain has begun and
    * is not over.

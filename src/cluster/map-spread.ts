@@ -15,7 +15,7 @@ import type { Calls } from "../host/links/calls.ts";
 import type { Clock, Timer } from "../host/ports.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
-import { type ClusterMap, sameNodes } from "./cluster-map.ts";
+import { type ClusterMap, findMember, sameNodes } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
 
 /** The key under which gossip carries the version of the map. */
@@ -62,9 +62,12 @@ export class MapSpread {
       parts.store.offer(decodeMap(bytesOf(params)));
       return parts.store.version;
     });
-    parts.calls.handle(METHOD_FETCH, (known) => {
+    parts.calls.handle(METHOD_FETCH, (known, from, _timeoutMs, speaks) => {
       const { map } = parts.store;
-      return map === null || map.version <= Number(known) ? null : this.#bytesOf(map);
+      if (map === null || map.version <= Number(known)) return null;
+      // A client refuses a map with a cluster version that it does not know. It only needs the features of its own release.
+      const isOlderClient = speaks < map.clusterVersion && findMember(map, from.node) === null;
+      return isOlderClient ? encodeMap({ ...map, clusterVersion: speaks }) : this.#bytesOf(map);
     });
   }
 

@@ -33,6 +33,7 @@ import {
   NO_OPTIONS,
   PUT_OPTIONS,
   type PutOptions,
+  SHARED_OPTIONS,
   TRANSACTION_OPTIONS,
   type TransactionOptions,
 } from "./call-options.ts";
@@ -124,13 +125,13 @@ export class CacheApi {
    * who writes through it reads there what was written, or something newer.
    */
   async get(key: string, options: CallOptions = NO_OPTIONS): Promise<string | null> {
-    checkOptions(options, CALL_OPTIONS);
+    checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
     const here = options.signal?.aborted ? undefined : this.#peek(key);
     return textOrNull(here === undefined ? await this.#readLocal(key, options) : here);
   }
 
   async getBytes(key: string, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | null> {
-    checkOptions(options, CALL_OPTIONS);
+    checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
     const here = options.signal?.aborted ? undefined : this.#peek(key);
     return bytesOrNull(here === undefined ? await this.#readLocal(key, options) : here);
   }
@@ -402,7 +403,8 @@ export class CacheApi {
   }
 
   #timeoutMs(options: CallOptions, known: object = CALL_OPTIONS): number {
-    checkOptions(options, known);
+    // A transaction must not ignore a condition or a time to live: both belong in its steps.
+    checkOptions(options, known, known === TRANSACTION_OPTIONS ? known : SHARED_OPTIONS);
     return options.timeoutMs ?? this.#defaultTimeoutMs;
   }
 }

@@ -46,18 +46,31 @@ export const TRANSACTION_OPTIONS: Known<TransactionOptions> = Object.freeze({
   ...CALL_OPTIONS,
 });
 
+/**
+ * The options of the calls that release 0.1.0 had. Programs pass one object to several of these calls, so each accepts all of them and
+ * uses those that apply to it.
+ */
+export const SHARED_OPTIONS: Known<PutOptions & { readonly from?: unknown }> = Object.freeze({
+  ...PUT_OPTIONS,
+  from: true,
+});
+
 /** Who gives no options has nothing to check. */
 export const NO_OPTIONS: CallOptions & PutOptions & CasOptions = Object.freeze({});
 
-/** Throws `TypeError` for what is no set of options, and for options that `known` lacks. */
-export function checkOptions(options: object, known: object): void {
+/** Throws `TypeError` for what is no set of options, and for options that neither `known` nor `tolerated` has. */
+export function checkOptions(options: object, known: object, tolerated: object = known): void {
   if (options === NO_OPTIONS) return;
   if (typeof options !== "object" || options === null)
     throw new TypeError(
       `options are an object with any of ${namesOf(known)}, not ${JSON.stringify(options)}`,
     );
   for (const name in options)
-    if (!Object.hasOwn(known, name) && Reflect.get(options, name) !== undefined)
+    if (
+      !Object.hasOwn(known, name) &&
+      !Object.hasOwn(tolerated, name) &&
+      Reflect.get(options, name) !== undefined
+    )
       throw new TypeError(`unknown option '${name}': this call takes ${namesOf(known)}`);
 }
 

@@ -16,7 +16,7 @@ import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
-import { checkOptions } from "./call-options.ts";
+import { checkOptions, SHARED_OPTIONS } from "./call-options.ts";
 import { barredError } from "./pending-request.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import { ServedWatches } from "./served-watches.ts";
@@ -136,7 +136,7 @@ export class Watches {
   }
 
   watch(prefix: string, options: WatchOptions = {}): Watch {
-    checkOptions(options, WATCH_OPTIONS);
+    checkOptions(options, WATCH_OPTIONS, SHARED_OPTIONS);
     const { from, signal } = options;
     const ended = signal?.aborted === true || this.#closed;
     if (ended || this.#barred !== null) {

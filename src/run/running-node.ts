@@ -22,6 +22,7 @@ import type { NodeEvents } from "../node/node-events.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../node/options.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
 import { SuccessiveLives } from "../node/successive-lives.ts";
+import { isWholeStop } from "../node/whole-stop.ts";
 import { Doors } from "./doors.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { BY_PROGRAM, ORDERS, OrderLog } from "./order-log.ts";
@@ -141,6 +142,8 @@ export class RunningNode {
   async drain(nodeId: string, timeoutMs: number, options: LeaveOptions): Promise<void> {
     if (!isHex64(nodeId)) throw new TypeError(`not a node id (16 hexadecimal digits): ${nodeId}`);
     const isSelf = nodeId === this.node.nodeId;
+    // The last node has no successor to wait for: it ends as by leave().
+    if (isSelf && isWholeStop(this.node)) return this.leave(options);
     await this.#drain(parseNodeId(nodeId), timeoutMs, options, BY_PROGRAM);
     if (isSelf) await this.endings.leaveAsAsked();
   }

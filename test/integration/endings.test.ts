@@ -115,9 +115,7 @@ describe("an order to leave", () => {
     const [first, second] = (await openFleet(2)) as [CremaNode, CremaNode];
     await first.leave();
     expect(await keysIn(second)).toBe(KEYS);
-    await expect(second.drain()).rejects.toMatchObject({ code: "CREMA_LEAVE_REFUSED" });
-    expect(await keysIn(second)).toBe(KEYS);
-    await second.leave();
+    await second.drain();
     await expect(second.get("key:1")).rejects.toMatchObject({ code: "CREMA_CLOSED" });
   });
 

@@ -16,43 +16,51 @@ import {
   testFolder,
 } from "../integration/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
-import { oldRelease } from "./old-release.ts";
+import { OLD_RELEASES, oldRelease } from "./old-release.ts";
 
 const KEYS = 600;
 
-it("a backup of each release fills a cluster of the other, by the commands of either", async (context) => {
-  const old = oldRelease(context);
-  const cluster = new TestCluster();
-  const launch = (folder: string) => cluster.launch({ shards: "3", "log-level": "info" }, [], [], folder);
-  const [first, second, third] = [launch(old), launch(ROOT), launch(old)];
-  await Promise.all([first, second, third].map((node) => node.untilReady()));
-  const stored: Stored = new Map();
-  for (let at = 0; at < KEYS; at++) {
-    const value = Buffer.alloc(at % 300, at);
-    stored.set(`key:${at}:\u00ff`, { value, ttlMs: at % 7 === 0 ? 3_600_000 + at : null });
-  }
-  await storeAll(redisAt(first), stored);
-  const folder = await testFolder();
-  for (const [from, to, program, other] of [
-    [first, second, old, ROOT],
-    [second, third, ROOT, old],
-  ] as const) {
-    const path = join(folder, `${from.label}.crema`);
-    expect(await cremaOf(program, from, "backup", "--out", path)).toMatchObject({ code: 0, errors: "" });
-    expect(firstDifference(stored, await entriesOf(path))).toBeNull();
-    expect(await cremaOf(other, to, "restore", "--in", path)).toMatchObject({ code: 0, errors: "" });
-    const found = await readAll(redisAt(to), stored.keys());
-    expect(firstDifference(stored, found)).toBeNull();
-    for (const [key, { ttlMs }] of stored) expect(found.get(key)?.ttlMs === null, key).toBe(ttlMs === null);
-  }
+it.for(OLD_RELEASES)(
+  "a backup of %s fills a cluster of this release and back, by the commands of either",
+  async (release, context) => {
+    const old = oldRelease(context, release);
+    const cluster = new TestCluster();
+    const launch = (folder: string) => cluster.launch({ shards: "3", "log-level": "info" }, [], [], folder);
+    const [first, second, third] = [launch(old), launch(ROOT), launch(old)];
+    await Promise.all([first, second, third].map((node) => node.untilReady()));
+    const stored: Stored = new Map();
+    for (let at = 0; at < KEYS; at++) {
+      const value = Buffer.alloc(at % 300, at);
+      stored.set(`key:${at}:\u00ff`, { value, ttlMs: at % 7 === 0 ? 3_600_000 + at : null });
+    }
+    await storeAll(redisAt(first), stored);
+    const folder = await testFolder();
+    for (const [from, to, program, other] of [
+      [first, second, old, ROOT],
+      [second, third, ROOT, old],
+    ] as const) {
+      const path = join(folder, `${from.label}.crema`);
+      expect(await cremaOf(program, from, "backup", "--out", path)).toMatchObject({ code: 0, errors: "" });
+      expect(firstDifference(stored, await entriesOf(path))).toBeNull();
+      expect(await cremaOf(other, to, "restore", "--in", path)).toMatchObject({ code: 0, errors: "" });
+      const found = await readAll(redisAt(to), stored.keys());
+      expect(firstDifference(stored, found)).toBeNull();
+      for (const [key, { ttlMs }] of stored) expect(found.get(key)?.ttlMs === null, key).toBe(ttlMs === null);
+    }
 
-  const [path, key] = [join(folder, "encrypted.crema"), join(folder, "backup.key")];
-  writeFileSync(key, "00".repeat(32), { mode: 0o600 });
-  expect(await cremaOf(ROOT, first, "backup", "--out", path, "--key-file", key)).toMatchObject({ code: 0 });
-  expect(await cremaOf(old, third, "restore", "--in", path)).toMatchObject({
-    code: 1,
-    errors: expect.stringContaining(
-      "encrypted.crema was written by a newer version of crema: it has format 2",
-    ),
-  });
-});
+    const [path, key] = [join(folder, "encrypted.crema"), join(folder, "backup.key")];
+    writeFileSync(key, "00".repeat(32), { mode: 0o600 });
+    expect(await cremaOf(ROOT, first, "backup", "--out", path, "--key-file", key)).toMatchObject({ code: 0 });
+    if (release !== "0.1.0") {
+      const restored = await cremaOf(old, third, "restore", "--in", path, "--key-file", key, "--merge");
+      expect(restored).toMatchObject({ code: 0, errors: "" });
+      return;
+    }
+    expect(await cremaOf(old, third, "restore", "--in", path)).toMatchObject({
+      code: 1,
+      errors: expect.stringContaining(
+        "encrypted.crema was written by a newer version of crema: it has format 2",
+      ),
+    });
+  },
+);

@@ -11,7 +11,8 @@ import { TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
-import { oldRelease } from "./old-release.ts";
+import { amount } from "../support/amount.ts";
+import { OLD_RELEASES, oldRelease, VERSION_OF } from "./old-release.ts";
 
 /** Enough for several checkpoints of each shard, with the smallest log that a node may keep. */
 const KEYS = 400;
@@ -75,29 +76,33 @@ class Tenant {
 const formatOf = (folder: string): unknown =>
   JSON.parse(readFileSync(join(folder, "crema.json"), "utf8")).format;
 
-it("a directory goes from release to release and back whole, until its cluster is upgraded", async (context) => {
-  const old = oldRelease(context);
-  const root = mkdtempSync(join(tmpdir(), "crema-upgrade-"));
-  const cluster = new TestCluster();
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  await Promise.all(
-    ["always", "interval:50", "never"].map(async (fsync, at) => {
-      const folder = join(root, String(at));
-      const tenant = new Tenant(cluster, { fsync, "data-dir": folder });
-      await (await tenant.live(old)).kill();
-      expect(readdirSync(join(folder, "checkpoints")).length).toBeGreaterThan(0);
-      await (await tenant.live(undefined)).kill();
-      await (await tenant.live(old)).terminate();
-      const node = await tenant.live(undefined);
-      expect(formatOf(folder)).toBe(1);
-      expect(await crema(node, "upgrade")).toMatchObject({ code: 0, errors: "" });
-      await waitUntil("the directory says so", 5_000, () => formatOf(folder) === 2 || null);
-      await node.terminate();
-      const refused = tenant.launch(old);
-      expect(await refused.exited).toMatchObject({ code: 1 });
-      expect(refused.lines.join("\n")).toMatch(
-        /CREMA_STORE_FORMAT.*has format 2.*use the release that wrote it, or a newer/,
-      );
-    }),
-  );
-});
+it.for(OLD_RELEASES)(
+  "a directory of %s goes to this release and back whole, until its cluster is upgraded",
+  async (release, context) => {
+    const old = oldRelease(context, release);
+    const root = mkdtempSync(join(tmpdir(), "crema-upgrade-"));
+    const cluster = new TestCluster();
+    onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+    const policies = ["always", "interval:50", "never"];
+    await Promise.all(
+      policies.slice(0, amount(release === "0.1.0" ? 1 : 2, policies.length)).map(async (fsync, at) => {
+        const folder = join(root, String(at));
+        const tenant = new Tenant(cluster, { fsync, "data-dir": folder });
+        await (await tenant.live(old)).kill();
+        expect(readdirSync(join(folder, "checkpoints")).length).toBeGreaterThan(0);
+        await (await tenant.live(undefined)).kill();
+        await (await tenant.live(old)).terminate();
+        const node = await tenant.live(undefined);
+        expect(formatOf(folder)).toBe(VERSION_OF[release]);
+        expect(await crema(node, "upgrade")).toMatchObject({ code: 0, errors: "" });
+        await waitUntil("the directory says so", 5_000, () => formatOf(folder) === 3 || null);
+        await node.terminate();
+        const refused = tenant.launch(old);
+        expect(await refused.exited).toMatchObject({ code: 1 });
+        expect(refused.lines.join("\n")).toMatch(
+          /CREMA_STORE_FORMAT.*(has format|at version) 3.*use the release that wrote it/,
+        );
+      }),
+    );
+  },
+);

@@ -1,7 +1,11 @@
 /**
  * Members of two releases in one cluster: the new one asks the others for nothing that they cannot read, whatever its clients want.
  */
-import { expect, it } from "vitest";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { expect, it, onTestFinished } from "vitest";
+import * as current from "../../src/client-index.ts";
+import { crema } from "../integration/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
 import { oldRelease } from "./old-release.ts";
@@ -33,4 +37,68 @@ it("a new member among old ones does what they know, and refuses the rest", asyn
   expect(await others.ask("SET", "again", "1")).toBe("OK");
   expect(await client.ask("GET", "again")).toBe("1");
   expect(cluster.running).toHaveLength(3);
+});
+
+/** Writes of every kind of value, and reads that must answer the same on the replica of each release. */
+const WRITES = [
+  "SETBIT bits 100 1",
+  "HSET hash a 1 b 2",
+  "RPUSH list c a b",
+  "SORT list ALPHA STORE list",
+  "SADD set x y z",
+  "SPOP set",
+  "ZADD scores 1.5 a 2 b",
+  "XADD stream * field value",
+  "PFADD visitors a b c",
+  "EVAL return(redis.call('SET',KEYS[1],cjson.encode({1,{a=2}}))) 1 script",
+].map((line) => line.split(" ") as [string, ...string[]]);
+
+it("replicas of 0.2.0 and of this release apply one log to the same values", async (context) => {
+  const cluster = new TestCluster();
+  const old = cluster.launch(FLAGS, [], [], oldRelease(context, "0.2.0"));
+  const { cluster: seed } = await old.untilReady();
+  const member = await cluster.add({ seed, ...FLAGS });
+  await cluster.add({ seed, ...FLAGS });
+  await cluster.untilSettled();
+  expect((await member.status()).clusterVersion).toBe(2);
+  expect((await crema(member, "upgrade")).errors).toContain("has to run release 0.3.0 or newer first");
+  const clients = await Promise.all([member, old].map(({ respPort }) => RespClient.open(respPort)));
+  for (const client of clients)
+    for (const write of WRITES) expect(await client.send(...write), write[0]).not.toBeInstanceOf(RespError);
+  for (const client of clients) await client.ask("READONLY");
+  for (const key of ["bits", "hash", "list", "set", "scores", "stream", "visitors", "script"]) {
+    const distinct = async () => new Set(await Promise.all(clients.map((client) => client.ask("DUMP", key))));
+    await expect.poll(async () => [...(await distinct())], { message: key }).toEqual([expect.any(String)]);
+  }
+});
+
+it("clients of 0.2.0 and of this release work with a cluster of either, also across its upgrade", async (context) => {
+  const release = oldRelease(context, "0.2.0");
+  const released = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);
+  const cluster = new TestCluster();
+  const old = cluster.launch(FLAGS, [], [], release);
+  const { cluster: seed } = await old.untilReady();
+  const connect = async ({ CremaClient }: typeof current, address: string) => {
+    const client = await CremaClient.connect({ nodes: [address] });
+    onTestFinished(() => client.close());
+    return client;
+  };
+  const [newer, older] = [await connect(current, seed), await connect(released, seed)];
+  expect(await newer.increment("count")).toBe(1);
+
+  const member = await cluster.add({ seed, ...FLAGS });
+  await cluster.untilSettled();
+  for (const client of [newer, older]) await expect.poll(() => client.members().length).toBe(2);
+  await old.terminate();
+  await expect.poll(async () => (await crema(member, "upgrade")).code).toBe(0);
+  expect((await member.status()).clusterVersion).toBe(3);
+  const late = await connect(released, member.ready.cluster);
+  for (const [at, client] of [newer, older, late].entries()) {
+    expect(await client.increment("count")).toBe(at + 2);
+    const changes = client.watch("watched");
+    await changes.started;
+    await client.put("watched", String(at));
+    expect((await changes.next()).value).toMatchObject({ key: "watched" });
+    await changes.return?.();
+  }
 });

@@ -1,14 +1,21 @@
 /**
- * The release that the present one is upgraded from, for tests that play it.
+ * The releases that the present one is upgraded from.
  */
 import type { TestContext } from "vitest";
-import { type Release, releasedBuild } from "./releases.ts";
+import { LONG_TESTS } from "../support/amount.ts";
+import { RELEASES, type Release, releasedBuild } from "./releases.ts";
 
-export const OLD: Release = "0.1.0";
+export const OLD_RELEASES = Object.keys(RELEASES) as Release[];
 
-/** The folder of the old release's package. Ends the test as skipped, with the reason, where it cannot be built. */
-export function oldRelease({ skip }: TestContext): string {
-  const { folder, missing } = releasedBuild(OLD);
+/** The newest cluster version that each release speaks. */
+export const VERSION_OF: Readonly<Record<Release, number>> = { "0.1.0": 1, "0.2.0": 2 };
+
+/** For slow tests: only `release` in `npm test`, every release in `npm run test:long`. */
+export const inShortRun = (release: Release): Release[] => (LONG_TESTS ? OLD_RELEASES : [release]);
+
+/** The folder of the package of `release`. Ends the test as skipped, with the reason, where it cannot be built. */
+export function oldRelease({ skip }: TestContext, release: Release = "0.1.0"): string {
+  const { folder, missing } = releasedBuild(release);
   if (folder !== null) return folder;
   // Most reporters do not show why something was skipped.
   process.stderr.write(`skipped: ${missing}\n`);

@@ -11,7 +11,10 @@ import { join } from "node:path";
 import { ROOT } from "../architecture/imports.ts";
 
 /** Every release, and the commit that it was made of. */
-export const RELEASES = Object.freeze({ "0.1.0": "e26bf37f24d30fa25f8bbf37a31c072f4be2d7a4" });
+export const RELEASES = Object.freeze({
+  "0.1.0": "e26bf37f24d30fa25f8bbf37a31c072f4be2d7a4",
+  "0.2.0": "2a035d8443c0bf81b7ff736f8b147669ef9db311",
+});
 
 export type Release = keyof typeof RELEASES;
 

@@ -9,7 +9,6 @@ import type { FleetLife, Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
 
-const OLD: VersionRange = { min: 1, max: 1 };
 const ORDER_EVERY_MS = 700;
 const ORDER_TIMEOUT_MS = 3_000;
 const PAUSE_MS = 2_500;
@@ -25,14 +24,19 @@ export const twoReleases: Scenario = {
   storage: "disk",
   async run(world) {
     const { fleet, workload, random } = world;
-    await world.found(random.nextBetween(3, 5), () => ({ speaks: OLD }));
+    // Any earlier release: a fleet may skip one.
+    const old = {
+      min: SPOKEN_VERSIONS.min,
+      max: SPOKEN_VERSIONS.min + random.nextBelow(SPOKEN_VERSIONS.max - SPOKEN_VERSIONS.min),
+    };
+    await world.found(random.nextBetween(3, 5), () => ({ speaks: old }));
     workload.start();
     const orders = new Orders(world);
     // Every machine at least once, some several times; the share of the new release grows.
     const steps = random.nextBetween(2, 4) * fleet.machines.length;
     for (let step = 0; step < steps; step++) {
       const isNew = random.nextBelow(steps) <= step;
-      await restart(world, world.pick(fleet.machines), isNew ? SPOKEN_VERSIONS : OLD);
+      await restart(world, world.pick(fleet.machines), isNew ? SPOKEN_VERSIONS : old);
       await world.pass(world.drawMs(PAUSE_MS));
     }
     for (const machine of random.shuffle([...fleet.machines])) {
@@ -44,7 +48,7 @@ export const twoReleases: Scenario = {
       orders.done ? null : orders.refusal,
     );
     world.measure("upgraded (ms)", tookMs);
-    await refuseStranger(world);
+    await refuseStranger(world, old);
     world.measure("whole (ms)", await world.whole("an upgraded fleet is whole", WHOLE_LIMIT_MS));
   },
 };
@@ -90,8 +94,8 @@ async function restart(world: ScenarioWorld, machine: Machine, speaks: VersionRa
 }
 
 /** A new machine with the old release: it is told what it needs, and neither becomes a member nor founds anything. */
-async function refuseStranger(world: ScenarioWorld): Promise<void> {
-  const stranger: FleetLife = world.bootNew({ speaks: OLD });
+async function refuseStranger(world: ScenarioWorld, speaks: VersionRange): Promise<void> {
+  const stranger: FleetLife = world.bootNew({ speaks });
   await world.pass(STRANGER_MS);
   world.demand(
     stranger.node.clusterId === null && stranger.node.waitingFor.includes("need release"),

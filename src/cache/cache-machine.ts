@@ -18,6 +18,7 @@ import type { Command, SessionCommand } from "./command.ts";
 import { type AnyCommandSpec, commandSpec } from "./command-table.ts";
 import type { EvictItem } from "./commands/evict.ts";
 import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
+import { EntrySteps, SKIPPED } from "./entry-steps.ts";
 import type { ExpiredFirst } from "./expired-first.ts";
 import type { ExpiryItem } from "./expiry-index.ts";
 import { type Growth, neverGrows } from "./growth.ts";
@@ -72,6 +73,8 @@ export class CacheMachine {
   readonly #rehearsals: Rehearsals;
   /** Calls that wait until somebody writes. */
   readonly waits: Waits;
+  /** Which command of an entry is running, and which are skipped. */
+  readonly steps = new EntrySteps();
   #commandsApplied = 0;
   #commandsChanging = 0;
   #commandsReplayed = 0;
@@ -90,7 +93,7 @@ export class CacheMachine {
     this.#shard = new ShardState(resolveCacheOptions(options), meter, runner);
     this.#asked = { shard: this.#shard, cursors: this.#cursors, isAlone: true };
     this.#victims = new Victims(this.#shard);
-    this.#transactions = new ShardTransactions(this.#shard);
+    this.#transactions = new ShardTransactions(this.#shard, this.steps);
     this.waits = new Waits(this.#shard);
     this.#shard.waits = this.waits;
     this.#rehearsals = new Rehearsals(this.#shard);
@@ -127,11 +130,13 @@ export class CacheMachine {
     const replies = listFor<Reply | LateReply>(commands.length);
     for (let at = 0; at < commands.length; at++) {
       const { revision } = shard;
-      replies[at] = this.#applyOne(index, commands[at] as SessionCommand);
+      const sent = commands[at] as SessionCommand;
+      replies[at] = this.steps.command(at, revision) ? this.#applyOne(index, sent) : this.#skip(index, sent);
       if (shard.revision !== revision) this.#commandsChanging++;
       if (shard.effects !== null) shard.effects.ended();
       if (this.waits.count !== 0) this.waits.serve();
     }
+    this.steps.end(shard.revision);
     this.#rehearsals.forget();
     this.#cursors.sweep(shard.keyspace, shard.revision);
     this.#victims.sweep();
@@ -168,6 +173,11 @@ export class CacheMachine {
   /** Whether transactions over several shards are under way here. Nearly never. */
   get hasTransactions(): boolean {
     return this.#transactions.isBusy;
+  }
+
+  /** Parts of transactions and other commands that hold keys or wait for them, in order of arrival. */
+  waitingCommands(): readonly Command[] {
+    return this.#transactions.waitingCommands();
   }
 
   /** Parts of transactions that hold their keys since `machineMs` or longer. */
@@ -349,6 +359,33 @@ export class CacheMachine {
   /** Equal on all replicas that applied the same entries. Costs O(keys). */
   digest(): string {
     return stateDigest(this.#shard, this.#transactions.records());
+  }
+
+  /**
+   * For a copy of a machine that failed within the entry at `index`: removes `keys`, which may be half changed, and lets that entry be applied
+   * again. Its finished commands are then answered from their sessions.
+   */
+  discardFailed(index: LogIndex, keys: Iterable<string>): void {
+    const shard = this.#shard;
+    for (const key of keys) {
+      const entry = shard.keyspace.entries.get(key);
+      if (entry !== undefined) shard.remove(key, entry);
+    }
+    shard.appliedIndex = Math.min(shard.appliedIndex, index - 1);
+  }
+
+  /** Refuses a command instead of running it. The end of a transaction still releases its keys, without its writes. */
+  #skip(index: LogIndex, sent: SessionCommand): Reply | LateReply {
+    const { command, sequence } = sent;
+    const isInSession = commandSpec(command).applied !== "idempotent" && command.type !== "ask";
+    const session = isInSession ? this.#shard.sessions.find(sent.session) : undefined;
+    const known = session === undefined ? undefined : this.#knownReply(index, session, sent);
+    if (known !== undefined) return known;
+    if (command.type === "end")
+      this.#transactions.take(sent.session, sequence, { ...command, commits: false }, index);
+    session?.remember(sequence, SKIPPED);
+    this.#commandsApplied++;
+    return SKIPPED;
   }
 
   #applyOne(index: LogIndex, sent: SessionCommand): Reply | LateReply {

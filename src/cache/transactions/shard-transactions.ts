@@ -10,6 +10,7 @@ import { LateResult } from "../../base/late-result.ts";
 import { applyCommand } from "../apply-command.ts";
 import type { Command } from "../command.ts";
 import { commandSpec } from "../command-table.ts";
+import { EntrySteps, SKIPPED } from "../entry-steps.ts";
 import type { WaitingCalls } from "../rehearsals.ts";
 import { FAULTS, type LateReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -27,6 +28,7 @@ import type { ClaimRecord, DecisionRecord } from "./transaction-records.ts";
 
 export class ShardTransactions implements WaitingCalls {
   readonly #shard: ShardState;
+  readonly #steps: EntrySteps;
   claims = new Claims();
   /** Parts that wait for their keys or hold them, by the names of their transactions. */
   #prepared = new Map<string, Claim>();
@@ -35,7 +37,8 @@ export class ShardTransactions implements WaitingCalls {
   /** Made for the first transaction. */
   #foretelling: Foretelling | null = null;
 
-  constructor(shard: ShardState) {
+  constructor(shard: ShardState, steps = new EntrySteps()) {
+    this.#steps = steps;
     this.#shard = shard;
     shard.claimed = this.claims;
   }
@@ -226,6 +229,10 @@ export class ShardTransactions implements WaitingCalls {
   #serve(claim: Claim, index: number): void {
     const { session, sequence, command } = claim;
     if (claim.reply.isSettled) {
+      this.claims.release(claim);
+    } else if (!this.#steps.waiter(this.#shard.revision)) {
+      if (command.type === "prepare") this.#prepared.delete(nameOfTransaction(command.id));
+      this.#settle(claim, SKIPPED);
       this.claims.release(claim);
     } else if (command.type === "prepare") {
       this.#settle(claim, this.#vote(claim, command, index));

@@ -35,7 +35,7 @@ export async function keysOf({ flags }: CommandArguments): Promise<BackupKeys | 
 async function readRing(path: string): Promise<KeyRing> {
   try {
     await warnIfOthersRead(path, (_level, warning) => process.stderr.write(`crema: ${warning}\n`));
-    return KeyRing.parse(await readFile(path, "utf8"));
+    return KeyRing.parse(await readFile(path));
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new CommandFailed(`the key file ${path} cannot be used: ${reason}`, { cause: error });

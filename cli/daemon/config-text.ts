@@ -10,6 +10,9 @@ const UTF16: readonly [encoding: string, first: number, second: number][] = [
   ["utf-16be", 0xfe, 0xff],
 ];
 
+/** A line such as `name = 1` or `name: 1`. */
+const OTHER_FORMAT = /^[ \t]*[\w.-]+[ \t]*[=:]/m;
+
 /** The text of a file. Throws an `Error` that names the cause when `bytes` are none. */
 export function decodeText(bytes: Uint8Array): string {
   const wide = UTF16.find(([, first, second]) => bytes[0] === first && bytes[1] === second);
@@ -26,6 +29,10 @@ export function readFields(text: string): readonly (readonly [name: string, valu
   const errors: ParseError[] = [];
   const root = jsonc.parseTree(text, errors, { allowTrailingComma: true });
   const [error] = errors;
+  if (error !== undefined && !/^\s*\{/m.test(text) && OTHER_FORMAT.test(text))
+    throw new Error(
+      'settings are read as JSON, not TOML, YAML or INI: write them like { "resp-port": 6380 }',
+    );
   if (error !== undefined)
     throw new Error(
       `${placeOf(text, error.offset)}: ${causeOf(text, error, jsonc.printParseErrorCode(error.error))}`,

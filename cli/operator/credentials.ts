@@ -3,6 +3,8 @@
  * everybody on a machine sees the flags of its programs.
  */
 import { readFileSync } from "node:fs";
+import { binaryFromText } from "../../src/wire/binary-text.ts";
+import { passwordsIn } from "../../src/wire/credential-lines.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { AnswerRefused } from "./answer-refused.ts";
 import { passwordOfSecret } from "./secret-password.ts";
@@ -28,8 +30,8 @@ export class Credentials {
   get authorization(): string | null {
     this.#password ??= this.#readPassword();
     if (this.#user === null && this.#password === null) return null;
-    const pair = `${this.#user ?? "default"}:${this.#password ?? ""}`;
-    return `Basic ${Buffer.from(pair).toString("base64")}`;
+    const pair = `${binaryFromText(this.#user ?? "default")}:${this.#password ?? ""}`;
+    return `Basic ${Buffer.from(pair, "latin1").toString("base64")}`;
   }
 
   /** What to say when the node at `address` does not know who asks. */
@@ -48,16 +50,14 @@ export class Credentials {
     return CREMA_PASSWORD?.trim() ? "CREMA_PASSWORD" : `${CREMA_PASSWORD_FILE} (CREMA_PASSWORD_FILE)`;
   }
 
+  /** A binary string. */
   #readPassword(): string | null {
     const { CREMA_PASSWORD, CREMA_PASSWORD_FILE } = this.#environment;
     // Read as a node reads the same variables, to which every line of the file is a password.
-    if (CREMA_PASSWORD?.trim()) return CREMA_PASSWORD.trim();
+    if (CREMA_PASSWORD?.trim()) return binaryFromText(CREMA_PASSWORD.trim());
     if (!CREMA_PASSWORD_FILE) return this.#user === null ? passwordOfSecret(this.#environment) : null;
     try {
-      const lines = readFileSync(CREMA_PASSWORD_FILE, "utf8")
-        .replace(/^\ufeff/, "")
-        .split(/\r?\n/);
-      return lines.find((line) => line !== "") ?? "";
+      return passwordsIn(readFileSync(CREMA_PASSWORD_FILE))[0];
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       throw new CommandFailed(`CREMA_PASSWORD_FILE cannot be read: ${reason}`, { cause: error });

@@ -10,13 +10,13 @@ export function passwordOfSecret(environment: Readonly<Record<string, string | u
   const { CREMA_SECRET, CREMA_SECRET_FILE } = environment;
   try {
     if (CREMA_SECRET?.trim()) return passwordIn(CREMA_SECRET);
-    return CREMA_SECRET_FILE ? passwordIn(readFileSync(CREMA_SECRET_FILE, "utf8")) : null;
+    return CREMA_SECRET_FILE ? passwordIn(readFileSync(CREMA_SECRET_FILE)) : null;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new CommandFailed(`the secret cannot be read: ${reason}`, { cause: error });
   }
 }
 
-function passwordIn(secret: string): string | null {
+function passwordIn(secret: Uint8Array | string): string | null {
   return KeyRing.parse(secret).keys[0]?.password ?? null;
 }

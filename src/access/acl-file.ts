@@ -1,14 +1,11 @@
 /**
- * Users as Redis keeps them in a file: `user app on >secret ~app:* +@read`, one a line. Beside what Redis takes, lines that begin with # are remarks,
- * and a byte order mark, which some editors write, is skipped.
+ * Users as Redis keeps them in a file: `user app on >secret ~app:* +@read`, one a line. Beside what Redis takes, comments are allowed.
  */
 
+import { type CredentialLine, credentialLines } from "../wire/credential-lines.ts";
 import type { Rights } from "./rights.ts";
 import { RULE_ERRORS } from "./rule-error.ts";
 import { User } from "./user.ts";
-
-/** UTF-8, as a binary string. */
-const BYTE_ORDER_MARK = "\xef\xbb\xbf";
 
 export interface AclFile {
   readonly users: readonly User[];
@@ -16,16 +13,26 @@ export interface AclFile {
   readonly errors: readonly string[];
 }
 
-/** Reads `text`, a binary string. */
-export function parseAclFile(text: string, rights: Rights): AclFile {
+/** Reads the bytes of a file, or a binary string. */
+export function parseAclFile(content: Uint8Array | string, rights: Rights): AclFile {
   const users = new Map<string, User>();
   const errors: string[] = [];
-  const content = text.startsWith(BYTE_ORDER_MARK) ? text.slice(BYTE_ORDER_MARK.length) : text;
-  for (const [index, line] of content.split("\n").entries()) {
-    const words = line.split(/[ \t\r]+/).filter((word) => word !== "");
-    if (words.length === 0 || words[0]?.startsWith("#") === true) continue;
+  const bytes = typeof content === "string" ? Buffer.from(content, "latin1") : content;
+  let lines: readonly CredentialLine[];
+  try {
+    lines = credentialLines(bytes);
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    return { users: [], errors: [error.message] };
+  }
+  for (const { number, text } of lines) {
+    // A # that stands alone begins a comment; with a word attached it is the hash of a password.
+    const words = text
+      .replace(/[ \t]#([ \t].*)?$/s, "")
+      .split(/[ \t]+/)
+      .filter((word) => word !== "");
     const error = readUser(words, users, rights);
-    if (error !== null) errors.push(`line ${index + 1}: ${error}`);
+    if (error !== null) errors.push(`line ${number}: ${error}`);
   }
   return { users: [...users.values()], errors };
 }

@@ -75,12 +75,12 @@ export class Users {
     return user;
   }
 
-  /** Puts `users` in the place of all. Returns those who are gone or have other rules now: their connections have to end. */
+  /** Puts `users` in the place of all; a default user that they lack is off. Returns those who are gone or have other rules now: their connections have to end. */
   replaceAll(users: readonly User[]): readonly User[] {
     const before = new Map(this.#byName);
     this.#byName.clear();
     this.#byName.set(DEFAULT_USER, this.defaultUser);
-    for (const user of [this.#freshDefaultUser(), ...users]) {
+    for (const user of [new User(DEFAULT_USER, this.rights), ...users]) {
       const known = before.get(user.name);
       if (user.name === DEFAULT_USER) this.defaultUser.become(user);
       else this.#byName.set(user.name, known?.equals(user) === true ? known : user);

@@ -6,8 +6,8 @@ import { CremaError } from "../base/errors.ts";
 import type { Datagrams } from "../host/ports.ts";
 import { openDatagrams } from "./datagrams.ts";
 import { HostNames } from "./host-names.ts";
-import type { ClusterSecret } from "./secret/cluster-secret.ts";
 import type { ClusterSecurity } from "./secret/cluster-security.ts";
+import type { KeyRing } from "./secret/key-ring.ts";
 import { type MachineStreams, openStreams, type StreamsOptions } from "./streams.ts";
 
 /** Ports tried when the system picks one for TCP and UDP must find the same one free. */
@@ -42,11 +42,11 @@ export async function bindClusterAddress(
 /** Beyond this machine nodes encrypt, and clients need a password, unless somebody demands it otherwise. */
 export function refuseInsecureHost(
   { host, insecure }: { readonly host: string; readonly insecure: boolean },
-  secret: ClusterSecret | null,
+  ring: KeyRing | null,
 ): void {
-  if (isLoopbackHost(host) || insecure || secret?.ring.opensPlain === false) return;
+  if (isLoopbackHost(host) || insecure || ring?.opensPlain === false) return;
   const why =
-    secret === null
+    ring === null
       ? "and nothing is encrypted without a secret: make one with 'crema secret', and give it to all machines (--secret-file)"
       : "and the secret allows 'plain'";
   throw new CremaError(

@@ -26,13 +26,8 @@ export class SharedInput {
    * emits all events but `data`.
    */
   read(accepted: Socket, onChunk: ChunkHandler): Socket {
-    const handle = accepted instanceof TLSSocket ? null : takeHandle(accepted);
-    if (handle === null) {
-      accepted.on("data", onChunk);
-      return accepted.resume();
-    }
-    const options = { handle, allowHalfOpen: accepted.allowHalfOpen, onread: this.reading(onChunk) };
-    return new Socket(options).resume();
+    const successor = accepted instanceof TLSSocket ? null : moveHandle(accepted, this.reading(onChunk));
+    return (successor ?? accepted.on("data", onChunk)).resume();
   }
 
   /** The option `onread`, for a socket that dials. */
@@ -53,11 +48,19 @@ interface Handle {
   readonly useUserBuffer?: unknown;
 }
 
-/** Takes the handle out of `socket`, which ends without closing it: its server counts it no more. Null when there is none that could read into a buffer. */
-function takeHandle(socket: Socket & { _handle?: Handle | null }): Handle | null {
+type SocketWithHandle = Socket & { _handle?: Handle | null };
+
+/**
+ * Moves the handle of `socket` to a new socket that reads by `onread`. The old one ends without closing it: its server counts it no more.
+ * Returns null, and leaves `socket` as it is, when the runtime has no such handle or does not adopt it.
+ */
+function moveHandle(socket: SocketWithHandle, onread: OnReadOpts): Socket | null {
   const handle = socket._handle;
   if (typeof handle?.useUserBuffer !== "function") return null;
+  const options = { handle, allowHalfOpen: socket.allowHalfOpen, onread };
+  const successor: SocketWithHandle = new Socket(options);
+  if (successor._handle !== handle) return null;
   socket._handle = null;
   socket.destroy();
-  return handle;
+  return successor;
 }

@@ -22,6 +22,7 @@ export class TcpConnection implements Connection {
   /** What is wrong if it ends now, before the other end has proved itself. */
   #mistrust: string | null = null;
   #isStranger = false;
+  #isRevoked = false;
   #error: Error | null = null;
   #dialTimer: NodeJS.Timeout | null = null;
   onOpen: () => void = () => {};
@@ -71,8 +72,21 @@ export class TcpConnection implements Connection {
       else if (secure === null) this.#opened();
       else this.#mistrust = secure.mistrust;
     });
-    socket.once("secureConnect", () => this.#opened());
-    this.#read();
+    if (secure === null) {
+      this.#read();
+      return;
+    }
+    // Nothing is sent or delivered until the other end has proved itself.
+    socket.cork();
+    socket.once("secureConnect", () => {
+      if (!secure.isProven()) {
+        socket.destroy();
+        return;
+      }
+      socket.uncork();
+      this.#read();
+      this.#opened();
+    });
   }
 
   /** An incoming connection. Whoever knows the secret begins with TLS. */
@@ -100,14 +114,26 @@ export class TcpConnection implements Connection {
   /** Mostly the kernel takes everything at once, and Node.js is done with it then. Encryption has made a copy, if nothing was waiting. */
   write(bytes: Uint8Array): boolean {
     if (!this.#socket.writable) return false;
-    const isCopied = this.#keyId !== null && this.#socket.writableLength === 0;
+    const isCopied = this.#keyId !== null && this.#dialTimer === null && this.#socket.writableLength === 0;
     this.#socket.write(bytes, this.#written);
     return isCopied || this.#socket.writableLength === 0;
   }
 
   end(): void {
-    if (this.#socket.connecting) this.#socket.destroy();
+    if (this.#dialTimer !== null) this.#socket.destroy();
     else this.#socket.end();
+  }
+
+  /** Closes a connection whose key is no longer accepted. Unlike {@link end} it does not wait for the peer, which could go on sending. */
+  revoke(): void {
+    this.#isRevoked = true;
+    if (this.#dialTimer !== null) this.#socket.destroy();
+    else this.#socket.destroySoon();
+  }
+
+  /** Passes received bytes on. */
+  receive(bytes: Uint8Array): void {
+    if (!this.#isRevoked) this.onData(bytes);
   }
 
   destroy(): void {
@@ -150,17 +176,19 @@ export class TcpConnection implements Connection {
   }
 
   #read(): void {
-    this.#socket.on("data", (bytes) => this.onData(bytes));
+    this.#socket.on("data", (bytes) => this.receive(bytes));
     this.#socket.resume();
   }
 
   /** Goes on with a socket that reads into `input`, behind what this one has read already. */
   #readInto(input: SharedInput): void {
     const accepted = this.#socket;
-    const arrived: Buffer = accepted.read();
-    this.#socket = input.read(accepted, (bytes) => this.onData(bytes));
+    // From Node.js 26 on, `read()` returns one chunk, not everything that is buffered.
+    const arrived: Buffer[] = [];
+    while (accepted.readableLength > 0) arrived.push(accepted.read());
+    this.#socket = input.read(accepted, (bytes) => this.receive(bytes));
     if (this.#socket !== accepted) this.#listenTo(this.#socket);
-    this.onData(arrived);
+    this.receive(Buffer.concat(arrived));
   }
 
   #stopDialTimer(): void {

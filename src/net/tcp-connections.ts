@@ -37,7 +37,7 @@ export class TcpConnections {
   constructor({ names = new HostNames(), security }: ConnectionsOptions) {
     this.#names = names;
     this.#security = security ?? null;
-    this.#forgetSecret = security?.secret.onChange(() => this.#dropOutdated()) ?? (() => {});
+    this.#forgetSecret = security?.onChange(() => this.#dropOutdated()) ?? (() => {});
   }
 
   /** The address of this machine from which the last connection to another one was made; null before the first. */
@@ -60,7 +60,7 @@ export class TcpConnections {
       keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,
     };
     const secure = this.#security?.dial(options) ?? null;
-    const onread = this.#input.reading((bytes) => connection.onData(bytes));
+    const onread = this.#input.reading((bytes) => connection.receive(bytes));
     const socket = secure?.socket ?? netConnect({ ...options, onread });
     const connection: TcpConnection = this.#adopt(socket, to);
     socket.once("connect", () => {
@@ -112,7 +112,7 @@ export class TcpConnections {
   /** Ends connections under a key that does not count any more. The links above dial again, with one that does. */
   #dropOutdated(): void {
     for (const connection of this.#connections)
-      if (this.#security?.allows(connection.keyId) === false) connection.end();
+      if (this.#security?.allows(connection.keyId) === false) connection.revoke();
   }
 }
 

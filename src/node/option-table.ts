@@ -158,7 +158,7 @@ export const NODE_OPTIONS = Object.freeze({
     placeholder: "text",
     isSecret: true,
   }),
-  /** The same in a file, which is read again when it changes. Each line is a password, and all of them open. */
+  /** The same in a file, which is read again when it changes. Each line but a # comment is a password, and all of them open. */
   passwordFile: file({
     flag: "password-file",
     group: "security",

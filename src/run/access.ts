@@ -2,6 +2,7 @@
  * Who may come through the doors of this node, as its options say: everybody, the default user with a password, or the users of an ACL file.
  */
 import { hashPassword } from "../access/passwords.ts";
+import { DEFAULT_USER, User } from "../access/user.ts";
 import type { UserStore } from "../access/user-store.ts";
 import { Users } from "../access/users.ts";
 import { CremaError } from "../base/errors.ts";
@@ -9,6 +10,8 @@ import type { ClusterSecret } from "../net/secret/cluster-secret.ts";
 import type { NodeOptions } from "../node/options.ts";
 import { rightsOf } from "../server/command-rights.ts";
 import { COMMAND_SPECS } from "../server/command-specs.ts";
+import { binaryFromText } from "../wire/binary-text.ts";
+import { passwordsIn } from "../wire/credential-lines.ts";
 import { AclFileStore } from "./acl-file-store.ts";
 import { FollowedFiles, warnIfOthersRead } from "./followed-files.ts";
 import type { World } from "./world.ts";
@@ -29,9 +32,9 @@ export class Access {
   ): Promise<Access> {
     const access = new Access();
     try {
-      if (aclFile !== null) await access.#readAclFile(aclFile, log);
+      if (aclFile !== null) await access.#readAclFile(aclFile, secret?.security.secret ?? null, log);
       else if (passwordFile !== null) await access.#followPasswords(passwordFile, log);
-      else if (password !== "") access.#setPasswords([Buffer.from(password)]);
+      else if (password !== "") access.#setPasswords([binaryFromText(password)]);
       else if (secret !== null) access.#followSecret(secret.security.secret);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -45,17 +48,40 @@ export class Access {
     this.#forgetSecret();
   }
 
-  async #readAclFile(path: string, log: World["log"]): Promise<void> {
-    this.store = new AclFileStore(path, this.users);
-    await this.store.load();
+  /** Without a line in the file the default user keeps the passwords of the secret, or else is off. It is never open by omission. */
+  async #readAclFile(path: string, secret: ClusterSecret | null, log: World["log"]): Promise<void> {
+    const { users } = this;
+    const store = new AclFileStore(path, users, () => {
+      const user = new User(DEFAULT_USER, users.rights);
+      if (secret === null) return user;
+      for (const rule of ["on", "~*", "&*", "+@all"]) user.apply(rule);
+      user.setPasswords(passwordHashesOf(secret), false);
+      return user;
+    });
+    this.store = store;
+    await store.load();
     await warnIfOthersRead(path, log);
+    if (secret === null) {
+      if (!store.definesDefault)
+        log("warn", `${path} has no line for user default: clients that give no user name are refused`);
+      return;
+    }
+    if (users.defaultUser.isOpen)
+      log("warn", `${path} lets user default in without a password, although the cluster has a secret`);
+    this.#forgetSecret = secret.onChange(() => {
+      if (!store.definesDefault) users.setDefaultPasswords(passwordHashesOf(secret), false);
+    });
   }
 
   async #followPasswords(path: string, log: World["log"]): Promise<void> {
     const take = ([content = Buffer.alloc(0)]: readonly Buffer[]): void => {
-      const passwords = linesOf(content);
-      if (passwords.length === 0) throw new Error(`${path}: there is no password in it`);
-      this.#setPasswords(passwords);
+      try {
+        this.#setPasswords(passwordsIn(content));
+      } catch (error) {
+        throw new Error(`${path}: ${error instanceof Error ? error.message : String(error)}`, {
+          cause: error,
+        });
+      }
     };
     this.#passwordFile = await FollowedFiles.open([path], take, log);
     await warnIfOthersRead(path, log);
@@ -63,31 +89,17 @@ export class Access {
 
   /** Each key of the cluster has a password for clients. They need none for as long as nodes need no key. */
   #followSecret(secret: ClusterSecret): void {
-    const take = (): void => {
-      const { keys, opensPlain } = secret.ring;
-      this.users.setDefaultPasswords(
-        keys.map(({ password }) => hashPassword(password)),
-        opensPlain,
-      );
-    };
+    const take = (): void => this.users.setDefaultPasswords(passwordHashesOf(secret), secret.ring.opensPlain);
     take();
     this.#forgetSecret = secret.onChange(take);
   }
 
-  #setPasswords(passwords: readonly Buffer[]): void {
-    this.users.setDefaultPasswords(
-      passwords.map((password) => hashPassword(password.toString("latin1"))),
-      false,
-    );
+  /** `passwords`: binary strings. */
+  #setPasswords(passwords: readonly string[]): void {
+    this.users.setDefaultPasswords(passwords.map(hashPassword), false);
   }
 }
 
-/** As editors save them: without the mark that some put in front, and without what ends a line. */
-function linesOf(content: Buffer): readonly Buffer[] {
-  return content
-    .toString("latin1")
-    .replace(/^\xef\xbb\xbf/, "")
-    .split(/\r?\n/)
-    .filter((line) => line !== "")
-    .map((line) => Buffer.from(line, "latin1"));
+function passwordHashesOf({ ring }: ClusterSecret): readonly string[] {
+  return ring.keys.map(({ password }) => hashPassword(password));
 }

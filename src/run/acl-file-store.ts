@@ -1,7 +1,7 @@
 /** Users in a file of the syntax that Redis has for it. */
 import { readFile, rename, stat, writeFile } from "node:fs/promises";
 import { formatAclFile, parseAclFile } from "../access/acl-file.ts";
-import type { User } from "../access/user.ts";
+import { DEFAULT_USER, type User } from "../access/user.ts";
 import type { UserStore } from "../access/user-store.ts";
 import type { Users } from "../access/users.ts";
 
@@ -11,21 +11,30 @@ const PRIVATE = 0o600;
 export class AclFileStore implements UserStore {
   readonly #path: string;
   readonly #users: Users;
+  readonly #implicitDefault: () => User;
+  /** Whether the file, as last loaded or saved, has a line for the default user. */
+  definesDefault = false;
 
-  constructor(path: string, users: Users) {
+  /** `implicitDefault` makes the default user for a file that has no line for it. */
+  constructor(path: string, users: Users, implicitDefault: () => User) {
     this.#path = path;
     this.#users = users;
+    this.#implicitDefault = implicitDefault;
   }
 
   async load(): Promise<readonly User[]> {
-    const { users, errors } = parseAclFile(await readFile(this.#path, "latin1"), this.#users.rights);
+    const { users, errors } = parseAclFile(await readFile(this.#path), this.#users.rights);
     if (errors.length > 0) throw new Error(`${this.#path}: ${errors.join("; ")}`);
-    return this.#users.replaceAll(users);
+    this.definesDefault = users.some(({ name }) => name === DEFAULT_USER);
+    return this.#users.replaceAll(this.definesDefault ? users : [this.#implicitDefault(), ...users]);
   }
 
   /** In one step, so that no half of a file is ever read. Remarks are lost, as in Redis. */
   async save(): Promise<void> {
-    const text = formatAclFile(this.#users.all);
+    const { all, defaultUser } = this.#users;
+    // Saving the password that comes from the secret would keep it valid after the secret has changed.
+    const omitsDefault = !this.definesDefault && defaultUser.equals(this.#implicitDefault());
+    const text = formatAclFile(all.filter((user) => !omitsDefault || user !== defaultUser));
     const mode = await stat(this.#path).then(
       (known) => known.mode & 0o777,
       () => PRIVATE,
@@ -33,5 +42,6 @@ export class AclFileStore implements UserStore {
     const draft = `${this.#path}.${process.pid}.new`;
     await writeFile(draft, text, { encoding: "latin1", mode });
     await rename(draft, this.#path);
+    this.definesDefault = !omitsDefault;
   }
 }

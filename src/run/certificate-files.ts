@@ -19,6 +19,7 @@ export class CertificateFiles {
   #current: TlsCertificate | null = null;
   #server: RespServer | null = null;
   #files: FollowedFiles | null = null;
+  readonly #listeners = new Set<() => void>();
 
   private constructor() {}
 
@@ -49,6 +50,12 @@ export class CertificateFiles {
     server.renewCertificate(this.current);
   }
 
+  /** Calls `listener` after each renewal, until the returned function is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
   close(): void {
     this.#files?.close();
   }
@@ -61,5 +68,6 @@ export class CertificateFiles {
     if (ca !== undefined) new X509Certificate(ca);
     this.#current = { cert, key, ca: ca ?? null };
     this.#server?.renewCertificate(this.#current);
+    for (const listener of this.#listeners) listener();
   }
 }

@@ -5,6 +5,7 @@ import { assert } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import type { LinkCertificate } from "../net/secret/certified-links.ts";
 import { ClusterSecurity } from "../net/secret/cluster-security.ts";
+import { requirePreSharedKeys } from "../net/secret/psk-support.ts";
 import type { NodeOptions } from "../node/options.ts";
 import { CertificateFiles } from "./certificate-files.ts";
 import { FollowedFiles, warnIfOthersRead } from "./followed-files.ts";
@@ -18,8 +19,15 @@ export class FollowedSecret {
   readonly #certificate: CertificateFiles | null;
   #file: FollowedFiles | null = null;
 
-  private constructor(text: string, log: NodeLog, certificate: CertificateFiles | null) {
-    this.security = new ClusterSecurity(text, log, certificate && (() => linkCertificate(certificate)));
+  private constructor(text: Uint8Array | string, log: NodeLog, certificate: CertificateFiles | null) {
+    this.security = new ClusterSecurity(
+      text,
+      log,
+      certificate && {
+        current: () => linkCertificate(certificate),
+        onChange: (listener) => certificate.onChange(listener),
+      },
+    );
     this.#certificate = certificate;
   }
 
@@ -30,6 +38,7 @@ export class FollowedSecret {
   ): Promise<FollowedSecret> {
     const certificate = await CertificateFiles.open({ cert: tlsCert, key: tlsKey, ca: tlsCa }, log);
     try {
+      if (certificate === null) await requirePreSharedKeys();
       if (text !== "" || path === null) return new FollowedSecret(text, log, certificate);
       return await FollowedSecret.#follow(path, log, certificate);
     } catch (error) {
@@ -46,10 +55,9 @@ export class FollowedSecret {
     const lives: FollowedSecret[] = [];
     const take = ([content = Buffer.alloc(0)]: readonly Buffer[]): void => {
       const [followed] = lives;
-      const text = content.toString();
       try {
-        if (followed === undefined) lives.push(new FollowedSecret(text, log, certificate));
-        else followed.security.secret.change(text);
+        if (followed === undefined) lives.push(new FollowedSecret(content, log, certificate));
+        else followed.security.secret.change(content);
       } catch (error) {
         throw new Error(`${path}: ${reasonOf(error)}`, { cause: error });
       }

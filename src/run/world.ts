@@ -88,7 +88,6 @@ export async function openWorld(
   if (warning !== null) log("warn", warning);
   const clock = new SystemClock();
   const secret = await openSecret(options, log);
-  refuseInsecureHost(options, secret?.security.secret ?? null);
   const directory = await openDirectory(options.dataDir).catch((error: unknown) => {
     secret?.close();
     throw error;
@@ -124,9 +123,22 @@ export async function openWorld(
 }
 
 async function openSecret(options: NodeOptions, log: World["log"]): Promise<FollowedSecret | null> {
-  if (options.secret === "" && options.secretFile === null) return null;
+  if (options.secret === "" && options.secretFile === null) {
+    refuseInsecureHost(options, null);
+    return null;
+  }
   const { FollowedSecret } = await import("./followed-secret.ts");
-  return FollowedSecret.open(options, log);
+  const followed = await FollowedSecret.open(options, log);
+  const { secret } = followed.security;
+  // Adding `plain` to the file of a running node would open its ports just as starting with it does.
+  secret.checkChange = (ring) => refuseInsecureHost(options, ring);
+  try {
+    secret.checkChange(secret.ring);
+  } catch (error) {
+    followed.close();
+    throw error;
+  }
+  return followed;
 }
 
 /** LevelDB is loaded where there is a disk: a bundled program in memory mode has no use for it. */

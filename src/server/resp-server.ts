@@ -150,6 +150,7 @@ class RespDoor implements RespServer, ConnectionOwner, TlsHandler {
     this.stats = new RespStats(commands.entries.length);
     const requests = options.requests ?? NO_REQUEST_NOTES;
     const slowLog = new SlowLog(options.slowRequestMs, options.slowRequestsKept);
+    const users = options.users ?? new Users(rightsOf(COMMAND_SPECS));
     const trackingTable = new TrackingTable(options.changes, (id) => this.#clients.get(id)?.tracking ?? null);
     const turns = options.turns ?? NO_TURN_NOTES;
     const latency = new LatencyEvents(turns, () => options.door.wallMs(), options.slowRequestMs);
@@ -162,14 +163,21 @@ class RespDoor implements RespServer, ConnectionOwner, TlsHandler {
       pushLimits: this.limits,
       trackingTable,
       commands,
-      users: options.users ?? new Users(rightsOf(COMMAND_SPECS)),
+      users,
       userStore: options.userStore ?? null,
       accessLog: new AccessLog(),
       settings: new ServerSettings(
         options.facts ?? { durable: false },
         this.limits.clientsMax,
         options.clientsPossible,
-        { slowLog, latency, trackingTable, keyspaceEvents: options.keyspaceEvents, tuning: options.tuning },
+        {
+          slowLog,
+          latency,
+          trackingTable,
+          keyspaceEvents: options.keyspaceEvents,
+          tuning: options.tuning,
+          defaultUser: users.defaultUser,
+        },
       ),
       stats: this.stats,
       moments: new ToldMoments(),

@@ -1,4 +1,5 @@
 /** Encryption of the Redis door, by certificates as other servers have them: `rediss://` of the client libraries. */
+import { constants } from "node:crypto";
 import type { ServerOpts, Socket } from "node:net";
 import { createServer, type TLSSocket, type Server as TlsServer } from "node:tls";
 
@@ -63,5 +64,6 @@ interface TlsError extends Error {
 }
 
 function contextOf({ cert, key, ca }: TlsCertificate) {
-  return { cert, key, ...(ca === null ? {} : { ca }) };
+  // A ticket would let a client in without showing a certificate that may have expired since.
+  return { cert, key, ...(ca === null ? {} : { ca, secureOptions: constants.SSL_OP_NO_TICKET }) };
 }

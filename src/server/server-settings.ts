@@ -2,10 +2,12 @@
  * The settings that CONFIG shows and sets, under Redis' names. What is listed is true of this node, and what may be
  * set is obeyed; a parameter that is fixed here can only be "set" to the value it has.
  */
+
 import { DATABASES } from "../base/databases.ts";
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
 import { SLOW_REQUESTS_KEPT_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { keyspaceFlags } from "../node/keyspace-flags.ts";
+import { REDACTED } from "../redis/command-facts.ts";
 import { EncodingSettings } from "./encoding-settings.ts";
 import { isNamePattern, namePattern } from "./name-pattern.ts";
 import { ReplicaSettings } from "./replicas/replica-settings.ts";
@@ -45,6 +47,7 @@ interface ChangeableText {
 
 /** Who obeys settings that may change. */
 export interface SettingOwners {
+  readonly defaultUser: { readonly isOpen: boolean };
   readonly slowLog: SlowLog;
   readonly latency: { thresholdMs: number };
   /** As `notify-keyspace-events`. */
@@ -58,6 +61,7 @@ const NO_OWNERS: SettingOwners = {
   latency: { thresholdMs: Number.POSITIVE_INFINITY },
   keyspaceEvents: { flags: "" },
   trackingTable: { keysMax: 0 },
+  defaultUser: { isOpen: true },
   tuning: { maxMemoryBytes: 0, evictionPolicy: "none" },
 };
 
@@ -77,7 +81,7 @@ export class ServerSettings {
     facts: NodeFacts,
     maxClients: number,
     clientsPossible = MAX_CLIENTS_MAX,
-    { slowLog, latency, keyspaceEvents, trackingTable, tuning }: SettingOwners = NO_OWNERS,
+    { slowLog, latency, keyspaceEvents, trackingTable, tuning, defaultUser }: SettingOwners = NO_OWNERS,
   ) {
     this.maxClients = maxClients;
     this.#clientsPossible = clientsPossible;
@@ -185,6 +189,16 @@ export class ServerSettings {
         },
       ],
       [
+        "requirepass",
+        {
+          // Only hashes are kept. An empty text would tell a scanner that the node is open.
+          get: () => (defaultUser.isOpen ? "" : REDACTED),
+          read: (password) => (password === "" && defaultUser.isOpen ? "" : null),
+          set: () => {},
+          refusal: "can't set immutable config",
+        },
+      ],
+      [
         "maxmemory-policy",
         {
           get: () => POLICY_NAMES[tuning.evictionPolicy],
@@ -205,7 +219,6 @@ export class ServerSettings {
       ["databases", String(DATABASES)],
       ["masterauth", ""],
       ["proto-max-bulk-len", String(VALUE_BYTES_MAX)],
-      ["requirepass", ""],
       ["save", ""],
       ["timeout", "0"],
     ]);

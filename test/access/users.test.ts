@@ -123,10 +123,9 @@ describe("replacing all users", () => {
     expect(users.defaultUser.isUnrestricted).toBe(false);
   });
 
-  it("gives the default user back its freedom when no line speaks of it", () => {
+  it("turns the default user off when no line names it", () => {
     const users = new Users(COMMANDS);
-    users.set("default", ["reset"]);
     expect(users.replaceAll([])).toEqual([]);
-    expect(users.defaultUser.isUnrestricted && users.defaultUser.isOpen).toBe(true);
+    expect(users.defaultUser.isUnrestricted || users.defaultUser.isOn).toBe(false);
   });
 });

@@ -52,7 +52,11 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
     packages: ["msgpackr", "lz4-wasm-nodejs"],
   },
   // Who may do what. Of the cache the patterns that keys are matched with, of Node.js the hashes of passwords.
-  access: { rooms: ["base", "cache/glob.ts"], node: ["node:crypto"], packages: [] },
+  access: {
+    rooms: ["base", "cache/glob.ts", "wire/credential-lines.ts"],
+    node: ["node:crypto"],
+    packages: [],
+  },
   host: { rooms: UP_TO_WIRE, node: [], packages: [] },
   cluster: { rooms: UP_TO_HOST, node: [], packages: [] },
   // Of the cache the patterns that channels are matched with.
@@ -133,6 +137,8 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
       "run/followed-files.ts",
       "wire/backup-codec.ts",
       "wire/backup-reader.ts",
+      "wire/binary-text.ts",
+      "wire/credential-lines.ts",
       "wire/wire-error.ts",
     ],
     node: "all",

@@ -81,7 +81,7 @@ test("a password from the environment is shown nowhere", async () => {
   expect(await ask(node, "AUTH Qx7Private", "CONFIG GET *", "CONFIG GET requirepass")).toEqual([
     "OK",
     expect.not.arrayContaining(["Qx7Private"]),
-    ["requirepass", ""],
+    ["requirepass", "(redacted)"],
   ]);
   node.authorization = "Bearer Qx7Private";
   const told = [await node.httpText("/debug"), await node.httpText("/status"), ...node.lines].join("\n");

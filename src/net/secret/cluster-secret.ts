@@ -11,9 +11,11 @@ export class ClusterSecret {
   readonly #log: SecretLog;
   readonly #listeners = new Set<() => void>();
   #ring: KeyRing;
+  /** Throws for a changed secret that this node must not use. */
+  checkChange: (ring: KeyRing) => void = () => {};
 
   /** Throws `TypeError` if `text` is no secret. */
-  constructor(text: string, log: SecretLog) {
+  constructor(text: Uint8Array | string, log: SecretLog) {
     this.#ring = KeyRing.parse(text);
     this.#log = log;
     this.strangers = new Strangers((message) => log("warn", message));
@@ -23,9 +25,11 @@ export class ClusterSecret {
     return this.#ring;
   }
 
-  /** `text` counts from now on. Throws `TypeError` if it is no secret; then nothing changes. */
-  change(text: string): void {
-    this.#ring = KeyRing.parse(text);
+  /** `text` counts from now on. Throws if it is no secret or {@link checkChange} refuses it; then nothing changes. */
+  change(text: Uint8Array | string): void {
+    const ring = KeyRing.parse(text);
+    this.checkChange(ring);
+    this.#ring = ring;
     this.#log("info", `the secret has changed: ${describe(this.#ring)}`);
     for (const listener of this.#listeners) listener();
   }

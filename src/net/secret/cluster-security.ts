@@ -2,7 +2,7 @@
  * Everything that a cluster address needs to keep to those who know the secret. Loaded only where there is one.
  */
 import type { Datagrams } from "../../host/ports.ts";
-import { CertifiedLinks, type LinkCertificate } from "./certified-links.ts";
+import { CertifiedLinks, type LinkCertificates } from "./certified-links.ts";
 import { ClusterSecret, type SecretLog } from "./cluster-secret.ts";
 import { KeyedLinks } from "./keyed-links.ts";
 import { SealedDatagrams } from "./sealed-datagrams.ts";
@@ -13,7 +13,7 @@ export class ClusterSecurity {
   readonly links: SecureLinks;
 
   /** `certificate`: of this node; null: links go by the secret, too. Throws `TypeError` if `text` is no secret. */
-  constructor(text: string, log: SecretLog, certificate: (() => LinkCertificate) | null = null) {
+  constructor(text: Uint8Array | string, log: SecretLog, certificate: LinkCertificates | null = null) {
     this.secret = new ClusterSecret(text, log);
     this.links =
       certificate === null ? new KeyedLinks(this.secret) : new CertifiedLinks(this.secret, certificate);

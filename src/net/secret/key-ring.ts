@@ -3,6 +3,7 @@
  * changed while the cluster runs, and `plain` in a key's place leads a cluster from no secret to one.
  */
 import { hkdfSync } from "node:crypto";
+import { credentialLines } from "../../wire/credential-lines.ts";
 
 /** What one line of the secret is good for. Nothing here leads back to the line, nor from one purpose to another. */
 export interface ClusterKey {
@@ -40,15 +41,11 @@ export class KeyRing {
   }
 
   /** Reads a secret as people save it. Throws `TypeError` that names the line, and never what it says. */
-  static parse(text: string): KeyRing {
-    const keys: (ClusterKey | null)[] = [];
-    for (const [at, line] of text
-      .replace(/^\uFEFF/, "")
-      .split(/\r\n?|\n/)
-      .entries()) {
-      const word = line.replace(/#.*/, "").trim();
-      if (word !== "") keys.push(word === PLAIN ? null : readKey(word, at + 1));
-    }
+  static parse(content: Uint8Array | string): KeyRing {
+    const keys = credentialLines(content).map(({ number, text }) => {
+      const word = Buffer.from(text, "latin1").toString().replace(/#.*/s, "").trim();
+      return word === PLAIN ? null : readKey(word, number);
+    });
     if (keys.every((key) => key === null))
       throw new TypeError("a secret has at least one key: make one with 'crema secret'");
     if (keys.length > KEYS_MAX) throw new TypeError(`a secret has at most ${KEYS_MAX} keys`);

@@ -1,11 +1,17 @@
 /**
  * How connections between nodes are encrypted: by the secret alone, or by certificates.
  */
+import { constants } from "node:crypto";
 import type { Socket, TcpSocketConnectOpts } from "node:net";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import type { ClusterSecret } from "./cluster-secret.ts";
 
-export const LINK_TLS = { minVersion: "TLSv1.3", maxVersion: "TLSv1.3" } as const;
+/** Without tickets no session can be resumed, so every link proves itself with the keys and certificates of the moment. */
+export const LINK_TLS = {
+  minVersion: "TLSv1.3",
+  maxVersion: "TLSv1.3",
+  secureOptions: constants.SSL_OP_NO_TICKET,
+} as const;
 
 /** What is told of an incoming connection, once. */
 export interface Accepted {
@@ -19,6 +25,8 @@ export interface Accepted {
 export interface SecureDial {
   readonly socket: Socket;
   readonly keyId: string;
+  /** Whether the finished handshake proved a key or certificate that is still accepted. Nothing is sent or read before. */
+  readonly isProven: () => boolean;
   /** What is wrong when the other end does not agree. */
   readonly mistrust: string;
 }
@@ -31,12 +39,15 @@ export interface SecureLinks {
   accept(plain: Socket, accepted: Accepted): void;
   /** Whether a connection under the key `keyId` (null: in the clear) may go on. */
   allows(keyId: string | null): boolean;
+  /** Calls `listener` when {@link allows} may have changed, until the returned function is called. */
+  onChange(listener: () => void): () => void;
 }
 
 /** Dials with TLS, which by itself has no ears for some options of the connection. */
 export function dialSecurely(to: TcpSocketConnectOpts, tls: ConnectionOptions): TLSSocket {
   // Nodes go by their ids, which they tell each other; names and addresses change.
-  const socket = connect({ ...to, ...tls, checkServerIdentity: () => undefined });
+  // `rejectUnauthorized` is explicit because NODE_TLS_REJECT_UNAUTHORIZED=0 changes its default.
+  const socket = connect({ ...to, ...tls, rejectUnauthorized: true, checkServerIdentity: () => undefined });
   socket.setNoDelay(to.noDelay);
   socket.setKeepAlive(to.keepAlive, to.keepAliveInitialDelay);
   return socket;

@@ -1,0 +1,78 @@
+/**
+ * Feature test for links under a secret. They need TLS 1.3 with pre-shared keys, on a server socket that is made without a `tls.Server`.
+ * A runtime that lacks this would fail every handshake and look like a peer with another secret, so one handshake is tried in memory first.
+ */
+import { randomBytes } from "node:crypto";
+import { Duplex } from "node:stream";
+import { connect, createSecureContext, TLSSocket, type TLSSocketOptions, type TlsOptions } from "node:tls";
+import { KEYED_TLS, usedPreSharedKey } from "./keyed-links.ts";
+
+/** A runtime that ignores the options may never finish. */
+const HANDSHAKE_MS_MAX = 5_000;
+
+let isSupported = false;
+
+/** Rejects with an `Error` that names the runtime when it cannot make links under a secret. */
+export async function requirePreSharedKeys(): Promise<void> {
+  if (isSupported) return;
+  try {
+    await handshake();
+  } catch (cause) {
+    throw new Error(
+      `${runtimeName()} does not support TLS 1.3 with pre-shared keys (TLS-PSK), which a cluster secret needs: use Node.js`,
+      { cause },
+    );
+  }
+  isSupported = true;
+}
+
+async function handshake(): Promise<void> {
+  const psk = randomBytes(32);
+  const ends: readonly [Duplex, Duplex] = [pipeTo(() => ends[1]), pipeTo(() => ends[0])];
+  const sockets: TLSSocket[] = [];
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    await new Promise<void>((resolve, reject) => {
+      timer = setTimeout(() => reject(new Error("the handshake did not finish")), HANDSHAKE_MS_MAX);
+      const secureContext = createSecureContext(KEYED_TLS);
+      const options: TLSSocketOptions & Pick<TlsOptions, "pskCallback"> = {
+        isServer: true,
+        secureContext,
+        pskCallback: () => psk,
+      };
+      const server = new TLSSocket(ends[0], options).on("error", reject);
+      sockets.push(server);
+      const client = connect({
+        socket: ends[1],
+        secureContext,
+        pskCallback: () => ({ psk, identity: "probe" }),
+        checkServerIdentity: () => undefined,
+      }).on("error", reject);
+      sockets.push(client);
+      server.once("secure", () => {
+        if (sockets.every(usedPreSharedKey)) resolve();
+        else reject(new Error("the handshake did not use the key"));
+      });
+    });
+  } finally {
+    clearTimeout(timer);
+    for (const socket of sockets) socket.destroy();
+  }
+}
+
+/** One end of a connection in memory. Data arrives in a later turn, as from a network. */
+function pipeTo(other: () => Duplex): Duplex {
+  return new Duplex({
+    read() {},
+    write(chunk: Buffer, _encoding, done) {
+      setImmediate(() => other().push(chunk));
+      done();
+    },
+  });
+}
+
+function runtimeName(): string {
+  const { bun, deno, node } = process.versions;
+  if (bun !== undefined) return `Bun ${bun}`;
+  return deno === undefined ? `this build of Node.js ${node}` : `Deno ${deno}`;
+}

@@ -23,6 +23,10 @@ export const SLOW_REQUESTS_KEPT_MAX = 4_096;
 export const EVENTUAL_BYTES_MAX = 256 * 1024 * 1024;
 /** Arguments of one command on a collection: more would take long to read, whatever is done with them. */
 export const ARGUMENTS_MAX = 250_000;
+/** Steps of one command or transaction; a step is about 20 ns, and counts four times if the work cannot pause. A log entry starts no further work beyond it. */
+export const ENTRY_STEPS_MAX = 400_000_000;
+/** Memory that one command may use for intermediate results, beyond the size of its shard; and that the replies of one transaction may take. */
+export const COMMAND_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
 /** Text of one script. */
 export const SCRIPT_BYTES_MAX = 1024 * 1024;
 /** Scripts that a shard knows by their names, and their text together; those that were not used for longest are forgotten first. */

@@ -9,6 +9,8 @@ export function applyCommand<Some extends { readonly type: string }>(
   command: Some,
   index: number,
 ): Reply {
+  const refused = spec.price === undefined ? null : shard.entryMeter.charge(spec.price(shard, command));
+  if (refused !== null) return refused;
   const reply = spec.apply(shard, command, index);
   if (shard.effects !== null) shard.effects.applied(command, reply);
   return reply;

@@ -24,6 +24,8 @@ import type { ExpiryItem } from "./expiry-index.ts";
 import { type Growth, neverGrows } from "./growth.ts";
 import type { HeatMeter } from "./heat.ts";
 import { LongAnswer } from "./long-answer.ts";
+import type { EntryLimits } from "./metering/entry-meter.ts";
+import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
 import { getQuery } from "./queries/get.ts";
 import type { Query } from "./query.ts";
 import type { Asked } from "./query-spec.ts";
@@ -117,9 +119,14 @@ export class CacheMachine {
   /**
    * Applies one committed entry. `stampMs` is the leader's time when it proposed it; machine time rises to it and never
    * goes back. Answers one reply per command, in order; one that waits behind a transaction has its reply later. An entry without commands moves the applied index.
-   * Invariant: indices ascend.
+   * `limits`: null for an entry of cluster version 1 or 2. Invariant: indices ascend.
    */
-  apply(index: LogIndex, stampMs: number, commands: readonly SessionCommand[]): (Reply | LateReply)[] {
+  apply(
+    index: LogIndex,
+    stampMs: number,
+    commands: readonly SessionCommand[],
+    limits: EntryLimits | null = null,
+  ): (Reply | LateReply)[] {
     const shard = this.#shard;
     assert(index > shard.appliedIndex, "entries are applied in order", {
       index,
@@ -128,8 +135,10 @@ export class CacheMachine {
     shard.appliedIndex = index;
     if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;
     const replies = listFor<Reply | LateReply>(commands.length);
+    shard.entryMeter.beginEntry(limits);
     for (let at = 0; at < commands.length; at++) {
       const { revision } = shard;
+      shard.entryMeter.beginCommand();
       const sent = commands[at] as SessionCommand;
       replies[at] = this.steps.command(at, revision) ? this.#applyOne(index, sent) : this.#skip(index, sent);
       if (shard.revision !== revision) this.#commandsChanging++;
@@ -137,6 +146,7 @@ export class CacheMachine {
       if (this.waits.count !== 0) this.waits.serve();
     }
     this.steps.end(shard.revision);
+    shard.entryMeter.endEntry();
     this.#rehearsals.forget();
     this.#cursors.sweep(shard.keyspace, shard.revision);
     this.#victims.sweep();
@@ -233,9 +243,19 @@ export class CacheMachine {
     return commandSpec(command).growth(this.#shard, command);
   }
 
-  /** Bytes of the value that `command` writes anew to change a part of it; 0 for others. */
-  rewrittenBytes(command: Command): number {
-    return commandSpec(command).rewrites?.(this.#shard, command) ?? 0;
+  /** The share of a log entry that `command` is expected to take. @see entryShareOf */
+  entryShareOf(command: Command): number {
+    return entryShareOf(this.#shard, this.#transactions.appliedBy(command));
+  }
+
+  /** @see amplifiedBytesOf */
+  amplifiedBytesOf(command: Command): number {
+    return amplifiedBytesOf(this.#shard, command);
+  }
+
+  /** Weighted steps that the last entry was charged. */
+  get lastEntrySteps(): number {
+    return this.#shard.entryMeter.steps;
   }
 
   /** Whether `command` may add something. One that cannot is as short in the log as the keys that it names. */

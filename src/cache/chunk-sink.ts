@@ -176,6 +176,7 @@ export class ChunkSink {
       createdRevision,
       this.#shard.meter?.fresh() ?? 0,
     );
+    this.#keyspace.markOffHeap(entry);
     if (expiresAtMs !== null) this.#keyspace.setExpiry(key, entry, expiresAtMs);
     this.#entry = entry;
   }

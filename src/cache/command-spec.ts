@@ -35,6 +35,8 @@ export interface CommandDeclaration<Command extends { readonly type: string }> {
    * For commands that change a part of a value and write all of it anew: the bytes of that value. A short command may be much work.
    */
   readonly rewrites?: (shard: ShardState, command: Command) => number;
+  /** Steps that the meter is charged before the command is applied. Left out: its work is proportional to its own size. @see metering/prices.ts */
+  readonly price?: (shard: ShardState, command: Command) => number;
 }
 
 /** A command that changes the shard by itself. */

@@ -10,6 +10,7 @@ const DECIMALS = 17;
 const SCALE = 10n ** BigInt(DECIMALS);
 /** As Redis: a longer text is not a number. */
 const TEXT_LENGTH_MAX = 5 * 1024;
+const SHORT_LENGTH_MAX = 40;
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,9}))?$/;
 const INFINITE = /^[+-]?inf(?:inity)?$/i;
 
@@ -30,6 +31,13 @@ export function parseDecimal(text: string): ScaledDecimal | "infinite" | null {
   const shift = Number(match[4] ?? "0") - fraction.length + DECIMALS;
   const magnitude = shift >= 0 ? digits * 10n ** BigInt(shift) : divideHalfEven(digits, -shift);
   return match[1] === "-" ? -magnitude : magnitude;
+}
+
+/** The price of adding to a stored value. Only long numbers and exponents need long division. */
+export function decimalSteps(value: unknown): number {
+  if (typeof value !== "string" || value.length > TEXT_LENGTH_MAX) return 0;
+  if (/[eE]/.test(value)) return 2 * TEXT_LENGTH_MAX;
+  return value.length <= SHORT_LENGTH_MAX ? 0 : 4 * value.length;
 }
 
 /** The sum as Redis prints it, or null when it is not a finite double any more. */

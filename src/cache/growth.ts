@@ -31,6 +31,12 @@ export function valueBytes(shard: ShardState, key: string): number {
   return entry === undefined ? 0 : bytesOf(entry.value);
 }
 
+/** The length of the string at `key`; 0 if it has none. */
+export function stringBytes(shard: ShardState, key: string): number {
+  const value = shard.keyspace.entries.get(key)?.value;
+  return typeof value === "string" ? value.length : 0;
+}
+
 /** Digits of a 64-bit integer or a double: close enough for counters. */
 const NUMBER_BYTES = 24;
 

@@ -9,6 +9,7 @@ import {
   DATABASE_OVERHEAD_BYTES,
   ENTRY_OVERHEAD_BYTES,
   EXPIRY_OVERHEAD_BYTES,
+  OUTSIDE_HEAP_BYTES_MIN,
   valueHeapBytes,
 } from "./memory-cost.ts";
 import { bytesOf, type StoredValue } from "./value-table.ts";
@@ -27,6 +28,8 @@ export class Keyspace {
   keyBytes = 0;
   valueBytes = 0;
   #valueHeapBytes = 0;
+  /** Entries whose value is a string outside of V8's heap. Replicas differ in this. */
+  readonly #offHeap = new Set<CacheEntry>();
 
   get size(): number {
     return this.entries.size;
@@ -41,7 +44,7 @@ export class Keyspace {
     return this.keyBytes + this.valueBytes + overhead;
   }
 
-  /** What that takes of V8's heap: more for some sizes of values, and nothing for large ones. */
+  /** What that takes of V8's heap: more for some sizes of values, and nothing for large strings that were decoded. */
   get heapBytes(): number {
     return this.accountedBytes - this.valueBytes + this.#valueHeapBytes;
   }
@@ -64,6 +67,19 @@ export class Keyspace {
     this.keyBytes += key.length;
     this.#count(value, bytesOf(value), 1);
     return entry;
+  }
+
+  /** Notes that the value of `entry` was decoded from a log entry or a snapshot, which puts a large string outside of V8's heap. */
+  markOffHeap(entry: CacheEntry): void {
+    const { value } = entry;
+    if (typeof value !== "string" || value.length < OUTSIDE_HEAP_BYTES_MIN || this.#offHeap.has(entry))
+      return;
+    this.#offHeap.add(entry);
+    this.#valueHeapBytes -= valueHeapBytes(value, value.length);
+  }
+
+  isOffHeap(entry: CacheEntry): boolean {
+    return this.#offHeap.has(entry);
   }
 
   /** Gives an existing key another value. Its place and expiry stay. */
@@ -117,9 +133,11 @@ export class Keyspace {
   }
 
   /** Takes the value of `entry` from the totals. */
-  #discount({ value, shortLength }: CacheEntry): void {
-    if (shortLength === NOT_SHORT) this.#count(value, bytesOf(value), -1);
-    else this.#count("", shortLength, -1);
+  #discount(entry: CacheEntry): void {
+    const { value, shortLength } = entry;
+    if (shortLength !== NOT_SHORT) this.#count("", shortLength, -1);
+    else if (this.#offHeap.size !== 0 && this.#offHeap.delete(entry)) this.valueBytes -= bytesOf(value);
+    else this.#count(value, bytesOf(value), -1);
   }
 
   /** Adds `bytes` of `value` to the totals, or takes them away. */

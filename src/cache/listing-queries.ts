@@ -1,13 +1,16 @@
 /**
  * Queries about many unnamed keys: counting, listing, scanning, and choosing a random one. Each concerns one database, and tells keys without its mark.
  */
+
 import { databaseOf, keyOf } from "../base/databases.ts";
 import type { CacheEntry } from "./cache-entry.ts";
 import { EXPIRED_FIRST_MAX, ExpiredFirst } from "./expired-first.ts";
 import type { ExpiryItem } from "./expiry-index.ts";
-import { Glob } from "./glob.ts";
+import { Glob, type GlobPayer } from "./glob.ts";
 import { isExpired } from "./key-lookup.ts";
-import type { Reply } from "./reply.ts";
+import { MeteredCharges } from "./metering/call-charges.ts";
+import { affordableOnce } from "./metering/prices.ts";
+import { Fault, type Reply } from "./reply.ts";
 import { ScanCursor, type ScanCursors } from "./scan-cursors.ts";
 import type { ShardState } from "./shard-state.ts";
 import { kindOf } from "./value-table.ts";
@@ -24,6 +27,10 @@ const SCAN_KEY_BYTES_MAX = 1024 * 1024;
 const SCAN_GLOB_STEPS_MAX = 2 * 1024 * 1024;
 /** Nor when it has met so many keys of other databases. */
 const SCAN_OTHERS_MAX = 20_000;
+
+/** Passing one key, and how many keys a search for a random one passes between two charges. */
+const STEPS_PER_KEY = 4;
+const KEYS_PER_CHARGE = 32;
 
 interface Listing {
   readonly pattern: string;
@@ -48,9 +55,14 @@ export function answerKeys(shard: ShardState, query: Listing, nowMs: number | nu
   const glob = query.pattern === "*" ? null : new Glob(query.pattern);
   const keys: string[] = [];
   if (query.limit <= 0) return keys;
+  const pay = payerOf(shard);
+  const refused = pay(affordableOnce(shard.keyspace.size * STEPS_PER_KEY), 0);
+  if (refused !== null) return refused;
   for (const [key, entry] of shard.keyspace.entries) {
-    if (databaseOf(key) !== 0 || (glob !== null && !glob.matches(key))) continue;
-    if (isExpired(shard, entry, null)) continue;
+    if (databaseOf(key) !== 0) continue;
+    const matches = glob?.matchesPaying(key, pay) ?? true;
+    if (matches instanceof Fault) return matches;
+    if (!matches || isExpired(shard, entry, null)) continue;
     keys.push(key);
     if (keys.length >= query.limit) break;
   }
@@ -68,6 +80,8 @@ export function answerScan(
   const cursor = cursors.take(keyspace, query.position, database);
   const end = cursors.endOf(query.position, shard.revision);
   const glob = query.pattern === null || query.pattern === "*" ? null : new Glob(query.pattern);
+  const pay = payerOf(shard);
+  const walkedBefore = cursor.walked;
   const looked: string[] = [];
   const keys: string[] = [];
   const expired: ExpiryItem[] = [];
@@ -97,9 +111,14 @@ export function answerScan(
       if (expired.length >= EXPIRED_FIRST_MAX) break;
     } else if (isOfKind(entry, query.kind)) {
       const told = database === 0 ? key : keyOf(key);
-      if (glob === null || glob.matches(told)) keys.push(told);
+      const matches = glob?.matchesPaying(told, pay) ?? true;
+      if (matches instanceof Fault) return matches;
+      if (matches) keys.push(told);
     }
   }
+  // One walk is limited by the size of the shard. The charge keeps a script or a transaction from repeating it.
+  const refused = pay((cursor.walked - walkedBefore) * STEPS_PER_KEY, 0);
+  if (refused !== null) return refused;
   if (expired.length > 0) {
     cursor.goBackTo(looked);
     cursors.park(query.position, cursor, shard.revision);
@@ -110,6 +129,16 @@ export function answerScan(
     cursors.park(position, cursor, shard.revision);
   }
   return [position, keys];
+}
+
+function payerOf(shard: ShardState): GlobPayer<Fault> {
+  const charges = new MeteredCharges(shard.entryMeter, 1, false);
+  return (steps, bytes) => charges.spend(steps, bytes);
+}
+
+/** The price of counting keys, which visits those that have expired and are not removed yet. */
+export function countPrice({ keyspace, machineTimeMs }: ShardState): number {
+  return affordableOnce(keyspace.expiries.countDue(machineTimeMs) * STEPS_PER_KEY);
 }
 
 function isOfKind({ value }: CacheEntry, kind: string | undefined): boolean {
@@ -135,8 +164,11 @@ export function answerRandomKey(
   const exact = size <= EXACT_PICK_MAX;
   let cursor = exact ? new ScanCursor(keyspace, 0, database) : cursors.take(keyspace, WANDERER, database);
   let steps = exact ? pick % size : pick % (cursor.entry === undefined ? WANDER_START_MAX : WANDER_STEPS_MAX);
+  const pay = payerOf(shard);
   // Two turns: behind an expired key or the end there is always another to be met, unless all are expired.
   for (let looked = 0; looked <= 2 * keyspace.size; looked++) {
+    const refused = looked % KEYS_PER_CHARGE === 0 ? pay(KEYS_PER_CHARGE * STEPS_PER_KEY, 0) : null;
+    if (refused !== null) return refused;
     if (!cursor.next(shard.revision)) cursor = new ScanCursor(keyspace, 0, database);
     else if (databaseOf(cursor.key) !== database) continue;
     else if (steps > 0) steps--;

@@ -4,9 +4,11 @@ import { keyPositions } from "./calls/call-spec.ts";
 import { callSpec } from "./calls/call-table.ts";
 import { isLong } from "./calls/effort.ts";
 import { ReadView } from "./calls/read-view.ts";
+import { priceOf } from "./calls/run-call.ts";
 import { ShardCall } from "./calls/shard-call.ts";
 import { ExpiredFirst } from "./expired-first.ts";
 import { lookUpMany } from "./key-lookup.ts";
+import { DeferredCharges } from "./metering/call-charges.ts";
 import type { CallQuery } from "./queries/call.ts";
 import type { Reply } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
@@ -24,7 +26,7 @@ export class LongAnswer {
     this.#view = view;
   }
 
-  /** Begins to answer `query`; null when it takes little, or a key has to expire first: then it is asked as any other. */
+  /** Begins to answer `query`; null when it takes little or too much, or a key has to expire first: then it is asked as any other. */
   static begin(shard: ShardState, query: CallQuery, nowMs: number | null): LongAnswer | null {
     if (!isLong(shard, query)) return null;
     const { args } = query;
@@ -32,8 +34,10 @@ export class LongAnswer {
     if (spec?.work === undefined || !spec.flags.includes("readonly")) return null;
     const keys = keyPositions(spec, args).map((at) => args[at] as string);
     if (lookUpMany(shard, keys, nowMs) instanceof ExpiredFirst) return null;
+    const charges = new DeferredCharges(shard.entryMeter);
+    if (charges.spend(priceOf(spec, new ShardCall(shard, query, false)), 0) !== null) return null;
     const view = new ReadView(shard, keys, (spec.findPatterns?.(args).length ?? 0) > 0);
-    const call = new ShardCall(shard, query, false);
+    const call = new ShardCall(shard, query, false, charges);
     call.enter(view);
     return new LongAnswer(shard.appliedIndex, spec.work(call), view);
   }

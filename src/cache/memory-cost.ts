@@ -15,10 +15,10 @@ export const EXPIRY_OVERHEAD_BYTES = 40;
 export const DATABASE_OVERHEAD_BYTES = 56;
 
 /**
- * Node.js decodes a text of so many bytes to a place outside of V8's heap (EXTERN_APEX in its string_bytes.cc). A value that APPEND or
- * SETRANGE has made lies on the heap all the same, until it comes from a log or a snapshot.
+ * Node.js decodes a text of so many bytes to a place outside of V8's heap (EXTERN_APEX in its string_bytes.cc). A value that a command or a
+ * script has computed is on the heap at any size.
  */
-const OUTSIDE_HEAP_BYTES_MIN = 0xfbee9;
+export const OUTSIDE_HEAP_BYTES_MIN = 0xfbee9;
 /** Texts up to this lie side by side in pages of the heap, larger ones have a page of their own size. */
 const SHARES_PAGE_BYTES_MAX = 128 * 1024;
 /** What texts can have of a page of 256 KiB, and what is lost behind the last one of this size is not worth counting. */
@@ -26,7 +26,7 @@ const PAGE_BYTES = 257_000;
 const LOSSLESS_BYTES_MAX = 16 * 1024;
 const TEXT_HEADER_BYTES = 32;
 
-/** What `value`, of `bytes`, takes of V8's heap. */
+/** What `value`, of `bytes`, takes if it is on V8's heap. */
 export function valueHeapBytes(value: StoredValue, bytes: number): number {
   // A collection lies there with all its members.
   return typeof value === "string" ? heapBytesOf(bytes) : bytes;
@@ -35,7 +35,6 @@ export function valueHeapBytes(value: StoredValue, bytes: number): number {
 /** What a string of `bytes` takes of V8's heap. Of 90,000 bytes only two fit into a page. */
 export function heapBytesOf(bytes: number): number {
   if (bytes <= LOSSLESS_BYTES_MAX) return bytes;
-  if (bytes >= OUTSIDE_HEAP_BYTES_MIN) return 0;
   if (bytes > SHARES_PAGE_BYTES_MAX) return bytes;
   return Math.floor(PAGE_BYTES / Math.floor(PAGE_BYTES / (bytes + TEXT_HEADER_BYTES)));
 }

@@ -27,6 +27,8 @@ export interface QuerySpec<Query extends { readonly type: string }> {
   readonly read: (reader: FieldReader) => Query;
   /** Names every key that it asks for by name. */
   readonly carry: (query: Query, payload: Payload) => void;
+  /** Steps that the meter is charged when a log entry contains the query. Left out: its work is proportional to its own size. */
+  readonly price?: (shard: ShardState, query: Query) => number;
   /** Changes nothing but counters and the use of keys on this replica. `nowMs` as in `CacheMachine.query`. */
   readonly answer: (asked: Asked, query: Query, nowMs: number | null) => Reply | ExpiredFirst;
 }

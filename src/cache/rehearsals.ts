@@ -8,11 +8,13 @@ import { checkedCall } from "./calls/call-table.ts";
 import { isLong } from "./calls/effort.ts";
 import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER } from "./calls/in-steps.ts";
 import { type ComingEntry, Rehearsal } from "./calls/rehearsal.ts";
+import { priceOf } from "./calls/run-call.ts";
 import { ShardCall } from "./calls/shard-call.ts";
 import { callsIn } from "./calls-in.ts";
 import { Chance } from "./chance.ts";
 import type { Command, SessionCommand } from "./command.ts";
 import { type RestoreCommand, restoring } from "./commands/restore.ts";
+import { DeferredCharges, type MeteredCharges } from "./metering/call-charges.ts";
 import type { RehearsedCalls } from "./rehearsed-calls.ts";
 import { Fault, type Reply } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
@@ -81,8 +83,8 @@ export class Rehearsals implements RehearsedCalls {
     return made.value;
   }
 
-  carryOut(args: readonly string[]): Reply | undefined {
-    return this.#done.get(args)?.carryOut();
+  carryOut(args: readonly string[], charges: MeteredCharges): Reply | undefined {
+    return this.#done.get(args)?.carryOut(charges);
   }
 
   #haveLong(commands: readonly SessionCommand[], claimed: WaitingCalls): boolean {
@@ -108,12 +110,13 @@ export class Rehearsals implements RehearsedCalls {
   ): Work<void> {
     const timeMs = Math.max(stampMs, this.#shard.machineTimeMs);
     const entry: ComingEntry = { index, timeMs, chance: new Chance(), planned: new Map() };
+    const budget = new DeferredCharges(this.#shard.entryMeter);
     for (const { command } of commands) {
       // What was prepared is carried out when its transaction ends, and then comes the turn of who waits for that.
       if (command.type === "end")
-        for (const waiting of claimed.waitingCommands()) yield* this.#rehearseCalls(waiting, entry);
+        for (const waiting of claimed.waitingCommands()) yield* this.#rehearseCalls(waiting, entry, budget);
       else if (command.type === "restore") yield* this.#restore(command, entry);
-      else if (command.type !== "prepare") yield* this.#rehearseCalls(command, entry);
+      else if (command.type !== "prepare") yield* this.#rehearseCalls(command, entry, budget);
     }
   }
 
@@ -124,7 +127,8 @@ export class Rehearsals implements RehearsedCalls {
     this.#restored.set(command.value, { value, seedsBefore });
   }
 
-  *#rehearseCalls(command: Command, entry: ComingEntry): Work<void> {
+  /** Stops when the entry has used `budget`: the meter is likely to refuse the rest. */
+  *#rehearseCalls(command: Command, entry: ComingEntry, budget: DeferredCharges): Work<void> {
     const calls = callsIn(command);
     // A long step of a transaction sees what short ones have done before it.
     const takesAll = calls.length > 1 && calls.some((each) => isLong(this.#shard, each));
@@ -135,12 +139,15 @@ export class Rehearsals implements RehearsedCalls {
       const { work, run } = spec;
       if (work === undefined) continue;
       const rehearsal = new Rehearsal(this.#shard, each, entry);
-      const call = new ShardCall(this.#shard, each, false);
+      const call = new ShardCall(this.#shard, each, false, rehearsal.charges);
       call.enter(rehearsal);
-      if ((spec.effort?.(call) ?? 0) > EFFORT_AT_ONCE_MAX) yield* rehearsal.run(() => work(call));
-      else if (takesAll) yield* rehearsal.run(() => run(call));
-      else continue;
+      const isLongCall = (spec.effort?.(call) ?? 0) > EFFORT_AT_ONCE_MAX;
+      if (!isLongCall && !takesAll) continue;
+      if (budget.spend(priceOf(spec, call), 0) !== null) return;
+      yield* rehearsal.run(() => (isLongCall ? work(call) : run(call)));
       this.#done.set(each.args, rehearsal);
+      budget.spend(rehearsal.charges.steps, rehearsal.resultBytes);
+      if (!isLongCall) yield;
     }
   }
 }

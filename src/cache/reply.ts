@@ -92,3 +92,15 @@ export function replyBytes(reply: Reply): number {
   for (const each of reply as readonly Reply[]) bytes += replyBytes(each);
   return bytes;
 }
+
+/** A reference to a value, and the header of a string or array. */
+const ELEMENT_BYTES = 32;
+
+/** Memory that `reply` keeps alive, at most. */
+export function replyMemoryBytes(reply: Reply): number {
+  if (typeof reply === "string") return ELEMENT_BYTES + reply.length;
+  if (!Array.isArray(reply)) return ELEMENT_BYTES;
+  let bytes = ELEMENT_BYTES;
+  for (const each of reply as readonly Reply[]) bytes += replyMemoryBytes(each);
+  return bytes;
+}

@@ -33,6 +33,8 @@ export class ScanCursor {
   readonly #again: string[] = [];
   key = "";
   entry: CacheEntry | undefined = undefined;
+  /** Keys that it has passed, including those before its position. */
+  walked = 0;
 
   constructor(keyspace: Keyspace, after: number, database = 0) {
     this.keyspace = keyspace;
@@ -56,6 +58,7 @@ export class ScanCursor {
     for (;;) {
       const step = this.#iterator.next();
       if (step.done === true || step.value[1].createdRevision > end) return false;
+      this.walked++;
       if (step.value[1].createdRevision <= this.#after) continue;
       this.key = step.value[0];
       this.entry = step.value[1];

@@ -3,6 +3,7 @@
  * the keyspace, the revision and history for watchers, and the former values that running snapshots need.
  * Commands change a shard only through these methods.
  */
+
 import { databaseOf, nameIn } from "../base/databases.ts";
 import { type CacheEntry, NO_EXPIRY_SLOT } from "./cache-entry.ts";
 import type { CacheOptions } from "./cache-options.ts";
@@ -13,6 +14,7 @@ import { type ClaimedKeys, NOTHING_CLAIMED } from "./claimed-keys.ts";
 import type { EffectNotes } from "./effects/effect-notes.ts";
 import type { HeatMeter } from "./heat.ts";
 import { Keyspace } from "./keyspace.ts";
+import { EntryMeter } from "./metering/entry-meter.ts";
 import { NOTHING_REHEARSED, type RehearsedCalls } from "./rehearsed-calls.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
@@ -36,6 +38,8 @@ export class ShardState {
   /** Notes how much keys are used; null if nobody needs it. */
   readonly meter: HeatMeter | null;
   keyspace = new Keyspace();
+  /** Limits the work and growth of the entry that is being applied. */
+  readonly entryMeter: EntryMeter = new EntryMeter(this);
   sessions: SessionTable;
   scripts = new ScriptStore();
   libraries = new LibraryStore();

@@ -1,7 +1,35 @@
 /** Gives a key a value, whether or not it exists. */
+
 import type { CacheEntry } from "./cache-entry.ts";
+import { OUTSIDE_HEAP_BYTES_MIN, overheadOf } from "./memory-cost.ts";
+import { FAULTS, type Fault } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
-import type { StoredValue } from "./value-table.ts";
+import { bytesOf, type StoredValue } from "./value-table.ts";
+
+/** Why `key` cannot get a value of `bytes` that the command computes itself; null if it can. `entry` as in {@link store}. */
+export function refusalOfValue(
+  shard: ShardState,
+  key: string,
+  entry: CacheEntry | undefined,
+  bytes: number,
+): Fault | null {
+  if (entry !== undefined) return shard.entryMeter.refusalOfGrowth(bytes - bytesOf(entry.value), 0);
+  if (shard.full) return FAULTS["shard-full"];
+  return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(key), 1);
+}
+
+/** As {@link store}, for a string that the command carries. */
+export function storeCarried(
+  shard: ShardState,
+  key: string,
+  entry: CacheEntry | undefined,
+  value: string,
+): CacheEntry {
+  const stored = store(shard, key, entry, value);
+  if (value.length >= OUTSIDE_HEAP_BYTES_MIN && !shard.entryMeter.isInScript)
+    shard.keyspace.markOffHeap(stored);
+  return stored;
+}
 
 /** `entry` is what `shard.live(key)` returned. The caller has checked that a new key fits. `event`: of the change. */
 export function store(

@@ -35,15 +35,18 @@ export class EntryBatches {
   }
 
   /** The data of each entry, stamped, and how many commands it has. Nothing is held any more. */
-  take(stampMs: number): { readonly counts: readonly number[]; readonly data: readonly Uint8Array[] } {
+  take(
+    stampMs: number,
+    trailer: Uint8Array | null,
+  ): { readonly counts: readonly number[]; readonly data: readonly Uint8Array[] } {
     if (this.#full.length === 0) {
       this.#rewrittenBytes = 0;
-      return { counts: [this.#open.count], data: [this.#open.finish(stampMs)] };
+      return { counts: [this.#open.count], data: [this.#open.finish(stampMs, trailer)] };
     }
     const batches = [...this.#full, this.#open];
     this.#forgetFull();
     const counts = batches.map(({ count }) => count);
-    return { counts, data: batches.map((batch) => batch.finish(stampMs)) };
+    return { counts, data: batches.map((batch) => batch.finish(stampMs, trailer)) };
   }
 
   clear(): void {

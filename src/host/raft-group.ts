@@ -353,7 +353,8 @@ export class RaftGroup<Result> {
   #proposeBatch(): void {
     const sinks = this.#batchSinks;
     this.#batchSinks = [];
-    const { counts, data } = this.#batches.take(this.machineClock.nowMs());
+    const trailer = this.machine.trailer?.(this.raft.unappliedBytes + this.#batches.heldBytes) ?? null;
+    const { counts, data } = this.#batches.take(this.machineClock.nowMs(), trailer);
     const result = this.raft.propose(data);
     if (result.type !== "proposed") {
       for (const sink of sinks) sink.dropped(result.type === "not-leader" ? "not-leader" : "busy");

@@ -32,6 +32,11 @@ export interface StateMachine<Result> {
   prepare?(index: LogIndex, data: Uint8Array, isTimeUp: () => boolean): boolean;
   /** Applies one batch; deterministic. Answers the results in the order of its commands; those that wait get theirs with a later batch. */
   apply(index: LogIndex, data: Uint8Array): readonly (Result | LateResult<Result>)[];
+  /**
+   * What the leader appends to the batches that it proposes now; null: nothing. A view that is valid until the next call. `pendingBytes`: of
+   * the commands that are not applied yet, these batches included.
+   */
+  trailer?(pendingBytes: number): Uint8Array | null;
   /** Stamp of the newest batch applied, in milliseconds of machine time. @see machine-clock.ts */
   readonly timeMs: number;
   /** Bytes of a snapshot of it, roughly; 0 where that is always little. */

@@ -197,7 +197,7 @@ export class ClusterNode {
     this.shards = new ShardService(this.groups, clock, this.turns);
     const expiry = new ExpirySweep(this.groups, this.shards, this.#background);
     this.eventual = openEventual(this, ports.replica ?? new Replica(this.boot));
-    this.capacity = openCapacity(this, this.#calls, ports.memory ?? null);
+    this.capacity = openCapacity(this, this.#calls, ports);
     this.leaders = new LeaderTable((group) => {
       this.router.routeChanged(group);
       if (group === SYSTEM_GROUP) this.control.systemLeaderChanged();

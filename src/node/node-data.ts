@@ -1,6 +1,7 @@
 /**
  * What holds the data of a node, limits it and moves it between nodes.
  */
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { groupOfShard, type ShardId } from "../base/ids.ts";
 import type { ScriptRunner } from "../cache/scripts/script-runner.ts";
 import type { ShardState } from "../cache/shard-state.ts";
@@ -8,12 +9,12 @@ import type { Eventual } from "../eventual/eventual.ts";
 import type { Background } from "../host/background.ts";
 import type { Bulk } from "../host/links/bulk.ts";
 import type { Calls } from "../host/links/calls.ts";
-import type { DataBounds } from "../host/ports.ts";
 import { SnapshotTransfer } from "../host/snapshot-transfer.ts";
 import type { TurnWatch } from "../host/turn-watch.ts";
 import { Backups } from "./backups.ts";
 import { Capacity } from "./capacity/capacity.ts";
 import type { Member } from "./member.ts";
+import type { NodePorts } from "./node-ports.ts";
 import type { Router } from "./router.ts";
 import { ShardMachine } from "./shard-machine.ts";
 import type { ShardService } from "./shard-service.ts";
@@ -22,6 +23,7 @@ import type { Watches } from "./watches.ts";
 /** It may still be in the making: what these parts ask of it they ask later. */
 export interface DataNode extends Member {
   readonly eventual: Eventual;
+  readonly version: VersionGate;
   readonly turns: TurnWatch;
   readonly shards: ShardService;
   readonly scripts: ScriptRunner<ShardState>;
@@ -37,16 +39,25 @@ export function openShardMachine(node: DataNode, shard: ShardId): ShardMachine {
   machine.onNote = (key, note) => node.watches.onLocalNote(shard, key, note);
   machine.onReplaced = () => node.watches.onReplicaChanged(shard);
   machine.onHolding = () => node.capacity.changed(shard, machine.cache);
+  machine.limitsOf = (pendingBytes) =>
+    node.version.allows(SINCE.meteredEntries)
+      ? node.capacity.gate.limitsOf(shard, machine.cache, pendingBytes)
+      : null;
   return machine;
 }
 
-export function openCapacity(node: DataNode, calls: Calls, memory: DataBounds | null): Capacity {
+export function openCapacity(
+  node: DataNode,
+  calls: Calls,
+  ports: Pick<NodePorts, "memory" | "processMemory">,
+): Capacity {
   const { clock, options, shards } = node;
   const capacity = new Capacity({
     self: node.nodeId,
     clock,
     options,
-    memory,
+    memory: ports.memory ?? null,
+    processMemory: ports.processMemory ?? null,
     beside: node.eventual.replica,
     shards,
     calls: calls,

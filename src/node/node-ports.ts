@@ -36,6 +36,8 @@ export interface NodePorts {
   readonly whereabouts?: Whereabouts;
   /** How much data the process can hold: more is refused. Absent: it is filled until it ends. */
   readonly memory?: DataBounds;
+  /** What the process can hold although a memory limit is set. It only restricts growth that the leader cannot estimate. */
+  readonly processMemory?: DataBounds;
   readonly store: LogStore;
   /** What `store.load()` answered: this node is the one it tells of. Absent, or without a node in it: a new node. */
   readonly past?: StoredPast;

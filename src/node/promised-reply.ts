@@ -1,8 +1,15 @@
 /**
  * A reply sink for callers that wait with a promise.
  */
+
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import { CremaError } from "../base/errors.ts";
+import {
+  ENTRY_EXHAUSTED,
+  OUT_OF_MEMORY,
+  TOO_MUCH_MEMORY,
+  TOO_MUCH_WORK,
+} from "../cache/metering/entry-meter.ts";
 import { Fault, type Reply } from "../cache/reply.ts";
 import type { ReplySink } from "./door.ts";
 
@@ -106,6 +113,17 @@ export function faultError(fault: Fault): CremaError {
     case "no-such-key":
       return new CremaError("CREMA_WRONG_TYPE", "no such key");
     case "refused":
+      if (fault.text === OUT_OF_MEMORY.text)
+        return new CremaError(
+          "CREMA_CAPACITY",
+          "the result does not fit into the memory of the shard's nodes",
+        );
+      if (fault.text === ENTRY_EXHAUSTED.text)
+        return new CremaError("CREMA_BUSY", "earlier commands took too long: nothing was changed", {
+          retryable: true,
+        });
+      if (fault.text === TOO_MUCH_WORK.text || fault.text === TOO_MUCH_MEMORY.text)
+        return new CremaError("CREMA_VALUE_TOO_LARGE", fault.text.slice("ERR ".length));
       return new CremaError("CREMA_WRONG_TYPE", `the call was refused: ${fault.text}`);
     case "session-expired":
     case "session-overrun":

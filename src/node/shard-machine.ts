@@ -1,24 +1,27 @@
 /**
  * The cache machine behind the face a Raft group drives: bytes in, replies out, snapshots as checked bytes.
  */
+
 import type { LogIndex } from "../base/ids.ts";
 import { CacheMachine } from "../cache/cache-machine.ts";
 import type { Change, KeyNote } from "../cache/change.ts";
 import type { SessionCommand } from "../cache/command.ts";
 import type { HeatMeter } from "../cache/heat.ts";
+import type { EntryLimits } from "../cache/metering/entry-meter.ts";
 import type { LateReply, Reply } from "../cache/reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "../cache/scripts/script-runner.ts";
 import type { ShardState } from "../cache/shard-state.ts";
 import type { SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
 import type { TurnWatch } from "../host/turn-watch.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
-import { type Batch, decodeBatch } from "../wire/command-codec.ts";
+import { type Batch, decodeBatch, encodeLimits } from "../wire/command-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../wire/snapshot-codec.ts";
 import { HeldQuestions } from "./waits/held-questions.ts";
 
 const SLICE_BYTES_USUAL = 72 * 1024;
 /** The buffer of a longer slice is not used for the next ones. */
 const SLICE_BYTES_KEPT = 128 * 1024;
+const TRAILER_BYTES_MAX = 32;
 
 export class ShardMachine implements StateMachine<Reply> {
   /** Replaced whole when a snapshot is installed: never keep a reference across turns. */
@@ -31,6 +34,8 @@ export class ShardMachine implements StateMachine<Reply> {
   onReplaced: (() => void) | null = null;
   /** The replica may hold more or less than before: an entry was applied, or a snapshot has replaced it. */
   onHolding: (() => void) | null = null;
+  /** The limits of the entries that this replica proposes as leader; null while the cluster version allows none. */
+  limitsOf: ((pendingBytes: number) => EntryLimits | null) | null = null;
   /** Of nodes whose clients wait here. */
   readonly questions = new HeldQuestions();
   /** Commands applied here since the start. */
@@ -41,6 +46,7 @@ export class ShardMachine implements StateMachine<Reply> {
   /** What the entry at an index holds, which was looked at before it is applied. */
   #next: Batch | null = null;
   #nextIndex = 0;
+  readonly #trailer = new ByteWriter(TRAILER_BYTES_MAX);
 
   /** `meter`: how the use of keys is noted; null when nobody wants to know. `turns`: likewise what takes long. `scripts`: runs those of clients. */
   constructor(
@@ -80,11 +86,19 @@ export class ShardMachine implements StateMachine<Reply> {
     const batch = this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
-    const replies = this.cache.apply(index, batch.stampMs, batch.commands);
+    const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.limits);
     if (this.onHolding !== null) this.onHolding();
     if (this.questions.size !== 0) this.questions.look(this.cache);
     if (this.#turns?.isNotable === true) this.#turns.rename(namesOf(batch.commands));
     return replies;
+  }
+
+  trailer(pendingBytes: number): Uint8Array | null {
+    const limits = this.limitsOf?.(pendingBytes) ?? null;
+    if (limits === null) return null;
+    this.#trailer.reset();
+    encodeLimits(this.#trailer, limits);
+    return this.#trailer.view();
   }
 
   beginSnapshot(): SnapshotSource {

@@ -20,7 +20,7 @@ import type { OutcomeSink, ProposalFailure, ReadSink } from "../host/state-machi
 import { NO_TURN_NOTES, type TurnNotes } from "../host/turn-watch.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
-import { decodeSessionCommand, encodeSessionCommand, mayRewrite } from "../wire/command-codec.ts";
+import { decodeSessionCommand, encodeSessionCommand, mayTakeLong } from "../wire/command-codec.ts";
 import type { GrowthGate } from "./capacity/growth-gate.ts";
 import { LongAnswers } from "./long-answers.ts";
 import type { AttemptFailure, AttemptSink } from "./pending-request.ts";
@@ -88,9 +88,12 @@ export class ShardService {
     const asks = this.gate !== null && group.isLeader && machine instanceof ShardMachine;
     const admitted = asks ? this.gate?.admit(shard, machine, command, sink) : sink;
     if (admitted == null) sink.dropped("capacity");
-    else if (machine instanceof ShardMachine && mayRewrite(command))
-      group.submit(command, admitted, machine.cache.rewrittenBytes(commandIn(command)));
-    else group.submit(command, admitted);
+    else if (machine instanceof ShardMachine && mayTakeLong(command)) {
+      const decoded = commandIn(command);
+      const amplified = machine.cache.amplifiedBytesOf(decoded);
+      const expected = amplified > 0 ? this.gate?.expect(shard, amplified, admitted) : admitted;
+      group.submit(command, expected ?? admitted, machine.cache.entryShareOf(decoded));
+    } else group.submit(command, admitted);
   }
 
   /** The answer to `query` is looked up now. */

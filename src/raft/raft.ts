@@ -79,6 +79,12 @@ export class Raft {
     return this.#state.applied;
   }
 
+  /** Bytes of the entries behind the applied one. */
+  get unappliedBytes(): number {
+    const { log, applied } = this.#state;
+    return log.bytesBetween(applied, log.lastIndex);
+  }
+
   get lastIndex(): LogIndex {
     return this.#state.log.lastIndex;
   }

@@ -37,6 +37,7 @@ export async function openClusterNode(world: World, given: NodeOptions): Promise
     log,
     connections,
     memory,
+    processMemory,
     directory,
     secret,
   } = world;
@@ -69,6 +70,7 @@ export async function openClusterNode(world: World, given: NodeOptions): Promise
         machine: SYSTEM_MACHINE,
         ...(whereabouts === null ? {} : { whereabouts }),
         ...(memory === null ? {} : { memory }),
+        ...(processMemory === null ? {} : { processMemory }),
         store,
         past,
         keyHash,

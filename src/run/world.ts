@@ -9,7 +9,7 @@ import type { DataBounds } from "../host/ports.ts";
 import { TurnWatch } from "../host/turn-watch.ts";
 import { Listeners } from "../messages/listeners.ts";
 import { refuseInsecureHost } from "../net/cluster-address.ts";
-import { boundsUnlessLimited } from "../net/data-memory.ts";
+import { boundsOfData, boundsUnlessLimited } from "../net/data-memory.ts";
 import { type ConnectionShares, sharesOfProcess } from "../net/descriptors.ts";
 import { DnsResolver } from "../net/dns-resolver.ts";
 import { GarbagePauses } from "../net/garbage-pauses.ts";
@@ -57,6 +57,8 @@ export interface World {
   readonly connections: ConnectionShares;
   /** null: the user has set a limit of memory, or wants none. */
   readonly memory: DataBounds | null;
+  /** What the process can hold. null: the user wants no limit. */
+  readonly processMemory: DataBounds | null;
   /** Held from `open` to `close`; null in memory mode. */
   readonly directory: DataDirectory | null;
   /** null: the cluster has none. */
@@ -113,6 +115,7 @@ export async function openWorld(
     onFatal: hooks.onFatal ?? (() => {}),
     connections: sharesOfProcess(DEFAULT_RESP_LIMITS.clientsMax, (message) => log("warn", message)),
     memory: boundsUnlessLimited(given.maxMemoryBytes, (message) => log("warn", message)),
+    processMemory: given.maxMemoryBytes === 0 ? null : boundsOfData(),
     directory,
     secret,
     turns: watchTurns(clock, options.longTurnMs, log),

@@ -6,7 +6,7 @@ import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "..
 import { Fault, type Reply, refusal } from "../cache/reply.ts";
 import type { Library, ScriptOrder, ScriptRunner } from "../cache/scripts/script-runner.ts";
 import type { ShardState } from "../cache/shard-state.ts";
-import { LuaEngine, type Script } from "../lua/engine.ts";
+import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { CallCounts } from "./call-report.ts";
@@ -23,6 +23,7 @@ const CHUNK = "user_script";
 /** Compiled scripts that are kept. Others are compiled again, which changes nothing but the time it takes. */
 const COMPILED_MAX = 500;
 const LIMITS = Object.freeze({ steps: SCRIPT_STEPS_MAX, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered: false });
+const METERED_LIMITS = Object.freeze({ ...LIMITS, isMetered: true });
 
 const RESULT_TOO_LARGE = refusal(
   `ERR the result of the script is too large: it may have ${COMMAND_BYTES_MAX} bytes. What the script wrote stays`,
@@ -67,8 +68,8 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const compiled = this.#compile(order.name, source);
     if (compiled instanceof Fault) return compiled;
     const variables = { KEYS: new LuaTable(order.keys.map(keyOf)), ARGV: new LuaTable([...order.args]) };
-    return this.#carryOut(shard, order, compiled.header, index, order.name, ({ engine }) =>
-      engine.run(compiled.script, variables, LIMITS, order.seed),
+    return this.#carryOut(shard, order, compiled.header, index, order.name, ({ engine }, limits) =>
+      engine.run(compiled.script, variables, limits, order.seed),
     );
   }
 
@@ -84,8 +85,8 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const header = headerOf(new Set(called?.flags));
     if (order.isReadOnly && !header.isReadOnly) return MAY_WRITE;
     const name = called?.name ?? order.name;
-    return this.#carryOut(shard, order, header, index, name, ({ libraries }) =>
-      libraries.call(library.source, name, order, LIMITS),
+    return this.#carryOut(shard, order, header, index, name, ({ libraries }, limits) =>
+      libraries.call(library.source, name, order, limits),
     );
   }
 
@@ -96,9 +97,12 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     header: ScriptHeader,
     index: number,
     name: string,
-    body: (tools: Tools) => LuaValue,
+    body: (tools: Tools, limits: RunLimits) => LuaValue,
   ): Reply {
-    const isShort = order.isShortOfMemory === true;
+    const meter = shard.entryMeter;
+    const refused = meter.refusalOfScript();
+    if (refused !== null) return refused;
+    const isShort = order.isShortOfMemory === true || meter.isShardFull;
     if (isShort && header.whenShortOfMemory === "refused") return SHORT_OF_MEMORY;
     const limits = {
       isReadOnly: order.isReadOnly || header.isReadOnly,
@@ -110,8 +114,10 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const run = new ScriptRun(order, limits, door, this.#rights, this.#counts);
     this.#run = run;
     const result = new ScriptResult(run);
+    const { interpreter } = tools.engine;
+    meter.beginScript(interpreter, lengthOf(order.keys) + lengthOf(order.args), order.keys.length);
     try {
-      const value = body(tools);
+      const value = body(tools, meter.limits === null ? LIMITS : METERED_LIMITS);
       result.begin(returnedErrorOf(value));
       result.add(value);
       if (result.bytes > COMMAND_BYTES_MAX) return RESULT_TOO_LARGE;
@@ -126,6 +132,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       return result.parts;
     } finally {
       this.#run = null;
+      meter.endScript(SCRIPT_STEPS_MAX - Math.max(0, interpreter.steps));
     }
   }
 
@@ -166,4 +173,10 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       throw error;
     }
   }
+}
+
+function lengthOf(texts: readonly string[]): number {
+  let bytes = 0;
+  for (const { length } of texts) bytes += length;
+  return bytes;
 }

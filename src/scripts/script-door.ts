@@ -8,8 +8,9 @@ import type { KeyHashName } from "../base/slots.ts";
 import { effortOf } from "../cache/calls/effort.ts";
 import type { Command } from "../cache/command.ts";
 import { commandSpec } from "../cache/command-table.ts";
+import { amplifies } from "../cache/metering/amplifiers.ts";
 import type { Query } from "../cache/query.ts";
-import { refusal } from "../cache/reply.ts";
+import { type Fault, refusal } from "../cache/reply.ts";
 import { ScanCursors } from "../cache/scan-cursors.ts";
 import type { ScriptOrder } from "../cache/scripts/script-runner.ts";
 import type { Consistency, ReplySink, ShardDoor } from "../cache/shard-door.ts";
@@ -92,7 +93,17 @@ export class ScriptDoor implements ShardDoor {
     }
     const rewritten = commandSpec(command).rewrites?.(this.shard, command) ?? 0;
     if (rewritten > 0) this.spend(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
-    sink.reply(runStep(this, { command: command as SingleCommand, query: null }, this.#index));
+    this.shard.entryMeter.prepay(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
+    const step = { command: command as SingleCommand, query: null };
+    sink.reply(this.#refusalOfGrowth(step.command) ?? runStep(this, step, this.#index));
+  }
+
+  /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
+  #refusalOfGrowth(command: SingleCommand): Fault | null {
+    const { entryMeter } = this.shard;
+    if (entryMeter.limits === null || amplifies(command)) return null;
+    const { bytes, entries } = commandSpec(command).growth(this.shard, command);
+    return entryMeter.refusalOfGrowth(bytes, entries);
   }
 
   read(_shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {

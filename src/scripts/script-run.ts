@@ -1,6 +1,7 @@
 /** One run of a script: what its commands may do, and how they are carried out. */
 
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
+import { detached } from "../cache/flat-string.ts";
 import type { Reply } from "../cache/reply.ts";
 import type { ScriptOrder } from "../cache/scripts/script-runner.ts";
 import { bytesOf } from "../cache/value-table.ts";
@@ -115,8 +116,10 @@ export class ScriptRun {
     if (refusal !== null) return new ScriptFailure(refusal);
     interpreter.spend(COMMAND_STEPS);
     for (const arg of args) interpreter.allocate(arg.length);
-    if (!command.isFast) interpreter.spend(this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT);
-    const call = new ScriptCall(spec, named, this.#door, database);
+    const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
+    interpreter.spend(searched);
+    this.#door.shard.entryMeter.beginScriptCommand(COMMAND_STEPS + searched);
+    const call = new ScriptCall(spec, command.writes ? named.map(storable) : named, this.#door, database);
     call.run(FURTHER_STEPS);
     if (call.errorText !== null) return new ScriptFailure(call.errorText, "failed");
     this.#database = call.selected ?? database;
@@ -262,6 +265,14 @@ export class ScriptRun {
     const missing = missingPermission(this.#rights, spec, args);
     return missing === null ? null : DENIED[missing.reason];
   }
+}
+
+/** V8 shares the characters of a longer string with its slices and concatenations. */
+const SHARED_LENGTH_MIN = 13;
+
+/** A copy of `text` that keeps no larger string of the script alive once it is stored. */
+function storable(text: string): string {
+  return text.length < SHARED_LENGTH_MIN ? text : detached(text);
 }
 
 /** Ends a script that has done nothing yet, and whose first key lies elsewhere. It cannot catch this. */

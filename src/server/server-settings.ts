@@ -235,9 +235,9 @@ export class ServerSettings {
   matching(patterns: readonly string[]): readonly (readonly [name: string, value: string])[] {
     const found = new Map<string, string>();
     for (const pattern of patterns) {
-      const glob = namePattern(pattern);
+      const matches = namePattern(pattern);
       for (const name of [...this.#fixed.keys(), ...this.#changeable.keys(), ...this.#texts.keys()]) {
-        if (glob.test(name)) found.set(isNamePattern(pattern) ? name : pattern, this.get(name) ?? "");
+        if (matches(name)) found.set(isNamePattern(pattern) ? name : pattern, this.get(name) ?? "");
       }
     }
     return [...found];

@@ -1,5 +1,5 @@
 /**
- * Joins encoded session commands into the data of one log entry: stamp (f64), count (varint), commands. The
+ * Joins encoded session commands into the data of one log entry: stamp (f64), count (varint), commands, trailer. The
  * leader does not decode commands for this.
  */
 import { ByteSlab } from "./byte-slab.ts";
@@ -42,8 +42,9 @@ export class BatchBuilder {
     this.#count++;
   }
 
-  /** The entry's data, which belongs to the caller. Leaves the builder empty. */
-  finish(stampMs: number): Uint8Array {
+  /** The entry's data, which belongs to the caller. `trailer` follows the commands. Leaves the builder empty. */
+  finish(stampMs: number, trailer: Uint8Array | null = null): Uint8Array {
+    if (trailer !== null) this.#commands.raw(trailer);
     this.#header.reset();
     this.#header.f64(stampMs);
     this.#header.varint(this.#count);

@@ -6,9 +6,12 @@
  * A session command consists of session, sequence, low water (varints), a tag, and the fields that the
  * command declares for this tag in `cache/commands/`. The format is part of the log and of the protocol.
  */
+import { SINCE } from "../base/cluster-version.ts";
 import { listFor } from "../base/short-list.ts";
 import type { SessionCommand } from "../cache/command.ts";
 import { commandSpec, commandSpecOfTag } from "../cache/command-table.ts";
+import type { EntryLimits } from "../cache/metering/entry-meter.ts";
+import { hasEntryShare } from "../cache/metering/entry-share.ts";
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { WireError } from "./wire-error.ts";
@@ -16,11 +19,16 @@ import { WireError } from "./wire-error.ts";
 /** Three varints and a tag. */
 const COMMAND_BYTES_MIN = 4;
 
+/** The cluster version whose prices apply to an entry with limits. */
+const PRICES_VERSION = SINCE.meteredEntries;
+
 /** What a log entry of a shard holds. */
 export interface Batch {
   /** The leader's machine time when it was proposed. */
   readonly stampMs: number;
   readonly commands: readonly SessionCommand[];
+  /** They follow the commands. null: the entry is of cluster version 1 or 2. */
+  readonly limits: EntryLimits | null;
 }
 
 /**
@@ -28,7 +36,7 @@ export interface Batch {
  * batch with stamp 0.
  */
 export function decodeBatch(bytes: Uint8Array): Batch {
-  if (bytes.length === 0) return { stampMs: 0, commands: [] };
+  if (bytes.length === 0) return { stampMs: 0, commands: [], limits: null };
   const reader = new ByteReader(bytes);
   const stampMs = reader.f64();
   if (!(stampMs >= 0 && stampMs <= Number.MAX_SAFE_INTEGER)) {
@@ -37,8 +45,26 @@ export function decodeBatch(bytes: Uint8Array): Batch {
   const count = reader.count(COMMAND_BYTES_MIN);
   const commands = listFor<SessionCommand>(count);
   for (let done = 0; done < count; done++) commands[done] = decodeSessionCommand(reader);
+  const limits = reader.offset === bytes.length ? null : decodeLimits(reader);
   reader.expectEnd();
-  return { stampMs, commands };
+  return { stampMs, commands, limits };
+}
+
+/** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
+export function encodeLimits(writer: ByteWriter, { bytesMax, keysMax }: EntryLimits): void {
+  writer.u8(PRICES_VERSION);
+  // 0 stands for no limit.
+  for (const limit of [bytesMax, keysMax]) writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
+}
+
+function decodeLimits(reader: ByteReader): EntryLimits {
+  const version = reader.u8();
+  if (version !== PRICES_VERSION) reader.fail(`entry with the prices of cluster version ${version}`);
+  const readLimit = (): number => {
+    const encoded = reader.varint();
+    return encoded === 0 ? Number.POSITIVE_INFINITY : encoded - 1;
+  };
+  return { bytesMax: readLimit(), keysMax: readLimit() };
 }
 
 export function encodeSessionCommand(writer: ByteWriter, command: SessionCommand): void {
@@ -48,12 +74,13 @@ export function encodeSessionCommand(writer: ByteWriter, command: SessionCommand
   commandSpec(command.command).write(writer, command.command);
 }
 
-/** Whether the encoded session command may write a large value anew although it is short. Reads its first bytes only. */
-export function mayRewrite(encoded: Uint8Array): boolean {
+/** Whether the encoded session command may take long although it is short. Reads its first bytes only. */
+export function mayTakeLong(encoded: Uint8Array): boolean {
   let at = 0;
   // Behind three varints, whose last bytes are below 128.
   for (let left = 3; left > 0; at++) if ((encoded[at] ?? 0) < 0x80) left--;
-  return commandSpecOfTag(encoded[at] ?? 0)?.rewrites !== undefined;
+  const spec = commandSpecOfTag(encoded[at] ?? 0);
+  return spec !== undefined && hasEntryShare(spec);
 }
 
 export function decodeSessionCommand(reader: ByteReader): SessionCommand {

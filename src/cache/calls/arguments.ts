@@ -82,7 +82,7 @@ export function countedKeys(args: readonly string[], at: number): readonly numbe
 
 /** A double as C reads it, infinities included and NaN not; null when `text` is none. */
 export function parseDouble(text: string): number | null {
-  if (/^\s*[+-]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/.test(text)) return Number(text);
+  if (/^\s*[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/.test(text)) return Number(text);
   const infinite = /^\s*([+-]?)inf(?:inity)?$/i.exec(text);
   if (infinite === null) return text === "" ? 0 : null;
   return infinite[1] === "-" ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;

@@ -1,8 +1,12 @@
 /** Bits of a string that are counted and looked for: BITCOUNT and BITPOS. */
+import { scanSteps } from "../metering/prices.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import { stringKind } from "../values/string.ts";
 import { integerArgument, SYNTAX_ERROR } from "./arguments.ts";
 import { singleKeyCall } from "./call-spec.ts";
+import type { ShardCall } from "./shard-call.ts";
+
+const PIECE_BITS = 8 * 1_024;
 
 /** By byte. */
 const ONES = Uint8Array.from({ length: 256 }, (_, byte) => {
@@ -25,7 +29,7 @@ export const BITCOUNT = singleKeyCall({
     if (call.args.length === 3) return SYNTAX_ERROR;
     const range = bitRange(value, call.args, 2);
     if (range instanceof Fault) return range;
-    return countOnes(value, range.first, range.last);
+    return call.spend(rangeSteps(range)) ?? countOnes(value, range.first, range.last);
   },
 });
 
@@ -47,7 +51,8 @@ export const BITPOS = singleKeyCall({
     if (range instanceof Fault) return range;
     const { first, last } = range;
     if (first > last) return -1;
-    const found = firstBit(value, bit, first, last);
+    const found = findBit(call, value, bit, range);
+    if (found instanceof Fault) return found;
     // Without an end the value is taken to go on with zeros.
     return found === -1 && bit === 0 && call.args.length < 5 ? value.length * 8 : found;
   },
@@ -57,6 +62,20 @@ interface BitRange {
   /** Both included. Of an empty range the first is beyond the last. */
   readonly first: number;
   readonly last: number;
+}
+
+function rangeSteps({ first, last }: BitRange): number {
+  return scanSteps((last - first) / 8);
+}
+
+/** As {@link firstBit}. Charges piece by piece, because the search mostly ends early. */
+function findBit(call: ShardCall, value: string, bit: 0 | 1, range: BitRange): number | Fault {
+  for (let first = range.first; first <= range.last; first += PIECE_BITS) {
+    const last = Math.min(range.last, first + PIECE_BITS - 1);
+    const found = call.spend(rangeSteps({ first, last })) ?? firstBit(value, bit, first, last);
+    if (found !== -1) return found;
+  }
+  return -1;
 }
 
 /** The bits that `[start [end [BYTE|BIT]]]` names, which begins at `at`. */

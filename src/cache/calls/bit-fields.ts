@@ -1,7 +1,9 @@
 /** BITFIELD and BITFIELD_RO: integers of any width within a string. */
+
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { valueBytes } from "../growth.ts";
 import { narrowInt64, parseInt64 } from "../integer-text.ts";
+import { copySteps } from "../metering/prices.ts";
 import { FAULTS, Fault, type Reply, refusal } from "../reply.ts";
 import { stringKind } from "../values/string.ts";
 import { SYNTAX_ERROR } from "./arguments.ts";
@@ -12,6 +14,7 @@ const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range
 const TYPE_INVALID = refusal(
   "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.",
 );
+const STEPS_PER_FIELD = 250;
 /** As long as a string of Redis may be. */
 const READ_BYTES_MAX = 512 * 1024 * 1024;
 
@@ -39,6 +42,10 @@ export const BITFIELD = singleKeyCall({
     const value = call.find(key, stringKind) ?? "";
     if (value instanceof Fault) return value;
     const needed = bytesWritten(steps);
+    const refused = call.spend(
+      steps.length * STEPS_PER_FIELD + copySteps(2 * Math.max(value.length, needed)),
+    );
+    if (refused !== null) return refused;
     const patch = new BitPatch(value.padEnd(needed, "\0"));
     const replies = steps.map((step) => doStep(patch, step));
     const patched = patch.toString();
@@ -59,6 +66,8 @@ export const BITFIELD_RO = singleKeyCall({
     if (bytesWritten(steps) > 0) return refusal("ERR BITFIELD_RO only supports the GET subcommand");
     const value = call.find(call.arg(1), stringKind) ?? "";
     if (value instanceof Fault) return value;
+    const refused = call.spend(steps.length * STEPS_PER_FIELD);
+    if (refused !== null) return refused;
     const patch = new BitPatch(value);
     return steps.map((step) => doStep(patch, step));
   },

@@ -1,6 +1,8 @@
 /** BITOP: strings combined bit by bit. */
+
 import { bytesOfText, textOfBytes } from "../byte-text.ts";
 import { valueBytes } from "../growth.ts";
+import { scanSteps } from "../metering/prices.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import { stringKind } from "../values/string.ts";
 import type { Work } from "../work.ts";
@@ -35,6 +37,12 @@ export const BITOP: CallSpec = {
     key: args[2] as string,
     bytes: args.slice(3).reduce((most, key) => Math.max(most, valueBytes(shard, key)), 0),
   }),
+  /** Shorter sources are padded to the longest, and the result is converted twice. */
+  price(call) {
+    const keys = call.args.slice(3);
+    const longest = keys.reduce((most, key) => Math.max(most, lengthOf(call, key)), 0);
+    return (keys.length + 2) * scanSteps(longest);
+  },
   ...inSteps(
     bytesCombined,
     function* (call): Work<Reply> {
@@ -76,11 +84,13 @@ export const BITOP: CallSpec = {
 /** Of all sources together. */
 function bytesCombined(call: ShardCall): number {
   let bytes = 0;
-  for (const key of call.args.slice(3)) {
-    const value = call.valueOf(key);
-    if (typeof value === "string") bytes += value.length;
-  }
+  for (const key of call.args.slice(3)) bytes += lengthOf(call, key);
   return bytes;
+}
+
+function lengthOf(call: ShardCall, key: string): number {
+  const value = call.valueOf(key);
+  return typeof value === "string" ? value.length : 0;
 }
 
 /** `length` bytes of the result; behind the end of a source there are zeros. No operation: the opposite of the only one. */

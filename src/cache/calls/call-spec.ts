@@ -116,6 +116,11 @@ export interface CallSpec {
   readonly waits?: Waiting;
   /** How long it will take, told by the members that it goes through. Changes nothing, and takes little itself. Left out: never long. @see in-steps.ts */
   readonly effort?: (call: ShardCall) => number;
+  /**
+   * Steps that the meter is charged before the command starts. Left out: they follow from {@link CallSpec.effort}. A command without either calls
+   * {@link ShardCall.spend} before any work that is not proportional to its arguments.
+   */
+  readonly price?: (call: ShardCall) => number;
   /** The same as {@link CallSpec.run} a piece at a time. It finds all keys through `call`, and changes nothing before its last piece. */
   readonly work?: (call: ShardCall) => Work<Reply>;
   /** What it does, in the same way on every replica. A refused call changes nothing. */

@@ -1,8 +1,11 @@
 /** COPY: a value of any kind under another key, with its expiry. */
+
 import { DATABASES, keyOf, nameIn } from "../../base/databases.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { valueBytes } from "../growth.ts";
+import { affordableOnce, copySteps } from "../metering/prices.ts";
 import { Fault, refusal } from "../reply.ts";
+import { plainBytesOf } from "../value-table.ts";
 import { integerArgument, SYNTAX_ERROR } from "./arguments.ts";
 import type { CallSpec } from "./call-spec.ts";
 
@@ -19,6 +22,13 @@ export const COPY: CallSpec = {
   summary: "Copies the value of a key to a new key.",
   resolve,
   makes: (shard, args) => ({ key: args[2] as string, bytes: valueBytes(shard, args[1] as string) }),
+  /** A copy shares the pages of a collection. */
+  price(call) {
+    const value = call.valueOf(call.arg(1));
+    return value === undefined || typeof value === "string"
+      ? 0
+      : affordableOnce(copySteps(plainBytesOf(value) / 16));
+  },
   run(call) {
     const replaces = parseOptions(call.args);
     if (replaces instanceof Fault) return replaces;

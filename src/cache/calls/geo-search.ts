@@ -1,7 +1,9 @@
 /** Members in a circle or a box: GEOSEARCH, and GEORADIUS that came before it. */
+
 import type { ScoredMembers, SortedSet } from "../collections/sorted-set.ts";
 import { cellsOver, distanceInside, type GeoShape } from "../geo/geo-shape.ts";
 import { placeOfScore, scoresOf } from "../geo/geohash.ts";
+import { nameSteps, STEPS_PER_CHANGED } from "../metering/prices.ts";
 import { Fault, type Reply } from "../reply.ts";
 import { sortedSetKind } from "../values/sorted-set.ts";
 import { orderOf, PIECE_MEMBERS, type Work } from "../work.ts";
@@ -12,6 +14,8 @@ import { type GeoSearch, GeoSearchReader, type SearchCommand, type Told } from "
 import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER, inSteps } from "./in-steps.ts";
 import { inOrder } from "./scored-members.ts";
 import type { ShardCall } from "./shard-call.ts";
+
+const STEPS_PER_CELL = 200;
 
 const UNIT = "(M|KM|FT|MI)";
 const TOLD = "[WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC|DESC]";
@@ -164,7 +168,7 @@ function* searchInto(
   if (set instanceof Fault) return set;
   const search = new GeoSearchReader({ ...command, name: call.arg(0) }, call.args, set).read();
   if (search instanceof Fault) return search;
-  const found = yield* findPlaces(set, search);
+  const found = yield* findPlaces(call, set, search);
   if (found instanceof Fault) return found;
   if (target === null) {
     const told: Reply[] = [];
@@ -179,15 +183,21 @@ function* searchInto(
     members.names.push(name);
     members.scores.push(search.storesDistances ? distance / search.unit : score);
   }
+  const refused = call.spend(members.names.length * STEPS_PER_CHANGED + nameSteps(members.names));
+  if (refused !== null) return refused;
   const stored = call.create(sortedSetKind);
   yield* stored.fill(yield* inOrder(members));
   return call.store(target, sortedSetKind, stored) ?? BigInt(stored.size);
 }
 
-function* findPlaces(set: SortedSet | undefined, search: GeoSearch): Work<readonly Found[] | Fault> {
+function* findPlaces(
+  call: ShardCall,
+  set: SortedSet | undefined,
+  search: GeoSearch,
+): Work<readonly Found[] | Fault> {
   const { shape, count, any, order } = search;
   if (set === undefined || shape === null) return [];
-  const found = yield* placesIn(set, shape, any ? count : Number.POSITIVE_INFINITY);
+  const found = yield* placesIn(call, set, shape, any ? count : Number.POSITIVE_INFINITY);
   if (found instanceof Fault) return found;
   if (order === "none") return count === 0 ? found : found.slice(0, count);
   const sign = order === "farthest" ? -1 : 1;
@@ -198,7 +208,7 @@ function* findPlaces(set: SortedSet | undefined, search: GeoSearch): Work<readon
 }
 
 /** Up to `limit` members, cell by cell. */
-function* placesIn(set: SortedSet, shape: GeoShape, limit: number): Work<Found[] | Fault> {
+function* placesIn(call: ShardCall, set: SortedSet, shape: GeoShape, limit: number): Work<Found[] | Fault> {
   const found: Found[] = [];
   let looked = 0;
   for (const cell of cellsOver(shape)) {
@@ -206,6 +216,8 @@ function* placesIn(set: SortedSet, shape: GeoShape, limit: number): Work<Found[]
     const [from, last] = [set.countBelow(first, false), set.countBelow(end, false)];
     looked += last - from;
     if (looked > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+    const refused = call.spend(STEPS_PER_CELL + (last - from) * STEPS_PER_CHANGED);
+    if (refused !== null) return refused;
     for (let at = from; at < last && found.length < limit; at += PIECE_MEMBERS) {
       set.visit(at, Math.min(at + PIECE_MEMBERS, last), (name, score) => {
         if (found.length >= limit) return;

@@ -1,5 +1,5 @@
 /** Fields of hashes that are counted up. */
-import { addDecimals, parseDecimal } from "../float-text.ts";
+import { addDecimals, decimalSteps, parseDecimal } from "../float-text.ts";
 import { addInt64, parseInt64 } from "../integer-text.ts";
 import { FAULTS, Fault, refusal } from "../reply.ts";
 import { hashKind } from "../values/hash.ts";
@@ -44,7 +44,10 @@ export const HINCRBYFLOAT = singleKeyCall({
     if (by === "infinite") return refusal("ERR value is NaN or Infinity");
     const hash = call.openOrCreate(call.arg(1), hashKind);
     if (hash instanceof Fault) return hash;
-    const old = parseDecimal(hash.value.get(call.arg(2)) ?? "0");
+    const text = hash.value.get(call.arg(2)) ?? "0";
+    const refused = call.spend(decimalSteps(text) + decimalSteps(call.arg(3)));
+    if (refused !== null) return refused;
+    const old = parseDecimal(text);
     if (old === null) return refusal("ERR hash value is not a float");
     const sum = old === "infinite" ? null : addDecimals(old, by);
     if (sum === null) return FAULTS["increment-nan"];

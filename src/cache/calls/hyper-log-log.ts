@@ -1,5 +1,12 @@
 /** PFADD, PFCOUNT and PFMERGE: about how many different members there were. */
-import { DENSE_BYTES, Registers, SPARSE_BYTES_MAX } from "../collections/registers.ts";
+import {
+  DENSE_BYTES,
+  isHyperLogLog,
+  isSparse,
+  REGISTERS,
+  SPARSE_BYTES_MAX,
+} from "../collections/register-text.ts";
+import { Registers, withMember } from "../collections/registers.ts";
 import { valueBytes } from "../growth.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import { stringKind } from "../values/string.ts";
@@ -12,6 +19,11 @@ const DAMAGED = refusal("INVALIDOBJ Corrupted HLL object detected");
 /** What one member may add to a short form, and what an empty one has. */
 const MEMBER_BYTES = 4;
 const EMPTY_BYTES = 18;
+const EMPTY = String(new Registers());
+/** For more members it is quicker to decode all registers once. */
+const FEW_MEMBERS_MAX = 8;
+/** The price of decoding, encoding or counting all registers. */
+const STEPS_PER_PASS = 5_000;
 
 export const PFADD = singleKeyCall({
   name: "pfadd",
@@ -27,11 +39,14 @@ export const PFADD = singleKeyCall({
   },
   run(call): Reply {
     const key = call.arg(1);
-    const found = registersOf(call, key);
+    const found = find(call, key);
     if (found instanceof Fault) return found;
-    const registers = found ?? new Registers();
+    const members = call.args.slice(2);
+    if (members.length > 0 && members.length <= FEW_MEMBERS_MAX) return addFew(call, key, found, members);
+    const registers = unionOf(call, [key]);
+    if (registers instanceof Fault) return registers;
     let isChanged = found === undefined;
-    for (const member of call.args.slice(2)) if (registers.add(member)) isChanged = true;
+    for (const member of members) if (registers.add(member)) isChanged = true;
     return isChanged ? (call.put(key, String(registers), true) ?? 1) : 0;
   },
 });
@@ -71,18 +86,39 @@ export const PFMERGE: CallSpec = {
   },
 };
 
+/** Adds a few members, each by changing one register of the encoded form. */
+function addFew(call: ShardCall, key: string, found: string | undefined, members: readonly string[]): Reply {
+  let changed = found === undefined ? EMPTY : undefined;
+  for (const member of members) {
+    const text = changed ?? found ?? EMPTY;
+    const refused = call.spend(isSparse(text) ? Math.min(text.length, REGISTERS) >>> 1 : 0);
+    if (refused !== null) return refused;
+    const next = withMember(text, member);
+    if (next === null) return DAMAGED;
+    if (next === undefined) continue;
+    const tooMuch = call.spend(Math.min(next.length, SPARSE_BYTES_MAX) >>> 1);
+    if (tooMuch !== null) return tooMuch;
+    changed = next;
+  }
+  return changed === undefined ? 0 : (call.put(key, changed, true) ?? 1);
+}
+
 function unionOf(call: ShardCall, keys: readonly string[]): Registers | Fault {
   const union = new Registers();
-  for (const key of keys) {
-    const registers = registersOf(call, key);
-    if (registers instanceof Fault) return registers;
-    if (registers !== undefined) union.merge(registers);
+  const refused = call.spend(STEPS_PER_PASS);
+  if (refused !== null) return refused;
+  for (const key of new Set(keys)) {
+    const text = find(call, key);
+    if (text === undefined) continue;
+    if (text instanceof Fault) return text;
+    const tooMuch = call.spend(Math.min(text.length, STEPS_PER_PASS));
+    if (tooMuch !== null) return tooMuch;
+    if (!union.merge(text)) return DAMAGED;
   }
   return union;
 }
 
-function registersOf(call: ShardCall, key: string): Registers | undefined | Fault {
+function find(call: ShardCall, key: string): string | undefined | Fault {
   const value = call.find(key, stringKind);
-  if (value === undefined || value instanceof Fault) return value;
-  return Registers.isOne(value) ? (Registers.read(value) ?? DAMAGED) : NOT_ONE;
+  return typeof value === "string" && !isHyperLogLog(value) ? NOT_ONE : value;
 }

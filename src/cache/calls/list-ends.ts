@@ -1,6 +1,8 @@
 /** Lists at their ends: LPUSH, RPOP and their like. */
+
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import type { ListEnd, TextList } from "../collections/text-list.ts";
+import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import { FAULTS, Fault } from "../reply.ts";
 import { listKind } from "../values/list.ts";
 import { PIECE_MEMBERS } from "../work.ts";
@@ -13,6 +15,7 @@ import {
 } from "./arguments.ts";
 import { type CallSpec, singleKeyCall } from "./call-spec.ts";
 import { EFFORT_OF_MEMBER, inSteps } from "./in-steps.ts";
+import { unpackSteps } from "./list-prices.ts";
 import type { OpenCollection, ShardCall } from "./shard-call.ts";
 
 export const LPUSH = pushing(
@@ -60,12 +63,19 @@ export function mayRead(list: TextList, first: number, last: number): boolean {
 }
 
 /** Takes up to `count` texts from an end of `list`; or none and a fault, if they are too large for an answer. */
-export function popMany(list: TextList, count: number, end: ListEnd): readonly string[] | Fault {
+export function popMany(
+  call: ShardCall,
+  list: TextList,
+  count: number,
+  end: ListEnd,
+): readonly string[] | Fault {
   const { size } = list;
   const taken = Math.min(count, size);
   if (taken > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const first = end === "left" ? 0 : size - taken;
   if (!mayRead(list, first, first + taken - 1)) return FAULTS["value-too-large"];
+  const refused = call.spend(taken * STEPS_PER_RETURNED + unpackSteps(list, first, first + taken - 1));
+  if (refused !== null) return refused;
   const texts = list.range(first, first + taken - 1);
   if (end === "right") texts.reverse();
   if (!fitsAnswer(texts)) return FAULTS["value-too-large"];
@@ -128,7 +138,7 @@ function popping(name: string, end: ListEnd, summary: string): CallSpec {
       if (list === undefined) return null;
       if (list instanceof Fault) return list;
       if (count === 0) return [];
-      const texts = popMany(list.value, count ?? 1, end);
+      const texts = popMany(call, list.value, count ?? 1, end);
       if (texts instanceof Fault) return texts;
       list.save();
       return count === null ? (texts[0] ?? null) : texts;

@@ -73,7 +73,7 @@ export function popOfFirst(
     const list = call.open(key, listKind);
     if (list instanceof Fault) return list;
     if (list === undefined) continue;
-    const texts = popMany(list.value, count, end);
+    const texts = popMany(call, list.value, count, end);
     if (texts instanceof Fault) return texts;
     list.save(poppedFrom(end));
     return [key, texts];

@@ -1,4 +1,5 @@
 /** Lists by place and by what stands there. */
+import { affordableOnce, copySteps, STEPS_PER_RETURNED } from "../metering/prices.ts";
 import { FAULTS, Fault, refusal } from "../reply.ts";
 import { listKind } from "../values/list.ts";
 import { PIECE_MEMBERS } from "../work.ts";
@@ -15,6 +16,7 @@ import {
 import { singleKeyCall } from "./call-spec.ts";
 import { EFFORT_AT_ONCE_MAX, inSteps } from "./in-steps.ts";
 import { mayRead } from "./list-ends.ts";
+import { rewriteSteps, seekSteps, unpackSteps } from "./list-prices.ts";
 import type { ShardCall } from "./shard-call.ts";
 
 const TOLD_PER_PIECE = 8 * PIECE_MEMBERS;
@@ -34,7 +36,8 @@ export const LINDEX = singleKeyCall({
     const given = integerArgument(call.arg(2));
     if (given instanceof Fault) return given;
     const index = given < 0 ? given + list.size : given;
-    return index >= 0 && index < list.size ? list.get(index) : null;
+    if (index < 0 || index >= list.size) return null;
+    return call.spend(seekSteps(list, index)) ?? list.get(index);
   },
 });
 
@@ -54,6 +57,8 @@ export const LSET = singleKeyCall({
     if (given instanceof Fault) return given;
     const index = given < 0 ? given + list.value.size : given;
     if (index < 0 || index >= list.value.size) return refusal("ERR index out of range");
+    const refused = call.spend(seekSteps(list.value, index) + rewriteSteps(list.value));
+    if (refused !== null) return refused;
     list.value.set(index, call.arg(3));
     list.save();
     return "OK";
@@ -67,6 +72,7 @@ export const LINSERT = singleKeyCall({
   group: "list",
   syntax: "key (BEFORE|AFTER) pivot element",
   summary: "Inserts an element before or after another element in a list.",
+  price: searchPrice,
   ...inSteps(
     sizeOfList,
     function* (call) {
@@ -110,6 +116,14 @@ export const LRANGE = singleKeyCall({
     const [first, last] = within(range, list.size);
     return last - first + list.savedBetween(first, last) * EFFORT_OF_LOOK;
   },
+  price(call) {
+    const list = call.find(call.arg(1), listKind);
+    const range = rangeArguments(call.arg(2), call.arg(3));
+    if (list === undefined || list instanceof Fault || range instanceof Fault) return 0;
+    const [first, last] = within(range, list.size);
+    if (first > last || last - first >= MEMBERS_AT_ONCE_MAX || !mayRead(list, first, last)) return 0;
+    return seekSteps(list, first) + (last - first) * STEPS_PER_RETURNED + unpackSteps(list, first, last);
+  },
   *work(call) {
     const range = rangeArguments(call.arg(2), call.arg(3));
     const list = call.find(call.arg(1), listKind);
@@ -150,7 +164,10 @@ export const LTRIM = singleKeyCall({
     const list = call.open(call.arg(1), listKind);
     if (list === undefined) return "OK";
     if (list instanceof Fault) return list;
-    list.value.keep(...within(range, list.value.size));
+    const [first, last] = within(range, list.value.size);
+    const refused = call.spend(seekSteps(list.value, first) + seekSteps(list.value, last));
+    if (refused !== null) return refused;
+    list.value.keep(first, last);
     list.save();
     return "OK";
   },
@@ -163,6 +180,7 @@ export const LREM = singleKeyCall({
   group: "list",
   syntax: "key count element",
   summary: "Removes elements from a list. Deletes the list if the last element was removed.",
+  price: searchPrice,
   ...inSteps(
     sizeOfList,
     function* (call) {
@@ -195,6 +213,7 @@ export const LPOS = singleKeyCall({
   group: "list",
   syntax: "key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]",
   summary: "Returns the index of matching elements in a list.",
+  price: searchPrice,
   ...inSteps(
     sizeOfList,
     function* (call) {
@@ -216,6 +235,13 @@ export const LPOS = singleKeyCall({
     EFFORT_OF_LOOK,
   ),
 });
+
+/** Searching the whole list. Equal elements are compared to their end. */
+function searchPrice(call: ShardCall): number {
+  const list = call.find(call.arg(1), listKind);
+  if (list === undefined || list instanceof Fault) return 0;
+  return affordableOnce(list.size + Math.floor(list.savedBytes / 2) + copySteps(list.packedBytes / 4));
+}
 
 /** To unpack a byte takes as long as to look at a text. */
 function sizeOfList(call: ShardCall): number {

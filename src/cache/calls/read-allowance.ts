@@ -1,7 +1,7 @@
 /** How much one call may read of streams: clients read on from the last id, and others want their turn. */
 import type { Fields } from "../collections/ordered-page.ts";
 
-const ENTRIES_MAX = 10_000;
+export const ENTRIES_MAX = 10_000;
 const BYTES_MAX = 8 * 1024 * 1024;
 
 export class ReadAllowance {

@@ -5,10 +5,12 @@
  * Each replica may rehearse a call or not. What is carried out is what the call would have done, because it is used
  * only if all that it has read still has the same versions, and the same numbers were drawn before it.
  */
+
 import type { Chance } from "../chance.ts";
-import { Fault, type Reply } from "../reply.ts";
+import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
+import { Fault, type Reply, replyMemoryBytes } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { collectionKindOf, type StoredValue } from "../value-table.ts";
+import { bytesOf, collectionKindOf, type StoredValue } from "../value-table.ts";
 import type { Work } from "../work.ts";
 import { type CallArguments, type CallStage, type PlannedChange, ShardCall } from "./shard-call.ts";
 
@@ -34,6 +36,8 @@ interface Look {
 }
 
 export class Rehearsal implements CallStage {
+  /** What the call has charged while it ran. */
+  readonly charges: DeferredCharges;
   readonly #shard: ShardState;
   readonly #call: CallArguments;
   readonly #entry: ComingEntry;
@@ -44,6 +48,7 @@ export class Rehearsal implements CallStage {
   #reply: Reply = null;
 
   constructor(shard: ShardState, call: CallArguments, entry: ComingEntry) {
+    this.charges = new DeferredCharges(shard.entryMeter);
     this.#shard = shard;
     this.#call = call;
     this.#entry = entry;
@@ -56,6 +61,13 @@ export class Rehearsal implements CallStage {
     this.#looks.clear();
     const begun = begin();
     this.#reply = isWork(begun) ? yield* begun : begun;
+  }
+
+  /** Memory that its reply and its new values take until the entry is applied. */
+  get resultBytes(): number {
+    let bytes = replyMemoryBytes(this.#reply);
+    for (const [{ value, isNew }] of this.#changes) if (isNew && value !== null) bytes += bytesOf(value);
+    return bytes;
   }
 
   valueOf(key: string): StoredValue | undefined {
@@ -81,14 +93,17 @@ export class Rehearsal implements CallStage {
     this.#entry.planned.set(key, planned);
   }
 
-  /** Does what was rehearsed, as a part of its entry; undefined when the shard is not as it was. */
-  carryOut(): Reply | undefined {
+  /** Does what was rehearsed, as a part of its entry; undefined when the shard is not as it was, or the meter may refuse the call. */
+  carryOut(charges: MeteredCharges): Reply | undefined {
     const shard = this.#shard;
+    const { steps, bytes, refusal } = this.charges;
+    if (refusal !== null || !charges.admits(steps, bytes)) return undefined;
     if (this.#seeds > 0 && shard.seedsDrawn !== this.#seedsBefore) return undefined;
     for (const { key, version } of this.#looks.values()) {
       const expected = typeof version === "number" ? version : version.version;
       if ((shard.live(key)?.version ?? 0) !== expected) return undefined;
     }
+    charges.spend(steps, bytes);
     shard.skipSeeds(this.#seeds);
     const call = new ShardCall(shard, this.#call, true);
     for (const [change, planned] of this.#changes) {

@@ -1,5 +1,7 @@
 /** What HSCAN and its like have in common: `cursor [MATCH pattern] [COUNT count]` behind the key. */
+
 import { Glob } from "../glob.ts";
+import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import type { CollectionKind } from "../value-kind.ts";
 import type { Collection } from "../value-table.ts";
@@ -9,6 +11,8 @@ import type { ShardCall } from "./shard-call.ts";
 const COUNT_DEFAULT = 10;
 /** Members looked at in one call, whatever the client says. */
 const COUNT_MAX = 100_000;
+/** A small collection is returned whole, whatever the count. */
+const SMALL_MEMBERS = 128;
 
 interface ScanOptions {
   readonly glob: Glob | null;
@@ -17,6 +21,7 @@ interface ScanOptions {
 
 /** What can be met in steps. */
 interface Scannable {
+  readonly size: number;
   readonly shape: { readonly width: 1 | 2 };
   scan(cursor: number, count: number, into: string[]): number;
 }
@@ -33,8 +38,13 @@ export function scanTable<Value extends Collection & Scannable>(
   const options = scanOptions(call.args);
   if (options instanceof Fault) return options;
   const members: string[] = [];
+  const refused = call.spend(
+    Math.min(table.size, Math.max(options.count, SMALL_MEMBERS)) * table.shape.width * STEPS_PER_RETURNED,
+  );
+  if (refused !== null) return refused;
   const next = table.scan(Number(call.arg(2)), options.count, members);
-  return [String(next), matching(members, table.shape.width, options.glob)];
+  const found = matching(call, members, table.shape.width, options.glob);
+  return found instanceof Fault ? found : [String(next), found];
 }
 
 function scanOptions(args: readonly string[]): ScanOptions | Fault {
@@ -61,11 +71,19 @@ function scanOptions(args: readonly string[]): ScanOptions | Fault {
   return { glob, count };
 }
 
-function matching(members: readonly string[], width: number, glob: Glob | null): readonly string[] {
+function matching(
+  call: ShardCall,
+  members: readonly string[],
+  width: number,
+  glob: Glob | null,
+): readonly string[] | Fault {
   if (glob === null) return members;
   const found: string[] = [];
+  const pay = (steps: number, bytes: number): Fault | null => call.spend(steps, bytes);
   for (let at = 0; at < members.length; at += width) {
-    if (glob.matches(members[at] as string)) found.push(...members.slice(at, at + width));
+    const matches = glob.matchesPaying(members[at] as string, pay);
+    if (matches instanceof Fault) return matches;
+    if (matches) found.push(...members.slice(at, at + width));
   }
   return found;
 }

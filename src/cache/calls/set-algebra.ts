@@ -1,9 +1,11 @@
 /** Several sets together: what they share, what one of them has, what only the first has. */
+
 import { NamePlaces } from "../collections/name-places.ts";
 import type { TextTable } from "../collections/text-table.ts";
 import { Fault, refusal } from "../reply.ts";
 import { setKind } from "../values/set.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
+import { algebraPrice, type SetOperation } from "./algebra-price.ts";
 import {
   countedKeys,
   integerArgument,
@@ -20,20 +22,18 @@ import type { ShardCall } from "./shard-call.ts";
 type Sets = readonly (TextTable | undefined)[];
 type Combination = (sets: Sets) => Work<readonly string[] | Fault>;
 
-export const SINTER = combining("sinter", intersection, "Returns the intersect of multiple sets.");
-export const SUNION = combining("sunion", union, "Returns the union of multiple sets.");
-export const SDIFF = combining("sdiff", difference, "Returns the difference of multiple sets.");
-export const SINTERSTORE = storing(
-  "sinterstore",
-  intersection,
-  "Stores the intersect of multiple sets in a key.",
-);
-export const SUNIONSTORE = storing("sunionstore", union, "Stores the union of multiple sets in a key.");
-export const SDIFFSTORE = storing(
-  "sdiffstore",
-  difference,
-  "Stores the difference of multiple sets in a key.",
-);
+const COMBINATIONS: Readonly<Record<SetOperation, Combination>> = {
+  inter: intersection,
+  union,
+  diff: difference,
+};
+
+export const SINTER = combining("inter", "Returns the intersect of multiple sets.");
+export const SUNION = combining("union", "Returns the union of multiple sets.");
+export const SDIFF = combining("diff", "Returns the difference of multiple sets.");
+export const SINTERSTORE = storing("inter", "Stores the intersect of multiple sets in a key.");
+export const SUNIONSTORE = storing("union", "Stores the union of multiple sets in a key.");
+export const SDIFFSTORE = storing("diff", "Stores the difference of multiple sets in a key.");
 
 export const SINTERCARD: CallSpec = {
   name: "sintercard",
@@ -46,6 +46,12 @@ export const SINTERCARD: CallSpec = {
   group: "set",
   syntax: "numkeys:integer key [key ...] [LIMIT limit:integer]",
   summary: "Returns the number of members of the intersect of multiple sets.",
+  price: (call) =>
+    algebraPrice(
+      call,
+      "inter",
+      countedKeys(call.args, 1).map((at) => call.arg(at)),
+    ),
   ...inSteps(membersFrom(2), function* (call) {
     const { args } = call;
     const keys = keyCountArgument(args, 1);
@@ -59,9 +65,10 @@ export const SINTERCARD: CallSpec = {
   }),
 };
 
-function combining(name: string, combine: Combination, summary: string): CallSpec {
+function combining(operation: SetOperation, summary: string): CallSpec {
+  const combine = COMBINATIONS[operation];
   return {
-    name,
+    name: `s${operation}`,
     arity: -2,
     flags: ["readonly"],
     firstKey: 1,
@@ -71,6 +78,7 @@ function combining(name: string, combine: Combination, summary: string): CallSpe
     syntax: "key [key ...]",
     summary,
     form: "set",
+    price: (call) => algebraPrice(call, operation, call.args.slice(1)),
     ...inSteps(membersFrom(1), function* (call) {
       const sets = setsOf(call, call.args.slice(1));
       return sets instanceof Fault ? sets : yield* combine(sets);
@@ -78,9 +86,10 @@ function combining(name: string, combine: Combination, summary: string): CallSpe
   };
 }
 
-function storing(name: string, combine: Combination, summary: string): CallSpec {
+function storing(operation: SetOperation, summary: string): CallSpec {
+  const combine = COMBINATIONS[operation];
   return {
-    name,
+    name: `s${operation}store`,
     arity: -3,
     flags: ["write", "denyoom"],
     firstKey: 1,
@@ -91,6 +100,7 @@ function storing(name: string, combine: Combination, summary: string): CallSpec 
     group: "set",
     syntax: "destination:key key [key ...]",
     summary,
+    price: (call) => algebraPrice(call, operation, call.args.slice(2)),
     ...inSteps(membersFrom(2), function* (call) {
       const sets = setsOf(call, call.args.slice(2));
       if (sets instanceof Fault) return sets;

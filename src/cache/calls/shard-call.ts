@@ -1,15 +1,17 @@
 /** One call on its way through a shard: its arguments, and the keys as it may see and change them. */
+
 import { assert } from "../../base/assert.ts";
 import { Random } from "../../base/random.ts";
 import type { CacheEntry } from "../cache-entry.ts";
 import type { KeyNote } from "../change.ts";
 import { isExpired } from "../key-lookup.ts";
 import { NEVER_MS } from "../keyspace.ts";
+import type { Charges } from "../metering/call-charges.ts";
 import { FAULTS, Fault } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { store } from "../store-value.ts";
+import { refusalOfValue, store } from "../store-value.ts";
 import type { CollectionKind, ValueKind } from "../value-kind.ts";
-import { type Collection, kindOf, type StoredValue } from "../value-table.ts";
+import { bytesOf, type Collection, kindOf, type StoredValue } from "../value-table.ts";
 
 /** What a call brings along. */
 export interface CallArguments {
@@ -52,15 +54,18 @@ export class ShardCall {
   readonly #shard: ShardState;
   readonly #writes: boolean;
   readonly #compressDepth: number;
+  readonly #charges: Charges | null;
   #random: Random | null = null;
   #stage: CallStage | null = null;
 
-  /** `writes`: it is part of an entry that is being applied. Otherwise it changes nothing. */
+  /** `writes`: it is part of an entry that is being applied. Otherwise it changes nothing. `charges`: null if the call is only inspected, or undoes another. */
   constructor(
     shard: ShardState,
     { args, atMs = 0, isScripted, compressDepth = 0 }: CallArguments,
     writes: boolean,
+    charges: Charges | null = null,
   ) {
+    this.#charges = charges;
     this.#shard = shard;
     this.args = args;
     this.nowMs = atMs;
@@ -72,6 +77,16 @@ export class ShardCall {
   /** From now on it may pause: what it reads and changes goes through `stage`. */
   enter(stage: CallStage): void {
     this.#stage = stage;
+  }
+
+  /** Charges work that is about to be done, and memory that it keeps. If this returns a fault, the command must return it and change nothing. */
+  spend(steps: number, bytes = 0): Fault | null {
+    return this.#charges === null ? null : this.#charges.spend(steps, bytes);
+  }
+
+  /** Why the shard cannot grow by `bytes` in this entry; null if it can. */
+  refusalOfGrowth(bytes: number): Fault | null {
+    return this.#shard.entryMeter.refusalOfGrowth(bytes, 0);
   }
 
   /** The argument at `index`, which the arity promises to exist. */
@@ -142,7 +157,8 @@ export class ShardCall {
       if (entry !== undefined) this.#shard.remove(key, entry);
       return undefined;
     }
-    if (entry === undefined && this.#shard.full) return FAULTS["shard-full"];
+    const refused = refusalOfValue(this.#shard, key, entry, kind.bytesOf(value));
+    if (refused !== null) return refused;
     this.#shard.setExpiry(key, store(this.#shard, key, entry, value, this.arg(0)), NEVER_MS);
     return undefined;
   }
@@ -164,14 +180,15 @@ export class ShardCall {
     else this.#shard.replace(key, entry, value, event);
   }
 
-  /** Gives `key` the value `value`, whatever it had. Its expiry ends, unless `keepsExpiry`. Answers the fault if no key can be added. */
+  /** Gives `key` the value `value`, whatever it had. Its expiry ends, unless `keepsExpiry`. Returns the fault if the shard cannot take it. */
   put(key: string, value: StoredValue, keepsExpiry = false): Fault | null {
     if (this.#stage !== null) {
       this.#stage.change({ key, value, isNew: true });
       return null;
     }
     const old = this.#shard.live(key);
-    if (old === undefined && this.#shard.full) return FAULTS["shard-full"];
+    const refused = refusalOfValue(this.#shard, key, old, bytesOf(value));
+    if (refused !== null) return refused;
     const entry = store(this.#shard, key, old, value, this.arg(0));
     if (!keepsExpiry) this.#shard.setExpiry(key, entry, NEVER_MS);
     return null;
@@ -186,6 +203,7 @@ export class ShardCall {
     const refused = this.put(to, kindOf(value).freeze(value));
     const copied = this.#shard.live(to);
     if (refused !== null || copied === undefined) return refused ?? 0;
+    if (this.#shard.keyspace.isOffHeap(source)) this.#shard.keyspace.markOffHeap(copied);
     this.#shard.setExpiry(to, copied, this.#shard.keyspace.expiryOf(source));
     return 1;
   }

@@ -31,10 +31,12 @@ const WORDS: ReadonlyMap<string, number> = new Map([
 
 /** The options behind `SORT key`. */
 export function sortOptions(args: readonly string[]): SortOptions | Fault {
+  const gets: string[] = [];
+  const patternsAt: number[] = [];
   let options: SortOptions = {
     by: null,
-    gets: [],
-    patternsAt: [],
+    gets,
+    patternsAt,
     offset: 0,
     count: -1,
     descends: false,
@@ -47,12 +49,9 @@ export function sortOptions(args: readonly string[]): SortOptions | Fault {
     if (more === undefined || at + more >= args.length) return SYNTAX_ERROR;
     const changed = changedBy(word, args, at + 1);
     if (changed instanceof Fault) return changed;
-    options = {
-      ...options,
-      ...changed,
-      gets: [...options.gets, ...(changed.gets ?? [])],
-      patternsAt: [...options.patternsAt, ...(changed.patternsAt ?? [])],
-    };
+    options = { ...options, ...changed };
+    if (word === "GET") gets.push(args[at + 1] as string);
+    if (word === "GET" || word === "BY") patternsAt.push(at + 1);
     at += more;
   }
   return options;
@@ -70,9 +69,9 @@ function changedBy(word: string, args: readonly string[], at: number): Partial<S
     case "STORE":
       return { storeAt: at };
     case "BY":
-      return { by: text, patternsAt: [at] };
+      return { by: text };
     case "GET":
-      return { gets: [text], patternsAt: [at] };
+      return {};
     case "ALPHA":
       return { asTexts: true };
     default:

@@ -2,6 +2,7 @@
  * SORT and SORT_RO. Patterns name further keys: `weight_*` is the string at weight_ and the element, `data_*->field` a
  * field of the hash there, `#` the element itself. Only keys of the same shard are found.
  */
+import { copySteps, nameSteps, STEPS_PER_RETURNED, scanSteps } from "../metering/prices.ts";
 import { FAULTS, Fault, refusal } from "../reply.ts";
 import { collectionKindOf } from "../value-table.ts";
 import { hashKind } from "../values/hash.ts";
@@ -14,8 +15,15 @@ import { MEMBERS_AT_ONCE_MAX, parseDouble, SYNTAX_ERROR, TOO_MANY_MEMBERS } from
 import { type CallSpec, singleKeyCall } from "./call-spec.ts";
 import { inSteps } from "./in-steps.ts";
 import { mayRead } from "./list-ends.ts";
+import { unpackSteps } from "./list-prices.ts";
 import type { ShardCall } from "./shard-call.ts";
 import { type SortOptions, sortOptions } from "./sort-options.ts";
+
+const STEPS_PER_PATTERN = 20;
+/** A reference to a value that a pattern has found, and the header of a slice. */
+const VALUE_BYTES = 24;
+/** The price of an element includes parsing and comparing a text of up to this length. */
+const SHORT_BYTES_MAX = 64;
 
 const SYNTAX =
   "key [BY by-pattern:pattern] [LIMIT offset count] [GET get-pattern:pattern [GET get-pattern:pattern ...]] [ASC|DESC] [ALPHA]";
@@ -45,6 +53,11 @@ export const SORT: CallSpec = {
     if (options instanceof Fault) return options;
     const sorted = yield* sort(call, options);
     if (sorted instanceof Fault || options.storeAt === null) return sorted;
+    const refused = call.spend(
+      sorted.length * STEPS_PER_RETURNED,
+      sorted.reduce((bytes, text) => bytes + (text?.length ?? 0), 0),
+    );
+    if (refused !== null) return refused;
     const list = call.create(listKind);
     for (let at = 0; at < sorted.length; at += PIECE_MEMBERS) {
       list.pushAll(
@@ -97,12 +110,19 @@ function* sort(call: ShardCall, options: SortOptions): Work<readonly (string | n
   const { offset, count, gets } = options;
   const wanted = sorted.slice(offset, count < 0 ? undefined : offset + count);
   if (gets.length === 0) return wanted;
+  const refused = call.spend(lookupSteps(wanted, gets), wanted.length * gets.length * VALUE_BYTES);
+  if (refused !== null) return refused;
   const values: (string | null)[] = [];
-  for (const [at, element] of wanted.entries()) {
-    for (const pattern of gets) values.push(valueAt(call, pattern, element));
-    if (at % PIECE_MEMBERS === 0) yield;
+  for (const element of wanted) {
+    for (const pattern of gets) if (values.push(valueAt(call, pattern, element)) % PIECE_MEMBERS === 0) yield;
   }
   return values;
+}
+
+/** The price of building and looking up the key of each pattern for each element. */
+function lookupSteps(elements: readonly string[], patterns: readonly string[]): number {
+  const each = patterns.length * STEPS_PER_PATTERN + nameSteps(patterns);
+  return elements.length * each + patterns.length * nameSteps(elements);
 }
 
 /** What can be sorted, in the order that it has. */
@@ -111,8 +131,10 @@ function* elementsOf(call: ShardCall): Work<readonly string[] | Fault> {
   if (elementCount(call) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const list = call.find(key, listKind);
   if (list === undefined) return [];
-  if (!(list instanceof Fault))
-    return mayRead(list, 0, list.size - 1) ? list.range(0, list.size - 1) : FAULTS["value-too-large"];
+  if (!(list instanceof Fault)) {
+    if (!mayRead(list, 0, list.size - 1)) return FAULTS["value-too-large"];
+    return call.spend(unpackSteps(list, 0, list.size - 1)) ?? list.range(0, list.size - 1);
+  }
   const sorted = call.find(key, sortedSetKind);
   if (sorted !== undefined && !(sorted instanceof Fault)) return (yield* sorted.range(0, sorted.size)).names;
   const set = call.find(key, setKind);
@@ -132,11 +154,20 @@ function* sortedElements(
   const sortsTexts = isSet && (storeAt !== null || call.isScripted);
   if (keepsOrder && !sortsTexts) return descends && !isSet ? [...elements].reverse() : elements;
   const asTexts = options.asTexts || sortsTexts;
+  const refused = call.spend(by === null || sortsTexts ? 0 : lookupSteps(elements, [by]));
+  if (refused !== null) return refused;
+  const comparisons = 32 - Math.clz32(elements.length);
   // What they are compared by: texts, of which some may be missing, or numbers.
   const texts: (string | null)[] = [];
   const scores: number[] = [];
   for (const [at, element] of elements.entries()) {
     const text = by === null || sortsTexts ? element : valueAt(call, by, element);
+    const bytes = (text?.length ?? 0) + (asTexts ? 0 : element.length);
+    const tooLong =
+      bytes <= SHORT_BYTES_MAX
+        ? null
+        : call.spend((asTexts ? 0 : scanSteps(bytes)) + copySteps((bytes * comparisons) / 4));
+    if (tooLong !== null) return tooLong;
     const score = asTexts || text === null ? 0 : parseDouble(text);
     if (score === null) return refusal("ERR One or more scores can't be converted into double");
     if (asTexts) texts.push(text);

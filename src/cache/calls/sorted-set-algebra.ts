@@ -1,10 +1,12 @@
 /** Several sorted sets together. Plain sets may be among them: each of their members has the score 1. */
+
 import { NamePlaces } from "../collections/name-places.ts";
 import type { ScoredMembers } from "../collections/sorted-set.ts";
 import { Fault, refusal } from "../reply.ts";
 import { setKind } from "../values/set.ts";
 import { sortedSetKind } from "../values/sorted-set.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
+import { algebraPrice, type SetOperation as Operation } from "./algebra-price.ts";
 import {
   countedKeys,
   integerArgument,
@@ -18,8 +20,6 @@ import { inSteps } from "./in-steps.ts";
 import { scoreArgument } from "./score-arguments.ts";
 import { inOrder, toldMany } from "./scored-members.ts";
 import type { ShardCall } from "./shard-call.ts";
-
-type Operation = "union" | "inter" | "diff";
 
 const OPTIONS = "[WEIGHTS weight:integer [weight:integer ...]] [AGGREGATE (SUM|MIN|MAX)]";
 
@@ -41,6 +41,7 @@ export const ZINTERCARD: CallSpec = {
   group: "sorted-set",
   syntax: "numkeys:integer key [key ...] [LIMIT limit:integer]",
   summary: "Returns the number of members of the intersect of multiple sorted sets.",
+  price: priceAt(1, "inter"),
   ...inSteps(membersAt(1), function* (call) {
     const inputs = inputsOf(call, 1);
     if (inputs instanceof Fault) return inputs;
@@ -74,6 +75,7 @@ function combining(operation: Operation, summary: string): CallSpec {
     syntax: `numkeys:integer key [key ...] ${operation === "diff" ? "" : `${OPTIONS} `}[WITHSCORES]`,
     summary,
     form: (args) => (withScores(args.slice(2 + countedKeys(args, 1).length)) ? "scores" : "plain"),
+    price: priceAt(1, operation),
     ...inSteps(membersAt(1), function* (call) {
       const inputs = inputsOf(call, 1);
       if (inputs instanceof Fault) return inputs;
@@ -101,6 +103,7 @@ function storing(operation: Operation, summary: string): CallSpec {
     group: "sorted-set",
     syntax: `destination:key numkeys:integer key [key ...]${operation === "diff" ? "" : ` ${OPTIONS}`}`,
     summary,
+    price: priceAt(2, operation),
     ...inSteps(membersAt(2), function* (call) {
       const inputs = inputsOf(call, 2);
       if (inputs instanceof Fault) return inputs;
@@ -131,6 +134,16 @@ function membersAt(at: number): (call: ShardCall) => number {
     const inputs = inputsOf(call, at);
     return inputs instanceof Fault ? 0 : inputs.sets.reduce((sum, { size }) => sum + size, 0);
   };
+}
+
+/** The price of combining the sets behind the number of keys at `at`. */
+function priceAt(at: number, operation: Operation): (call: ShardCall) => number {
+  return (call) =>
+    algebraPrice(
+      call,
+      operation,
+      countedKeys(call.args, at).map((key) => call.arg(key)),
+    );
 }
 
 /** `numkeys key [key ...]` at `at`, and what follows. */
@@ -237,7 +250,7 @@ function* combine(
   const [firstSize = 0] = sizes;
   const looked = {
     union: sizes.reduce((sum, size) => sum + size, 0),
-    inter: Math.min(...sizes),
+    inter: sizes.reduce((least, size) => Math.min(least, size), firstSize),
     diff: firstSize,
   };
   if (looked[operation] > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;

@@ -1,5 +1,7 @@
 /** Members of a sorted set between two places: ZRANGE and what came before it. */
+
 import type { ScoredMembers, SortedSet } from "../collections/sorted-set.ts";
+import { nameSteps, STEPS_PER_RETURNED } from "../metering/prices.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import { sortedSetKind } from "../values/sorted-set.ts";
 import type { Work } from "../work.ts";
@@ -86,6 +88,8 @@ export const ZRANGESTORE: CallSpec = {
       if (range instanceof Fault) return range;
       const found = yield* findMany(call, call.arg(2), range);
       if (found instanceof Fault) return found;
+      const refused = call.spend(nameSteps(found.names));
+      if (refused !== null) return refused;
       const stored = call.create(sortedSetKind);
       yield* stored.fill(found);
       return call.store(call.arg(1), sortedSetKind, stored) ?? stored.size;
@@ -178,7 +182,10 @@ function rangeOptions(
 function findMembers(call: ShardCall, key: string, range: AskedRange): readonly Member[] | Fault {
   const set = call.find(key, sortedSetKind);
   if (set === undefined || set instanceof Fault) return set ?? [];
-  return membersOf(set, ranksIn(set, range), range.isReverse);
+  const ranks = ranksIn(set, range);
+  // The effort, and so the price, leaves out small sets.
+  const unpriced = set.size <= EFFORT_AT_ONCE_MAX ? Math.min(ranks.end, set.size) - ranks.from : 0;
+  return call.spend(Math.max(0, unpriced) * STEPS_PER_RETURNED) ?? membersOf(set, ranks, range.isReverse);
 }
 
 function countMembers(call: ShardCall, key: string, range: AskedRange): number {

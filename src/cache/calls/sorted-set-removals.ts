@@ -1,6 +1,7 @@
 /** Members of sorted sets that are removed by their place: ranges, and the first or last ones. */
 
 import type { SortedSet } from "../collections/sorted-set.ts";
+import { STEPS_PER_CHANGED } from "../metering/prices.ts";
 import { FAULTS, Fault, type Reply } from "../reply.ts";
 import { sortedSetKind } from "../values/sorted-set.ts";
 import type { Work } from "../work.ts";
@@ -66,7 +67,9 @@ export function popOfFirst(
     const set = call.open(key, sortedSetKind);
     if (set instanceof Fault) return set;
     if (set === undefined) continue;
-    const members = pop(set, count, isLast);
+    const members =
+      call.spend(Math.min(count, set.value.size, MEMBERS_AT_ONCE_MAX) * STEPS_PER_CHANGED) ??
+      pop(set, count, isLast);
     return members instanceof Fault ? members : [key, members];
   }
   return null;

@@ -1,8 +1,9 @@
 /** XCLAIM and XAUTOCLAIM: a consumer takes over what others were given and have not acknowledged. */
+
 import type { Stream } from "../collections/stream.ts";
 import type { PendingEntry, StreamGroup } from "../collections/stream-groups.ts";
 import { FIRST_ID, idAfter, idText, type StreamId } from "../collections/stream-id.ts";
-import { Fault, type Reply, refusal } from "../reply.ts";
+import { Fault, type Reply, refusal, replyMemoryBytes } from "../reply.ts";
 import { streamKind } from "../values/stream.ts";
 import { integerArgument, SYNTAX_ERROR } from "./arguments.ts";
 import { singleKeyCall } from "./call-spec.ts";
@@ -10,6 +11,7 @@ import type { OpenCollection, ShardCall } from "./shard-call.ts";
 import { idArgument, startArgument } from "./stream-arguments.ts";
 import { consumerEvent, openConsumer } from "./stream-groups.ts";
 import { noSuchGroup } from "./stream-pending.ts";
+import { chargeDeliveries, groupRecordSteps, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./stream-prices.ts";
 
 /** Entries that XAUTOCLAIM looks at for each that it may return. */
 const ATTEMPTS_PER_ENTRY = 10;
@@ -51,6 +53,8 @@ export const XCLAIM = singleKeyCall({
     if (open instanceof Fault) return open;
     const options = claimOptions(call);
     if (options instanceof Fault) return options;
+    const refused = chargeClaims(call, open, options.ids, options.tellsIds);
+    if (refused !== null) return refused;
     const { groups } = open.stream.value;
     if (options.lastId > open.group.lastId) {
       open.group.lastId = options.lastId;
@@ -83,6 +87,8 @@ export const XAUTOCLAIM = singleKeyCall({
     if (open instanceof Fault) return open;
     const { count, tellsIds } = options;
     const terms = { idleMs, deliveredMs: call.nowMs, deliveries: null, tellsIds, isForced: false };
+    const refused = chargeAutoclaim(call, open, from, count, terms);
+    if (refused !== null) return refused;
     const claim = new Claim(call, open, terms);
     const { groups } = open.stream.value;
     let attempts = count * ATTEMPTS_PER_ENTRY;
@@ -148,6 +154,44 @@ class Claim {
     stream.value.groups.saveConsumer(group.name, this.#consumer);
     stream.save(event);
   }
+}
+
+/** Charges the claim of `ids`. An id may come many times, and the reply has its entry each time. */
+function chargeClaims(
+  call: ShardCall,
+  { stream, group }: OpenGroup,
+  ids: readonly StreamId[],
+  tellsIds: boolean,
+): Fault | null {
+  for (const id of ids) {
+    const fields = stream.value.entries.get(id) ?? [];
+    const refused = call.spend(
+      STEPS_PER_RECORD + 2 * fields.length * STEPS_PER_FIELD,
+      tellsIds ? 0 : replyMemoryBytes(fields),
+    );
+    if (refused !== null) return refused;
+  }
+  return chargeDeliveries(call, ids.length, group.name.length + call.arg(3).length);
+}
+
+/** Charges the search of XAUTOCLAIM, and the claim of the first `count` pending entries that are idle long enough. */
+function chargeAutoclaim(
+  call: ShardCall,
+  open: OpenGroup,
+  from: StreamId,
+  count: number,
+  { idleMs, tellsIds }: ClaimTerms,
+): Fault | null {
+  const stream = open.stream.value;
+  let attempts = count * ATTEMPTS_PER_ENTRY;
+  const refused = call.spend(4 * groupRecordSteps(stream, attempts));
+  if (refused !== null) return refused;
+  const ids: StreamId[] = [];
+  stream.groups.visitPending(open.group.name, { from }, ({ id, deliveredMs }) => {
+    if (call.nowMs - deliveredMs >= idleMs) ids.push(id);
+    return --attempts > 0 && ids.length < count;
+  });
+  return chargeClaims(call, open, ids, tellsIds);
 }
 
 function openGroup(call: ShardCall): OpenGroup | Fault {

@@ -1,5 +1,7 @@
 /** Entries of streams: XADD, XRANGE, XDEL and their like. */
+
 import type { OrderedMember } from "../collections/ordered-page.ts";
+import type { Stream, Trimming } from "../collections/stream.ts";
 import {
   FIRST_ID,
   idAfter,
@@ -10,6 +12,7 @@ import {
   type StreamId,
   streamId,
 } from "../collections/stream-id.ts";
+import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import { FAULTS, Fault, type Reply, refusal } from "../reply.ts";
 import { streamKind } from "../values/stream.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
@@ -18,6 +21,9 @@ import { singleKeyCall } from "./call-spec.ts";
 import { inSteps } from "./in-steps.ts";
 import type { ShardCall } from "./shard-call.ts";
 import { endArgument, idArgument, idArguments, startArgument, trimOptions } from "./stream-arguments.ts";
+import { STEPS_PER_FIELD, STEPS_PER_RECORD } from "./stream-prices.ts";
+
+const FIELDS_PER_PIECE = 32 * PIECE_MEMBERS;
 
 const NOT_GREATER = refusal(
   "ERR The ID specified in XADD is equal or smaller than the target stream top item",
@@ -53,6 +59,8 @@ export const XADD = singleKeyCall({
       return refusal("ERR The stream has exhausted the last possible ID, unable to add more items");
     const id = idOf(value.lastId);
     if (id === null || id <= value.lastId) return NOT_GREATER;
+    const refused = call.spend(trimming === null ? 0 : trimSteps(value, trimming));
+    if (refused !== null) return refused;
     value.add(id, fields);
     const trimmed = trimming === null ? 0 : value.trim(trimming);
     stream.save();
@@ -74,6 +82,8 @@ export const XTRIM = singleKeyCall({
     const stream = call.open(call.arg(1), streamKind);
     if (stream === undefined || options.trimming === null) return 0;
     if (stream instanceof Fault) return stream;
+    const refused = call.spend(trimSteps(stream.value, options.trimming));
+    if (refused !== null) return refused;
     const removed = stream.value.trim(options.trimming);
     if (removed > 0) stream.save();
     return removed;
@@ -128,6 +138,7 @@ export const XRANGE = singleKeyCall({
   syntax: "key start end [COUNT count]",
   summary: "Returns the messages from a stream within a range of IDs.",
   form: "list",
+  price: chargedByPiece,
   ...inSteps(entriesTold, (call) => range(call, call.arg(2), call.arg(3), false)),
 });
 
@@ -139,6 +150,7 @@ export const XREVRANGE = singleKeyCall({
   syntax: "key end start [COUNT count]",
   summary: "Returns the messages from a stream within a range of IDs in reverse order.",
   form: "list",
+  price: chargedByPiece,
   ...inSteps(entriesTold, (call) => range(call, call.arg(3), call.arg(2), true)),
 });
 
@@ -175,6 +187,18 @@ function idMaker(text: string, nowMs: number): ((lastId: StreamId) => StreamId |
   return id instanceof Fault ? id : () => id;
 }
 
+/** The number of entries in a range is not known in advance, so XRANGE charges each piece before it reads the next. */
+function chargedByPiece(): number {
+  return 0;
+}
+
+/** The price of trimming. Whole pages are dropped unread, unless entries have to be counted in groups. */
+function trimSteps({ length }: Stream, { keep, groupOf, limit }: Trimming): number {
+  if (groupOf === undefined) return 0;
+  const removable = typeof keep === "number" ? Math.max(0, length - keep) : length;
+  return (limit > 0 ? Math.min(limit, removable) : removable) * STEPS_PER_RETURNED;
+}
+
 /** How many entries XRANGE and XREVRANGE may tell: `COUNT` says it, or nothing. */
 function entriesTold(call: ShardCall): number {
   const stream = call.find(call.arg(1), streamKind);
@@ -206,16 +230,21 @@ function* range(call: ShardCall, from: string, to: string, isReversed: boolean):
   while (!isDone) {
     isDone = true;
     let left = PIECE_MEMBERS;
+    let fields = 0;
+    const before = found.length;
     const take = (entry: OrderedMember): boolean => {
       if (entry.key === last) return true;
       if (isReversed ? entry.key < start : entry.key > end) return false;
       last = entry.key;
+      fields += entry.fields.length;
       if (found.push(entryReply(entry)) >= count) return false;
-      isDone = --left > 0;
+      isDone = --left > 0 && fields < FIELDS_PER_PIECE;
       return isDone;
     };
     if (isReversed) stream.entries.descend(last ?? end, take);
     else stream.entries.ascend(last ?? start, take);
+    const refused = call.spend((found.length - before) * STEPS_PER_RECORD + fields * STEPS_PER_FIELD);
+    if (refused !== null) return refused;
     yield;
   }
   return found;

@@ -1,4 +1,5 @@
 /** XREADGROUP: entries for one consumer of a group. */
+
 import type { Fields } from "../collections/ordered-page.ts";
 import type { Stream } from "../collections/stream.ts";
 import type { PendingEntry, StreamConsumer, StreamGroup } from "../collections/stream-groups.ts";
@@ -7,11 +8,12 @@ import { advance } from "../collections/stream-progress.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import { streamKind } from "../values/stream.ts";
 import type { CallSpec } from "./call-spec.ts";
-import { ReadAllowance } from "./read-allowance.ts";
+import { ENTRIES_MAX, ReadAllowance } from "./read-allowance.ts";
 import type { ShardCall } from "./shard-call.ts";
 import { idArgument } from "./stream-arguments.ts";
 import { entryReply } from "./stream-entries.ts";
 import { consumerEvent, openConsumer } from "./stream-groups.ts";
+import { chargeDeliveries, pendingSteps } from "./stream-prices.ts";
 import {
   argumentsOfStream,
   blockedMs,
@@ -19,7 +21,7 @@ import {
   readOptions,
   streamPositions,
 } from "./stream-read-options.ts";
-import { entriesAfter, hasEntriesAfter } from "./stream-reads.ts";
+import { entriesAfter, hasEntriesAfter, readSteps } from "./stream-reads.ts";
 
 const NEW = ">";
 
@@ -54,7 +56,7 @@ export const XREADGROUP: CallSpec = {
   run(call) {
     const options = readOptions(call.args);
     if (options instanceof Fault) return options;
-    const refused = refusalOfStreams(call, options);
+    const refused = refusalOfStreams(call, options) ?? chargeReads(call, options);
     if (refused !== null) return refused;
     const allowance = new ReadAllowance();
     const found: Reply[] = [];
@@ -84,6 +86,27 @@ function refusalOfStreams(call: ShardCall, { group, streams }: ReadOptions): Fau
     if (after instanceof Fault) return after;
   }
   return null;
+}
+
+/** Charges all streams before the first one is changed. The entries are counted by reading them, which the allowance limits. */
+function chargeReads(call: ShardCall, options: ReadOptions): Fault | null {
+  const { group, consumer, count, streams } = options;
+  const allowance = new ReadAllowance();
+  let deliveries = 0;
+  for (const { key, id } of streams) {
+    const stream = call.find(key, streamKind) as Stream;
+    const entries = isForNew(id)
+      ? entriesAfter(stream, (stream.groups.find(group) as StreamGroup).lastId, count, allowance)
+      : pendingAfter(stream, idArgument(id) as StreamId, options, allowance).map(
+          ({ pending, fields = [] }) => ({ key: pending.id, fields }),
+        );
+    const refused = call.spend(2 * readSteps(entries) + pendingSteps(1, group.length + consumer.length));
+    if (refused !== null) return refused;
+    deliveries += entries.length;
+  }
+  // A stream that is named twice delivers further entries the second time.
+  const isRepeated = streams.length > 1 && new Set(streams.map(({ key }) => key)).size < streams.length;
+  return chargeDeliveries(call, isRepeated ? ENTRIES_MAX : deliveries, group.length + consumer.length);
 }
 
 function readAsConsumer(
@@ -135,12 +158,28 @@ function deliver(
 
 /** What the consumer was given before: without fields where they are gone. */
 function deliverAgain(
+  stream: Stream,
+  after: StreamId,
+  options: ReadOptions,
+  allowance: ReadAllowance,
+  nowMs: number,
+): readonly Reply[] {
+  const found = pendingAfter(stream, after, options, allowance);
+  for (const { pending, fields } of found) {
+    const deliveries = pending.deliveries + 1;
+    if (fields !== undefined)
+      stream.groups.savePending(options.group, { ...pending, deliveredMs: nowMs, deliveries });
+  }
+  return found.map(({ pending, fields }) => [idText(pending.id), fields ?? null]);
+}
+
+/** The pending entries of the consumer behind `after`. Changes nothing. */
+function pendingAfter(
   { entries, groups }: Stream,
   after: StreamId,
   { group, consumer, count }: ReadOptions,
   allowance: ReadAllowance,
-  nowMs: number,
-): readonly Reply[] {
+): readonly { readonly pending: PendingEntry; readonly fields: Fields | undefined }[] {
   const found: { readonly pending: PendingEntry; readonly fields: Fields | undefined }[] = [];
   const from = idAfter(after);
   if (from === null) return [];
@@ -148,9 +187,5 @@ function deliverAgain(
     const fields = entries.get(pending.id);
     return allowance.takes(fields) && found.push({ pending, fields }) < count;
   });
-  for (const { pending, fields } of found) {
-    const deliveries = pending.deliveries + 1;
-    if (fields !== undefined) groups.savePending(group, { ...pending, deliveredMs: nowMs, deliveries });
-  }
-  return found.map(({ pending, fields }) => [idText(pending.id), fields ?? null]);
+  return found;
 }

@@ -1,7 +1,9 @@
 /** Groups that read a stream together: XGROUP, XACK. */
+
 import { UNTOLD } from "../change.ts";
 import type { Stream } from "../collections/stream.ts";
 import type { StreamConsumer } from "../collections/stream-groups.ts";
+import { affordableOnce } from "../metering/prices.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import { streamKind } from "../values/stream.ts";
 import { integerArgument } from "./arguments.ts";
@@ -9,6 +11,7 @@ import { familyCall, unknownMember } from "./call-family.ts";
 import { type CallMembers, singleKeyCall } from "./call-spec.ts";
 import type { OpenCollection, ShardCall } from "./shard-call.ts";
 import { edgeArgument, idArgument, idArguments } from "./stream-arguments.ts";
+import { groupRecordSteps, pendingSteps } from "./stream-prices.ts";
 
 const NEEDS_KEY = refusal(
   "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.",
@@ -45,6 +48,12 @@ const XGROUP_MEMBERS: CallMembers = {
     run(call) {
       const stream = openWithGroup(call);
       if (stream instanceof Fault) return stream;
+      const refused = call.spend(
+        affordableOnce(
+          groupRecordSteps(stream.value, 2 * stream.value.groups.pendingCount(call.arg(3), call.arg(4))),
+        ),
+      );
+      if (refused !== null) return refused;
       const isThere = stream.value.groups.findConsumer(call.arg(3), call.arg(4)) !== undefined;
       const removed = stream.value.groups.deleteConsumer(call.arg(3), call.arg(4));
       stream.save(isThere ? "xgroup-delconsumer" : UNTOLD);
@@ -107,6 +116,8 @@ export const XACK = singleKeyCall({
     if (stream === undefined || groups?.find(call.arg(2)) === undefined) return 0;
     const ids = idArguments(call.args.slice(3));
     if (ids instanceof Fault) return ids;
+    const refused = call.spend(Math.ceil(pendingSteps(ids.length, call.arg(2).length) / 3));
+    if (refused !== null) return refused;
     let removed = 0;
     for (const id of ids) if (groups.deletePending(call.arg(2), id)) removed++;
     if (removed > 0) stream.save(UNTOLD);

@@ -1,4 +1,5 @@
 /** XINFO: what is known of a stream, its groups and their consumers. */
+
 import type { OrderedMember } from "../collections/ordered-page.ts";
 import type { Stream } from "../collections/stream.ts";
 import type { StreamGroup } from "../collections/stream-groups.ts";
@@ -11,6 +12,7 @@ import { familyCall, unknownMember } from "./call-family.ts";
 import type { CallMembers } from "./call-spec.ts";
 import type { ShardCall } from "./shard-call.ts";
 import { entryReply } from "./stream-entries.ts";
+import { entrySteps, groupRecordSteps, summarySteps } from "./stream-prices.ts";
 
 /** Entries and pending entries that FULL tells if nothing else is said. */
 const COUNT_DEFAULT = 10;
@@ -28,6 +30,8 @@ const XINFO_MEMBERS: CallMembers = {
       const { groups } = stream;
       if (groups.find(group) === undefined)
         return refusal(`NOGROUP No such consumer group '${group}' for key name '${key}'`);
+      const refused = call.spend(summarySteps(stream, group));
+      if (refused !== null) return refused;
       return groups.consumersOf(group).map(({ name, seenMs, activeMs }) => {
         const idle = Math.max(0, call.nowMs - seenMs);
         const inactive = activeMs === null ? -1 : Math.max(0, call.nowMs - activeMs);
@@ -52,6 +56,8 @@ const XINFO_MEMBERS: CallMembers = {
     run(call) {
       const stream = existing(call);
       if (stream instanceof Fault) return stream;
+      const refused = call.spend(summarySteps(stream, null));
+      if (refused !== null) return refused;
       return stream.groups
         .all()
         .map((group) => [
@@ -78,9 +84,16 @@ const XINFO_MEMBERS: CallMembers = {
     run(call) {
       const stream = existing(call);
       if (stream instanceof Fault) return stream;
-      if (call.args.length === 3) return [...factsOf(stream), ...edgesOf(stream)];
+      if (call.args.length === 3)
+        return (
+          call.spend(entrySteps(stream, 2) + stream.groups.table.pages.length) ?? [
+            ...factsOf(stream),
+            ...edgesOf(stream),
+          ]
+        );
       const count = fullCount(call.args);
-      return count instanceof Fault ? count : [...factsOf(stream), ...everythingOf(stream, count)];
+      if (count instanceof Fault) return count;
+      return call.spend(fullSteps(stream, count)) ?? [...factsOf(stream), ...everythingOf(stream, count)];
     },
   },
 };
@@ -128,6 +141,17 @@ function edgesOf({ groups, entries }: Stream): Reply[] {
     "last-entry",
     last === undefined ? null : entryReply(last),
   ];
+}
+
+/** Up to `count` entries, and as many pending ones for each group and each consumer. */
+function fullSteps(stream: Stream, count: number): number {
+  const { groups } = stream;
+  const lists = groups.count + groups.allConsumerCount;
+  return (
+    entrySteps(stream, count) +
+    2 * groupRecordSteps(stream, lists === 0 ? 0 : lists * (count + 1)) +
+    groups.table.pages.length
+  );
 }
 
 function everythingOf(stream: Stream, count: number): Reply[] {

@@ -1,11 +1,14 @@
 /** XPENDING: entries that were delivered and not acknowledged. */
+
 import type { Stream } from "../collections/stream.ts";
 import { idText, type StreamId } from "../collections/stream-id.ts";
+import { affordableOnce } from "../metering/prices.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import { streamKind } from "../values/stream.ts";
 import { integerArgument, SYNTAX_ERROR } from "./arguments.ts";
 import { singleKeyCall } from "./call-spec.ts";
 import { endArgument, startArgument } from "./stream-arguments.ts";
+import { groupRecordSteps, summarySteps } from "./stream-prices.ts";
 
 export const XPENDING = singleKeyCall({
   name: "xpending",
@@ -23,8 +26,13 @@ export const XPENDING = singleKeyCall({
     if (stream instanceof Fault) return stream;
     const group = call.arg(2);
     if (stream?.groups.find(group) === undefined) return noSuchGroup(call.arg(1), group);
-    if (options === null) return summaryOf(stream, group);
+    if (options === null) return call.spend(summarySteps(stream, group)) ?? summaryOf(stream, group);
     const { to, count, idleMs } = options;
+    // With IDLE any number of entries may be passed over.
+    const refused = call.spend(
+      affordableOnce(groupRecordSteps(stream, idleMs > 0 ? stream.groups.pendingCount(group) : count)),
+    );
+    if (refused !== null) return refused;
     const found: Reply[] = [];
     if (count === 0) return found;
     stream.groups.visitPending(group, options, ({ id, consumer, deliveredMs, deliveries }) => {

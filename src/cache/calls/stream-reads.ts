@@ -1,4 +1,5 @@
 /** XREAD: what has come to several streams since an id. */
+
 import type { OrderedMember } from "../collections/ordered-page.ts";
 import type { Stream } from "../collections/stream.ts";
 import { FIRST_ID, idAfter, idText, type StreamId } from "../collections/stream-id.ts";
@@ -8,6 +9,7 @@ import type { CallSpec } from "./call-spec.ts";
 import { ReadAllowance } from "./read-allowance.ts";
 import { idArgument } from "./stream-arguments.ts";
 import { entryReply } from "./stream-entries.ts";
+import { STEPS_PER_FIELD, STEPS_PER_RECORD } from "./stream-prices.ts";
 import {
   argumentsOfStream,
   argumentsOfStreams,
@@ -65,6 +67,9 @@ export const XREAD: CallSpec = {
       const after = id === "$" ? (stream?.lastId ?? FIRST_ID) : idArgument(id);
       if (after instanceof Fault) return after;
       const entries = stream === undefined ? [] : entriesAfter(stream, after, options.count, allowance);
+      // The allowance has limited the search; the reply is not built yet.
+      const refused = call.spend(readSteps(entries));
+      if (refused !== null) return refused;
       if (entries.length > 0) found.push(key, entries.map(entryReply));
     }
     return found.length === 0 ? null : found;
@@ -83,6 +88,13 @@ export function entriesAfter(
   if (from !== null)
     stream.entries.ascend(from, (entry) => allowance.takes(entry.fields) && found.push(entry) < count);
   return found;
+}
+
+/** The price of decoding `entries` and returning them. */
+export function readSteps(entries: readonly OrderedMember[]): number {
+  let fields = 0;
+  for (const entry of entries) fields += entry.fields.length;
+  return entries.length * STEPS_PER_RECORD + fields * STEPS_PER_FIELD;
 }
 
 export function hasEntriesAfter(stream: Stream, after: StreamId): boolean {

@@ -7,11 +7,14 @@ import { hashText } from "./table-hash.ts";
 const PARTS = 256;
 
 export class NamePlaces {
-  readonly #parts = Array.from({ length: PARTS }, () => new Map<string, number>());
+  /** Each is created with its first name. */
+  readonly #parts = new Array<Map<string, number> | undefined>(PARTS);
 
   /** The number of `name`. A new one gets `place`. */
   placeOf(name: string, place: number): number {
-    const part = this.#parts[hashText(name, 0) % PARTS] as Map<string, number>;
+    const at = hashText(name, 0) % PARTS;
+    this.#parts[at] ??= new Map();
+    const part = this.#parts[at];
     const known = part.get(name);
     if (known === undefined) part.set(name, place);
     return known ?? place;

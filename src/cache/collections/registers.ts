@@ -5,71 +5,53 @@
  * @see Flajolet et al., "HyperLogLog", 2007
  * @see Ertl, "New cardinality estimation algorithms for HyperLogLog sketches", 2017, for the estimate
  */
-import { bytesOfText, textOfBytes } from "../byte-text.ts";
 import { murmur64 } from "./murmur-hash.ts";
+import { encodeRanks, INDEX_BITS, mergeInto, REGISTERS, withRank } from "./register-text.ts";
 
-const INDEX_BITS = 14;
-export const REGISTERS = 2 ** INDEX_BITS;
 /** Bits of a hash behind the index; their zeros are counted, and one that is none at the end. */
 const RANK_BITS = 64 - INDEX_BITS;
-const REGISTER_BITS = 6;
 
-const MAGIC = "HYLL";
-const HEADER_BYTES = 16;
-const DENSE = 0;
-const SPARSE = 1;
-export const DENSE_BYTES = HEADER_BYTES + (REGISTERS * REGISTER_BITS) / 8;
-/** From here on the registers are written one by one. */
-export const SPARSE_BYTES_MAX = 3_000;
-/** What a rows of equal registers can say: see {@link writeSparse}. */
-const SPARSE_RANK_MAX = 32;
-const SPARSE_VALUES_MAX = 4;
-const SPARSE_ZEROS_MAX = 64;
+/** The register that a member chooses, and the rank that it offers. */
+function placeOf(member: string): { readonly index: number; readonly rank: number } {
+  const { high, low } = murmur64(member);
+  const rest = low >>> INDEX_BITS;
+  let zeros = RANK_BITS;
+  if (rest !== 0) zeros = trailingZeros(rest);
+  else if (high !== 0) zeros = 32 - INDEX_BITS + trailingZeros(high);
+  return { index: low & (REGISTERS - 1), rank: zeros + 1 };
+}
+
+function trailingZeros(word: number): number {
+  return 31 - Math.clz32(word & -word);
+}
+
+/** The encoded HyperLogLog `text` after it has seen `member`, without decoding all registers. undefined: nothing changes; null: it is damaged. */
+export function withMember(text: string, member: string): string | undefined | null {
+  const { index, rank } = placeOf(member);
+  return withRank(text, index, rank);
+}
 
 export class Registers {
-  readonly ranks: Uint8Array;
-
-  constructor(ranks: Uint8Array = new Uint8Array(REGISTERS)) {
-    this.ranks = ranks;
-  }
-
-  /** Whether `text` can be one at all. */
-  static isOne(text: string): boolean {
-    if (!text.startsWith(MAGIC) || text.length < HEADER_BYTES) return false;
-    const encoding = text.charCodeAt(MAGIC.length);
-    return encoding === SPARSE || (encoding === DENSE && text.length === DENSE_BYTES);
-  }
-
-  /** Reads what {@link Registers.isOne}; null: it is damaged. */
-  static read(text: string): Registers | null {
-    const body = bytesOfText(text.slice(HEADER_BYTES));
-    const ranks = text.charCodeAt(MAGIC.length) === SPARSE ? readSparse(body) : readDense(body);
-    return ranks === null ? null : new Registers(ranks);
-  }
+  readonly ranks = new Uint8Array(REGISTERS);
 
   /** Whether `member` has changed anything. */
   add(member: string): boolean {
-    const hash = murmur64(member);
-    const index = Number(hash & BigInt(REGISTERS - 1));
-    let rank = 1;
-    for (let rest = hash >> BigInt(INDEX_BITS); rank <= RANK_BITS && (rest & 1n) === 0n; rest >>= 1n) rank++;
+    const { index, rank } = placeOf(member);
     if (rank <= (this.ranks[index] as number)) return false;
     this.ranks[index] = rank;
     return true;
   }
 
-  /** From now on it has seen what `other` has seen, too. */
-  merge(other: Registers): void {
-    for (let at = 0; at < REGISTERS; at++)
-      if ((other.ranks[at] as number) > (this.ranks[at] as number))
-        this.ranks[at] = other.ranks[at] as number;
+  /** From now on it has seen what the encoded HyperLogLog `text` has seen, too. False: that is damaged. */
+  merge(text: string): boolean {
+    return mergeInto(this.ranks, text);
   }
 
   /** How many different members there were. */
   count(): number {
     const found = new Uint32Array(RANK_BITS + 2);
-    for (const rank of this.ranks) {
-      const known = Math.min(rank, RANK_BITS + 1);
+    for (let at = 0; at < REGISTERS; at++) {
+      const known = Math.min(this.ranks[at] as number, RANK_BITS + 1);
       found[known] = (found[known] as number) + 1;
     }
     let sum = REGISTERS * saturated(1 - (found[RANK_BITS + 1] as number) / REGISTERS);
@@ -81,11 +63,7 @@ export class Registers {
 
   /** As Redis keeps it, in the shorter of its two forms. */
   toString(): string {
-    const sparse = writeSparse(this.ranks);
-    const isSparse = sparse !== null && HEADER_BYTES + sparse.length <= SPARSE_BYTES_MAX;
-    // The last eight bytes are a count that was remembered; its highest bit says that it is none.
-    const header = `${MAGIC}${String.fromCharCode(isSparse ? SPARSE : DENSE)}${"\0".repeat(10)}\x80`;
-    return header + (isSparse ? sparse : textOfBytes(writeDense(this.ranks)));
+    return encodeRanks(this.ranks);
   }
 }
 
@@ -113,69 +91,4 @@ function untouched(share: number): number {
     weight *= 2;
   }
   return sum;
-}
-
-/** Six bits for each, from the lowest bit of the first byte on. */
-function readDense(body: Uint8Array): Uint8Array {
-  const ranks = new Uint8Array(REGISTERS);
-  for (let at = 0; at < REGISTERS; at++) {
-    const bit = at * REGISTER_BITS;
-    const both = (body[bit >>> 3] as number) | ((body[(bit >>> 3) + 1] ?? 0) << 8);
-    ranks[at] = (both >>> (bit & 7)) & 63;
-  }
-  return ranks;
-}
-
-function writeDense(ranks: Uint8Array): Uint8Array {
-  const body = new Uint8Array(DENSE_BYTES - HEADER_BYTES);
-  for (const [at, rank] of ranks.entries()) {
-    const bit = at * REGISTER_BITS;
-    const both = rank << (bit & 7);
-    const byte = bit >>> 3;
-    body[byte] = (body[byte] as number) | (both & 0xff);
-    if (both > 0xff) body[byte + 1] = (body[byte + 1] as number) | (both >>> 8);
-  }
-  return body;
-}
-
-/** null: the rows are not exactly those of all registers. */
-function readSparse(body: Uint8Array): Uint8Array | null {
-  const ranks = new Uint8Array(REGISTERS);
-  let register = 0;
-  for (let at = 0; at < body.length; at++) {
-    const byte = body[at] as number;
-    let length = (byte & 63) + 1;
-    if (byte >= 0x80) {
-      length = (byte & 3) + 1;
-      ranks.fill(((byte >>> 2) & 31) + 1, register, register + length);
-    } else if (byte >= 0x40) {
-      const next = body[++at];
-      if (next === undefined) return null;
-      length = ((byte & 63) << 8) + next + 1;
-    }
-    register += length;
-    if (register > REGISTERS) return null;
-  }
-  return register === REGISTERS ? ranks : null;
-}
-
-/**
- * Rows of equal registers: `00llllll` for zeros, `01llllll llllllll` for many of them, `1rrrrrll` for a few of a rank up to 32. Lengths and
- * ranks are one less than meant. null: a rank is higher.
- */
-function writeSparse(ranks: Uint8Array): string | null {
-  const codes: number[] = [];
-  for (let at = 0; at < REGISTERS; ) {
-    const rank = ranks[at] as number;
-    if (rank > SPARSE_RANK_MAX) return null;
-    let end = at + 1;
-    while (end < REGISTERS && ranks[end] === rank && (rank === 0 || end - at < SPARSE_VALUES_MAX)) end++;
-    const length = end - at - 1;
-    if (rank > 0) codes.push(0x80 | ((rank - 1) << 2) | length);
-    else if (length < SPARSE_ZEROS_MAX) codes.push(length);
-    else codes.push(0x40 | (length >>> 8), length & 0xff);
-    if (codes.length > SPARSE_BYTES_MAX) return null;
-    at = end;
-  }
-  return textOfBytes(Uint8Array.from(codes));
 }

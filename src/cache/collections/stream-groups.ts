@@ -82,6 +82,11 @@ export class StreamGroups {
     return this.#count("g");
   }
 
+  /** Consumers of all groups together. */
+  get allConsumerCount(): number {
+    return this.#count("c");
+  }
+
   findConsumer(group: string, name: string): StreamConsumer | undefined {
     const value = this.#valueOf(`c${lengthened(group)}${name}`);
     return value === undefined ? undefined : consumerOf(name, value);

@@ -2,7 +2,8 @@ import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { readKey, readValue, writeKey, writeValue } from "../fields.ts";
 import { flatConcat } from "../flat-string.ts";
-import { growthOfValue, valueBytes } from "../growth.ts";
+import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
 
@@ -31,6 +32,7 @@ export const appendCommand: CommandSpec<AppendCommand> = {
   },
   growth: (shard, { key, value }) => growthOfValue(shard, key, valueBytes(shard, key) + value.length),
   rewrites: (shard, { key }) => valueBytes(shard, key),
+  price: (shard, { key }) => copySteps(stringBytes(shard, key)),
   apply(shard, { key, value }) {
     const entry = shard.live(key);
     const old = entry === undefined ? "" : entry.value;

@@ -2,7 +2,8 @@ import { carryCall, readCall, writeArguments } from "../calls/call-encoding.ts";
 import { type CallSpec, keyPositions, type MadeValue } from "../calls/call-spec.ts";
 import { callSpec, checkedCall } from "../calls/call-table.ts";
 import { effortOf } from "../calls/effort.ts";
-import { type CallArguments, ShardCall } from "../calls/shard-call.ts";
+import { runCall } from "../calls/run-call.ts";
+import type { CallArguments } from "../calls/shard-call.ts";
 import { packingUpTo } from "../collections/packed-texts.ts";
 import { bytesInSortedSet } from "../collections/sorted-set.ts";
 import type { CommandSpec } from "../command-spec.ts";
@@ -81,12 +82,10 @@ export const callCommand: CommandSpec<CallCommand> = {
   },
   apply(shard, command) {
     const { args, packedBytesMax } = command;
-    const rehearsed = shard.rehearsed.count === 0 ? undefined : shard.rehearsed.carryOut(args);
-    if (rehearsed !== undefined) return rehearsed;
     const spec = checkedCall(args);
     if (spec instanceof Fault) return spec;
-    const call = new ShardCall(shard, command, true);
-    return packedBytesMax === undefined ? spec.run(call) : packingUpTo(packedBytesMax, () => spec.run(call));
+    if (packedBytesMax === undefined) return runCall(shard, spec, command, true);
+    return packingUpTo(packedBytesMax, () => runCall(shard, spec, command, true));
   },
 };
 

@@ -1,6 +1,7 @@
-import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
+import { LIBRARY_STEPS_MAX, SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { neverGrows } from "../growth.ts";
+import { affordableOnce } from "../metering/prices.ts";
 import { Fault } from "../reply.ts";
 import { LibraryStore } from "../scripts/library-store.ts";
 
@@ -47,6 +48,7 @@ export const changeLibrariesCommand: CommandSpec<ChangeLibrariesCommand> = {
     for (const source of added) payload.value(source);
   },
   growth: neverGrows,
+  price: (_, { added }) => affordableOnce(added.length * LIBRARY_STEPS_MAX),
   apply(shard, { removed, added, replaces }) {
     let libraries: LibraryStore | Fault = removed === null ? new LibraryStore() : shard.libraries;
     for (const name of removed ?? []) {

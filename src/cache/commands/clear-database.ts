@@ -1,6 +1,7 @@
 import type { CommandSpec } from "../command-spec.ts";
 import { readDatabase } from "../fields.ts";
 import { neverGrows } from "../growth.ts";
+import { affordableOnce, STEPS_PER_LOOKUP } from "../metering/prices.ts";
 
 /** Removes every key of one database from the shard. Reply: how many lived. Needs `SINCE.databases`. */
 export interface ClearDatabaseCommand {
@@ -21,6 +22,10 @@ export const clearDatabaseCommand: CommandSpec<ClearDatabaseCommand> = {
   read: (reader) => ({ type: "clear-database", database: readDatabase(reader) }),
   carry: () => {},
   growth: neverGrows,
+  price({ keyspace }, { database }) {
+    const keys = keyspace.sizeOf(database);
+    return keys === 0 || keys === keyspace.size ? 0 : affordableOnce(keyspace.size * STEPS_PER_LOOKUP);
+  },
   apply(shard, { database }) {
     const { keyspace, machineTimeMs } = shard;
     const count = keyspace.countLiving(database, machineTimeMs);

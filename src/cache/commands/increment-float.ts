@@ -1,6 +1,6 @@
 import type { CommandSpec } from "../command-spec.ts";
 import { readKey, writeKey } from "../fields.ts";
-import { addDecimals, parseDecimal } from "../float-text.ts";
+import { addDecimals, decimalSteps, parseDecimal } from "../float-text.ts";
 import { growthOfNumber } from "../growth.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
@@ -26,6 +26,7 @@ export const incrementFloatCommand: CommandSpec<IncrementFloatCommand> = {
   read: (reader) => ({ type: "increment-float", key: readKey(reader), by: reader.f64() }),
   carry: ({ key }, payload) => payload.key(key),
   growth: (shard, { key }) => growthOfNumber(shard, key),
+  price: (shard, { key }) => decimalSteps(shard.keyspace.entries.get(key)?.value),
   apply(shard, command) {
     const { key } = command;
     const entry = shard.live(key);

@@ -45,8 +45,11 @@ export const renameCommand: CommandSpec<RenameCommand> = {
     // For Redis it is a new key, whatever was there.
     if (target !== undefined) shard.note(to, "new");
     const verb = databaseOf(from) === databaseOf(to) ? "rename" : "move";
+    const isOffHeap = shard.keyspace.isOffHeap(source);
     shard.remove(from, source, `${verb}_from`);
-    shard.setExpiry(to, store(shard, to, target, value, `${verb}_to`), expiresAtMs);
+    const stored = store(shard, to, target, value, `${verb}_to`);
+    if (isOffHeap) shard.keyspace.markOffHeap(stored);
+    shard.setExpiry(to, stored, expiresAtMs);
     return 1;
   },
 };

@@ -2,9 +2,10 @@ import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { readKey, writeKey } from "../fields.ts";
 import { flatConcat } from "../flat-string.ts";
-import { growthOfValue, valueBytes } from "../growth.ts";
+import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
-import { store } from "../store-value.ts";
+import { refusalOfValue, store } from "../store-value.ts";
 
 /** Sets one bit, padding with zero bytes; the expiry stays. Reply: the bit that was there, or a fault. */
 export interface SetBitCommand {
@@ -36,13 +37,16 @@ export const setBitCommand: CommandSpec<SetBitCommand> = {
     return growthOfValue(shard, key, Math.max(valueBytes(shard, key), byteOf(offset) + 1));
   },
   rewrites: (shard, { key, offset }) => Math.max(valueBytes(shard, key), byteOf(offset)),
+  price: (shard, { key, offset }) =>
+    copySteps(Math.max(stringBytes(shard, key), Math.min(byteOf(offset), VALUE_BYTES_MAX))),
   apply(shard, { key, offset, bit }) {
     const entry = shard.live(key);
     const at = byteOf(offset);
     if (at >= VALUE_BYTES_MAX) return FAULTS["value-too-large"];
-    if (entry === undefined && shard.full) return FAULTS["shard-full"];
     const value = entry === undefined ? "" : entry.value;
     if (typeof value !== "string") return FAULTS["wrong-type"];
+    const refused = refusalOfValue(shard, key, entry, Math.max(value.length, at + 1));
+    if (refused !== null) return refused;
     const old = value.padEnd(at + 1, "\0");
     const mask = 0x80 >> (offset % 8);
     const byte = old.charCodeAt(at);

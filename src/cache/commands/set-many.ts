@@ -4,7 +4,7 @@ import { readKey, readValue, writeKey, writeValue } from "../fields.ts";
 import { growthOfValue } from "../growth.ts";
 import { NEVER_MS } from "../keyspace.ts";
 import { FAULTS } from "../reply.ts";
-import { store } from "../store-value.ts";
+import { storeCarried } from "../store-value.ts";
 
 /** Stores all pairs, clearing their expiries. Reply: 1, or 0 when `onlyIfAllAbsent` and one key exists (nothing stored then). */
 export interface SetManyCommand {
@@ -62,7 +62,7 @@ export const setManyCommand: CommandSpec<SetManyCommand> = {
     // early, equally on every replica.
     if (added > 0 && !shard.hasRoomFor(added)) return FAULTS["shard-full"];
     for (const [key, value] of pairs) {
-      const stored = store(shard, key, shard.live(key), value);
+      const stored = storeCarried(shard, key, shard.live(key), value);
       shard.setExpiry(key, stored, NEVER_MS);
     }
     return 1;

@@ -2,9 +2,10 @@ import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { readKey, readValue, writeKey, writeValue } from "../fields.ts";
 import { flatConcat } from "../flat-string.ts";
-import { growthOfValue, valueBytes } from "../growth.ts";
+import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
-import { store } from "../store-value.ts";
+import { refusalOfValue, store } from "../store-value.ts";
 
 /** Overwrites from `offset`, padding with zero bytes; the expiry stays. Reply: the new length in bytes, or a fault. */
 export interface SetRangeCommand {
@@ -37,13 +38,16 @@ export const setRangeCommand: CommandSpec<SetRangeCommand> = {
     return growthOfValue(shard, key, Math.max(valueBytes(shard, key), offset + value.length));
   },
   rewrites: (shard, { key, offset }) => Math.max(valueBytes(shard, key), offset),
+  price: (shard, { key, offset }) =>
+    copySteps(Math.max(stringBytes(shard, key), Math.min(offset, VALUE_BYTES_MAX))),
   apply(shard, { key, offset, value }) {
     const entry = shard.live(key);
     const old = entry === undefined ? "" : entry.value;
     if (typeof old !== "string") return FAULTS["wrong-type"];
     if (value.length === 0) return old.length;
     if (offset + value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
-    if (entry === undefined && shard.full) return FAULTS["shard-full"];
+    const refused = refusalOfValue(shard, key, entry, Math.max(old.length, offset + value.length));
+    if (refused !== null) return refused;
     const before = old.length >= offset ? old.slice(0, offset) : old.padEnd(offset, "\0");
     const changed = flatConcat(before + value, old.slice(offset + value.length));
     store(shard, key, entry, changed, "setrange");

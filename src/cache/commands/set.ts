@@ -7,7 +7,7 @@ import { growthOfValue } from "../growth.ts";
 import { NEVER_MS } from "../keyspace.ts";
 import { EXPIRY_OVERHEAD_BYTES } from "../memory-cost.ts";
 import { FAULTS } from "../reply.ts";
-import { store } from "../store-value.ts";
+import { storeCarried } from "../store-value.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
 /** Stores `value`. Reply: the new version, or null when the condition failed; with `returnOld`: [that, old value or null]. */
@@ -77,7 +77,7 @@ export const setCommand: CommandSpec<SetCommand> = {
     if (old !== null && typeof old !== "string") return FAULTS["wrong-type"];
     if (!conditionHolds(command, entry)) return command.returnOld ? [null, old] : null;
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
-    const stored = store(shard, key, entry, value);
+    const stored = storeCarried(shard, key, entry, value);
     if (command.ttlMs > NO_TTL) {
       shard.setExpiry(key, stored, shard.machineTimeMs + command.ttlMs);
       shard.note(key, "expire");

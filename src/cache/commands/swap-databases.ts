@@ -3,6 +3,7 @@ import { UNTOLD } from "../change.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { readDatabase } from "../fields.ts";
 import { neverGrows } from "../growth.ts";
+import { affordableOnce, STEPS_PER_CHANGED, STEPS_PER_LOOKUP } from "../metering/prices.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { StoredValue } from "../value-table.ts";
 
@@ -19,6 +20,7 @@ interface Moving {
   readonly name: string;
   readonly value: StoredValue;
   readonly expiresAtMs: number;
+  readonly isOffHeap: boolean;
 }
 
 export const swapDatabasesCommand: CommandSpec<SwapDatabasesCommand> = {
@@ -33,11 +35,18 @@ export const swapDatabasesCommand: CommandSpec<SwapDatabasesCommand> = {
   read: (reader) => ({ type: "swap-databases", first: readDatabase(reader), second: readDatabase(reader) }),
   carry: () => {},
   growth: neverGrows,
+  price({ keyspace }, { first, second }) {
+    const moved = keyspace.sizeOf(first) + keyspace.sizeOf(second);
+    return affordableOnce(moved * STEPS_PER_CHANGED + keyspace.size * STEPS_PER_LOOKUP);
+  },
   apply(shard, { first, second }) {
     if (first === second) return null;
     const moving = [...takeOut(shard, first, second), ...takeOut(shard, second, first)];
-    for (const { name, value, expiresAtMs } of moving)
-      shard.setExpiry(name, shard.insert(name, value, UNTOLD), expiresAtMs);
+    for (const { name, value, expiresAtMs, isOffHeap } of moving) {
+      const entry = shard.insert(name, value, UNTOLD);
+      if (isOffHeap) shard.keyspace.markOffHeap(entry);
+      shard.setExpiry(name, entry, expiresAtMs);
+    }
     return null;
   },
 };
@@ -52,6 +61,7 @@ function takeOut(shard: ShardState, from: number, to: number): readonly Moving[]
       name: nameIn(to, keyOf(name)),
       value: entry.value,
       expiresAtMs: shard.keyspace.expiryOf(entry),
+      isOffHeap: shard.keyspace.isOffHeap(entry),
     });
     shard.remove(name, entry, UNTOLD);
   }

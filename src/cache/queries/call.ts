@@ -1,7 +1,8 @@
 import { carryCall, readCall, writeArguments } from "../calls/call-encoding.ts";
 import { keyPositions } from "../calls/call-spec.ts";
 import { checkedCall } from "../calls/call-table.ts";
-import { type CallArguments, ShardCall } from "../calls/shard-call.ts";
+import { runCall } from "../calls/run-call.ts";
+import type { CallArguments } from "../calls/shard-call.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUpMany } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
@@ -24,14 +25,12 @@ export const callQuery: QuerySpec<CallQuery> = {
   carry: ({ args }, payload) => carryCall(args, payload),
   answer({ shard }, query, nowMs) {
     const { args } = query;
-    const rehearsed = shard.rehearsed.count === 0 ? undefined : shard.rehearsed.carryOut(args);
-    if (rehearsed !== undefined) return rehearsed;
     const spec = checkedCall(args);
     if (spec instanceof Fault) return spec;
     if (!spec.flags.includes("readonly"))
       return refusal(`ERR '${spec.name}' changes data and cannot be asked`);
     const keys = keyPositions(spec, args).map((at) => args[at] as string);
     const found = lookUpMany(shard, keys, nowMs);
-    return found instanceof ExpiredFirst ? found : spec.run(new ShardCall(shard, query, false));
+    return found instanceof ExpiredFirst ? found : runCall(shard, spec, query, false);
   },
 };

@@ -1,4 +1,4 @@
-import { answerCount } from "../listing-queries.ts";
+import { answerCount, countPrice } from "../listing-queries.ts";
 import type { QuerySpec } from "../query-spec.ts";
 
 /** Reply: number of keys. */
@@ -13,5 +13,6 @@ export const countQuery: QuerySpec<CountQuery> = {
   write: () => {},
   read: () => ({ type: "count" }),
   carry: () => {},
+  price: countPrice,
   answer: ({ shard }, _query, nowMs) => answerCount(shard, nowMs),
 };

@@ -1,4 +1,5 @@
 import { DATABASES } from "../../base/databases.ts";
+import { countPrice } from "../listing-queries.ts";
 import type { QuerySpec } from "../query-spec.ts";
 
 /** Reply: the number of keys in each database, from 0 on. Needs `SINCE.databases`. */
@@ -13,6 +14,7 @@ export const keyCountsQuery: QuerySpec<KeyCountsQuery> = {
   write: () => {},
   read: () => ({ type: "key-counts" }),
   carry: () => {},
+  price: countPrice,
   answer: ({ shard: { keyspace, machineTimeMs } }) =>
     Array.from({ length: DATABASES }, (_, database) => keyspace.countLiving(database, machineTimeMs)),
 };

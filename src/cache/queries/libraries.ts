@@ -1,3 +1,4 @@
+import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import type { QuerySpec } from "../query-spec.ts";
 
 /**
@@ -15,6 +16,10 @@ export const librariesQuery: QuerySpec<LibrariesQuery> = {
   write: () => {},
   read: () => ({ type: "libraries" }),
   carry: () => {},
+  price: (shard) =>
+    shard.libraries
+      .all()
+      .reduce((steps, { functions }) => steps + (functions.length + 1) * STEPS_PER_RETURNED, 0),
   answer: ({ shard }) =>
     shard.libraries
       .all()

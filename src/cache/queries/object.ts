@@ -36,6 +36,8 @@ export const objectQuery: QuerySpec<ObjectQuery> = {
     const idleMs = meter?.tellsIdle === true ? meter.idleMs(entry.heat) : -1;
     const uses = meter?.countsUses === true ? usesOf(entry.heat) : -1;
     const bytes = entryBytes(key, entry.value, entry.expirySlot !== NO_EXPIRY_SLOT);
-    return [encodingOf(entry.value, limits, shard.isWrittenInPlace(entry)), idleMs, uses, bytes];
+    // A replica forgets this when it loads a snapshot, so it must not show in a result that all replicas compute.
+    const isWrittenInPlace = shard.entryMeter.limits === null && shard.isWrittenInPlace(entry);
+    return [encodingOf(entry.value, limits, isWrittenInPlace), idleMs, uses, bytes];
   },
 };

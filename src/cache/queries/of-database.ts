@@ -1,5 +1,5 @@
 import { readDatabase } from "../fields.ts";
-import { answerCount, answerRandomKey, answerScan } from "../listing-queries.ts";
+import { answerCount, answerRandomKey, answerScan, countPrice } from "../listing-queries.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import { type CountQuery, countQuery } from "./count.ts";
 import { type RandomKeyQuery, randomKeyQuery } from "./random-key.ts";
@@ -36,6 +36,7 @@ export const ofDatabaseQuery: QuerySpec<OfDatabaseQuery> = {
     return { type: "of-database", database, query };
   },
   carry: () => {},
+  price: (shard, { query }) => (query.type === "count" ? countPrice(shard) : 0),
   answer({ shard, cursors }, { database, query }, nowMs) {
     switch (query.type) {
       case "count":

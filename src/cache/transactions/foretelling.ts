@@ -4,7 +4,9 @@
  *
  * That is only known where nothing but the claimed keys decides: they hold texts, which cost nothing to copy, and do not expire meanwhile.
  */
+import { ENTRY_STEPS_MAX } from "../../base/limits.ts";
 import { type CacheEntry, NO_EXPIRY_SLOT } from "../cache-entry.ts";
+import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import { ShardState } from "../shard-state.ts";
 import { runSteps, type Step } from "./step.ts";
@@ -26,6 +28,8 @@ const FORESEEABLE: ReadonlySet<string> = new Set([
 ]);
 /** Of a value, and of all replies. What is larger is worked on once, when it is done. */
 const FORETOLD_BYTES_MAX = 16 * 1024;
+/** The meter cannot refuse a part whose replies were predicted, so only cheap parts are. */
+const PREDICTED_STEPS_MAX = 1_000_000;
 
 function isForeseeable({ command, query }: Step): boolean {
   const { type } = command ?? query ?? { type: "" };
@@ -62,11 +66,16 @@ export class Foretelling {
       const value = keyspace.entries.get(key)?.value;
       if (value !== undefined) tried.insert(key, value, 0, 0, 0);
     }
+    const { entryMeter: meter } = this.#trial;
+    const isMetered = this.#shard.entryMeter.limits !== null;
+    meter.beginEntry(isMetered ? NO_GROWTH_LIMIT : null);
+    meter.beginCommand();
     const replies = runSteps(this.#trial, steps, index);
     for (const key of named) {
       const entry = tried.entries.get(key);
       if (entry !== undefined) tried.remove(key, entry);
     }
+    if (meter.steps > (isMetered ? PREDICTED_STEPS_MAX : ENTRY_STEPS_MAX)) return null;
     return replyBytes(replies) > FORETOLD_BYTES_MAX ? null : replies;
   }
 }

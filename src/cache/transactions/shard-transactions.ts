@@ -22,7 +22,7 @@ import { Foretelling } from "./foretelling.ts";
 import { keysOf } from "./keys-of.ts";
 import { type PrepareCommand, VOTE } from "./prepare.ts";
 import { runSteps } from "./step.ts";
-import { conditionsHold, type Part } from "./transaction.ts";
+import { conditionsHold, type Part, runCommittedPart } from "./transaction.ts";
 import { nameOfTransaction } from "./transaction-id.ts";
 import type { ClaimRecord, DecisionRecord } from "./transaction-records.ts";
 
@@ -72,6 +72,12 @@ export class ShardTransactions implements WaitingCalls {
   /** Of all who hold keys or wait for them, in order of arrival. */
   waitingCommands(): readonly Command[] {
     return [...this.claims.values()].map(({ command }) => command);
+  }
+
+  /** The command whose work is done when `command` is applied: for the end of a transaction, its prepared part. */
+  appliedBy(command: Command): Command {
+    if (command.type !== "end") return command;
+    return this.#prepared.get(nameOfTransaction(command.id))?.command ?? command;
   }
 
   /** Transactions whose keys are held here since `machineMs` or longer: whoever leads them may be dead. */
@@ -228,6 +234,7 @@ export class ShardTransactions implements WaitingCalls {
 
   #serve(claim: Claim, index: number): void {
     const { session, sequence, command } = claim;
+    this.#shard.entryMeter.beginCommand();
     if (claim.reply.isSettled) {
       this.claims.release(claim);
     } else if (!this.#steps.waiter(this.#shard.revision)) {
@@ -275,9 +282,9 @@ export class ShardTransactions implements WaitingCalls {
     return this.#doPart(command, index);
   }
 
-  #doPart({ steps }: Part, index: number): Reply[] {
+  #doPart(part: Part, index: number): Reply[] {
     this.#shard.widelyChangedIndex = index;
-    return runSteps(this.#shard, steps, index);
+    return runCommittedPart(this.#shard, part, index);
   }
 
   #settle(claim: Claim, reply: Reply): void {

@@ -16,7 +16,7 @@ import { type Growth, NO_GROWTH, neverGrows } from "../growth.ts";
 import type { Query } from "../query.ts";
 import type { Asked } from "../query-spec.ts";
 import { querySpec, querySpecOfTag } from "../query-table.ts";
-import { FAULTS, type Reply, replyBytes } from "../reply.ts";
+import { FAULTS, type Reply, replyBytes, replyMemoryBytes } from "../reply.ts";
 import { ScanCursors } from "../scan-cursors.ts";
 import type { ShardState } from "../shard-state.ts";
 
@@ -105,14 +105,25 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
   const asked = new Applying(shard);
   const replies = listFor<Reply>(steps.length);
   let bytes = 0;
+  let firstDropped = steps.length;
   for (let at = 0; at < steps.length; at++) {
-    const reply = runStep(asked, steps[at] as Step, index);
-    replies[at] = reply;
-    bytes += replyBytes(reply);
+    const step = steps[at] as Step;
+    const reply = runStep(asked, step, index);
+    // The loop below would drop this reply anyway.
+    const isDropped = step.query !== null && bytes > COMMAND_BYTES_MAX;
+    replies[at] = isDropped ? FAULTS["value-too-large"] : reply;
+    if (isDropped) {
+      firstDropped = Math.min(firstDropped, at);
+      continue;
+    }
+    const size = replyBytes(reply);
+    bytes += size;
+    // Strings that a query returns belong to the shard, and their total is limited above.
+    shard.entryMeter.retainReply(replyMemoryBytes(reply) - (step.query === null ? 0 : size));
   }
   for (let at = steps.length - 1; at >= 0 && bytes > COMMAND_BYTES_MAX; at--) {
     if (steps[at]?.query == null) continue;
-    bytes -= replyBytes(replies[at] ?? null);
+    if (at < firstDropped) bytes -= replyBytes(replies[at] ?? null);
     replies[at] = FAULTS["value-too-large"];
   }
   return replies;
@@ -122,7 +133,11 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
 export function runStep(asked: Asked, { command, query }: Step, index: number): Reply {
   if (command !== null) return applyCommand(commands.of(command), asked.shard, command, index);
   if (query === null) return null;
-  const reply = querySpec(query).answer(asked, query, null);
+  const spec = querySpec(query);
+  const refused =
+    spec.price === undefined ? null : asked.shard.entryMeter.charge(spec.price(asked.shard, query));
+  if (refused !== null) return refused;
+  const reply = spec.answer(asked, query, null);
   assert(!(reply instanceof ExpiredFirst), "at machine time nothing is left to expire first");
   return reply;
 }

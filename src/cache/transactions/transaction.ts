@@ -1,7 +1,10 @@
 import type { CommandSpec, Payload } from "../command-spec.ts";
 import type { FieldReader, FieldWriter } from "../fields.ts";
 import { readKey, readList, writeKey } from "../fields.ts";
-import type { Growth } from "../growth.ts";
+import { type Growth, NO_GROWTH } from "../growth.ts";
+import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
+import { ENTRY_EXHAUSTED } from "../metering/entry-meter.ts";
+import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { watchedExpiryOf } from "../watched-expiry.ts";
 import {
@@ -55,8 +58,25 @@ export const transactionCommand: CommandSpec<TransactionCommand> = {
   growth: growthOfPart,
   mayGrow: mayPartGrow,
   rewrites: rewrittenByPart,
-  apply: (shard, part, index) => (conditionsHold(shard, part) ? runSteps(shard, part.steps, index) : null),
+  apply(shard, part, index) {
+    if (!conditionsHold(shard, part)) return null;
+    const meter = shard.entryMeter;
+    if (meter.isStarved) return ENTRY_EXHAUSTED;
+    // A transaction that is known not to fit is refused as a whole, instead of step by step.
+    const { bytes, entries } = meter.limits === null ? NO_GROWTH : certainGrowthOf(shard, part.steps);
+    return meter.refusalOfGrowth(bytes, entries) ?? runSteps(shard, part.steps, index);
+  },
 };
+
+/** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated. */
+export function runCommittedPart(shard: ShardState, part: Part, index: number): Reply[] {
+  shard.entryMeter.beginAccepted(shard.mayOverfill);
+  if (part.steps.some(({ command }) => command !== null && amplifies(command))) {
+    const { bytes, entries } = growthOfPart(shard, part);
+    shard.entryMeter.reserve(bytes, entries);
+  }
+  return runSteps(shard, part.steps, index);
+}
 
 export function conditionsHold(shard: ShardState, { conditions }: Part): boolean {
   return conditions.every(({ key, version, expiresAtMs }) => {

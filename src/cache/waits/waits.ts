@@ -5,9 +5,11 @@
  * When a command, a transaction or a script is done, those that wait for the keys it changed are served, the oldest first. An answer is kept until
  * its owner has fetched it.
  */
+
 import type { BootNonce } from "../../base/ids.ts";
 import { type CallSpec, keyPositions, type Waiting } from "../calls/call-spec.ts";
 import { checkedCall } from "../calls/call-table.ts";
+import { runCall } from "../calls/run-call.ts";
 import { ShardCall } from "../calls/shard-call.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -59,7 +61,7 @@ export class Waits implements WaitLine {
     const { waits } = spec;
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
     const call = new ShardCall(this.#shard, { args, atMs }, true);
-    const answer = this.#run(spec, call);
+    const answer = this.#recorded(args, runCall(this.#shard, spec, { args, atMs }, true));
     if (answer !== null) return answer;
     const sinceMs = this.#shard.machineTimeMs;
     const kept = waits.kept?.(call) ?? args;
@@ -163,7 +165,11 @@ export class Waits implements WaitLine {
         keyPositions(waiter.spec, args).some((at) => claimed.has(args[at] as string))
       )
         return false;
-      const answer = this.#run(waiter.spec, call);
+      this.#shard.entryMeter.beginAccepted();
+      const answer = this.#recorded(
+        args,
+        runCall(this.#shard, waiter.spec, { args, atMs: call.nowMs }, true),
+      );
       this.#shard.effects?.ended();
       if (answer === null) continue;
       this.#remove(waiter);
@@ -174,9 +180,9 @@ export class Waits implements WaitLine {
     return true;
   }
 
-  #run(spec: CallSpec, call: ShardCall): Reply {
-    const answer = spec.run(call);
-    const command = { type: "call", args: call.args };
+  /** Reports the effects of the command `args`, which has just run, and returns its `answer`. */
+  #recorded(args: readonly string[], answer: Reply): Reply {
+    const command = { type: "call", args };
     this.#shard.effects?.applied(command, answer);
     return answer;
   }
@@ -211,7 +217,7 @@ export class Waits implements WaitLine {
       const undo = undoing(args, answer);
       const spec = undo === null ? null : checkedCall(undo);
       if (undo === null || spec === null || spec instanceof Fault) continue;
-      this.#run(spec, new ShardCall(this.#shard, { args: undo }, true));
+      this.#recorded(undo, spec.run(new ShardCall(this.#shard, { args: undo }, true)));
     }
   }
 

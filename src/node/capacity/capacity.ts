@@ -55,6 +55,8 @@ export interface CapacitySurroundings {
   readonly options: NodeOptions;
   /** What its process can take; null: as much as comes. */
   readonly memory: DataBounds | null;
+  /** The same, where a memory limit is set instead. */
+  readonly processMemory: DataBounds | null;
   /** What lies in its memory beside the shards. */
   readonly beside: HeldBytes;
   readonly shards: ShardService;
@@ -98,7 +100,13 @@ export class Capacity {
     const nowMs = (): number => clock.nowMs();
     this.meter = new HeatMeter(usesMax, idleTtlMs > 0 ? nowMs : null);
     this.#memory = new MemoryRoom(node.memory, this.held, node.beside);
-    this.gate = new GrowthGate(this.limits, this.held, this.#memory, nowMs);
+    this.gate = new GrowthGate(
+      this.limits,
+      this.held,
+      this.#memory,
+      nowMs,
+      new MemoryRoom(node.memory ?? node.processMemory, this.held, node.beside),
+    );
     // A write may be too large for a node that is not full.
     this.gate.onFull = () => this.#tellCrossing(this.usedShare >= LEFT_SHARE);
     this.#evictions = new ShardEvictions(shards, nowMs);

@@ -5,21 +5,39 @@
  *
  * With the policy `none` what is proposed and not applied yet counts as held, so that the leader itself never goes
  * beyond its limit. Other nodes are heard of by holds, a little later.
+ *
+ * Estimates can be wrong, and that of a script says nothing. So each log entry also carries the size that its shard may reach, which
+ * every replica enforces while it applies the entry.
  */
+
 import type { NodeId, ShardId } from "../../base/ids.ts";
+import type { CacheMachine } from "../../cache/cache-machine.ts";
 import type { Growth } from "../../cache/growth.ts";
+import type { EntryLimits } from "../../cache/metering/entry-meter.ts";
 import type { Reply } from "../../cache/reply.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { decodeSessionCommand } from "../../wire/command-codec.ts";
 import type { AttemptSink } from "../pending-request.ts";
 import type { ShardMachine } from "../shard-machine.ts";
-import type { CapacityLimits, Holding } from "./capacity-limits.ts";
+import type { CapacityLimits } from "./capacity-limits.ts";
 import type { MemoryRoom } from "./memory-room.ts";
+import type { ShardHoldings } from "./shard-holdings.ts";
+
+/** The free memory of the process is divided among at most this many shards, and no share is smaller than the minimum. */
+const SHARERS_MAX = 16;
+const SHARE_BYTES_MIN = 4 * 1024 * 1024;
+/** A short key is accounted with several times the bytes that it has in the log. */
+const ACCOUNTED_PER_PENDING_BYTE = 4;
+
+type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 
 export class GrowthGate {
   limits: CapacityLimits;
-  readonly #held: Holding;
+  readonly #held: ShardHoldings;
   readonly #memory: MemoryRoom;
+  readonly #process: MemoryRoom;
+  /** Estimated growth of proposed commands that add much more than they carry. */
+  readonly #expected = new Map<ShardId, number>();
   readonly #nowMs: () => number;
   /** Shards that other nodes asked not to let grow, and until when. */
   readonly #holds = new Map<ShardId, Map<NodeId, number>>();
@@ -30,7 +48,15 @@ export class GrowthGate {
   /** This node itself has no room for a write. */
   onFull: () => void = () => {};
 
-  constructor(limits: CapacityLimits, held: Holding, memory: MemoryRoom, nowMs: () => number) {
+  /** `memory`: the bounds that are enforced. `process`: those of the process, whether they are enforced or not. */
+  constructor(
+    limits: CapacityLimits,
+    held: ShardHoldings,
+    memory: MemoryRoom,
+    nowMs: () => number,
+    process: MemoryRoom = memory,
+  ) {
+    this.#process = process;
     this.limits = limits;
     this.#held = held;
     this.#memory = memory;
@@ -68,6 +94,34 @@ export class GrowthGate {
     return counts ? this.#counted(growth, sink) : sink;
   }
 
+  /** Notes that a proposed command may add `bytes` to `shard`, until it is decided. Returns the sink to propose it with. */
+  expect(shard: ShardId, bytes: number, sink: AttemptSink): AttemptSink {
+    this.#expected.set(shard, (this.#expected.get(shard) ?? 0) + bytes);
+    return whenDecided(sink, () => {
+      const left = (this.#expected.get(shard) ?? 0) - bytes;
+      if (left > 0) this.#expected.set(shard, left);
+      else this.#expected.delete(shard);
+    });
+  }
+
+  /**
+   * What `shard`, which holds `size` now, may hold after the entries that are proposed next. The limits are absolute, so entries in flight share
+   * them. `pendingBytes`: of its commands that are not applied yet.
+   */
+  limitsOf(shard: ShardId, size: ShardSize, pendingBytes: number): EntryLimits {
+    if (this.#isOnHold(shard)) return { bytesMax: size.accountedBytes, keysMax: size.entryCount };
+    const { ceiling } = this.limits;
+    // Entries of other shards grow at the same time, under other leaders too. Together they must not end the process.
+    const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.shardCount));
+    const share = Math.max(SHARE_BYTES_MIN, this.#process.freeBytes / sharers);
+    const foreseen = (this.#expected.get(shard) ?? 0) + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
+    const bytes = Math.min(ceiling.bytes - this.#held.bytes, this.#memory.freeBytes, share + foreseen);
+    return {
+      bytesMax: size.accountedBytes + Math.max(0, bytes),
+      keysMax: size.entryCount + Math.max(0, ceiling.entries - this.#held.entries),
+    };
+  }
+
   #isOnHold(shard: ShardId): boolean {
     if (this.#holds.size === 0) return false;
     for (const [node, untilMs] of this.#holds.get(shard) ?? []) {
@@ -89,21 +143,24 @@ export class GrowthGate {
   #counted({ bytes, entries }: Growth, sink: AttemptSink): AttemptSink {
     this.#pendingBytes += bytes;
     this.#pendingEntries += entries;
-    const decided = (): void => {
+    return whenDecided(sink, () => {
       this.#pendingBytes -= bytes;
       this.#pendingEntries -= entries;
-    };
-    return {
-      answered: (reply: Reply, index: number) => {
-        decided();
-        sink.answered(reply, index);
-      },
-      dropped: (why) => {
-        decided();
-        sink.dropped(why);
-      },
-    };
+    });
   }
+}
+
+function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
+  return {
+    answered: (reply: Reply, index: number) => {
+      decided();
+      sink.answered(reply, index);
+    },
+    dropped: (why) => {
+      decided();
+      sink.dropped(why);
+    },
+  };
 }
 
 const ANYTHING: Growth = Object.freeze({ bytes: 1, entries: 1 });

@@ -44,6 +44,11 @@ export class MemoryRoom {
     return this.usedShare >= NEARLY_FULL_SHARE;
   }
 
+  /** How much more fits on the heap. Negative if the process holds too much. */
+  get freeBytes(): number {
+    return Math.min(this.#bounds.heapBytes - this.#heapBytes, this.#bounds.allBytes - this.#bytes);
+  }
+
   /** Whether `bytes` more fit, wherever they will lie. */
   takes(bytes: number): boolean {
     const { heapBytes, allBytes } = this.#bounds;

@@ -12,6 +12,10 @@ export class ShardHoldings implements Holding, HeldBytes {
   entries = 0;
   heapBytes = 0;
 
+  get shardCount(): number {
+    return this.#shards.size;
+  }
+
   /** The replica of `shard` now holds this much. */
   update(shard: ShardId, bytes: number, entries: number, heapBytes: number): void {
     let before = this.#shards.get(shard);

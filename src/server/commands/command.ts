@@ -135,8 +135,8 @@ function list(request: Request): void {
   } else if (option.toUpperCase() !== "FILTERBY" || wanted === undefined || rest.length > 0) {
     request.refuse(SYNTAX_ERROR);
   } else if (by?.toUpperCase() === "PATTERN") {
-    const pattern = namePattern(wanted);
-    answer(commands.filter(({ name }) => pattern.test(name)));
+    const matches = namePattern(wanted);
+    answer(commands.filter(({ name }) => matches(name)));
   } else if (by?.toUpperCase() === "ACLCAT") {
     const category = findCategory(wanted.toLowerCase());
     answer(commands.filter(({ categories }) => category !== undefined && categories.includes(category)));

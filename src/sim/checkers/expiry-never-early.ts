@@ -231,4 +231,4 @@ class GroupTime {
   }
 }
 
-const NO_BATCH: Batch = { stampMs: 0, commands: [] };
+const NO_BATCH: Batch = { stampMs: 0, commands: [], limits: null };

@@ -1,0 +1,244 @@
+/**
+ * The meter of the log entry that is being applied: steps, memory in use, and growth of the shard.
+ *
+ * Work that is proportional to the size of a request is free, because the size of an entry is limited. Work that depends on stored data or on
+ * a number in the request is charged here before it is done, and a command that is refused has changed nothing. The meter reads only the entry
+ * and replicated state, so every replica refuses the same commands.
+ * @see docs/decisions/0041-metered-entries.md
+ */
+import { COMMAND_MEMORY_BYTES_MAX, ENTRY_STEPS_MAX, SCRIPT_STEPS_MAX } from "../../base/limits.ts";
+import { type Fault, refusal } from "../reply.ts";
+
+/** What the leader allows the shard to hold after an entry. Entries carry it from cluster version 3 on. */
+export interface EntryLimits {
+  /** Accounted bytes; may be infinite. */
+  readonly bytesMax: number;
+  /** May be infinite. */
+  readonly keysMax: number;
+}
+
+export const NO_GROWTH_LIMIT: EntryLimits = Object.freeze({
+  bytesMax: Number.POSITIVE_INFINITY,
+  keysMax: Number.POSITIVE_INFINITY,
+});
+
+/** The size of the shard, which is the same on all replicas. */
+export interface MeteredShard {
+  readonly keyspace: { readonly accountedBytes: number; readonly size: number };
+}
+
+/** The steps of a running script. Both methods end the script by an exception that it cannot catch. */
+export interface ScriptSteps {
+  spend(steps: number): void;
+  exhausted(): never;
+}
+
+/** Work that cannot pause blocks the event loop, so each of its steps counts this many times. */
+export const BLOCKING_WEIGHT = 4;
+/**
+ * Steps of one command in an entry without limits. Release 0.2.0 applies these entries without a meter, so this stops only work that
+ * outlasts every request timeout there.
+ */
+const UNMETERED_STEPS_MAX = 500_000_000;
+/** What a script that has started may add in any case, beside twice its arguments: ending it early would leave its writes half done. */
+const SCRIPT_GROWTH_BYTES_MIN = 1024 * 1024;
+const SCRIPT_GROWTH_KEYS_MIN = 1_000;
+
+export const TOO_MUCH_WORK = refusal(
+  "ERR the command would take too long and was not run: split the work into smaller requests",
+);
+export const TOO_MUCH_MEMORY = refusal(
+  "ERR the command would need too much memory and was not run: split the work into smaller requests",
+);
+export const ENTRY_EXHAUSTED = refusal(
+  "BUSY earlier commands have used all steps of this log entry: nothing was changed, retry",
+);
+export const OUT_OF_MEMORY = refusal("OOM command not allowed when used memory > 'maxmemory'.");
+
+export class EntryMeter {
+  readonly #shard: MeteredShard;
+  #isApplying = false;
+  #limits: EntryLimits | null = null;
+  /** Weighted steps of the entry so far, and their value when the current command began. */
+  #steps = 0;
+  #stepsBeforeCommand = 0;
+  /** The entry had no steps left when the current command began. */
+  #isStarved = false;
+  /** The replies of the current command were promised to its client, so nothing may be refused. */
+  #isWaived = false;
+  /** Memory of the replies that the steps of the current command have returned. */
+  #replyBytes = 0;
+  /** Limits of the current command. */
+  #bytesMax = Number.POSITIVE_INFINITY;
+  #keysMax = Number.POSITIVE_INFINITY;
+  #script: ScriptSteps | null = null;
+  /** The limits that apply again when the script ends. */
+  readonly #outsideScript = { bytesMax: 0, keysMax: 0 };
+  /** Steps that the running script has already paid for its current Redis command. */
+  #prepaidSteps = 0;
+
+  constructor(shard: MeteredShard) {
+    this.#shard = shard;
+  }
+
+  /** The limits of the current entry; null for an entry of cluster version 1 or 2, and between entries. */
+  get limits(): EntryLimits | null {
+    return this.#limits;
+  }
+
+  get isApplying(): boolean {
+    return this.#isApplying;
+  }
+
+  get isInScript(): boolean {
+    return this.#script !== null;
+  }
+
+  /** Weighted steps of the current entry, or of the last one. */
+  get steps(): number {
+    return this.#steps;
+  }
+
+  /** Whether earlier commands have used all steps of the entry. */
+  get isStarved(): boolean {
+    return this.#isStarved;
+  }
+
+  /** Memory that one command may use while it runs. */
+  get memoryBytesMax(): number {
+    return COMMAND_MEMORY_BYTES_MAX + this.#shard.keyspace.accountedBytes;
+  }
+
+  beginEntry(limits: EntryLimits | null): void {
+    this.#isApplying = true;
+    this.#limits = limits;
+    this.#steps = 0;
+    this.#script = null;
+  }
+
+  /** Until the next entry, each query is checked against the limits of one command and leaves no trace. */
+  endEntry(): void {
+    this.#isApplying = false;
+    this.#limits = null;
+  }
+
+  /** A command that begins while the entry has steps left gets the full allowance: its result does not depend on its neighbours. */
+  beginCommand(): void {
+    const limits = this.#limits;
+    this.#stepsBeforeCommand = this.#steps;
+    this.#isStarved = limits !== null && this.#steps >= ENTRY_STEPS_MAX;
+    this.#isWaived = false;
+    this.#replyBytes = 0;
+    this.#bytesMax = (limits ?? NO_GROWTH_LIMIT).bytesMax;
+    this.#keysMax = (limits ?? NO_GROWTH_LIMIT).keysMax;
+  }
+
+  /** Begins work that an earlier entry has accepted, such as a committed transaction. It gets the full allowance in any entry. */
+  beginAccepted(isWaived = false): void {
+    this.beginCommand();
+    this.#isStarved = false;
+    this.#isWaived = isWaived;
+  }
+
+  /** Lets the current command grow by this much, whatever the entry allows. */
+  reserve(bytes: number, keys: number): void {
+    const { accountedBytes, size } = this.#shard.keyspace;
+    this.#bytesMax = Math.max(this.#bytesMax, accountedBytes + bytes);
+    this.#keysMax = Math.max(this.#keysMax, size + keys);
+  }
+
+  /** Why `steps` more cannot be taken; null if they can. Charges nothing. */
+  refusalOfSteps(steps: number, canPause: boolean): Fault | null {
+    const weighted = canPause ? steps : steps * BLOCKING_WEIGHT;
+    if (!this.#isApplying) return weighted > ENTRY_STEPS_MAX ? TOO_MUCH_WORK : null;
+    if (this.#isWaived) return null;
+    const used = this.#steps - this.#stepsBeforeCommand;
+    if (this.#limits === null) {
+      if (used + steps > UNMETERED_STEPS_MAX) return TOO_MUCH_WORK;
+      return this.#replyBytes > this.memoryBytesMax ? TOO_MUCH_MEMORY : null;
+    }
+    if (used + weighted > ENTRY_STEPS_MAX) return TOO_MUCH_WORK;
+    if (this.#replyBytes > COMMAND_MEMORY_BYTES_MAX) return TOO_MUCH_MEMORY;
+    return this.#isStarved ? ENTRY_EXHAUSTED : null;
+  }
+
+  /** Charges work that is about to be done; a step is about 20 ns. Returns the refusal, or ends the running script. */
+  charge(steps: number, canPause = false): Fault | null {
+    if (steps <= 0) return null;
+    if (this.#script !== null) {
+      this.#chargeScript(this.#script, steps);
+      return null;
+    }
+    const refused = this.refusalOfSteps(steps, canPause);
+    if (refused === null) this.#count(steps, canPause);
+    return refused;
+  }
+
+  /** Counts a reply that stays in memory until the current command ends. */
+  retainReply(bytes: number): void {
+    this.#replyBytes += bytes;
+  }
+
+  /**
+   * Why the shard cannot grow by this much; null if it can. Without limits only scripts are checked: release 0.2.0 estimates the growth of
+   * all other commands before it proposes them.
+   */
+  refusalOfGrowth(bytes: number, keys: number): Fault | null {
+    if (this.#isWaived) return null;
+    const { accountedBytes, size } = this.#shard.keyspace;
+    const exceeds =
+      (bytes > 0 && accountedBytes + bytes > this.#bytesMax) || (keys > 0 && size + keys > this.#keysMax);
+    return exceeds ? OUT_OF_MEMORY : null;
+  }
+
+  /** Whether the shard already holds all that the entry allows. */
+  get isShardFull(): boolean {
+    return this.refusalOfGrowth(1, 0) !== null;
+  }
+
+  /** Why a script cannot start; null if it can. A script starts with all its steps or not at all. */
+  refusalOfScript(): Fault | null {
+    return this.refusalOfSteps(SCRIPT_STEPS_MAX, false);
+  }
+
+  /** From now on `script` pays for all work. `argumentBytes` and `keys` describe what the script was given. */
+  beginScript(script: ScriptSteps, argumentBytes: number, keys: number): void {
+    this.#script = script;
+    this.#prepaidSteps = 0;
+    this.#outsideScript.bytesMax = this.#bytesMax;
+    this.#outsideScript.keysMax = this.#keysMax;
+    if (this.#limits !== null)
+      this.reserve(SCRIPT_GROWTH_BYTES_MIN + 2 * argumentBytes, SCRIPT_GROWTH_KEYS_MIN + keys);
+    else this.#bytesMax = this.#shard.keyspace.accountedBytes + this.memoryBytesMax;
+  }
+
+  /** The script calls a Redis command and has paid `steps` for it. Only work beyond them is charged again. */
+  beginScriptCommand(steps: number): void {
+    this.#prepaidSteps = steps;
+  }
+
+  /** The script has paid `steps` more for its current Redis command. */
+  prepay(steps: number): void {
+    this.#prepaidSteps += steps;
+  }
+
+  endScript(steps: number): void {
+    this.#script = null;
+    this.#count(steps, false);
+    this.#bytesMax = this.#outsideScript.bytesMax;
+    this.#keysMax = this.#outsideScript.keysMax;
+  }
+
+  #chargeScript(script: ScriptSteps, steps: number): void {
+    const due = Math.ceil(steps) - this.#prepaidSteps;
+    this.#prepaidSteps = Math.max(0, -due);
+    if (due <= 0) return;
+    if (this.#limits !== null) script.spend(due);
+    else if (this.refusalOfSteps(due, false) === null) this.#count(due, false);
+    else script.exhausted();
+  }
+
+  #count(steps: number, canPause: boolean): void {
+    if (this.#isApplying) this.#steps += canPause || this.#limits === null ? steps : steps * BLOCKING_WEIGHT;
+  }
+}

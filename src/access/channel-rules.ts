@@ -1,5 +1,5 @@
 /** Which channels a user may publish to and hear: glob patterns like `&news:*`. */
-import { Glob } from "../cache/glob.ts";
+import { Glob } from "../base/glob.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
 
 /** In the beginning no channel is allowed. */

@@ -1,6 +1,6 @@
 /** Which keys a user may touch: glob patterns like `~app:*`, or `%R~app:*` for reading alone. */
 import type { KeyAccess } from "../base/categories.ts";
-import { Glob } from "../cache/glob.ts";
+import { Glob } from "../base/glob.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
 
 interface KeyRule {

@@ -3,10 +3,10 @@
  */
 
 import { databaseOf, keyOf } from "../base/databases.ts";
+import { Glob, type GlobPayer } from "../base/glob.ts";
 import type { CacheEntry } from "./cache-entry.ts";
 import { EXPIRED_FIRST_MAX, ExpiredFirst } from "./expired-first.ts";
 import type { ExpiryItem } from "./expiry-index.ts";
-import { Glob, type GlobPayer } from "./glob.ts";
 import { isExpired } from "./key-lookup.ts";
 import { MeteredCharges } from "./metering/call-charges.ts";
 import { affordableOnce } from "./metering/prices.ts";

@@ -2,8 +2,9 @@
  * Publish and subscribe over a whole cluster. Each node knows what the clients of the others listen to, and sends a message once to each node that
  * has listeners for it. Nothing is stored or repeated.
  */
+
+import { Glob } from "../base/glob.ts";
 import type { NodeId } from "../base/ids.ts";
-import { Glob } from "../cache/glob.ts";
 import type { Channel } from "../host/links/channel.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_MESSAGES } from "../wire/frame-types.ts";

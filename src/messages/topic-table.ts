@@ -2,7 +2,7 @@
  * What can be listened to, with a value for each: who listens here, or how many listen elsewhere. Names are binary strings. Channels and shard
  * channels are two worlds; a pattern stands for all channels that it matches.
  */
-import { Glob } from "../cache/glob.ts";
+import { Glob } from "../base/glob.ts";
 
 /** In the order in which the link protocol numbers them. */
 export const TOPIC_KINDS = Object.freeze(["channel", "pattern", "shard-channel"] as const);

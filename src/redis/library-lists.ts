@@ -1,6 +1,6 @@
 /** What FUNCTION LIST and STATS tell of the libraries. */
 
-import { Glob } from "../cache/glob.ts";
+import { Glob } from "../base/glob.ts";
 import type { Reply } from "../cache/reply.ts";
 import type { Call } from "./call.ts";
 import { type ReplyForm, replyArray } from "./reply-forms.ts";

@@ -1,5 +1,5 @@
 /** The few glob forms that make sense for names of settings and commands: `*` and `?`, in any case. */
-import { Glob } from "../cache/glob.ts";
+import { Glob } from "../base/glob.ts";
 
 export function isNamePattern(text: string): boolean {
   return /[*?]/.test(text);

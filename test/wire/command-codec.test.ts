@@ -190,7 +190,7 @@ describe("command codec", () => {
   it("reads back batches, joined from commands that were encoded elsewhere", () => {
     fc.assert(
       fc.property(fc.nat(), fc.array(sessionCommand, { maxLength: 10 }), (stampMs, commands) => {
-        expect(decodeBatch(batchOf(stampMs, commands))).toEqual({ stampMs, commands });
+        expect(decodeBatch(batchOf(stampMs, commands))).toEqual({ stampMs, commands, limits: null });
       }),
     );
   });
@@ -203,7 +203,7 @@ describe("command codec", () => {
   });
 
   it("takes the empty entry of a new leader for an empty batch", () => {
-    expect(decodeBatch(new Uint8Array(0))).toEqual({ stampMs: 0, commands: [] });
+    expect(decodeBatch(new Uint8Array(0))).toEqual({ stampMs: 0, commands: [], limits: null });
   });
 
   it("answers damaged bytes with a WireError and nothing else", () => {

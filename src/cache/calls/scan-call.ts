@@ -1,6 +1,6 @@
 /** What HSCAN and its like have in common: `cursor [MATCH pattern] [COUNT count]` behind the key. */
 
-import { Glob } from "../glob.ts";
+import { Glob } from "../../base/glob.ts";
 import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import { Fault, type Reply, refusal } from "../reply.ts";
 import type { CollectionKind } from "../value-kind.ts";

@@ -35,7 +35,7 @@ export class GrowthGate {
   limits: CapacityLimits;
   readonly #held: ShardHoldings;
   readonly #memory: MemoryRoom;
-  readonly #process: MemoryRoom;
+  readonly #processMemory: MemoryRoom;
   /** Estimated growth of proposed commands that add much more than they carry. */
   readonly #expected = new Map<ShardId, number>();
   readonly #nowMs: () => number;
@@ -48,15 +48,15 @@ export class GrowthGate {
   /** This node itself has no room for a write. */
   onFull: () => void = () => {};
 
-  /** `memory`: the bounds that are enforced. `process`: those of the process, whether they are enforced or not. */
+  /** `memory`: the bounds that are enforced. `processMemory`: those of the process, whether they are enforced or not. */
   constructor(
     limits: CapacityLimits,
     held: ShardHoldings,
     memory: MemoryRoom,
     nowMs: () => number,
-    process: MemoryRoom = memory,
+    processMemory: MemoryRoom = memory,
   ) {
-    this.#process = process;
+    this.#processMemory = processMemory;
     this.limits = limits;
     this.#held = held;
     this.#memory = memory;
@@ -113,7 +113,7 @@ export class GrowthGate {
     const { ceiling } = this.limits;
     // Entries of other shards grow at the same time, under other leaders too. Together they must not end the process.
     const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.shardCount));
-    const share = Math.max(SHARE_BYTES_MIN, this.#process.freeBytes / sharers);
+    const share = Math.max(SHARE_BYTES_MIN, this.#processMemory.freeBytes / sharers);
     const foreseen = (this.#expected.get(shard) ?? 0) + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
     const bytes = Math.min(ceiling.bytes - this.#held.bytes, this.#memory.freeBytes, share + foreseen);
     return {

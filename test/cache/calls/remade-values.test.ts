@@ -1,8 +1,10 @@
 /** Calls that write a whole value anew. Their answers are in test/server/redis-transcript.txt; here is what a shard must know of them. */
+
 import { describe, expect, it } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
 import { CacheMachine } from "../../../src/cache/cache-machine.ts";
 import { HeatMeter, USES_MAX } from "../../../src/cache/heat.ts";
+import { entryBytes } from "../../../src/cache/memory-cost.ts";
 import type { Reply } from "../../../src/cache/reply.ts";
 import { faultOf, setCommand } from "../shard-driver.ts";
 import { CallDriver } from "./call-driver.ts";
@@ -23,8 +25,7 @@ describe("a value that is made anew", () => {
     const { machine } = shard;
     const before = machine.accountedBytes;
     const growth = machine.growthOf(remake(...args));
-    expect(machine.rewrittenBytes(remake(...args))).toBe(bytes);
-    expect(growth.entries).toBe(1);
+    expect(growth).toEqual({ bytes: entryBytes("new", "", false) + bytes, entries: 1 });
     shard.run(remake(...args));
     expect(machine.accountedBytes - before).toBeLessThanOrEqual(growth.bytes);
     expect(shard.get("new")?.length).toBeGreaterThan(bytes / 3);

@@ -112,6 +112,15 @@ export class Fleet {
     return this.clock.nowMs();
   }
 
+  get keyHash(): KeyHash {
+    return this.#parts.keyHash;
+  }
+
+  /** Lets a process outside the fleet look up the names that members advertise. */
+  resolveNamesFor(streams: { names: KnownNames | null }, process: VirtualProcess): void {
+    if (this.#parts.advertisesNames === true) streams.names = this.#namesKnownTo(process);
+  }
+
   /** Adds a machine, with nothing running on it. */
   addMachine(clocks: ProcessClockOptions = {}): Machine {
     const number = this.machines.length + 1;

@@ -99,7 +99,7 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
     node: "all",
     packages: ["prom-client"],
   },
-  sim: { rooms: [...UP_TO_NODE, "data/lock.ts"], node: [], packages: [] },
+  sim: { rooms: [...UP_TO_NODE, "client", "data", "crema-cache"], node: [], packages: [] },
   // Programs that use a cluster without being part of it: the router of a node, and nothing that holds data.
   client: { rooms: UP_TO_NODE, node: [], packages: [] },
   run: { rooms: [...UP_TO_NODE, "access", "client", "net", "disk", "server"], node: "all", packages: [] },

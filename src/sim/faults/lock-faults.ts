@@ -3,10 +3,10 @@
  * later holder has it already is one holder too many.
  */
 import { CremaError } from "../../base/errors.ts";
-import { Lock } from "../../data/lock.ts";
-import type { FleetLife } from "../machine.ts";
-import { ENTRY } from "../virtual-process.ts";
-import { drawDurationMs, drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";
+import type { Random } from "../../base/random.ts";
+import type { Program } from "../program.ts";
+import { drawDurationMs, type Fault } from "./fault.ts";
+import { type ProgramStep, programsFault } from "./program-faults.ts";
 
 const NAMES = ["one", "two"];
 const PROGRAMS_MAX = 8;
@@ -51,39 +51,18 @@ export class LockBooks {
 }
 
 export function lockFaults(books: LockBooks): readonly Fault[] {
-  return [
-    {
-      kind: "locks",
-      inject(tools) {
-        const { fleet, random } = tools;
-        const fits = (each: FleetLife): boolean =>
-          isUp(each) && !fleet.isStray(each) && each.node.control.isListed;
-        const life = drawLife(tools, fits);
-        if (life === null) return null;
-        const programs = random.nextBetween(1, PROGRAMS_MAX);
-        for (let program = 0; program < programs; program++)
-          lockNext(tools, life, books, random.nextBetween(1, LOCKS_MAX));
-        return `${programs} programs on ${life.name} lock`;
-      },
-    },
-  ];
-}
-
-/** One program takes `left` locks, one after the other. It ends with its machine. */
-function lockNext(tools: FaultTools, life: FleetLife, books: LockBooks, left: number): void {
-  if (left === 0) return;
-  const { random } = tools;
-  const name = NAMES[random.nextBelow(NAMES.length)] as string;
-  const ttlMs = random.nextBetween(TTL_MS.min, TTL_MS.max);
-  const holdMs = drawDurationMs(random, HOLD_MS, HOLD_MS * 8);
-  const next = (): void => lockNext(tools, life, books, left - 1);
-  tools.later(drawDurationMs(random, THINK_MS, THINK_MS * 8), () =>
-    life.process.enter(ENTRY.client, left, () => void hold(life, books, name, ttlMs, holdMs).then(next)),
-  );
+  const draw = (random: Random): ProgramStep => {
+    const name = NAMES[random.nextBelow(NAMES.length)] as string;
+    const ttlMs = random.nextBetween(TTL_MS.min, TTL_MS.max);
+    const holdMs = drawDurationMs(random, HOLD_MS, HOLD_MS * 8);
+    return (program) => hold(program, books, name, ttlMs, holdMs);
+  };
+  const options = { does: "lock", tasksMax: PROGRAMS_MAX, stepsMax: LOCKS_MAX, thinkMs: THINK_MS };
+  return [programsFault({ draw }, { kind: "locks", ...options })];
 }
 
 async function hold(
-  { node }: FleetLife,
+  { cache, process }: Program,
   books: LockBooks,
   name: string,
   ttlMs: number,
@@ -91,14 +70,14 @@ async function hold(
 ): Promise<void> {
   const before = books.newest(name);
   try {
-    const lock = await Lock.acquire(node, name, { ttlMs, timeoutMs: TIMEOUT_MS });
+    const lock = await cache.lock(name, { ttlMs, timeoutMs: TIMEOUT_MS });
     books.acquired(name, lock.token, before);
-    const untilMs = node.clock.nowMs() + holdMs;
+    const untilMs = process.nowMs() + holdMs;
     // It looks once more when its time is over: it may have slept until then.
     while (lock.isHeld) {
       books.believed(name, lock.token);
-      if (node.clock.nowMs() >= untilMs) break;
-      await new Promise<void>((resolve) => node.clock.setTimer(LOOK_MS, resolve));
+      if (process.nowMs() >= untilMs) break;
+      await new Promise<void>((resolve) => process.setTimer(LOOK_MS, resolve));
     }
     await lock.release();
   } catch (error) {

@@ -89,6 +89,7 @@ export class LuaEngine {
     } finally {
       // The next script has mostly the same ones.
       for (const name in variables) globals.vacate(name);
+      interpreter.release();
     }
   }
 
@@ -126,10 +127,12 @@ export class LuaEngine {
     interpreter.globals = globals;
     try {
       script.invoke([]);
+      interpreter.globals = usual;
+      return use();
     } finally {
       interpreter.globals = usual;
+      interpreter.release();
     }
-    return use();
   }
 
   /** Calls a function that {@link define} has defined, and answers its first result. */
@@ -152,7 +155,7 @@ const noCoroutines: Native = (_args, { interpreter }) => {
 
 const noSuchGlobal: Native = (args, { interpreter }) => {
   throw interpreter.error(
-    `Script attempted to access nonexistent global variable '${toText(args[1]) ?? ""}'`,
+    `Script attempted to access nonexistent global variable '${toText(interpreter, args[1]) ?? ""}'`,
   );
 };
 

@@ -1,10 +1,13 @@
 /** What the commands of a script have come to. The node that was asked tells it in its figures, and to clients that watch. */
 
+import { COMMAND_BYTES_MAX } from "../base/limits.ts";
 import type { Reply } from "../cache/reply.ts";
 import { hasToldEnough } from "../redis/script-reply.ts";
 
 /** Errors of one script that are told apart. */
 const ERRORS_MAX = 100;
+/** The least that an argument takes in a reply. */
+const ARGUMENT_BYTES = 2;
 
 /** `rejected`: before it was looked at. */
 export type CallOutcome = "ok" | "rejected" | "failed";
@@ -67,6 +70,7 @@ export class CallReport {
   /** null: only the figures are wanted. */
   readonly calls: Reply[] | null;
   #bytes = 0;
+  #arguments = 0;
 
   constructor(counts: CallCounts, tellsCalls: boolean) {
     this.counts = counts;
@@ -88,7 +92,9 @@ export class CallReport {
     }
     if (this.calls === null || hasToldEnough(this.calls.length, this.#bytes)) return;
     for (const arg of args) this.#bytes += arg.length;
-    this.calls.push(args);
+    this.#arguments += args.length;
+    // Arguments of a rejected command can have any size. What a reply cannot carry is left out.
+    if (this.#bytes + this.#arguments * ARGUMENT_BYTES <= COMMAND_BYTES_MAX) this.calls.push(args);
   }
 
   /** First words of the errors, in one text; empty: there was none. `failure`: the error that the script itself ends with, which is counted by whoever answers it. */

@@ -2,6 +2,7 @@
  * Libraries of functions. Their text is read anew for every call: whatever a function leaves in a variable of its library would otherwise differ
  * between replicas, for one of them may have started later than the others.
  */
+
 import { keyOf } from "../base/databases.ts";
 import { LIBRARY_STEPS_MAX, SCRIPT_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX } from "../base/limits.ts";
 import { type Fault, refusal } from "../cache/reply.ts";
@@ -10,6 +11,7 @@ import type { LuaEngine, RunLimits, Script } from "../lua/engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
+import { CompiledCache } from "./compiled-cache.ts";
 import { readLibraryHeader } from "./library-header.ts";
 import { type Registered, registeringLibrary } from "./registration.ts";
 import { errorTextOf } from "./script-error.ts";
@@ -24,8 +26,8 @@ export class LuaLibraries {
   /** What a library finds while it is read. */
   readonly #globals: LuaTable;
   /** By source. */
-  readonly #compiled = new Map<string, Script>();
-  #registered: Registered[] | null = null;
+  readonly #compiled = new CompiledCache<Script>(COMPILED_MAX);
+  #registered: Map<string, Registered> | null = null;
 
   constructor(engine: LuaEngine) {
     this.#engine = engine;
@@ -70,12 +72,12 @@ export class LuaLibraries {
     use: (functions: readonly Registered[]) => Result,
   ): Result {
     const script = this.#compile(source);
-    const registered: Registered[] = [];
+    const registered = new Map<string, Registered>();
     this.#registered = registered;
     try {
       return this.#engine.define(script, this.#globals, limits, seed, () => {
         this.#registered = null;
-        return use(registered);
+        return use([...registered.values()]);
       });
     } finally {
       this.#registered = null;
@@ -87,11 +89,7 @@ export class LuaLibraries {
     if (known !== undefined) return known;
     // The line that names the library is none of Lua.
     const script = this.#engine.compile(source.slice(source.indexOf("\n")), CHUNK);
-    this.#compiled.set(source, script);
-    for (const oldest of this.#compiled.keys()) {
-      if (this.#compiled.size <= COMPILED_MAX) break;
-      this.#compiled.delete(oldest);
-    }
+    this.#compiled.add(source, script, source, script.code.nodes);
     return script;
   }
 }

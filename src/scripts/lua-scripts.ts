@@ -1,6 +1,7 @@
 /**
  * Runs scripts and functions of Redis clients on a shard. All replicas run the same one at the same index of the log, and have the same result.
  */
+
 import { keyOf } from "../base/databases.ts";
 import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "../base/limits.ts";
 import { Fault, type Reply, refusal } from "../cache/reply.ts";
@@ -10,6 +11,7 @@ import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { CallCounts } from "./call-report.ts";
+import { CompiledCache } from "./compiled-cache.ts";
 import { LuaLibraries } from "./lua-libraries.ts";
 import { redisLibrary } from "./redis-library.ts";
 import { type FindShard, ScriptDoor } from "./script-door.ts";
@@ -48,7 +50,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   readonly #findShard: FindShard;
   /** Made for the first script: most nodes never get one. */
   #tools: Tools | null = null;
-  readonly #compiled = new Map<string, Compiled | Fault>();
+  readonly #compiled = new CompiledCache<Compiled | Fault>(COMPILED_MAX);
   /** The one that was asked for last: each is checked before it runs, and clients repeat themselves. */
   #latest: { readonly name: string; readonly compiled: Compiled | Fault } | null = null;
   #run: ScriptRun | null = null;
@@ -153,11 +155,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const known = this.#compiled.get(name);
     if (known !== undefined) return known;
     const compiled = this.#compileNew(source);
-    this.#compiled.set(name, compiled);
-    for (const oldest of this.#compiled.keys()) {
-      if (this.#compiled.size <= COMPILED_MAX) break;
-      this.#compiled.delete(oldest);
-    }
+    this.#compiled.add(name, compiled, source, compiled instanceof Fault ? 0 : compiled.script.code.nodes);
     return compiled;
   }
 

@@ -4,6 +4,7 @@ import { sha1 } from "../base/sha1.ts";
 import { listFor } from "../base/short-list.ts";
 import type { Arguments, Native } from "../lua/libraries/library.ts";
 import { toNumber, toText } from "../lua/runtime/arithmetic.ts";
+import { RECORD_BYTES } from "../lua/runtime/prices.ts";
 import { type LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
 import { tableWith } from "./lua-reply-writer.ts";
 import { ScriptFailure, type ScriptRun } from "./script-run.ts";
@@ -12,13 +13,17 @@ import { ScriptFailure, type ScriptRun } from "./script-run.ts";
 const VERSION = "7.0.15";
 const VERSION_NUMBER = 0x07000f;
 const REPL_ALL = 3;
+/** Converting and checking one argument, also of a command that is then rejected. */
+const ARGUMENT_STEPS = 8;
+/** A command that fails or is rejected. */
+const FAILURE_STEPS = 60;
 
 /** What libraries of functions find as well while they are read. */
 export const sharedFields: Readonly<Record<string, Native | LuaValue>> = Object.freeze({
   /** Every replica runs the script, so that nobody would know whose log to read. The arguments are checked. */
   log(args, check) {
     if (args.length < 2) throw failure(check, "redis.log() requires two arguments or more.");
-    const level = toNumber(args[0]);
+    const level = toNumber(check.interpreter, args[0]);
     if (level === undefined) throw failure(check, "First argument must be a number (log level).");
     if (level < 0 || level > 3) throw failure(check, "Invalid debug level.");
     return NOTHING;
@@ -37,6 +42,7 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
     if (args.length === 0) {
       return new ScriptFailure("ERR Please specify at least one argument for this redis lib call");
     }
+    check.interpreter.charge(args.length * ARGUMENT_STEPS);
     const texts = listFor<string>(args.length);
     for (let at = 0; at < args.length; at++) {
       const arg = args[at];
@@ -44,35 +50,46 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
       else if (typeof arg === "string") texts[at] = arg;
       else return new ScriptFailure("ERR Lua redis lib command arguments must be strings or integers");
     }
+    check.interpreter.charge((texts[0] as string).length >>> 3);
     return current().call(texts, check.interpreter);
   };
   return Object.freeze({
     ...sharedFields,
     call(args, check) {
       const result = call(args, check);
-      if (result instanceof ScriptFailure) throw check.interpreter.thrown(errorTable(result.text, true));
+      if (result instanceof ScriptFailure) throw check.interpreter.thrown(commandError(check, result));
       return result;
     },
     pcall(args, check) {
       const result = call(args, check);
-      return result instanceof ScriptFailure ? errorTable(result.text, true) : result;
+      return result instanceof ScriptFailure ? commandError(check, result) : result;
     },
-    error_reply(args) {
+    error_reply(args, { interpreter }) {
+      interpreter.chargeBytes(RECORD_BYTES);
       const [text] = args;
       if (args.length !== 1 || typeof text !== "string")
         return errorTable("ERR wrong number or type of arguments");
       const message = text.startsWith("-") ? text.slice(1) : text;
-      return errorTable(message.includes(" ") ? message : `ERR ${message}`);
+      const space = message.indexOf(" ");
+      if (space >= 0) {
+        interpreter.charge(space >>> 8);
+        return errorTable(message);
+      }
+      interpreter.chargeBytes(message.length);
+      return errorTable(`ERR ${message}`);
     },
-    status_reply(args) {
+    status_reply(args, { interpreter }) {
+      interpreter.chargeBytes(RECORD_BYTES);
       const [text] = args;
       if (args.length === 1 && typeof text === "string") return tableWith("ok", text);
       return errorTable("ERR wrong number or type of arguments");
     },
     sha1hex(args, check) {
       if (args.length !== 1) throw failure(check, "wrong number of arguments");
-      const text = toText(args[0]) ?? "";
+      const text = toText(check.interpreter, args[0]) ?? "";
       check.interpreter.spend(text.length);
+      check.interpreter.charge(text.length);
+      check.interpreter.chargeBytes(128);
       return sha1(text);
     },
     setresp(args, check) {
@@ -82,7 +99,8 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
       return NOTHING;
     },
     acl_check_cmd(args, check) {
-      const texts = args.map((arg) => toText(arg) ?? "");
+      const texts = args.map((arg) => toText(check.interpreter, arg) ?? "");
+      for (const { length } of texts) check.interpreter.charge(ARGUMENT_STEPS + (length >>> 3));
       if (texts.length === 0)
         throw failure(check, "Please specify at least one argument for this redis lib call");
       const answer = current().mayRun(texts);
@@ -106,7 +124,14 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
 
 /** An error of the script. */
 export function failure({ interpreter }: Arguments, text: string): object {
+  interpreter.chargeBytes(RECORD_BYTES);
   return interpreter.thrown(errorTable(`ERR ${text}`));
+}
+
+function commandError({ interpreter }: Arguments, { text }: ScriptFailure): LuaTable {
+  interpreter.charge(FAILURE_STEPS);
+  interpreter.chargeBytes(RECORD_BYTES + text.length);
+  return errorTable(text, true);
 }
 
 function errorTable(text: string, isOfCommand = false): LuaTable {

@@ -1,7 +1,10 @@
 /** What the text of a library can do while it is read: register functions, and nothing else. */
+
 import type { LibraryFunction } from "../cache/scripts/script-runner.ts";
 import type { Arguments, Native } from "../lua/libraries/library.ts";
 import { toText } from "../lua/runtime/arithmetic.ts";
+import { isLongKey } from "../lua/runtime/linked-fields.ts";
+import { RECORD_BYTES } from "../lua/runtime/prices.ts";
 import { TableWalk } from "../lua/runtime/table-walk.ts";
 import { LuaFunction, LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
 import { isLibraryName, WRONG_NAME } from "./library-header.ts";
@@ -14,9 +17,9 @@ export interface Registered extends LibraryFunction {
 
 const HERE = "redis.register_function";
 
-/** `current`: where functions go; null: no library is being read. */
+/** `current`: where functions go, by their names in lower case; null: no library is being read. */
 export function registeringLibrary(
-  current: () => Registered[] | null,
+  current: () => Map<string, Registered> | null,
 ): Readonly<Record<string, Native | LuaValue>> {
   return Object.freeze({
     ...sharedFields,
@@ -24,11 +27,14 @@ export function registeringLibrary(
       const registered = current();
       if (registered === null) throw failure(check, `${HERE} can only be called on FUNCTION LOAD command`);
       const wanted = args.length === 1 ? readNamed(args[0], check) : readPlain(args, check);
+      const { length } = wanted.name;
+      // Very long names of equal length share a bucket of the map.
+      check.interpreter.charge((length >>> 3) * (isLongKey(wanted.name) ? registered.size + 1 : 1));
+      check.interpreter.chargeBytes(RECORD_BYTES + length);
       if (!isLibraryName(wanted.name)) throw failure(check, WRONG_NAME);
       const lower = wanted.name.toLowerCase();
-      if (registered.some(({ name }) => name.toLowerCase() === lower))
-        throw failure(check, "Function already exists in the library");
-      registered.push(wanted);
+      if (registered.has(lower)) throw failure(check, "Function already exists in the library");
+      registered.set(lower, wanted);
       return NOTHING;
     },
   } satisfies Record<string, Native | LuaValue>);
@@ -37,7 +43,7 @@ export function registeringLibrary(
 function readPlain(args: readonly LuaValue[], check: Arguments): Registered {
   if (args.length !== 2) throw failure(check, `wrong number of arguments to ${HERE}`);
   const [given, callback] = args;
-  const name = toText(given);
+  const name = toText(check.interpreter, given);
   if (name === undefined) throw failure(check, `first argument to ${HERE} must be a string`);
   if (!(callback instanceof LuaFunction))
     throw failure(check, `second argument to ${HERE} must be a function`);
@@ -56,14 +62,14 @@ function readNamed(given: LuaValue, check: Arguments): Registered {
   let callback: LuaFunction | null = null;
   let flags: readonly string[] = [];
   const text = (value: LuaValue, argument: string): string => {
-    const found = toText(value);
+    const found = toText(check.interpreter, value);
     if (found !== undefined) return found;
     throw failure(check, `${argument} argument given to ${HERE} must be a string`);
   };
   const walk = new TableWalk(given);
   while (walk.advance()) {
     const { value } = walk;
-    const key = toText(walk.key);
+    const key = toText(check.interpreter, walk.key);
     if (key === undefined) throw failure(check, `named argument key given to ${HERE} is not a string`);
     if (key === "function_name") name = text(value, key);
     else if (key === "description") description = text(value, key);
@@ -81,6 +87,8 @@ function readFlags(given: LuaValue, check: Arguments): readonly string[] {
   if (!(given instanceof LuaTable)) {
     throw failure(check, `flags argument to ${HERE} must be a table representing function flags`);
   }
+  check.interpreter.charge(given.length * 2);
+  check.interpreter.chargeBytes(given.length * 8);
   return given.list.map((flag) => {
     if (typeof flag !== "string" || !SCRIPT_FLAGS.has(flag)) throw failure(check, "unknown flag given");
     return flag;

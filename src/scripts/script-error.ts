@@ -1,7 +1,12 @@
 /** What clients are told of a script that failed, as Redis words it. */
-import { toText } from "../lua/runtime/arithmetic.ts";
+import { COMMAND_BYTES_MAX } from "../base/limits.ts";
 import { LimitError, LuaError } from "../lua/runtime/lua-error.ts";
+import { numberText } from "../lua/runtime/number-text.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
+import { mapSlices } from "../lua/text/text-builder.ts";
+
+/** Of an error text that is too long for a reply. */
+const SHOWN_BYTES = 1_024;
 
 /** What went wrong, in one line. What is no error of the script is thrown again. */
 export function errorTextOf(error: unknown): string {
@@ -9,8 +14,25 @@ export function errorTextOf(error: unknown): string {
   if (!(error instanceof LuaError)) throw error;
   const { value } = error;
   const told =
-    value instanceof LuaTable ? toText(value.get("err")) : `ERR ${toText(value) ?? String(value ?? "nil")}`;
-  return (told ?? "ERR the script failed with a table that has no text").replace(/[\r\n]/g, " ");
+    value instanceof LuaTable
+      ? shortTextOf(value.get("err"))
+      : `ERR ${shortTextOf(value) ?? String(value ?? "nil")}`;
+  return oneLine(told ?? "ERR the script failed with a table that has no text");
+}
+
+/** A reply could not carry more than {@link COMMAND_BYTES_MAX} of it. */
+function shortTextOf(value: LuaValue): string | undefined {
+  if (typeof value === "number") return numberText(value);
+  if (typeof value !== "string") return undefined;
+  return value.length > COMMAND_BYTES_MAX
+    ? `${value.slice(0, SHOWN_BYTES)}... (${value.length} bytes)`
+    : value;
+}
+
+/** Replaces line ends by spaces. */
+export function oneLine(text: string): string {
+  if (!/[\r\n]/.test(text)) return text;
+  return mapSlices(text, (slice) => slice.split(/[\r\n]/).join(" ")).join("");
 }
 
 /** Also in which script, and at which line. */

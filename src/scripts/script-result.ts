@@ -1,21 +1,26 @@
 /** Turns what a script returns into a reply, by the rules of Redis. */
+import { COMMAND_BYTES_MAX } from "../base/limits.ts";
 import type { Reply } from "../cache/reply.ts";
 import { TableWalk } from "../lua/runtime/table-walk.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import type { ReplyLetter } from "../redis/script-reply.ts";
 import type { CallReport } from "./call-report.ts";
+import { oneLine } from "./script-error.ts";
 import type { ScriptRun } from "./script-run.ts";
 
 /** Of a letter and a number. */
 const PART_BYTES = 16;
 /** Tables in each other. */
 const DEPTH_MAX = 200;
+/** A larger map or set is walked only once, however often it occurs: the gaps of its list take time and add nothing to the result. */
+const SHORT_LIST = 16;
 
 export class ScriptResult {
   readonly parts: Reply[] = [];
   /** What it takes to send it, at most. */
   bytes = 0;
   readonly #run: ScriptRun;
+  #walked: Map<LuaTable, readonly LuaValue[]> | null = null;
 
   constructor(run: ScriptRun) {
     this.#run = run;
@@ -46,6 +51,7 @@ export class ScriptResult {
     this.#put("-", text);
   }
 
+  /** Stops as soon as {@link bytes} exceeds {@link COMMAND_BYTES_MAX}: tables that are shared or cyclic can stand for a result of any size. */
   add(value: LuaValue, depth = 0): void {
     if (typeof value === "string") this.#put("$", value);
     else if (typeof value === "number") this.#put(":", whole(value));
@@ -57,6 +63,10 @@ export class ScriptResult {
   #put(letter: ReplyLetter, value: Reply): void {
     this.parts.push(letter, value);
     this.bytes += PART_BYTES + (typeof value === "string" ? value.length : 0);
+  }
+
+  #putLine(letter: ReplyLetter, text: string): void {
+    this.#put(letter, this.bytes + text.length > COMMAND_BYTES_MAX ? text : oneLine(text));
   }
 
   #addBoolean(value: boolean): void {
@@ -74,10 +84,10 @@ export class ScriptResult {
     const status = table.get("ok");
     const double = table.get("double");
     const digits = table.get("big_number");
-    if (typeof error === "string") this.#put("-", oneLine(error));
-    else if (typeof status === "string") this.#put("+", oneLine(status));
-    else if (typeof double === "number") this.#put(",", double);
-    else if (typeof digits === "string") this.#put("(", oneLine(digits));
+    if (typeof error === "string") this.#putLine("-", error);
+    else if (typeof status === "string") this.#putLine("+", status);
+    else if (typeof double === "number") this.#put(",", Number.isNaN(double) ? Number.NaN : double);
+    else if (typeof digits === "string") this.#putLine("(", digits);
     else if (!this.#addVerbatim(table.get("verbatim_string"))) this.#addCollection(table, depth + 1);
   }
 
@@ -93,32 +103,32 @@ export class ScriptResult {
   #addCollection(table: LuaTable, depth: number): void {
     const map = table.get("map");
     const set = table.get("set");
-    if (map instanceof LuaTable || set instanceof LuaTable) {
-      const isMap = map instanceof LuaTable;
-      const at = this.parts.length + 1;
-      this.#put(isMap ? "%" : "~", 0);
-      let count = 0;
-      const walk = new TableWalk((isMap ? map : set) as LuaTable);
-      while (walk.advance()) {
-        const { key, value } = walk;
-        this.add(key, depth);
-        if (isMap) this.add(value, depth);
-        count++;
-      }
-      this.parts[at] = count;
-      return;
-    }
+    const members = map instanceof LuaTable ? map : set instanceof LuaTable ? set : null;
+    const countAt = this.parts.length + 1;
+    this.#put(members === null ? "*" : members === map ? "%" : "~", 0);
+    const values = members === null ? table.list : this.#keysAndValues(members);
+    const stride = members === null || members === map ? 1 : 2;
+    let at = 0;
     // A list ends at its first gap.
-    const { list } = table;
-    const gap = list.indexOf(undefined);
-    const count = gap < 0 ? list.length : gap;
-    this.#put("*", count);
-    for (let at = 0; at < count; at++) this.add(list[at], depth);
+    for (; values[at] !== undefined && this.bytes <= COMMAND_BYTES_MAX; at += stride)
+      this.add(values[at], depth);
+    this.parts[countAt] = members === null ? at : at >>> 1;
   }
-}
 
-function oneLine(text: string): string {
-  return text.replace(/[\r\n]/g, " ");
+  #keysAndValues(table: LuaTable): readonly LuaValue[] {
+    const known = this.#walked?.get(table);
+    if (known !== undefined) return known;
+    const values: LuaValue[] = [];
+    const walk = new TableWalk(table);
+    // More than this cannot fit the result.
+    while (values.length <= (2 * COMMAND_BYTES_MAX) / PART_BYTES && walk.advance())
+      values.push(walk.key, walk.value);
+    if (table.length > SHORT_LIST || values.length > SHORT_LIST) {
+      this.#walked ??= new Map();
+      this.#walked.set(table, values);
+    }
+    return values;
+  }
 }
 
 /** As a conversion to 64 bits: what does not fit is the lowest number. */

@@ -7,7 +7,7 @@ import { runProgram } from "./run-program.ts";
 const LIMIT = /used all its/;
 const STEPS = /used all its steps/;
 const MEMORY = /used all its memory/;
-const SMALL = { steps: 300_000, bytes: 3_000_000 };
+const SMALL = { steps: 300_000, bytes: 3_000_000, isMetered: true };
 
 describe("limits of a script", () => {
   it.each([

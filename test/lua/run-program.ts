@@ -3,7 +3,7 @@ import { LuaEngine, type RunLimits } from "../../src/lua/engine.ts";
 import { LimitError, LuaError } from "../../src/lua/runtime/lua-error.ts";
 import { LuaSyntaxError } from "../../src/lua/syntax/syntax-error.ts";
 
-export const LIMITS: RunLimits = Object.freeze({ steps: 20_000_000, bytes: 200_000_000 });
+export const LIMITS: RunLimits = Object.freeze({ steps: 20_000_000, bytes: 200_000_000, isMetered: true });
 
 /** Its last line is the program, so that errors name line 1. Text is quoted, other values stand as `tostring` writes them. */
 const PRELUDE = [

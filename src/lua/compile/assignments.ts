@@ -23,12 +23,13 @@ export function compileAssignment(
   const prepared: Evaluate[] = [];
   const stores = targets.map((each) => compileStore(compilation, each, prepared));
   const list = listOfArguments(compileArguments(compilation, values));
-  return (frame) => {
+  compilation.list(prepared.length);
+  return compilation.setting(targets.length, (frame) => {
     const parts = prepared.map((evaluate) => evaluate(frame));
     const results = list(frame);
     for (let at = stores.length - 1; at >= 0; at--) stores[at]?.(frame, results[at], parts);
     return GO_ON;
-  };
+  });
 }
 
 function compileSingle(compilation: Compilation, target: Target, value: Expression): Execute {

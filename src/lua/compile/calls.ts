@@ -7,6 +7,9 @@ import type { Interpreter } from "../runtime/interpreter.ts";
 import { isMany, LuaFunction, type LuaResults, type LuaValue } from "../runtime/value.ts";
 import type { Evaluate, EvaluateMany } from "./compilation.ts";
 
+/** Keeps the first place of the arguments for the object of a method. */
+const PLACEHOLDER: Evaluate = () => undefined;
+
 /** A list of expressions; `rest` is the last one if it may have many values. */
 export interface Arguments {
   readonly single: readonly Evaluate[];
@@ -55,14 +58,12 @@ export function callMethod(
   site: Site,
 ): EvaluateMany {
   const { line } = site;
-  let self: LuaValue;
-  const list = listOfArguments({ ...args, single: [() => self, ...args.single] });
+  const list = listOfArguments({ ...args, single: [PLACEHOLDER, ...args.single] });
   return (frame) => {
     const target = object(frame);
     const method = indexValue(interpreter, target, name, site);
-    // The list evaluates its first entry before anything that could come here again.
-    self = target;
     const values = list(frame);
+    values[0] = target;
     interpreter.line = line;
     if (method instanceof LuaFunction) return method.invoke(values);
     return callByMetatable(interpreter, method, values, `method '${name}'`);
@@ -77,6 +78,7 @@ export function callByMetatable(
   subject: string,
 ): LuaResults {
   const handler = interpreter.metamethod(target, "__call");
+  interpreter.charge(4 + (args.length >>> 2));
   if (handler instanceof LuaFunction) return handler.invoke([target, ...args]);
   throw interpreter.error(`attempt to call ${described(target, subject)}`);
 }

@@ -26,19 +26,34 @@ export type Execute = (frame: Frame) => Signal;
 
 /** Expressions may stand in each other this deep: `a + b + c` counts as two levels. */
 const LEVELS_MAX = 500;
+/** The same, counted through all functions that enclose each other. It bounds the recursion of the compiler. */
+const TOTAL_LEVELS_MAX = 1_000;
+/** Lists of up to this many variables or values have no price of their own. */
+const SHORT_LIST = 4;
 
 export class Compilation {
   readonly interpreter: Interpreter;
   readonly chunk: string;
   /** Compiles an inner function. */
-  readonly functionCode: (interpreter: Interpreter, tree: FunctionTree) => FunctionCode;
+  readonly functionCode: (interpreter: Interpreter, tree: FunctionTree, outerLevels: number) => FunctionCode;
   /** Steps of what was compiled so far, without what loops repeat. */
   cost = 0;
   /** The most levels that stood in each other. */
   deepest = 0;
+  /** See {@link FunctionCode.nodes}. */
+  nodes = 0;
+  /** Values of long lists, which may be on the stack while the last one is evaluated. */
+  width = 0;
   #level = 0;
+  readonly #outerLevels: number;
 
-  constructor(interpreter: Interpreter, chunk: string, functionCode: Compilation["functionCode"]) {
+  constructor(
+    interpreter: Interpreter,
+    chunk: string,
+    functionCode: Compilation["functionCode"],
+    outerLevels: number,
+  ) {
+    this.#outerLevels = outerLevels;
     this.interpreter = interpreter;
     this.chunk = chunk;
     this.functionCode = functionCode;
@@ -47,11 +62,35 @@ export class Compilation {
   /** Every node goes through here. */
   node<T>(compile: () => T): T {
     this.cost++;
+    this.nodes++;
     if (++this.#level > this.deepest) this.deepest = this.#level;
-    if (this.#level > LEVELS_MAX) throw new LuaSyntaxError(`${this.chunk}: chunk has too many syntax levels`);
+    if (this.#level > LEVELS_MAX || this.#outerLevels + this.#level > TOTAL_LEVELS_MAX)
+      throw new LuaSyntaxError(`${this.chunk}: chunk has too many syntax levels`);
     const code = compile();
     this.#level--;
     return code;
+  }
+
+  innerFunction(tree: FunctionTree): FunctionCode {
+    const code = this.functionCode(this.interpreter, tree, this.#outerLevels + this.#level);
+    this.nodes += code.nodes;
+    return code;
+  }
+
+  /** Notes a list of `count` values that are evaluated one after the other. */
+  list(count: number): void {
+    if (count > SHORT_LIST) this.width += count;
+  }
+
+  /** Makes `code` pay for the `count` variables that it sets, which are no nodes. */
+  setting(count: number, code: Execute): Execute {
+    this.nodes += count;
+    if (count <= SHORT_LIST) return code;
+    const { interpreter } = this;
+    return (frame) => {
+      interpreter.charge(count);
+      return code(frame);
+    };
   }
 
   /** Compiles what does not belong to the steps before it, because a loop repeats it, and tells what it costs. */

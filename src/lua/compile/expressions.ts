@@ -6,6 +6,7 @@
 import { isTrue } from "../runtime/arithmetic.ts";
 import { type Cell, Closure } from "../runtime/closure.ts";
 import { indexValue } from "../runtime/indexing.ts";
+import { SMALL_VALUE_BYTES } from "../runtime/prices.ts";
 import { isMany, LuaTable, type LuaValue } from "../runtime/value.ts";
 import type { Capture, Expression, FunctionTree, TableField } from "../syntax/tree.ts";
 import { type Arguments, call, callMethod } from "./calls.ts";
@@ -30,9 +31,21 @@ export function compileArguments(compilation: Compilation, list: readonly Expres
   const last = list.at(-1);
   const hasRest = last !== undefined && hasMany(last);
   const single = hasRest ? list.slice(0, -1) : list;
+  compilation.list(single.length);
   return {
     single: single.map((expression) => compileExpression(compilation, expression)),
-    rest: hasRest ? compileMany(compilation, last) : null,
+    rest: hasRest ? compileRest(compilation, last) : null,
+  };
+}
+
+/** Code for the values that end a list. It pays for copying them there. */
+function compileRest(compilation: Compilation, expression: Expression): EvaluateMany {
+  const { interpreter } = compilation;
+  const many = compileMany(compilation, expression);
+  return (frame) => {
+    const results = many(frame);
+    if (isMany(results)) interpreter.chargeValues(results.length);
+    return results;
   };
 }
 
@@ -87,8 +100,11 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
         return isMany(results) ? results[0] : results;
       };
     }
-    case "single":
-      return build(compilation, expression.inner);
+    case "single": {
+      let { inner } = expression;
+      while (inner.type === "single") inner = inner.inner;
+      return build(compilation, inner);
+    }
     case "local": {
       const { slot, captured } = expression.variable;
       if (captured) return (frame) => (frame.slots[slot] as Cell).value;
@@ -154,6 +170,7 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
       return binary(interpreter, expression.operator, left, right, site);
     }
     case "concat": {
+      compilation.list(expression.parts.length);
       const parts = expression.parts.map((part) => compileExpression(compilation, part));
       return joined(interpreter, parts, expression.parts.map(subjectOf), expression.line);
     }
@@ -163,11 +180,14 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
 /** Creates a closure whenever it is evaluated. */
 export function compileClosure(compilation: Compilation, tree: FunctionTree): Evaluate {
   const { interpreter } = compilation;
-  const code = compilation.functionCode(interpreter, tree);
+  const code = compilation.innerFunction(tree);
   const bytes = 64 + 8 * tree.captures.length;
   const { captures } = tree;
+  // Each captured variable is a cell, and its value may be a small object.
+  const extraBytes = 32 + (32 + SMALL_VALUE_BYTES) * captures.length;
   return (frame) => {
     interpreter.allocate(bytes);
+    if (interpreter.isMetered) interpreter.allocate(extraBytes);
     const cells = captures.map(({ variable, index }: Capture) =>
       variable === null ? (frame.closure.captures[index] as Cell) : (frame.slots[variable.slot] as Cell),
     );
@@ -182,7 +202,8 @@ function compileTable(compilation: Compilation, fields: readonly TableField[], l
     key: key === null ? null : compileExpression(compilation, key),
     value: compileExpression(compilation, value),
   }));
-  const rest = hasRest ? compileMany(compilation, last.value) : null;
+  const rest = hasRest ? compileRest(compilation, last.value) : null;
+  compilation.list(2 * compiled.length);
   return tableOf(compilation.interpreter, compiled, rest, line);
 }
 

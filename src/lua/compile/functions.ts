@@ -9,15 +9,17 @@ import { compileBlock } from "./statements.ts";
 /** Levels of the stack that a call takes beside its expressions. */
 const CALL_DEPTH = 4;
 
-export function compileFunction(interpreter: Interpreter, tree: FunctionTree): FunctionCode {
-  const compilation = new Compilation(interpreter, tree.chunk, compileFunction);
+export function compileFunction(interpreter: Interpreter, tree: FunctionTree, outerLevels = 0): FunctionCode {
+  const compilation = new Compilation(interpreter, tree.chunk, compileFunction, outerLevels);
   const body = compileBlock(compilation, tree.body);
   const { parameters, hasVarargs, slotCount, chunk } = tree;
   const count = parameters.length;
   const shared = parameters.filter(({ captured }) => captured).map(({ slot }) => slot);
   const depth = compilation.deepest + CALL_DEPTH;
   const cost = compilation.cost + CALL_DEPTH;
-  return { chunk, run };
+  const width = compilation.width + slotCount;
+  const slotSteps = (slotCount >>> 1) + (shared.length >>> 1);
+  return { chunk, nodes: compilation.nodes + CALL_DEPTH, run };
 
   function run(closure: Closure, args: LuaValue[]): LuaResults {
     const caller = interpreter.frame;
@@ -25,11 +27,14 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree): F
     if (reached > DEPTH_MAX) throw interpreter.error("stack overflow");
     interpreter.steps -= cost;
     if (interpreter.steps < 0) interpreter.exhausted();
+    if (slotSteps > 1) interpreter.charge(slotSteps);
+    const values = caller.values + width + args.length;
+    if (values > interpreter.stackValuesPaid) interpreter.growStack(values);
     const varargs = hasVarargs && args.length > count ? args.slice(count) : NOTHING;
     const slots: (LuaValue | Cell)[] = args;
     for (let at = args.length; at < slotCount; at++) slots.push(undefined);
     for (const slot of shared) slots[slot] = new Cell(args[slot]);
-    const frame = new Frame(closure, slots, varargs, caller, interpreter.line, reached);
+    const frame = new Frame(closure, slots, varargs, caller, interpreter.line, reached, values);
     interpreter.frame = frame;
     const signal = body(frame);
     interpreter.frame = caller;

@@ -63,7 +63,7 @@ export function forNumber(
   { body, cost, line }: LoopBody,
 ): Execute {
   const numberOf = (value: LuaValue, what: string): number => {
-    const number = toNumber(value);
+    const number = toNumber(interpreter, value);
     if (number !== undefined) return number;
     interpreter.line = line;
     throw interpreter.error(`'for' ${what} must be a number`);

@@ -91,7 +91,11 @@ function compileStatement(compilation: Compilation, statement: Statement): Execu
       const { variables, line } = statement;
       const values = listOfArguments(compileArguments(compilation, statement.values));
       const { code, cost } = compilation.apart(() => compileBlock(compilation, statement.body));
-      return forEach(interpreter, variables, values, { body: code, cost: cost + 1, line });
+      return forEach(interpreter, variables, values, {
+        body: compilation.setting(variables.length, code),
+        cost: cost + 1,
+        line,
+      });
     }
     case "return":
       return compileReturn(compilation, statement.values);
@@ -124,14 +128,14 @@ function compileLocal(
     };
   }
   const list = listOfArguments(compileArguments(compilation, values));
-  return (frame) => {
+  return compilation.setting(variables.length, (frame) => {
     const results = list(frame);
     for (let at = 0; at < variables.length; at++) {
       const { slot, captured } = variables[at] as Variable;
       frame.slots[slot] = captured ? new Cell(results[at]) : results[at];
     }
     return GO_ON;
-  };
+  });
 }
 
 /** Steps are those of the longest branch, whichever is taken. */

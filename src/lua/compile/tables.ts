@@ -1,12 +1,10 @@
 /** Table constructors. Fields are evaluated in the order in which they are written. */
 import type { Frame } from "../runtime/closure.ts";
-import { setRaw } from "../runtime/indexing.ts";
+import { createTable, setRaw } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
-import { LuaTable, type LuaValue } from "../runtime/value.ts";
+import type { LuaTable, LuaValue } from "../runtime/value.ts";
 import { append, listOfArguments } from "./calls.ts";
 import type { Evaluate, EvaluateMany } from "./compilation.ts";
-
-const TABLE_BYTES = 96;
 
 export interface Field {
   /** null: the next place in the list. */
@@ -23,8 +21,7 @@ export function tableOf(
 ): Evaluate {
   const create = (list: LuaValue[]): LuaTable => {
     interpreter.line = line;
-    interpreter.allocate(TABLE_BYTES + list.length * 8);
-    return new LuaTable(list);
+    return createTable(interpreter, list);
   };
   if (fields.every(({ key }) => key === null)) {
     const list = listOfArguments({ single: fields.map(({ value }) => value), rest });

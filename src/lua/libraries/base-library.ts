@@ -2,7 +2,6 @@
 import { isTrue, toNumber, toText } from "../runtime/arithmetic.ts";
 import { setRaw } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
-import { numberText } from "../runtime/number-text.ts";
 import { walkFrom } from "../runtime/table-walk.ts";
 import { firstOf, LuaTable, LuaUserdata, type LuaValue, NOTHING, typeName } from "../runtime/value.ts";
 import type { Native } from "./library.ts";
@@ -21,7 +20,7 @@ export function textOf(interpreter: Interpreter, value: LuaValue): string {
     case "string":
       return value;
     case "number":
-      return numberText(value);
+      return toText(interpreter, value) as string;
     case "object":
       return `${typeName(value)}: ${value instanceof LuaUserdata ? value.label : interpreter.addressOf(value)}`;
     default:
@@ -34,9 +33,10 @@ export const baseFunctions: Readonly<Record<string, Native>> = Object.freeze({
   tostring: (args, check) => textOf(check.interpreter, check.any(args, 1)),
   tonumber(args, check) {
     const base = check.integer(args, 2, 10);
-    if (base === 10) return toNumber(check.any(args, 1));
+    if (base === 10) return toNumber(check.interpreter, check.any(args, 1));
     const text = check.text(args, 1);
     if (base < 2 || base > 36) check.refuse(2, "base out of range");
+    check.interpreter.charge(20 + text.length * 2);
     return numberInBase(text, base);
   },
   assert(args, check) {
@@ -44,8 +44,8 @@ export const baseFunctions: Readonly<Record<string, Native>> = Object.freeze({
     throw check.interpreter.error(args[1] === undefined ? "assertion failed!" : check.text(args, 2));
   },
   error(args, { interpreter }) {
-    const level = toNumber(args[1]) ?? 1;
-    const text = toText(args[0]);
+    const level = toNumber(interpreter, args[1]) ?? 1;
+    const text = toText(interpreter, args[0]);
     throw text === undefined || level < 1 ? interpreter.thrown(args[0]) : interpreter.error(text, level);
   },
 
@@ -54,8 +54,16 @@ export const baseFunctions: Readonly<Record<string, Native>> = Object.freeze({
     const { interpreter } = check;
     const key = args[1];
     const last = interpreter.lastWalk;
+    if (typeof key === "string") interpreter.charge(key.length >>> 3);
     const resumed = last !== null && last.table === table && last.key === key && key !== undefined;
-    const walk = resumed ? last : walkFrom(table, key, () => interpreter.spend(1));
+    const walk = resumed
+      ? last
+      : walkFrom(table, key, (other) => {
+          interpreter.spend(1);
+          const isCompared =
+            typeof key === "string" && typeof other === "string" && other.length === key.length;
+          interpreter.charge(isCompared ? 1 + (key.length >>> 4) : 1);
+        });
     if (walk === null) throw interpreter.thrown("invalid key to 'next'");
     interpreter.lastWalk = walk;
     const isEnd = !walk.advance();
@@ -96,7 +104,10 @@ export const baseFunctions: Readonly<Record<string, Native>> = Object.freeze({
     if (count > UNPACKED_MAX) throw check.interpreter.error("too many results to unpack");
     check.interpreter.allocate(count * 8);
     if (from === 1 && to === table.length) return table.list.slice();
-    return Array.from({ length: count }, (_, at) => table.get(from + at));
+    const values: LuaValue[] = [];
+    if (count > 0) check.interpreter.chargeValues(count);
+    for (let at = 0; at < count; at++) values.push(table.get(from + at));
+    return values;
   },
 
   getmetatable(args, check) {

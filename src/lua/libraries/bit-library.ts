@@ -11,6 +11,7 @@ function bitsOf(value: number): number {
 
 function folded(combine: (left: number, right: number) => number): Native {
   return (args, check) => {
+    check.interpreter.charge(args.length >>> 1);
     let result = bitsOf(check.number(args, 1));
     for (let at = 2; at <= args.length; at++) result = combine(result, bitsOf(check.number(args, at)));
     return result;

@@ -1,7 +1,9 @@
 /** How libraries declare their functions, and check what scripts give them. */
+
 import { toNumber, toText } from "../runtime/arithmetic.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { NativeFunction } from "../runtime/native-function.ts";
+import { callStepsOf } from "../runtime/prices.ts";
 import { LuaFunction, type LuaResults, LuaTable, type LuaValue, typeName } from "../runtime/value.ts";
 
 export type Native = (args: LuaValue[], check: Arguments) => LuaResults;
@@ -17,11 +19,11 @@ export class Arguments {
   }
 
   text(args: readonly LuaValue[], at: number): string {
-    return toText(args[at - 1]) ?? this.#refuseType(args, at, "string");
+    return toText(this.interpreter, args[at - 1]) ?? this.#refuseType(args, at, "string");
   }
 
   number(args: readonly LuaValue[], at: number): number {
-    return toNumber(args[at - 1]) ?? this.#refuseType(args, at, "number");
+    return toNumber(this.interpreter, args[at - 1]) ?? this.#refuseType(args, at, "number");
   }
 
   /** A whole number; fractions are cut off. */
@@ -59,7 +61,11 @@ export class Arguments {
 
 export function native(interpreter: Interpreter, name: string, run: Native): NativeFunction {
   const check = new Arguments(interpreter, name);
-  return new NativeFunction(name, (args) => run(args, check));
+  const steps = callStepsOf(name);
+  return new NativeFunction(name, (args) => {
+    interpreter.charge(steps);
+    return run(args, check);
+  });
 }
 
 /** A table of functions by their names. */

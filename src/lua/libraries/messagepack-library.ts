@@ -1,4 +1,5 @@
 /** The library `cmsgpack`. */
+import { SMALL_VALUE_BYTES } from "../runtime/prices.ts";
 import type { LuaValue } from "../runtime/value.ts";
 import { MessagePackDecoder } from "../text/messagepack-decode.ts";
 import { MessagePackEncoder } from "../text/messagepack-encode.ts";
@@ -27,11 +28,13 @@ function unpack(args: readonly LuaValue[], check: Arguments, limit: number, offs
   if (offset > bytes.length) {
     throw interpreter.error(`Start offset ${offset} greater than input length ${bytes.length}.`);
   }
+  interpreter.charge(8);
   const takesAll = limit === 0 && offset === 0;
   const decoder = new MessagePackDecoder(interpreter, bytes, offset);
   const values: LuaValue[] = [];
   while (!decoder.isAtEnd && (takesAll || values.length < limit)) {
     interpreter.allocate(8);
+    interpreter.chargeBytes(SMALL_VALUE_BYTES);
     values.push(decoder.next());
   }
   return takesAll ? values : [decoder.isAtEnd ? -1 : decoder.at, ...values];

@@ -1,4 +1,5 @@
 /** Functions of the library `string` that look for patterns. */
+
 import { isTrue, toText } from "../runtime/arithmetic.ts";
 import { indexValue } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
@@ -12,9 +13,12 @@ import {
   typeName,
 } from "../runtime/value.ts";
 import { PatternMatch } from "../text/pattern-match.ts";
+import { TextBuilder } from "../text/text-builder.ts";
 import type { Arguments, Native } from "./library.ts";
 
 const HEAD_LENGTH = 32;
+/** The function that `gmatch` returns, with its state. */
+const ITERATOR_BYTES = 504;
 const SPECIAL = /[\^$*+?.([%-]/;
 
 export const patternFunctions: Readonly<Record<string, Native>> = Object.freeze({
@@ -26,6 +30,7 @@ export const patternFunctions: Readonly<Record<string, Native>> = Object.freeze(
     const { interpreter } = check;
     const match = new PatternMatch(interpreter, text, pattern);
     let from = 0;
+    interpreter.chargeBytes(ITERATOR_BYTES);
     return new NativeFunction("gmatch", () => {
       for (; from <= text.length; from++) {
         const start = from;
@@ -46,25 +51,32 @@ export const patternFunctions: Readonly<Record<string, Native>> = Object.freeze(
     const { interpreter } = check;
     const match = new PatternMatch(interpreter, text, pattern);
     const isAnchored = pattern.startsWith("^");
-    const parts: string[] = [];
+    const result = new TextBuilder(interpreter);
     let count = 0;
     let from = 0;
+    /** Where the text begins that no match has replaced and that is not in the result yet. */
+    let kept = 0;
     while (count < max) {
       const end = match.run(from, isAnchored ? 1 : 0);
       if (end >= 0) {
         count++;
         const part = replacement(match, from, end);
         interpreter.allocate(part.length + 8);
-        parts.push(part);
+        interpreter.charge(12);
+        interpreter.chargeBytes(from - kept);
+        result.add(text.slice(kept, from));
+        result.add(part);
+        kept = Math.max(from, end);
       }
       if (end > from) from = end;
-      else if (from < text.length) parts.push(text.charAt(from++));
+      else if (from < text.length) from++;
       else break;
       if (isAnchored) break;
     }
     interpreter.allocate(text.length - from);
-    parts.push(text.slice(from));
-    return [parts.join(""), count];
+    interpreter.chargeBytes(from - kept);
+    result.add(text.slice(kept));
+    return [result.finish(), count];
   },
 });
 
@@ -74,6 +86,7 @@ function find(args: readonly LuaValue[], check: Arguments, tellsPlace: boolean):
   const init = check.integer(args, 3, 1);
   const { interpreter } = check;
   const start = Math.min(text.length, Math.max(0, init < 0 ? text.length + init : init - 1));
+  if (tellsPlace && !isTrue(args[3])) interpreter.charge(pattern.length >>> 4);
   if (tellsPlace && (isTrue(args[3]) || !SPECIAL.test(pattern))) {
     const at = plainPlace(interpreter, text, pattern, start);
     return at < 0 ? undefined : [at + 1, at + pattern.length];
@@ -101,10 +114,13 @@ function plainPlace(interpreter: Interpreter, text: string, pattern: string, sta
   let from = start;
   for (;;) {
     const at = text.indexOf(head, from);
-    interpreter.spend(((at < 0 ? text.length : at) - from) >>> 3);
+    const passed = (at < 0 ? text.length : at) - from;
+    interpreter.spend(passed >>> 3);
+    if (head.length > 1) interpreter.charge(4 + (passed >>> 2));
     if (at < 0 || pattern.length <= HEAD_LENGTH) return at;
     interpreter.spend(1 + (pattern.length >>> 6));
-    if (text.startsWith(pattern, at)) return at;
+    interpreter.charge(pattern.length >>> 5);
+    if (text.slice(at, at + pattern.length) === pattern) return at;
     from = at + 1;
   }
 }
@@ -116,7 +132,7 @@ function replacementOf(args: readonly LuaValue[], check: Arguments): Replace {
   const { interpreter } = check;
   const asText = (value: LuaValue, match: PatternMatch, start: number, end: number): string => {
     if (!isTrue(value)) return match.textBetween(start, end);
-    const text = toText(value);
+    const text = toText(interpreter, value);
     if (text !== undefined) return text;
     throw interpreter.error(`invalid replacement value (a ${typeName(value)})`);
   };
@@ -133,14 +149,29 @@ function replacementOf(args: readonly LuaValue[], check: Arguments): Replace {
       return asText(indexValue(interpreter, replacement, key, site), match, start, end);
     };
   }
-  const template = toText(replacement);
+  const template = toText(interpreter, replacement);
   if (template === undefined) return check.refuse(3, "string/function/table expected");
+  interpreter.charge(template.length >>> 8);
   if (!template.includes("%")) return () => template;
-  return (match, start, end) =>
-    template.replace(/%([\s\S]?)/g, (_, letter: string) => {
-      if (letter === "0") return match.textBetween(start, end);
-      if (letter >= "1" && letter <= "9")
-        return String(toText(match.capture(Number(letter) - 1, start, end)));
-      return letter;
-    });
+  return (match, start, end) => {
+    const result = new TextBuilder(interpreter);
+    let from = 0;
+    for (let at = template.indexOf("%"); at >= 0; at = template.indexOf("%", from)) {
+      interpreter.charge(12);
+      const letter = template.charAt(at + 1);
+      let piece = letter;
+      if (letter === "0") piece = match.textBetween(start, end);
+      else if (letter >= "1" && letter <= "9")
+        piece = toText(interpreter, match.capture(Number(letter) - 1, start, end)) as string;
+      interpreter.requireBytes(result.length + at - from + piece.length);
+      result.add(template.slice(from, at));
+      result.add(piece);
+      from = at + 2;
+    }
+    result.add(template.slice(from));
+    interpreter.requireBytes(result.length);
+    // It is copied once more, into the result of `gsub`.
+    interpreter.chargeBytes(result.length);
+    return result.finish();
+  };
 }

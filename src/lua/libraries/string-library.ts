@@ -1,13 +1,21 @@
 /** The library `string`. Positions count from 1, or with a minus from the end. */
+
 import type { Interpreter } from "../runtime/interpreter.ts";
+import { FRACTION_STEPS } from "../runtime/prices.ts";
 import { LuaTable, type LuaValue, NOTHING } from "../runtime/value.ts";
 import { type Directive, formatNumber, padded } from "../text/format.ts";
+import { Escaper, mapSlices, TextBuilder } from "../text/text-builder.ts";
 import { type Arguments, library, type Native } from "./library.ts";
 import { patternFunctions } from "./pattern-functions.ts";
 
 const DIRECTIVE = /%([-+ #0]*)([0-9]*)(?:(\.)([0-9]*))?([\s\S]?)/y;
 const UPPER = /[A-Z]+/g;
 const LOWER = /[a-z]+/g;
+const NOT_ASCII = /[\x80-\xff]/;
+/** For `%q`: text that Lua reads back. */
+const QUOTED = new Escaper(/["\\\n\r\0]/, (letter) =>
+  letter === "\r" ? "\\r" : letter === "\0" ? "\\000" : `\\${letter}`,
+);
 
 const functions: Readonly<Record<string, Native>> = Object.freeze({
   len: (args, check) => check.text(args, 1).length,
@@ -19,13 +27,22 @@ const functions: Readonly<Record<string, Native>> = Object.freeze({
     check.interpreter.allocate(part.length);
     return part;
   },
-  upper: (args, check) => changed(args, check, (text) => text.replace(LOWER, (part) => part.toUpperCase())),
-  lower: (args, check) => changed(args, check, (text) => text.replace(UPPER, (part) => part.toLowerCase())),
-  reverse: (args, check) => changed(args, check, (text) => text.split("").reverse().join("")),
+  upper: (args, check) => withCase(args, check, LOWER, (part) => part.toUpperCase()),
+  lower: (args, check) => withCase(args, check, UPPER, (part) => part.toLowerCase()),
+  reverse(args, check) {
+    const text = textToChange(args, check);
+    check.interpreter.charge(text.length);
+    return mapSlices(text, (slice) => slice.split("").reverse().join(""))
+      .reverse()
+      .join("");
+  },
   rep(args, check) {
     const text = check.text(args, 1);
     const count = Math.max(0, check.integer(args, 2));
     check.interpreter.allocate(text.length * count);
+    // The result is a rope with two nodes for each bit of the count.
+    if (text !== "" && text.length * count > 12)
+      check.interpreter.chargeBytes(Math.min(500, 32 * (32 - Math.clz32(count))));
     return text.repeat(text === "" ? 0 : count);
   },
   byte(args, check) {
@@ -36,9 +53,13 @@ const functions: Readonly<Record<string, Native>> = Object.freeze({
     if (from > to) return NOTHING;
     if (from === to) return text.charCodeAt(from - 1);
     check.interpreter.allocate((to - from + 1) * 8);
-    return Array.from({ length: to - from + 1 }, (_, at) => text.charCodeAt(from - 1 + at));
+    check.interpreter.chargeValues(to - from + 1);
+    const codes: number[] = [];
+    for (let at = from - 1; at < to; at++) codes.push(text.charCodeAt(at));
+    return codes;
   },
   char(args, check) {
+    check.interpreter.charge(args.length * 4);
     const codes = args.map((_, index) => {
       const code = check.integer(args, index + 1);
       return code >= 0 && code <= 255 ? code : check.refuse(index + 1, "invalid value");
@@ -63,22 +84,36 @@ function fromStart(text: string, at: number): number {
   return at < 0 ? text.length + at + 1 : at;
 }
 
-function changed(args: readonly LuaValue[], check: Arguments, change: (text: string) => string): string {
+function textToChange(args: readonly LuaValue[], check: Arguments): string {
   const text = check.text(args, 1);
-  // Some changes go by a list of all characters.
   check.interpreter.allocate(text.length * 8);
-  return change(text);
+  return text;
+}
+
+/** Changes the case of ASCII `letters` only. */
+function withCase(
+  args: readonly LuaValue[],
+  check: Arguments,
+  letters: RegExp,
+  change: (part: string) => string,
+): string {
+  const text = textToChange(args, check);
+  if (!NOT_ASCII.test(text)) return change(text);
+  check.interpreter.charge(24 + text.length * 3);
+  return mapSlices(text, (slice) => slice.replace(letters, change)).join("");
 }
 
 function format(args: LuaValue[], check: Arguments): string {
   const template = check.text(args, 1);
   const { interpreter } = check;
-  let result = "";
+  const result = new TextBuilder(interpreter);
   let argument = 1;
   let at = 0;
   for (;;) {
     const next = template.indexOf("%", at);
-    result += template.slice(at, next < 0 ? undefined : next);
+    const literal = template.slice(at, next < 0 ? undefined : next);
+    interpreter.chargeBytes(literal.length);
+    result.add(literal);
     if (next < 0) break;
     DIRECTIVE.lastIndex = next;
     const [whole, flags, width, dot, precision, letter] = DIRECTIVE.exec(
@@ -86,8 +121,9 @@ function format(args: LuaValue[], check: Arguments): string {
     ) as unknown as readonly string[];
     at = next + (whole as string).length;
     interpreter.spend(4);
+    interpreter.charge(16 + ((whole as string).length >>> 3));
     if (whole === "%%") {
-      result += "%";
+      result.add("%");
       continue;
     }
     if ((flags as string).length > 5) throw interpreter.error("invalid format (repeated flags)");
@@ -102,9 +138,9 @@ function format(args: LuaValue[], check: Arguments): string {
     };
     const part = formatOne(args, ++argument, check, directive);
     interpreter.allocate(part.length);
-    result += part;
+    result.add(part);
   }
-  return result;
+  return result.finish();
 }
 
 function formatOne(args: LuaValue[], at: number, check: Arguments, directive: Directive): string {
@@ -114,17 +150,12 @@ function formatOne(args: LuaValue[], at: number, check: Arguments, directive: Di
     const text = check.text(args, at);
     return padded(precision === null ? text : text.slice(0, precision), directive, false);
   }
-  if (letter === "q") return quoted(check.text(args, at));
+  if (letter === "q") return `"${QUOTED.escape(check.interpreter, check.text(args, at))}"`;
   if (letter === "" || !"cdiuoxXeEfgG".includes(letter)) {
     throw check.interpreter.error(`invalid option '%${letter}' to 'format'`);
   }
-  return formatNumber(check.number(args, at), directive);
-}
-
-/** As text that Lua reads back. */
-function quoted(text: string): string {
-  const inner = text.replace(/["\\\n\r\0]/g, (letter) =>
-    letter === "\r" ? "\\r" : letter === "\0" ? "\\000" : `\\${letter}`,
-  );
-  return `"${inner}"`;
+  const value = check.number(args, at);
+  // The digits of a fraction are computed with integers of up to a thousand bits.
+  check.interpreter.charge("eEfgG".includes(letter) ? FRACTION_STEPS + 16 * (precision ?? 0) : 24);
+  return formatNumber(value, directive);
 }

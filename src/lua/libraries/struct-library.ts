@@ -1,7 +1,10 @@
 /** The library `struct`: values as bytes in the layout of C. */
+
 import type { Interpreter } from "../runtime/interpreter.ts";
+import { SMALL_VALUE_BYTES } from "../runtime/prices.ts";
 import type { LuaValue } from "../runtime/value.ts";
 import { floatBytes, integerBytes, readFloat, readInteger } from "../text/numbers-as-bytes.ts";
+import { TextBuilder } from "../text/text-builder.ts";
 import type { Arguments, Native } from "./library.ts";
 
 const LARGEST_SIZE = 2 ** 31 - 1;
@@ -41,6 +44,7 @@ class Layout {
     this.option = this.#format.charAt(this.#at++);
     if (this.option === "" || this.option === "\0") return false;
     this.size = this.#sizeOf(this.option);
+    this.#interpreter.charge(this.option === "c" ? 12 : 12 + 4 * this.size);
     return true;
   }
 
@@ -88,25 +92,25 @@ class Layout {
 export const structFunctions: Readonly<Record<string, Native>> = Object.freeze({
   pack(args, check) {
     const layout = new Layout(check, check.text(args, 1));
-    let packed = "";
+    const packed = new TextBuilder(check.interpreter);
     let argument = 1;
     const put = (bytes: string): void => {
       check.interpreter.allocate(bytes.length);
-      packed += bytes;
+      packed.add(bytes);
     };
     while (layout.advance()) {
       const { option, size, isLittleEndian } = layout;
       put("\0".repeat(layout.padding(packed.length)));
       if (option === "x") put("\0");
       else if (option === "f" || option === "d")
-        put(floatBytes(check.number(args, ++argument), size, isLittleEndian));
+        put(floatBytes(check.interpreter, check.number(args, ++argument), size, isLittleEndian));
       else if (option === "c" || option === "s") {
         const text = check.text(args, ++argument);
         if (text.length < size) check.refuse(argument + 1, "string too short");
         put(option === "s" ? `${text}\0` : size === 0 ? text : text.slice(0, size));
       } else if (size > 0) put(integerBytes(check.number(args, ++argument), size, isLittleEndian));
     }
-    return packed;
+    return packed.finish();
   },
 
   /** Answers the values, then where the next one would begin. */
@@ -129,10 +133,12 @@ export const structFunctions: Readonly<Record<string, Native>> = Object.freeze({
       if (size < 0 || at + size > data.length) check.refuse(2, "data string too short");
       if (option === "s") {
         const end = data.indexOf("\0", at);
+        check.interpreter.charge(((end < 0 ? data.length : end) - at) >>> 8);
         if (end < 0) throw check.interpreter.error("unfinished string in data");
         size = end - at + 1;
       }
       check.interpreter.allocate(size + 8);
+      check.interpreter.chargeBytes(SMALL_VALUE_BYTES);
       if (option === "f" || option === "d") values.push(readFloat(data, at, size, isLittleEndian));
       else if (option === "c") values.push(data.slice(at, at + size));
       else if (option === "s") values.push(data.slice(at, at + size - 1));

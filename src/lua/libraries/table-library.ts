@@ -1,8 +1,11 @@
 /** The library `table`. */
+
 import { isLess, isTrue, toText } from "../runtime/arithmetic.ts";
 import { setRaw } from "../runtime/indexing.ts";
+import { LIST_RESERVE_BYTES, SMALL_VALUE_BYTES } from "../runtime/prices.ts";
 import { TableWalk } from "../runtime/table-walk.ts";
 import { firstOf, type LuaTable, type LuaValue, NOTHING, typeName } from "../runtime/value.ts";
+import { TextBuilder } from "../text/text-builder.ts";
 import type { Arguments, Native } from "./library.ts";
 
 export const tableFunctions: Readonly<Record<string, Native>> = Object.freeze({
@@ -18,10 +21,15 @@ export const tableFunctions: Readonly<Record<string, Native>> = Object.freeze({
     const moved = Math.max(0, end - at);
     check.interpreter.spend(moved >>> 3);
     if (at < 1 || at >= end || table.readOnly || args[2] === undefined) {
+      // A read-only table fails at the first move.
+      if (!table.readOnly) check.interpreter.charge(Math.min(moved, 2 ** 32));
       for (let key = end; key > at; key--) setRaw(check.interpreter, table, key, table.get(key - 1));
       setRaw(check.interpreter, table, at, args[2]);
     } else {
       check.interpreter.allocate(8);
+      check.interpreter.charge(4);
+      check.interpreter.chargeBytes(SMALL_VALUE_BYTES + (table.hasPaidReserve ? 0 : LIST_RESERVE_BYTES));
+      table.hasPaidReserve = true;
       table.list.splice(at - 1, 0, args[2]);
     }
     return NOTHING;
@@ -43,10 +51,11 @@ export const tableFunctions: Readonly<Record<string, Native>> = Object.freeze({
     const separator = args[1] === undefined ? "" : check.text(args, 2);
     const from = check.integer(args, 3, 1);
     const to = check.integer(args, 4, table.length);
-    const parts: string[] = [];
+    const result = new TextBuilder(check.interpreter);
+    let isFirst = true;
     for (let at = from; at <= to; at++) {
       const value = table.get(at);
-      const text = toText(value);
+      const text = toText(check.interpreter, value);
       if (text === undefined) {
         throw check.interpreter.error(
           `invalid value (${typeName(value)}) at index ${at} in table for 'concat'`,
@@ -54,9 +63,12 @@ export const tableFunctions: Readonly<Record<string, Native>> = Object.freeze({
       }
       check.interpreter.spend(1);
       check.interpreter.allocate(text.length + separator.length);
-      parts.push(text);
+      check.interpreter.charge(4);
+      if (!isFirst) result.add(separator);
+      isFirst = false;
+      result.add(text);
     }
-    return parts.join(separator);
+    return result.finish();
   },
   sort(args, check) {
     const table = check.table(args, 1);
@@ -75,6 +87,7 @@ export const tableFunctions: Readonly<Record<string, Native>> = Object.freeze({
     check.interpreter.spend(walk.table.length >>> 3);
     while (walk.advance()) {
       check.interpreter.spend(1);
+      check.interpreter.charge(1);
       if (typeof walk.key === "number" && walk.key > largest) largest = walk.key;
     }
     return largest;
@@ -108,6 +121,7 @@ function sort(
 ): void {
   const { length } = table;
   interpreter.allocate(length * 16);
+  interpreter.charge(length * 2);
   let from = table.list.slice();
   let to: LuaValue[] = from.slice();
   for (let run = 1; run < length; run *= 2) {

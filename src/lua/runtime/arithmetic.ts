@@ -1,10 +1,12 @@
 /**
  * Arithmetic and comparison of what are not two numbers: strings that look like numbers, and metatables.
  */
+
 import { power } from "./elementary.ts";
 import { described, type Site } from "./indexing.ts";
 import type { Interpreter } from "./interpreter.ts";
 import { numberText, readNumber } from "./number-text.ts";
+import { numberTextSteps, numeralSteps } from "./prices.ts";
 import { firstOf, type LuaValue, typeName } from "./value.ts";
 
 export type ArithmeticOperator = "+" | "-" | "*" | "/" | "%" | "^";
@@ -48,15 +50,19 @@ export function modulo(left: number, right: number): number {
 }
 
 /** A number, or a string that says one; else undefined. */
-export function toNumber(value: LuaValue): number | undefined {
+export function toNumber(interpreter: Interpreter, value: LuaValue): number | undefined {
   if (typeof value === "number") return value;
-  return typeof value === "string" ? readNumber(value) : undefined;
+  if (typeof value !== "string") return undefined;
+  interpreter.charge(numeralSteps(value));
+  return readNumber(value);
 }
 
 /** A string, or the text of a number; else undefined. */
-export function toText(value: LuaValue): string | undefined {
+export function toText(interpreter: Interpreter, value: LuaValue): string | undefined {
   if (typeof value === "string") return value;
-  return typeof value === "number" ? numberText(value) : undefined;
+  if (typeof value !== "number") return undefined;
+  interpreter.charge(numberTextSteps(value));
+  return numberText(value);
 }
 
 export function arithmetic(
@@ -66,8 +72,9 @@ export function arithmetic(
   right: LuaValue,
   site: PairSite,
 ): LuaValue {
-  const first = toNumber(left);
-  const second = toNumber(right);
+  interpreter.charge(operator !== "^" ? 1 : Number.isInteger(right) ? 4 : 20);
+  const first = toNumber(interpreter, left);
+  const second = toNumber(interpreter, right);
   if (first !== undefined && second !== undefined) return calculate(operator, first, second);
   const event = EVENTS[operator];
   const handler = interpreter.metamethod(left, event) ?? interpreter.metamethod(right, event);
@@ -78,7 +85,7 @@ export function arithmetic(
 }
 
 export function negate(interpreter: Interpreter, value: LuaValue, site: Site): LuaValue {
-  const number = toNumber(value);
+  const number = toNumber(interpreter, value);
   if (number !== undefined) return -number;
   const handler = interpreter.metamethod(value, "__unm");
   if (handler !== undefined) return firstOf(interpreter.callFrom(site.line, handler, [value, value]));
@@ -91,8 +98,8 @@ export function concatenate(
   right: LuaValue,
   site: PairSite,
 ): LuaValue {
-  const first = toText(left);
-  const second = toText(right);
+  const first = toText(interpreter, left);
+  const second = toText(interpreter, right);
   if (first !== undefined && second !== undefined) {
     interpreter.line = site.line;
     interpreter.allocate(first.length + second.length);

@@ -16,6 +16,8 @@ export class Cell {
 export interface FunctionCode {
   /** Names the text in errors; empty for what is no script. */
   readonly chunk: string;
+  /** Nodes of its syntax tree, with those of inner functions: a measure of its memory. */
+  readonly nodes: number;
   /** Runs the body. Answers {@link TAIL_CALL} when another function is to be called in its place. */
   readonly run: (closure: Closure, args: LuaValue[]) => LuaResults;
 }
@@ -62,6 +64,8 @@ export class Frame {
   readonly callerLine: number;
   /** How much of the stack is in use. */
   readonly depth: number;
+  /** Arguments, variables and intermediate values that this call and its callers may hold. */
+  readonly values: number;
   results: LuaResults = NOTHING;
 
   constructor(
@@ -71,6 +75,7 @@ export class Frame {
     caller: Frame | null,
     callerLine: number,
     depth: number,
+    values: number,
   ) {
     this.closure = closure;
     this.slots = slots;
@@ -78,5 +83,6 @@ export class Frame {
     this.caller = caller;
     this.callerLine = callerLine;
     this.depth = depth;
+    this.values = values;
   }
 }

@@ -1,11 +1,14 @@
 /**
  * Reading and writing fields, with metatables: what the compiled code does when its short cut does not apply.
  */
+
 import type { Interpreter } from "./interpreter.ts";
+import { LIST_RESERVE_BYTES, MAP_BYTES, SMALL_VALUE_BYTES, TABLE_EXTRA_BYTES } from "./prices.ts";
 import { firstOf, LuaFunction, LuaTable, type LuaValue, typeName } from "./value.ts";
 
 /** Bytes that one more field takes. */
 export const FIELD_BYTES = 48;
+const TABLE_BYTES = 96;
 /** To find room for a name takes longer than anything else that a script does at once; an element behind the last one takes nearly nothing. */
 const NAMED_FIELD_STEPS = 48;
 /** As Lua: a longer chain is taken for a circle. */
@@ -20,6 +23,7 @@ export interface Site {
 export function indexValue(interpreter: Interpreter, object: LuaValue, key: LuaValue, site: Site): LuaValue {
   let at = object;
   for (let link = 0; link < CHAIN_MAX; link++) {
+    interpreter.charge(linkSteps(key) + (link > 1 ? 2 : 0));
     if (at instanceof LuaTable) {
       const value = at.get(key);
       if (value !== undefined || at.metatable === null) return value;
@@ -55,6 +59,7 @@ export function setIndex(
       setRaw(interpreter, at, key, value, site.line);
       return;
     }
+    interpreter.charge(linkSteps(key));
     const handler = interpreter.metamethod(at, "__newindex");
     if (handler === undefined) {
       if (at instanceof LuaTable) {
@@ -88,11 +93,33 @@ export function setRaw(
   if (table.readOnly) throw interpreter.failure(line, "Attempt to modify a readonly table");
   if (key === undefined) throw interpreter.failure(line, "table index is nil");
   if (typeof key === "number" && Number.isNaN(key)) throw interpreter.failure(line, "table index is NaN");
-  const { length } = table;
+  const { length, fields } = table;
   if (!table.set(key, value)) return;
   if (line !== 0) interpreter.line = line;
   interpreter.allocate(FIELD_BYTES);
-  if (table.length === length) interpreter.spend(NAMED_FIELD_STEPS);
+  if (table.length === length) {
+    interpreter.spend(NAMED_FIELD_STEPS);
+    if (fields === null) interpreter.chargeBytes(MAP_BYTES);
+  } else if (!table.hasPaidReserve) {
+    table.hasPaidReserve = true;
+    interpreter.chargeBytes(LIST_RESERVE_BYTES);
+  }
+}
+
+/** Pays for a new table, and creates it from `list`. */
+export function createTable(interpreter: Interpreter, list: LuaValue[] = []): LuaTable {
+  const { length } = list;
+  interpreter.allocate(TABLE_BYTES + length * 8);
+  // Lists of up to three values are built without a reserve.
+  interpreter.chargeBytes(TABLE_EXTRA_BYTES + (length > 3 ? LIST_RESERVE_BYTES : 0));
+  // Each value is a small object of its own, whatever the length of the list.
+  if (interpreter.isMetered) interpreter.allocate(length * SMALL_VALUE_BYTES);
+  return new LuaTable(list);
+}
+
+/** One link of a chain of metatables. */
+function linkSteps(key: LuaValue): number {
+  return typeof key === "string" ? 2 + (key.length >>> 4) : 2;
 }
 
 /** "local 'x' (a nil value)", or "a nil value". */

@@ -11,13 +11,33 @@ import type { TableWalk } from "./table-walk.ts";
 import { LuaFunction, type LuaResults, LuaTable, type LuaValue, NOTHING, typeName } from "./value.ts";
 
 /**
- * Levels of nested calls and expressions. V8's stack has room for several times as many, which a test checks: the limit must come first, on
- * every machine.
+ * Levels of nested calls and expressions. The limit must come before the end of V8's stack on every machine, which a test checks with
+ * a smaller stack.
  */
 export const DEPTH_MAX = 2_400;
 
-/** Characters that are read as quickly as none. */
+/** Library functions that were called by a library or a metamethod and are still running, as in `pcall(pcall, pcall, ...)`. */
+const NATIVE_DEPTH_MAX = 100;
+/** Release 0.2.0 allowed one in each call of a recursion. */
+const UNMETERED_NATIVE_DEPTH_MAX = 400;
+
+/** Characters that are read as quickly as none, since cluster version 3 and before. */
+const SHORT_TEXT = 32;
 const LONG_TEXT = 256;
+
+/**
+ * What a script that is not metered may use of the work and memory that release 0.2.0 did not count: several seconds, and
+ * half of the smallest default heap. Small objects do not count, because the limits of 0.2.0 bound their number.
+ */
+const BACKSTOP_STEPS = 400_000_000;
+const BACKSTOP_BYTES = 1024 * 1024 * 1024;
+const BACKSTOP_OBJECT_BYTES_MIN = 512;
+
+/** Arguments and local variables of all running calls that are free of charge, and the price of each further one. */
+const FREE_STACK_VALUES = 65_536;
+const STACK_VALUE_BYTES = 32;
+
+const OUT_OF_MEMORY = "Script made too much data: it has used all its memory";
 
 export interface RunLimits {
   /** Roughly the operations that a script may carry out. */
@@ -31,6 +51,14 @@ export interface RunLimits {
 export class Interpreter implements TailCall {
   steps = 0;
   bytes = 0;
+  /** See {@link RunLimits.isMetered}. */
+  isMetered = false;
+  /** The highest {@link Frame.values} that is paid for. */
+  stackValuesPaid = 0;
+  /** See {@link NATIVE_DEPTH_MAX}. */
+  nativeDepth = 0;
+  #backstopSteps = 0;
+  #backstopBytes = 0;
   /** The innermost call of a script's function. */
   frame: Frame;
   /** Line of {@link frame} that called a library or failed; 0: a library is calling. */
@@ -56,8 +84,8 @@ export class Interpreter implements TailCall {
   readonly #outermost: Frame;
 
   constructor() {
-    const nobody = new Closure({ chunk: "", run: () => NOTHING }, [], this);
-    this.#outermost = new Frame(nobody, [], NOTHING, null, 0, 0);
+    const nobody = new Closure({ chunk: "", nodes: 0, run: () => NOTHING }, [], this);
+    this.#outermost = new Frame(nobody, [], NOTHING, null, 0, 0, 0);
     this.frame = this.#outermost;
   }
 
@@ -66,11 +94,23 @@ export class Interpreter implements TailCall {
     this.runs++;
     this.steps = limits.steps;
     this.bytes = limits.bytes;
-    this.frame = this.#outermost;
+    this.isMetered = limits.isMetered;
+    this.#backstopSteps = BACKSTOP_STEPS;
+    this.#backstopBytes = BACKSTOP_BYTES;
+    this.stackValuesPaid = FREE_STACK_VALUES;
+    this.nativeDepth = 0;
     this.line = 0;
     this.#bytesAtFirst = limits.bytes;
-    this.lastWalk = null;
     this.seed(seed);
+    this.release();
+  }
+
+  /** Drops all references to the values of the last script. {@link steps} and {@link bytes} stay readable. */
+  release(): void {
+    this.frame = this.#outermost;
+    this.lastWalk = null;
+    this.tailFunction = null;
+    if (this.tailArgs.length !== 0) this.tailArgs = [];
     this.#addresses = null;
   }
 
@@ -99,16 +139,59 @@ export class Interpreter implements TailCall {
     throw this.#limit("Script ran too long: it has used all its steps");
   }
 
+  /** Like {@link spend}, for work that had no price in release 0.2.0. A script that is not metered pays from a separate, large budget. */
+  charge(steps: number): void {
+    if (this.isMetered) {
+      this.steps -= steps;
+      if (this.steps < 0) this.exhausted();
+    } else {
+      this.#backstopSteps -= steps;
+      if (this.#backstopSteps < 0) this.exhausted();
+    }
+  }
+
+  /** Like {@link allocate}, for memory that had no price in release 0.2.0. */
+  chargeBytes(bytes: number): void {
+    if (this.isMetered) this.allocate(bytes);
+    else if (bytes >= BACKSTOP_OBJECT_BYTES_MIN) {
+      this.#backstopBytes -= bytes;
+      if (this.#backstopBytes < 0) throw this.#limit(OUT_OF_MEMORY);
+    }
+  }
+
+  /** A list of `count` arguments or results is about to be copied. */
+  chargeValues(count: number): void {
+    this.charge(count > FREE_STACK_VALUES ? count * 2 : count >>> 1);
+    const values = this.frame.values + count;
+    if (values > this.stackValuesPaid) this.growStack(values);
+  }
+
+  /** The stack is about to hold more `values` than ever before in this run. */
+  growStack(values: number): void {
+    const paid = Math.ceil(values / 1_024) * 1_024;
+    this.chargeBytes((paid - this.stackValuesPaid) * STACK_VALUE_BYTES);
+    this.stackValuesPaid = paid;
+  }
+
   /** A text is about to be compared, or looked up in a table. Only for long ones this takes time. */
   read({ length }: string): void {
+    if (length <= SHORT_TEXT) return;
     if (length > LONG_TEXT) this.spend(length >>> 6);
+    this.charge(length >>> 4);
   }
 
   /** Something of `bytes` is about to be made. Copying them takes time as well. */
   allocate(bytes: number): void {
+    // NaN, as from zero times infinity, would switch the limit off.
+    if (!(bytes > 0)) return;
     this.bytes -= bytes;
-    if (this.bytes < 0) throw this.#limit("Script made too much data: it has used all its memory");
+    if (this.bytes < 0) throw this.#limit(OUT_OF_MEMORY);
     this.spend(bytes >>> 6);
+  }
+
+  /** Ends the script now if a later {@link allocate} of `bytes` would. */
+  requireBytes(bytes: number): void {
+    if (bytes > this.bytes) this.allocate(bytes);
   }
 
   /** A library is about to go `levels` deep by itself. */
@@ -121,14 +204,23 @@ export class Interpreter implements TailCall {
     return this.callFrom(0, callee, args);
   }
 
-  /** `line`: of the script, for errors. */
+  /** `line`: of the script, for errors. `args` belongs to the callee from now on. */
   callFrom(line: number, callee: LuaValue, args: LuaValue[]): LuaResults {
     const before = this.line;
     const target = callee instanceof LuaFunction ? callee : this.metamethod(callee, "__call");
     if (!(target instanceof LuaFunction))
       throw this.failure(line, `attempt to call a ${typeName(callee)} value`);
     this.line = line;
-    const results = target.invoke(target === callee ? args : [callee, ...args]);
+    this.charge(2 + (args.length >>> 2));
+    if (target !== callee) args.unshift(callee);
+    const { nativeDepth } = this;
+    if (
+      !(target instanceof Closure) &&
+      ++this.nativeDepth > (this.isMetered ? NATIVE_DEPTH_MAX : UNMETERED_NATIVE_DEPTH_MAX)
+    )
+      throw this.error("stack overflow");
+    const results = target.invoke(args);
+    this.nativeDepth = nativeDepth;
     this.line = before;
     return results;
   }
@@ -144,6 +236,7 @@ export class Interpreter implements TailCall {
 
   /** An error with the place in front; `level` 1: of the function at hand, 2: of the one that called it. */
   error(message: string, level = 1): LuaError {
+    this.chargeBytes(message.length);
     return this.thrown(this.position(level) + message);
   }
 
@@ -175,9 +268,11 @@ export class Interpreter implements TailCall {
    * replicas have different addresses.
    */
   addressOf(value: object): string {
+    this.charge(48);
     this.#addresses ??= new Map();
     let number = this.#addresses.get(value);
     if (number === undefined) {
+      this.chargeBytes(160);
       number = this.#addresses.size + 1;
       this.#addresses.set(value, number);
     }

@@ -11,6 +11,9 @@ const NUMERAL = new RegExp(
 /** No number needs more, and reading a long text takes time. */
 const TEXT_LENGTH_MAX = 1_000;
 
+/** `toFixed` throws for more. */
+const PLACES_MAX = 100;
+
 /** Undefined: `text` is not a number. */
 export function readNumber(text: string): number | undefined {
   if (text.length > TEXT_LENGTH_MAX) return undefined;
@@ -43,7 +46,8 @@ export function general(value: number, digits: number, keepsZeros: boolean): str
   const scientific = exponential(value, precision - 1);
   const exponent = Number(scientific.slice(scientific.indexOf("e") + 1));
   if (exponent >= -4 && exponent < precision) {
-    const text = fixed(value, precision - 1 - exponent);
+    const places = precision - 1 - exponent;
+    const text = places > PLACES_MAX ? smallFixed(scientific, exponent) : fixed(value, places);
     return keepsZeros ? text : withoutZeros(text);
   }
   const [mantissa, power] = scientific.split("e") as [string, string];
@@ -68,6 +72,12 @@ export function fixed(value: number, digits: number): string {
     return BigInt(value).toString() + (digits === 0 ? "" : `.${"0".repeat(digits)}`);
   }
   return sign + halfToEven(digits, (places) => value.toFixed(places));
+}
+
+/** Rewrites `-1.25e-03` as `-0.00125`. */
+function smallFixed(scientific: string, exponent: number): string {
+  const digits = scientific.slice(0, scientific.indexOf("e")).replace(/[-.]/g, "");
+  return `${scientific.startsWith("-") ? "-" : ""}0.${"0".repeat(-exponent - 1)}${digits}`;
 }
 
 function withoutZeros(text: string): string {

@@ -1,6 +1,8 @@
 /**
  * What a variable of a script can hold. Strings are binary strings, `nil` is undefined.
  */
+import { isLongKey, LinkedFields } from "./linked-fields.ts";
+
 export type LuaValue = undefined | boolean | number | string | LuaTable | LuaFunction | LuaUserdata;
 
 /**
@@ -31,10 +33,6 @@ export function firstOf(results: LuaResults): LuaValue {
   return isMany(results) ? results[0] : results;
 }
 
-export function listOf(results: LuaResults): readonly LuaValue[] {
-  return isMany(results) ? results : [results];
-}
-
 export function isMany(results: LuaResults): results is readonly LuaValue[] {
   return Array.isArray(results);
 }
@@ -50,6 +48,9 @@ export function typeName(value: LuaValue): string {
   }
 }
 
+/** A map with more fields than this is replaced by {@link LinkedFields} after so many removals. */
+const SMALL_MAP = 16;
+
 /**
  * A table: values 1, 2, 3, ... in an array, all others in a map. It is walked in the order of the list, then
  * in that of insertion, so that every replica sees the same order.
@@ -57,7 +58,10 @@ export function typeName(value: LuaValue): string {
 export class LuaTable {
   /** Values of the keys 1 to its length; the last one is never nil. */
   readonly list: LuaValue[];
-  #map: Map<LuaValue, LuaValue> | null = null;
+  #map: Map<LuaValue, LuaValue> | LinkedFields<LuaValue> | null = null;
+  #removals = 0;
+  /** The reserve that V8 adds to a growing list is paid for. */
+  hasPaidReserve = false;
   metatable: LuaTable | null = null;
   /** Scripts cannot change it. */
   readOnly = false;
@@ -88,11 +92,11 @@ export class LuaTable {
       }
       if (key === length + 1) {
         if (value === undefined) {
-          this.#map?.delete(key);
+          this.#remove(key);
           return false;
         }
         list.push(value);
-        if (this.#map !== null && this.#map.size !== 0) this.#takeFollowing(this.#map, key);
+        if (this.#map !== null && this.#map.size !== 0) this.#takeFollowing(key);
         return true;
       }
     }
@@ -109,29 +113,42 @@ export class LuaTable {
     return this.list.length;
   }
 
-  /** The keys that are not in the list, in the order of their insertion, also of places without a value; null when there are none. */
-  otherKeys(): IterableIterator<LuaValue> | null {
-    return this.#map === null ? null : this.#map.keys();
+  /** The fields that are not in the list, in the order of their insertion; null when there never were any. */
+  get fields(): ReadonlyMap<LuaValue, LuaValue> | LinkedFields<LuaValue> | null {
+    return this.#map;
   }
 
   #setInMap(key: LuaValue, value: LuaValue): boolean {
     if (value === undefined) {
-      this.#map?.delete(key);
+      this.#remove(key);
       return false;
     }
+    if (isLongKey(key) && !(this.#map instanceof LinkedFields))
+      this.#map = new LinkedFields<LuaValue>(this.#map);
     this.#map ??= new Map();
     const { size } = this.#map;
     this.#map.set(key, value);
     return this.#map.size > size;
   }
 
+  #remove(key: LuaValue): void {
+    const map = this.#map;
+    if (
+      map?.delete(key) === true &&
+      map instanceof Map &&
+      ++this.#removals > SMALL_MAP &&
+      map.size > SMALL_MAP
+    )
+      this.#map = new LinkedFields<LuaValue>(map);
+  }
+
   /** The list has reached `last`: what was stored behind it before joins it. */
-  #takeFollowing(map: Map<LuaValue, LuaValue>, last: number): void {
-    map.delete(last);
+  #takeFollowing(last: number): void {
+    this.#remove(last);
     for (let key = last + 1; ; key++) {
-      const value = map.get(key);
+      const value = this.#map?.get(key);
       if (value === undefined) return;
-      map.delete(key);
+      this.#remove(key);
       this.list.push(value);
     }
   }

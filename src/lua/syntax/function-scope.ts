@@ -14,12 +14,15 @@ export class FunctionScope {
   readonly captures: Capture[] = [];
   readonly #visible: Variable[] = [];
   readonly #blocks: number[] = [];
+  /** How many visible variables have each name, in this function and all around it. Global names need no search. */
+  readonly #counts: Map<string, number>;
   slotCount = 0;
   /** Loops around the statement that is being parsed. */
   loops = 0;
 
   constructor(outer: FunctionScope | null, hasVarargs: boolean, line: number) {
     this.outer = outer;
+    this.#counts = outer === null ? new Map() : outer.#counts;
     this.hasVarargs = hasVarargs;
     this.line = line;
   }
@@ -28,8 +31,10 @@ export class FunctionScope {
     this.#blocks.push(this.#visible.length);
   }
 
+  /** Ends the innermost block, or the function if none is open. */
   closeBlock(): void {
-    this.#visible.length = this.#blocks.pop() ?? 0;
+    for (const { name } of this.#visible.splice(this.#blocks.pop() ?? 0))
+      this.#counts.set(name, (this.#counts.get(name) as number) - 1);
   }
 
   /** A variable that is visible from now on. Null: there are too many. */
@@ -38,12 +43,14 @@ export class FunctionScope {
     if (slot >= LOCALS_MAX) return null;
     const variable = { name, slot, captured: false };
     this.#visible.push(variable);
+    this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
     if (slot >= this.slotCount) this.slotCount = slot + 1;
     return variable;
   }
 
   /** What `name` stands for here. Null: it would be one capture too many. */
   resolve(name: string, line: number): Target | null {
+    if (!this.#counts.get(name)) return { type: "global", name, line };
     const variable = this.#find(name);
     if (variable !== undefined) return { type: "local", variable };
     const index = this.#capture(name);

@@ -53,8 +53,10 @@ export class Lexer {
   readonly chunk: string;
   #at = 0;
   #line = 1;
+  readonly #onToken: (() => void) | undefined;
 
-  constructor(source: string, chunk: string) {
+  constructor(source: string, chunk: string, onToken?: () => void) {
+    this.#onToken = onToken;
     this.#source = source;
     this.chunk = chunk;
     // As Lua: a first line that begins with # is for the shell.
@@ -62,6 +64,7 @@ export class Lexer {
   }
 
   next(): Token {
+    this.#onToken?.();
     this.#skipBlanks();
     const source = this.#source;
     const start = this.#at;
@@ -163,15 +166,17 @@ export class Lexer {
     const source = this.#source;
     const start = this.#at;
     this.#at++;
-    let text = "";
+    // A rope would stay in the compiled script, with 32 bytes for each escape.
+    const pieces: string[] = [];
     for (;;) {
-      text += this.#take(PLAIN_TEXT);
+      const plain = this.#take(PLAIN_TEXT);
+      if (plain !== "") pieces.push(plain);
       const next = source.charAt(this.#at);
       if (next === "") this.fail("unfinished string", "<eof>");
       if (next === "\n" || next === "\r") this.fail("unfinished string", source.slice(start, this.#at));
       this.#at++;
-      if (next === quote) return this.#token("string", start, text);
-      text += next === "\\" ? this.#escape(start) : next;
+      if (next === quote) return this.#token("string", start, pieces.join(""));
+      pieces.push(next === "\\" ? this.#escape(start) : next);
     }
   }
 

@@ -3,15 +3,16 @@
  */
 
 import { FunctionScope } from "./function-scope.ts";
+import { Lexer } from "./lexer.ts";
 import { isCall, parseExpression, parseExpressions, parseSuffixed } from "./parse-expression.ts";
 import { TokenSource } from "./token-source.ts";
 import type { Branch, Expression, FunctionTree, Statement, Target, Variable } from "./tree.ts";
 
 const BLOCK_ENDS: ReadonlySet<string> = new Set(["end", "else", "elseif", "until", "end of text"]);
 
-/** Parses a whole script; `chunk` names it in errors. Throws a {@link LuaSyntaxError}. */
-export function parse(text: string, chunk: string): FunctionTree {
-  const source = new TokenSource(text, chunk, parseFunction);
+/** Parses a whole script; `chunk` names it in errors, and `onToken` is called before each token is read. Throws a {@link LuaSyntaxError}. */
+export function parse(text: string, chunk: string, onToken?: () => void): FunctionTree {
+  const source = new TokenSource(new Lexer(text, chunk, onToken), parseFunction);
   const { scope } = source;
   const body = parseStatements(source);
   if (source.kind !== "end of text") source.fail("'<eof>' expected");
@@ -46,6 +47,7 @@ function parseFunction(source: TokenSource, isMethod: boolean, line: number): Fu
   const parameters = names.map((name) => source.declare(name));
   const body = parseStatements(source);
   source.expectClosing("end", "function", line);
+  scope.closeBlock();
   source.scope = outer;
   return treeOf(source, scope, parameters, body);
 }

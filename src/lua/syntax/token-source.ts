@@ -3,7 +3,7 @@
  * are told.
  */
 import { FunctionScope } from "./function-scope.ts";
-import { Lexer, type Token, type TokenKind } from "./lexer.ts";
+import type { Lexer, Token, TokenKind } from "./lexer.ts";
 import type { FunctionTree, Target, Variable } from "./tree.ts";
 
 /** How deep statements and expressions may stand within each other. */
@@ -20,8 +20,8 @@ export class TokenSource {
   /** Parses what follows the keyword `function` and its name. Set by the parser of statements. */
   readonly functionBody: (source: TokenSource, isMethod: boolean, line: number) => FunctionTree;
 
-  constructor(text: string, chunk: string, functionBody: TokenSource["functionBody"]) {
-    this.#lexer = new Lexer(text, chunk);
+  constructor(lexer: Lexer, functionBody: TokenSource["functionBody"]) {
+    this.#lexer = lexer;
     this.functionBody = functionBody;
     this.#token = this.#lexer.next();
   }

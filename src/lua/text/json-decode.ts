@@ -1,9 +1,12 @@
 /** JSON as Lua values. Text is UTF-8 in a binary string, as everywhere. */
-import { setRaw } from "../runtime/indexing.ts";
+
+import { createTable, setRaw } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { readNumber } from "../runtime/number-text.ts";
-import { LuaTable, type LuaUserdata, type LuaValue } from "../runtime/value.ts";
+import { numeralSteps, UNWIND_STEPS } from "../runtime/prices.ts";
+import type { LuaTable, LuaUserdata, LuaValue } from "../runtime/value.ts";
 import type { JsonSettings } from "./json-settings.ts";
+import { TextBuilder } from "./text-builder.ts";
 import { utf8 } from "./utf8.ts";
 
 const SPACES = /[ \t\n\r]*/y;
@@ -12,7 +15,6 @@ const PLAIN = /[^"\\\0]*/y;
 const NUMBER = /[+-]?(?:0x[0-9a-f]+|(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:e[+-]?[0-9]+)?|inf(?:inity)?|nan)/iy;
 const STRICT_NUMBER = /-?(?:0|[1-9])(?![0-9x])/iy;
 const HEXADECIMAL = /[0-9a-fA-F]{4}/y;
-const TABLE_BYTES = 96;
 
 const ESCAPES: Readonly<Record<string, string>> = Object.freeze({
   '"': '"',
@@ -112,12 +114,14 @@ export class JsonDecoder {
         `Found too many nested data structures (${depth}) at character ${this.#at}`,
       );
     }
-    this.#interpreter.allocate(TABLE_BYTES);
-    return new LuaTable();
+    // An error would unwind this level.
+    if (depth > 2) this.#interpreter.charge(UNWIND_STEPS);
+    return createTable(this.#interpreter);
   }
 
   #next(): Token {
     this.#interpreter.spend(1);
+    this.#interpreter.charge(12);
     this.#take(SPACES);
     const at = this.#at;
     const letter = this.#text.charAt(at);
@@ -149,20 +153,22 @@ export class JsonDecoder {
     }
     const digits = this.#take(NUMBER);
     if (digits === "") return error(isNumeral ? "invalid number" : "invalid token", at);
+    this.#interpreter.charge(8 + numeralSteps(digits));
     return { kind: "value", what: "T_NUMBER", value: readNumber(digits), at };
   }
 
   #string(start: number): Token {
     this.#at++;
-    let value = "";
+    /** null: there was no escape so far. */
+    let value: TextBuilder | null = null;
     for (;;) {
       const plain = this.#take(PLAIN);
       this.#interpreter.allocate(plain.length);
-      value += plain;
+      value?.add(plain);
       const letter = this.#text.charAt(this.#at);
       if (letter === '"') {
         this.#at++;
-        return { kind: "string", what: "T_STRING", value, at: start };
+        return { kind: "string", what: "T_STRING", value: value?.finish() ?? plain, at: start };
       }
       if (letter !== "\\") return error("unexpected end of string", this.#at);
       const code = this.#text.charAt(this.#at + 1);
@@ -171,7 +177,13 @@ export class JsonDecoder {
         return error(code === "u" ? "invalid unicode escape code" : "invalid escape code", this.#at);
       }
       if (code !== "u") this.#at += 2;
-      value += escaped;
+      if (value === null) {
+        value = new TextBuilder(this.#interpreter);
+        value.add(plain);
+      }
+      this.#interpreter.charge(code === "u" ? 20 : 10);
+      this.#interpreter.chargeBytes(escaped.length);
+      value.add(escaped);
     }
   }
 
@@ -199,6 +211,7 @@ export class JsonDecoder {
     pattern.lastIndex = this.#at;
     const found = pattern.exec(this.#text);
     if (found === null) return "";
+    this.#interpreter.charge((pattern.lastIndex - this.#at) >>> 3);
     this.#at = pattern.lastIndex;
     return found[0];
   }

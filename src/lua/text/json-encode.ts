@@ -1,12 +1,15 @@
 /** Lua values as JSON. */
+
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { general, numberText } from "../runtime/number-text.ts";
+import { FRACTION_STEPS, numberTextSteps, UNWIND_STEPS } from "../runtime/prices.ts";
 import { TableWalk } from "../runtime/table-walk.ts";
 import { LuaTable, LuaUserdata, type LuaValue, typeName } from "../runtime/value.ts";
 import type { JsonSettings } from "./json-settings.ts";
+import { Escaper, TextBuilder } from "./text-builder.ts";
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what has to be escaped.
-const ESCAPED = /[\0-\x1f"\\/\x7f]/g;
+const ESCAPED = /[\0-\x1f"\\/\x7f]/;
 const SHORT: Readonly<Record<string, string>> = Object.freeze({
   "\b": "\\b",
   "\t": "\\t",
@@ -18,29 +21,38 @@ const SHORT: Readonly<Record<string, string>> = Object.freeze({
   "/": "\\/",
 });
 
+const ESCAPER = new Escaper(
+  ESCAPED,
+  (letter) => SHORT[letter] ?? `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`,
+);
+
 export class JsonEncoder {
   readonly #interpreter: Interpreter;
   readonly #settings: JsonSettings;
-  readonly #parts: string[] = [];
+  readonly #result: TextBuilder;
+  /** The deepest table so far. An error would unwind that many levels. */
+  #deepest = 0;
 
   constructor(interpreter: Interpreter, settings: JsonSettings) {
     this.#interpreter = interpreter;
     this.#settings = settings;
+    this.#result = new TextBuilder(interpreter);
   }
 
   encode(value: LuaValue): string {
     this.#value(value, 0);
-    return this.#parts.join("");
+    return this.#result.finish();
   }
 
   #put(text: string): void {
     this.#interpreter.allocate(text.length + 8);
-    this.#parts.push(text);
+    this.#interpreter.charge(4);
+    this.#result.add(text);
   }
 
   #value(value: LuaValue, depth: number): void {
     this.#interpreter.spend(1);
-    if (typeof value === "string") this.#put(quote(value));
+    if (typeof value === "string") this.#put(this.#quote(value));
     else if (typeof value === "number") this.#put(this.#number(value));
     else if (typeof value === "boolean") this.#put(value ? "true" : "false");
     else if (value === undefined || value instanceof LuaUserdata) this.#put("null");
@@ -49,6 +61,8 @@ export class JsonEncoder {
   }
 
   #table(table: LuaTable, depth: number): void {
+    this.#interpreter.charge(depth > this.#deepest && depth > 4 ? 2 * UNWIND_STEPS : 8);
+    this.#deepest = Math.max(this.#deepest, depth);
     this.#interpreter.checkDepth(depth);
     if (depth > this.#settings.encodeDepthMax) {
       throw this.#interpreter.error(`Cannot serialise, excessive nesting (${depth})`);
@@ -71,7 +85,7 @@ export class JsonEncoder {
     const walk = new TableWalk(table);
     while (walk.advance()) {
       const { key, value } = walk;
-      if (typeof key === "string") this.#put(`${separator}${quote(key)}:`);
+      if (typeof key === "string") this.#put(`${separator}${this.#quote(key)}:`);
       else if (typeof key === "number") this.#put(`${separator}"${this.#number(key)}":`);
       else throw this.#refused(key, "table key must be a number or string");
       separator = ",";
@@ -89,6 +103,7 @@ export class JsonEncoder {
     const walk = new TableWalk(table);
     while (walk.advance()) {
       const { key } = walk;
+      this.#interpreter.charge(1);
       if (typeof key !== "number" || !Number.isInteger(key) || key < 1) return -1;
       last = Math.max(last, key);
       count++;
@@ -106,14 +121,15 @@ export class JsonEncoder {
       if (encodesInvalid === "null") return "null";
       return Number.isNaN(value) ? "nan" : numberText(value);
     }
+    this.#interpreter.charge(digits === 14 ? numberTextSteps(value) : FRACTION_STEPS);
     return digits === 14 ? numberText(value) : general(value, digits, false);
+  }
+
+  #quote(text: string): string {
+    return `"${ESCAPER.escape(this.#interpreter, text)}"`;
   }
 
   #refused(value: LuaValue, reason: string): Error | object {
     return this.#interpreter.error(`Cannot serialise ${typeName(value)}: ${reason}`);
   }
-}
-
-function quote(text: string): string {
-  return `"${text.replace(ESCAPED, (letter) => SHORT[letter] ?? `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`)}"`;
 }

@@ -1,10 +1,10 @@
 /** MessagePack as Lua values. */
-import { setRaw } from "../runtime/indexing.ts";
-import type { Interpreter } from "../runtime/interpreter.ts";
-import { LuaTable, type LuaValue } from "../runtime/value.ts";
-import { readFloat, readInteger } from "./numbers-as-bytes.ts";
 
-const TABLE_BYTES = 96;
+import { createTable, setRaw } from "../runtime/indexing.ts";
+import type { Interpreter } from "../runtime/interpreter.ts";
+import { UNWIND_STEPS } from "../runtime/prices.ts";
+import type { LuaTable, LuaValue } from "../runtime/value.ts";
+import { readFloat, readInteger } from "./numbers-as-bytes.ts";
 
 export class MessagePackDecoder {
   readonly #interpreter: Interpreter;
@@ -74,6 +74,7 @@ export class MessagePackDecoder {
   }
 
   #integer(size: number, hasSign: boolean): number {
+    this.#interpreter.charge(2 + 8 * size);
     return readInteger(this.#bytes, this.#take(size), size, false, hasSign);
   }
 
@@ -104,7 +105,8 @@ export class MessagePackDecoder {
 
   #open(depth: number): LuaTable {
     this.#interpreter.checkDepth(depth);
-    this.#interpreter.allocate(TABLE_BYTES);
-    return new LuaTable();
+    // An error would unwind this level.
+    if (depth > 1) this.#interpreter.charge(UNWIND_STEPS);
+    return createTable(this.#interpreter);
   }
 }

@@ -1,28 +1,32 @@
 /** Lua values as MessagePack, without its newer types: text and bytes are both "raw". */
+
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { TableWalk } from "../runtime/table-walk.ts";
 import { LuaTable, type LuaValue } from "../runtime/value.ts";
 import { floatBytes, integerBytes } from "./numbers-as-bytes.ts";
+import { TextBuilder } from "./text-builder.ts";
 
 /** A table within this many others is written as nil. */
 const NESTING_MAX = 16;
 
 export class MessagePackEncoder {
   readonly #interpreter: Interpreter;
-  readonly #parts: string[] = [];
+  readonly #result: TextBuilder;
 
   constructor(interpreter: Interpreter) {
     this.#interpreter = interpreter;
+    this.#result = new TextBuilder(interpreter);
   }
 
   encode(values: readonly LuaValue[]): string {
     for (const value of values) this.#value(value, 0);
-    return this.#parts.join("");
+    return this.#result.finish();
   }
 
   #put(bytes: string): void {
     this.#interpreter.allocate(bytes.length + 8);
-    this.#parts.push(bytes);
+    this.#interpreter.charge(4);
+    this.#result.add(bytes);
   }
 
   #value(value: LuaValue, level: number): void {
@@ -31,7 +35,7 @@ export class MessagePackEncoder {
       if (value.length > 31 && value.length <= 0xff) this.#put(`\xd9${String.fromCharCode(value.length)}`);
       else this.#head(value.length, 0xa0, 31, 0xda);
       this.#put(value);
-    } else if (typeof value === "number") this.#put(numberBytes(value));
+    } else if (typeof value === "number") this.#put(numberBytes(this.#interpreter, value));
     else if (typeof value === "boolean") this.#put(value ? "\xc3" : "\xc2");
     else if (value instanceof LuaTable && level < NESTING_MAX) this.#table(value, level + 1);
     else this.#put("\xc0");
@@ -39,6 +43,7 @@ export class MessagePackEncoder {
 
   #table(table: LuaTable, level: number): void {
     this.#interpreter.spend(table.length >>> 3);
+    this.#interpreter.charge(4 + table.length + (table.fields?.size ?? 0));
     const { count, isList } = measure(table);
     this.#interpreter.spend(count >>> 2);
     this.#head(count, isList ? 0x90 : 0x80, 15, isList ? 0xdc : 0xde);
@@ -76,10 +81,13 @@ function measure(table: LuaTable): { readonly count: number; readonly isList: bo
   return { count, isList: isList && last === count };
 }
 
-function numberBytes(value: number): string {
+function numberBytes(interpreter: Interpreter, value: number): string {
+  if (!(Number.isInteger(value) && value >= -32 && value <= 127)) interpreter.charge(48);
   if (!Number.isInteger(value) || Math.abs(value) >= 2 ** 63) {
     const isShort = Math.fround(value) === value;
-    return isShort ? `\xca${floatBytes(value, 4, false)}` : `\xcb${floatBytes(value, 8, false)}`;
+    return isShort
+      ? `\xca${floatBytes(interpreter, value, 4, false)}`
+      : `\xcb${floatBytes(interpreter, value, 8, false)}`;
   }
   if (value >= 0) {
     if (value <= 127) return String.fromCharCode(value);

@@ -1,4 +1,5 @@
 /** Numbers as bytes in binary strings, and back. */
+import type { Interpreter } from "../runtime/interpreter.ts";
 
 const view = new DataView(new ArrayBuffer(8));
 
@@ -31,8 +32,17 @@ export function readInteger(
 }
 
 /** `size`: 4 or 8. */
-export function floatBytes(value: number, size: number, littleEndian: boolean): string {
-  if (size === 4) view.setFloat32(0, value, littleEndian);
+export function floatBytes(
+  { isMetered }: Interpreter,
+  value: number,
+  size: number,
+  littleEndian: boolean,
+): string {
+  if (isMetered && Number.isNaN(value)) {
+    // The sign and payload of a NaN depend on the processor and on whether V8 has optimized the code.
+    if (size === 4) view.setUint32(0, 0xffc0_0000, littleEndian);
+    else view.setBigUint64(0, 0xfff8_0000_0000_0000n, littleEndian);
+  } else if (size === 4) view.setFloat32(0, value, littleEndian);
   else view.setFloat64(0, value, littleEndian);
   let bytes = "";
   for (let at = 0; at < size; at++) bytes += String.fromCharCode(view.getUint8(at));

@@ -1,7 +1,9 @@
 /**
  * Finds a pattern in a text, by trying and stepping back. Each try takes a step of the script, because some patterns need a great many.
  */
+
 import type { Interpreter } from "../runtime/interpreter.ts";
+import { UNWIND_STEPS } from "../runtime/prices.ts";
 import type { LuaValue } from "../runtime/value.ts";
 import { type Fail, itemEnd, itemMatches, setMatches } from "./pattern-class.ts";
 
@@ -29,13 +31,19 @@ export class PatternMatch {
     this.#interpreter = interpreter;
     this.#text = text;
     this.#pattern = pattern;
-    this.#fail = (message) => interpreter.error(message);
+    this.#fail = (message) => {
+      // The end of a set may have been searched for in vain, and nested matches are unwound.
+      interpreter.charge((pattern.length >>> 1) + this.#waiting * UNWIND_STEPS);
+      return interpreter.error(message);
+    };
   }
 
   /** Where a match ends that begins at `from`; -1: there is none. */
   run(from: number, patternFrom: number): number {
-    this.#starts = [];
-    this.#lengths = [];
+    if (this.#starts.length !== 0) {
+      this.#starts = [];
+      this.#lengths = [];
+    }
     this.#waiting = 0;
     return this.#match(from, patternFrom);
   }
@@ -64,11 +72,15 @@ export class PatternMatch {
   /** All captures, or the whole match. */
   captures(start: number, end: number): LuaValue[] {
     const count = Math.max(1, this.#starts.length);
-    return Array.from({ length: count }, (_, index) => this.capture(index, start, end));
+    this.#interpreter.charge(2 + 3 * count);
+    const values = [this.capture(0, start, end)];
+    for (let index = 1; index < count; index++) values.push(this.capture(index, start, end));
+    return values;
   }
 
   #match(textFrom: number, patternFrom: number): number {
     if (++this.#waiting > WAITING_MAX) throw this.#fail("pattern too complex");
+    this.#interpreter.charge(2);
     const end = this.#follow(textFrom, patternFrom);
     this.#waiting--;
     return end;
@@ -121,6 +133,7 @@ export class PatternMatch {
   /** A set is gone through for every character that is compared with it. */
   #readItem(item: number, end: number): void {
     if (end - item > 16) this.#interpreter.spend((end - item) >>> 3);
+    if (end - item > 2) this.#interpreter.charge((end - item) >>> 1);
   }
 
   #isAt(at: number, item: number, end: number): boolean {
@@ -130,7 +143,10 @@ export class PatternMatch {
 
   #most(from: number, item: number, end: number, least: number): number {
     let count = 0;
-    while (this.#isAt(from + count, item, end)) count++;
+    while (this.#isAt(from + count, item, end)) {
+      this.#interpreter.charge(1);
+      count++;
+    }
     this.#interpreter.spend(count >>> 2);
     for (; count >= least; count--) {
       const rest = this.#match(from + count, end + 1);
@@ -149,18 +165,19 @@ export class PatternMatch {
 
   #open(at: number, item: number, isPosition: boolean): number {
     if (this.#starts.length >= CAPTURES_MAX) throw this.#fail("too many captures");
+    this.#interpreter.charge(6);
     this.#starts.push(at);
     this.#lengths.push(isPosition ? IS_POSITION : IS_OPEN);
-    const { length } = this.#starts;
     const end = this.#match(at, isPosition ? item + 2 : item + 1);
     if (end < 0) {
-      this.#starts.length = length - 1;
-      this.#lengths.length = length - 1;
+      this.#starts.pop();
+      this.#lengths.pop();
     }
     return end;
   }
 
   #close(at: number, item: number): number {
+    this.#interpreter.charge(2);
     const index = this.#lengths.lastIndexOf(IS_OPEN);
     if (index < 0) throw this.#fail("invalid pattern capture");
     this.#lengths[index] = at - (this.#starts[index] as number);
@@ -205,6 +222,7 @@ export class PatternMatch {
     if (length === undefined || length === IS_OPEN) throw this.#fail("invalid capture index");
     const start = this.#starts[index] as number;
     this.#interpreter.spend(Math.max(0, length) >>> 3);
+    this.#interpreter.charge(2 + (Math.max(0, length) >>> 3));
     return this.#text.startsWith(this.#text.slice(start, start + length), at) ? at + length : -1;
   }
 }

@@ -1,0 +1,32 @@
+/** Compiled scripts that are kept, the oldest first. The others are compiled again, which changes nothing but the time it takes. */
+
+/** Heap of one node of compiled code, and of one character of the source, which constants and error messages keep alive. */
+const NODE_BYTES = 300;
+const CHARACTER_BYTES = 2;
+const BYTES_MAX = 32 * 1024 * 1024;
+
+export class CompiledCache<Compiled> {
+  readonly #countMax: number;
+  readonly #entries = new Map<string, { readonly compiled: Compiled; readonly bytes: number }>();
+  #bytes = 0;
+
+  constructor(countMax: number) {
+    this.#countMax = countMax;
+  }
+
+  get(key: string): Compiled | undefined {
+    return this.#entries.get(key)?.compiled;
+  }
+
+  /** `key` is new. The newest entry stays even if it exceeds the budget alone. */
+  add(key: string, compiled: Compiled, source: string, nodes: number): void {
+    const bytes = nodes * NODE_BYTES + source.length * CHARACTER_BYTES;
+    this.#bytes += bytes;
+    for (const [oldest, entry] of this.#entries) {
+      if (this.#entries.size < this.#countMax && this.#bytes <= BYTES_MAX) break;
+      this.#entries.delete(oldest);
+      this.#bytes -= entry.bytes;
+    }
+    this.#entries.set(key, { compiled, bytes });
+  }
+}

@@ -13,7 +13,7 @@ import type { Native } from "./library.ts";
 
 /** Of the first line of a text, where it stands for a name. */
 const NAME_LENGTH_MAX = 43;
-/** Leaves the compiler 50 levels in the deepest call. */
+/** Leaves the compiler 50 levels and the parser 10 in the deepest call. */
 const OUTER_LEVELS_MAX = 950;
 
 export const loading: Readonly<Record<string, Native>> = Object.freeze({
@@ -49,12 +49,16 @@ function load(interpreter: Interpreter, text: string, name: string): LuaResults 
   };
   interpreter.chargeBytes(TOKEN_BYTES);
   try {
-    // The compiler recurses on top of the running calls. One of its levels takes the stack of about three of theirs.
+    // The parser and the compiler recurse on top of the running calls, so they may go less deep.
     const outerLevels = Math.min(
       OUTER_LEVELS_MAX,
       Math.floor(interpreter.frame.depth / 3) + interpreter.nativeDepth,
     );
-    const code = compileFunction(interpreter, parse(text, displayed(name), onToken), outerLevels);
+    const code = compileFunction(
+      interpreter,
+      parse(text, displayed(name), onToken, Math.floor(outerLevels / 5)),
+      outerLevels,
+    );
     return new Closure(code, [], interpreter);
   } catch (error) {
     if (!(error instanceof LuaSyntaxError)) throw error;

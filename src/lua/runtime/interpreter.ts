@@ -16,9 +16,9 @@ import { LuaFunction, type LuaResults, LuaTable, type LuaValue, NOTHING, typeNam
  */
 export const DEPTH_MAX = 2_400;
 
-/** Library functions that were called by a library or a metamethod and are still running, as in `pcall(pcall, pcall, ...)`. */
-const NATIVE_DEPTH_MAX = 100;
-/** Release 0.2.0 allowed one in each call of a recursion. */
+/** Calls by a library, a metamethod or a `for` that are running within each other. Lua has the same limit. */
+const NATIVE_DEPTH_MAX = 200;
+/** Without the meter only library functions count, as in `pcall(pcall, ...)`. Release 0.2.0 allowed one in each call of a recursion. */
 const UNMETERED_NATIVE_DEPTH_MAX = 400;
 
 /** Characters that are read as quickly as none, since cluster version 3 and before. */
@@ -194,7 +194,7 @@ export class Interpreter implements TailCall {
     if (bytes > this.bytes) this.allocate(bytes);
   }
 
-  /** A library is about to go `levels` deep by itself. */
+  /** A codec is about to go `levels` deep. It keeps its own stack. */
   checkDepth(levels: number): void {
     if (this.frame.depth + levels > DEPTH_MAX) throw this.error("stack overflow");
   }
@@ -213,11 +213,9 @@ export class Interpreter implements TailCall {
     this.line = line;
     this.charge(2 + (args.length >>> 2));
     if (target !== callee) args.unshift(callee);
-    const { nativeDepth } = this;
-    if (
-      !(target instanceof Closure) &&
-      ++this.nativeDepth > (this.isMetered ? NATIVE_DEPTH_MAX : UNMETERED_NATIVE_DEPTH_MAX)
-    )
+    const { nativeDepth, isMetered } = this;
+    if (isMetered || !(target instanceof Closure)) this.nativeDepth++;
+    if (this.nativeDepth > (isMetered ? NATIVE_DEPTH_MAX : UNMETERED_NATIVE_DEPTH_MAX))
       throw this.error("stack overflow");
     const results = target.invoke(args);
     this.nativeDepth = nativeDepth;

@@ -11,8 +11,8 @@ import type { Branch, Expression, FunctionTree, Statement, Target, Variable } fr
 const BLOCK_ENDS: ReadonlySet<string> = new Set(["end", "else", "elseif", "until", "end of text"]);
 
 /** Parses a whole script; `chunk` names it in errors, and `onToken` is called before each token is read. Throws a {@link LuaSyntaxError}. */
-export function parse(text: string, chunk: string, onToken?: () => void): FunctionTree {
-  const source = new TokenSource(new Lexer(text, chunk, onToken), parseFunction);
+export function parse(text: string, chunk: string, onToken?: () => void, outerLevels = 0): FunctionTree {
+  const source = new TokenSource(new Lexer(text, chunk, onToken), parseFunction, outerLevels);
   const { scope } = source;
   const body = parseStatements(source);
   if (source.kind !== "end of text") source.fail("'<eof>' expected");

@@ -13,14 +13,15 @@ export class TokenSource {
   readonly #lexer: Lexer;
   #token: Token;
   #ahead: Token | null = null;
-  #levels = 0;
+  #levels: number;
   /** Line of the token taken last. */
   lastLine = 1;
   scope = new FunctionScope(null, true, 0);
   /** Parses what follows the keyword `function` and its name. Set by the parser of statements. */
   readonly functionBody: (source: TokenSource, isMethod: boolean, line: number) => FunctionTree;
 
-  constructor(lexer: Lexer, functionBody: TokenSource["functionBody"]) {
+  constructor(lexer: Lexer, functionBody: TokenSource["functionBody"], outerLevels: number) {
+    this.#levels = outerLevels;
     this.#lexer = lexer;
     this.functionBody = functionBody;
     this.#token = this.#lexer.next();

@@ -3,7 +3,7 @@
 import { createTable, setRaw } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { readNumber } from "../runtime/number-text.ts";
-import { numeralSteps, UNWIND_STEPS } from "../runtime/prices.ts";
+import { numeralSteps } from "../runtime/prices.ts";
 import type { LuaTable, LuaUserdata, LuaValue } from "../runtime/value.ts";
 import type { JsonSettings } from "./json-settings.ts";
 import { TextBuilder } from "./text-builder.ts";
@@ -35,6 +35,13 @@ interface Token {
   readonly at: number;
 }
 
+/** A list or object that is being read, and the key of its next value. */
+interface OpenTable {
+  readonly table: LuaTable;
+  readonly isList: boolean;
+  key: LuaValue;
+}
+
 const SYMBOLS: Readonly<Record<string, string>> = Object.freeze({
   "{": "T_OBJ_BEGIN",
   "}": "T_OBJ_END",
@@ -64,47 +71,59 @@ export class JsonDecoder {
     if (this.#text.length >= 2 && (this.#text.charAt(0) === "\0" || this.#text.charAt(1) === "\0")) {
       throw this.#interpreter.error("JSON parser does not support UTF-16 or UTF-32");
     }
-    const value = this.#value(this.#next(), 0);
+    const value = this.#value();
     const end = this.#next();
     if (end.what !== "T_END") throw this.#unexpected("the end", end);
     return value;
   }
 
-  #value(token: Token, depth: number): LuaValue {
-    if (token.kind === "value" || token.kind === "string") return token.value;
-    if (token.what === "T_OBJ_BEGIN") return this.#object(depth + 1);
-    if (token.what === "T_ARR_BEGIN") return this.#list(depth + 1);
-    throw this.#unexpected("value", token);
-  }
-
-  #object(depth: number): LuaTable {
-    const table = this.#open(depth);
+  #value(): LuaValue {
+    const stack: OpenTable[] = [];
     let token = this.#next();
-    if (token.what === "T_OBJ_END") return table;
     for (;;) {
-      if (token.kind !== "string") throw this.#unexpected("object key string", token);
-      const key = token.value;
-      const colon = this.#next();
-      if (colon.what !== "T_COLON") throw this.#unexpected("colon", colon);
-      setRaw(this.#interpreter, table, key, this.#value(this.#next(), depth));
-      token = this.#next();
-      if (token.what === "T_OBJ_END") return table;
-      if (token.what !== "T_COMMA") throw this.#unexpected("comma or object end", token);
-      token = this.#next();
+      let { value } = token;
+      if (token.kind !== "value" && token.kind !== "string") {
+        const isList = token.what === "T_ARR_BEGIN";
+        if (!isList && token.what !== "T_OBJ_BEGIN") throw this.#unexpected("value", token);
+        const table = this.#open(stack.length + 1);
+        token = this.#next();
+        if (token.what !== (isList ? "T_ARR_END" : "T_OBJ_END")) {
+          const open = { table, isList, key: 0 };
+          stack.push(open);
+          token = this.#beginMember(open, token);
+          continue;
+        }
+        value = table;
+      }
+      // The value is complete, and so is each table that ends with it.
+      for (;;) {
+        const open = stack.at(-1);
+        if (open === undefined) return value;
+        setRaw(this.#interpreter, open.table, open.key, value);
+        token = this.#next();
+        if (token.what === "T_COMMA") {
+          token = this.#beginMember(open, this.#next());
+          break;
+        }
+        if (token.what !== (open.isList ? "T_ARR_END" : "T_OBJ_END"))
+          throw this.#unexpected(open.isList ? "comma or array end" : "comma or object end", token);
+        value = open.table;
+        stack.pop();
+      }
     }
   }
 
-  #list(depth: number): LuaTable {
-    const table = this.#open(depth);
-    let token = this.#next();
-    if (token.what === "T_ARR_END") return table;
-    for (let at = 1; ; at++) {
-      setRaw(this.#interpreter, table, at, this.#value(token, depth));
-      token = this.#next();
-      if (token.what === "T_ARR_END") return table;
-      if (token.what !== "T_COMMA") throw this.#unexpected("comma or array end", token);
-      token = this.#next();
+  /** Sets the key of the member that begins with `token`, and returns the first token of its value. */
+  #beginMember(open: OpenTable, token: Token): Token {
+    if (open.isList) {
+      open.key = (open.key as number) + 1;
+      return token;
     }
+    if (token.kind !== "string") throw this.#unexpected("object key string", token);
+    open.key = token.value;
+    const colon = this.#next();
+    if (colon.what !== "T_COLON") throw this.#unexpected("colon", colon);
+    return this.#next();
   }
 
   #open(depth: number): LuaTable {
@@ -114,8 +133,6 @@ export class JsonDecoder {
         `Found too many nested data structures (${depth}) at character ${this.#at}`,
       );
     }
-    // An error would unwind this level.
-    if (depth > 2) this.#interpreter.charge(UNWIND_STEPS);
     return createTable(this.#interpreter);
   }
 

@@ -2,7 +2,7 @@
 
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { general, numberText } from "../runtime/number-text.ts";
-import { FRACTION_STEPS, numberTextSteps, UNWIND_STEPS } from "../runtime/prices.ts";
+import { FRACTION_STEPS, numberTextSteps } from "../runtime/prices.ts";
 import { TableWalk } from "../runtime/table-walk.ts";
 import { LuaTable, LuaUserdata, type LuaValue, typeName } from "../runtime/value.ts";
 import type { JsonSettings } from "./json-settings.ts";
@@ -26,12 +26,20 @@ const ESCAPER = new Escaper(
   (letter) => SHORT[letter] ?? `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`,
 );
 
+interface OpenTable {
+  readonly table: LuaTable;
+  /** null: the table is a list of `length` values. */
+  readonly walk: TableWalk | null;
+  readonly length: number;
+  written: number;
+}
+
 export class JsonEncoder {
   readonly #interpreter: Interpreter;
   readonly #settings: JsonSettings;
   readonly #result: TextBuilder;
-  /** The deepest table so far. An error would unwind that many levels. */
-  #deepest = 0;
+  /** The tables that are being written, the innermost last. */
+  readonly #open: OpenTable[] = [];
 
   constructor(interpreter: Interpreter, settings: JsonSettings) {
     this.#interpreter = interpreter;
@@ -40,7 +48,11 @@ export class JsonEncoder {
   }
 
   encode(value: LuaValue): string {
-    this.#value(value, 0);
+    this.#value(value);
+    for (let open = this.#open.at(-1); open !== undefined; open = this.#open.at(-1)) {
+      if (open.walk === null) this.#continueList(open);
+      else this.#continueObject(open, open.walk);
+    }
     return this.#result.finish();
   }
 
@@ -50,48 +62,52 @@ export class JsonEncoder {
     this.#result.add(text);
   }
 
-  #value(value: LuaValue, depth: number): void {
+  #value(value: LuaValue): void {
     this.#interpreter.spend(1);
     if (typeof value === "string") this.#put(this.#quote(value));
     else if (typeof value === "number") this.#put(this.#number(value));
     else if (typeof value === "boolean") this.#put(value ? "true" : "false");
     else if (value === undefined || value instanceof LuaUserdata) this.#put("null");
-    else if (value instanceof LuaTable) this.#table(value, depth + 1);
+    else if (value instanceof LuaTable) this.#begin(value);
     else throw this.#refused(value, "type not supported");
   }
 
-  #table(table: LuaTable, depth: number): void {
-    this.#interpreter.charge(depth > this.#deepest && depth > 4 ? 2 * UNWIND_STEPS : 8);
-    this.#deepest = Math.max(this.#deepest, depth);
+  #begin(table: LuaTable): void {
+    const depth = this.#open.length + 1;
+    this.#interpreter.charge(8);
     this.#interpreter.checkDepth(depth);
     if (depth > this.#settings.encodeDepthMax) {
       throw this.#interpreter.error(`Cannot serialise, excessive nesting (${depth})`);
     }
     const length = this.#listLength(table);
-    if (length > 0) this.#list(table, length, depth);
-    else this.#object(table, depth);
+    this.#open.push({ table, walk: length > 0 ? null : new TableWalk(table), length, written: 0 });
   }
 
-  #list(table: LuaTable, length: number, depth: number): void {
-    for (let at = 1; at <= length; at++) {
-      this.#put(at === 1 ? "[" : ",");
-      this.#value(table.get(at), depth);
+  #continueList(open: OpenTable): void {
+    if (open.written === open.length) {
+      this.#end("]");
+      return;
     }
-    this.#put("]");
+    this.#put(open.written === 0 ? "[" : ",");
+    this.#value(open.table.get(++open.written));
   }
 
-  #object(table: LuaTable, depth: number): void {
-    let separator = "{";
-    const walk = new TableWalk(table);
-    while (walk.advance()) {
-      const { key, value } = walk;
-      if (typeof key === "string") this.#put(`${separator}${this.#quote(key)}:`);
-      else if (typeof key === "number") this.#put(`${separator}"${this.#number(key)}":`);
-      else throw this.#refused(key, "table key must be a number or string");
-      separator = ",";
-      this.#value(value, depth);
+  #continueObject(open: OpenTable, walk: TableWalk): void {
+    if (!walk.advance()) {
+      this.#end(open.written === 0 ? "{}" : "}");
+      return;
     }
-    this.#put(separator === "{" ? "{}" : "}");
+    const { key, value } = walk;
+    const separator = open.written++ === 0 ? "{" : ",";
+    if (typeof key === "string") this.#put(`${separator}${this.#quote(key)}:`);
+    else if (typeof key === "number") this.#put(`${separator}"${this.#number(key)}":`);
+    else throw this.#refused(key, "table key must be a number or string");
+    this.#value(value);
+  }
+
+  #end(text: string): void {
+    this.#put(text);
+    this.#open.pop();
   }
 
   /** Places of a table that is a list; -1: it is an object. */

@@ -2,13 +2,22 @@
 
 import { createTable, setRaw } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
-import { UNWIND_STEPS } from "../runtime/prices.ts";
 import type { LuaTable, LuaValue } from "../runtime/value.ts";
 import { readFloat, readInteger } from "./numbers-as-bytes.ts";
+
+/** A list or map of which `read` of `size` keys and values are known. */
+interface OpenTable {
+  readonly table: LuaTable;
+  readonly isList: boolean;
+  readonly size: number;
+  read: number;
+  key: LuaValue;
+}
 
 export class MessagePackDecoder {
   readonly #interpreter: Interpreter;
   readonly #bytes: string;
+  readonly #open: OpenTable[] = [];
   at: number;
 
   constructor(interpreter: Interpreter, bytes: string, at: number) {
@@ -21,13 +30,32 @@ export class MessagePackDecoder {
     return this.at >= this.#bytes.length;
   }
 
-  next(depth = 0): LuaValue {
+  next(): LuaValue {
+    const stack = this.#open;
+    for (;;) {
+      let value = this.#item();
+      let open = stack.at(-1);
+      if (open !== undefined && open.table === value) continue;
+      for (; open !== undefined; open = stack.at(-1)) {
+        open.read++;
+        if (!open.isList && open.read % 2 === 1) open.key = value;
+        else setRaw(this.#interpreter, open.table, open.isList ? open.read : open.key, value);
+        if (open.read < open.size) break;
+        value = open.table;
+        stack.pop();
+      }
+      if (open === undefined) return value;
+    }
+  }
+
+  /** Reads a simple value, or the head of a table. A table with members is left open. */
+  #item(): LuaValue {
     this.#interpreter.spend(1);
     const type = this.#integer(1, false);
     if (type <= 0x7f) return type;
     if (type >= 0xe0) return type - 256;
-    if (type <= 0x8f) return this.#map(type & 15, depth);
-    if (type <= 0x9f) return this.#list(type & 15, depth);
+    if (type <= 0x8f) return this.#map(type & 15);
+    if (type <= 0x9f) return this.#list(type & 15);
     if (type <= 0xbf) return this.#text(type & 31);
     switch (type) {
       case 0xc0:
@@ -56,10 +84,10 @@ export class MessagePackDecoder {
         return this.#text(this.#integer(2 ** (type - 0xd9), false));
       case 0xdc:
       case 0xdd:
-        return this.#list(this.#integer(type === 0xdc ? 2 : 4, false), depth);
+        return this.#list(this.#integer(type === 0xdc ? 2 : 4, false));
       case 0xde:
       case 0xdf:
-        return this.#map(this.#integer(type === 0xde ? 2 : 4, false), depth);
+        return this.#map(this.#integer(type === 0xde ? 2 : 4, false));
       default:
         throw this.#interpreter.error("Bad data format in input.");
     }
@@ -88,25 +116,18 @@ export class MessagePackDecoder {
     return this.#bytes.slice(start, start + length);
   }
 
-  #list(length: number, depth: number): LuaTable {
-    const table = this.#open(depth);
-    for (let at = 1; at <= length; at++) setRaw(this.#interpreter, table, at, this.next(depth + 1));
-    return table;
+  #list(length: number): LuaTable {
+    return this.#begin(true, length);
   }
 
-  #map(length: number, depth: number): LuaTable {
-    const table = this.#open(depth);
-    for (let at = 0; at < length; at++) {
-      const key = this.next(depth + 1);
-      setRaw(this.#interpreter, table, key, this.next(depth + 1));
-    }
-    return table;
+  #map(length: number): LuaTable {
+    return this.#begin(false, 2 * length);
   }
 
-  #open(depth: number): LuaTable {
-    this.#interpreter.checkDepth(depth);
-    // An error would unwind this level.
-    if (depth > 1) this.#interpreter.charge(UNWIND_STEPS);
-    return createTable(this.#interpreter);
+  #begin(isList: boolean, size: number): LuaTable {
+    this.#interpreter.checkDepth(this.#open.length);
+    const table = createTable(this.#interpreter);
+    if (size > 0) this.#open.push({ table, isList, size, read: 0, key: undefined });
+    return table;
   }
 }

@@ -10,8 +10,11 @@ import { readCommandLine } from "./operator/command-line.ts";
 import { Credentials } from "./operator/credentials.ts";
 import { httpAddresses } from "./operator/http-addresses.ts";
 import { coloursFor } from "./terminal/colours.ts";
+import { escapeOutput } from "./terminal/escaping.ts";
 import { UsageError } from "./usage-error.ts";
 
+escapeOutput(process.stdout);
+escapeOutput(process.stderr);
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   // Whoever reads has heard enough: `crema sim run --seed 1 --trace | head`.
   if (error.code !== "EPIPE") lastWords(`crema: ${outputFailure(error) ?? error.message}\n`);
@@ -37,6 +40,7 @@ async function main(argv: readonly string[]): Promise<number> {
     cluster: new ClusterHttp(
       httpAddresses(given.flags.http, process.env.CREMA_HTTP),
       new Credentials(given.flags.user, process.env),
+      given.flags.json === undefined ? "escaped" : "exact",
     ),
     colours: coloursFor(process.stdout),
     stdout: process.stdout,

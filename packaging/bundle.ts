@@ -6,6 +6,7 @@ import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 
 import { dirname, join, relative } from "node:path";
 import { type BuildOptions, build, type InputOptions, type OutputOptions, type Plugin } from "rolldown";
 import { buildDatabase, DATABASE, isInside, licences } from "./packages-inside.ts";
+import { earlyTimers, inlineLz4, PORTABLE_GLOBALS } from "./portable.ts";
 
 const PROGRAMS = {
   "crema-node": "cli/crema-node.ts",
@@ -29,6 +30,7 @@ const LIBRARY = {
 
 const INPUT: InputOptions = {
   platform: "node",
+  transform: PORTABLE_GLOBALS,
   // No module does anything but offer what it exports, so a program loads only what it uses.
   treeshake: { moduleSideEffects: false },
   external: (id) => !id.startsWith(".") && !id.startsWith("/") && !isInside(id),
@@ -45,13 +47,25 @@ const PACKAGE: BuildOptions[] = [
     ...INPUT,
     input: { ...LIBRARY, ...PROGRAMS },
     output: { ...OUTPUT, dir: "lib", format: "esm", paths: { [DATABASE]: "./level/index.js" } },
-    plugins: [declarations("lib", "module"), licences("lib")],
+    plugins: [
+      earlyTimers(Object.values(LIBRARY)),
+      inlineLz4(),
+      declarations("lib", "module"),
+      licences("lib"),
+    ],
   },
   {
     ...INPUT,
     input: LIBRARY,
-    output: { ...OUTPUT, dir: "lib/cjs", format: "cjs", paths: { [DATABASE]: "../level/index.js" } },
-    plugins: [declarations("lib/cjs", "commonjs")],
+    // Jest has no `import()`.
+    output: {
+      ...OUTPUT,
+      dir: "lib/cjs",
+      format: "cjs",
+      dynamicImportInCjs: false,
+      paths: { [DATABASE]: "../level/index.js" },
+    },
+    plugins: [earlyTimers(Object.values(LIBRARY)), inlineLz4(), declarations("lib/cjs", "commonjs")],
   },
   // The dashboard, for browsers.
   {

@@ -1,18 +1,23 @@
 /**
  * Packages whose code goes into this one, because they ask to run a script when they are installed: package managers refuse that, and warn
  * about it. Nothing is lost without the scripts: they look whether a binary has to be compiled, and those that nearly everybody needs come with
- * the package.
+ * the package. LZ4 is inside as well, because it reads a file beside its code.
  */
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { build, type Plugin } from "rolldown";
 
 /** LevelDB. It stands in a folder of its own, for it looks for its binaries beside its code, and only nodes with a disk load it. */
 export const DATABASE = "level";
 const DATABASE_BINARIES = "node_modules/classic-level";
+/** What is compiled into those binaries. */
+const DATABASE_LICENCES = {
+  LevelDB: "deps/leveldb/leveldb-1.20/LICENSE",
+  Snappy: "deps/snappy/snappy/COPYING",
+};
 
 /** Whether the module `id` becomes part of the files that import it. */
-export const isInside = (id: string): boolean => /^msgpackr(\/|$)/.test(id);
+export const isInside = (id: string): boolean => /^(msgpackr|lz4-wasm-nodejs)(\/|$)/.test(id);
 
 /** Writes LevelDB into `folder`: its code as one file, and its binaries for every platform. */
 export async function buildDatabase(folder: string): Promise<void> {
@@ -23,6 +28,11 @@ export async function buildDatabase(folder: string): Promise<void> {
     plugins: [licences(folder)],
   });
   cpSync(join(DATABASE_BINARIES, "prebuilds"), join(folder, "prebuilds"), { recursive: true });
+  for (const [name, file] of Object.entries(DATABASE_LICENCES))
+    appendFileSync(
+      join(folder, "LICENSES.txt"),
+      `\n${name}\n\n${readFileSync(join(DATABASE_BINARIES, file), "utf8")}`,
+    );
   // Who has another platform names a folder with a binary in CLASSIC_LEVEL_PREBUILD, which is made of this name.
   const { name, version } = JSON.parse(readFileSync(join(DATABASE_BINARIES, "package.json"), "utf8"));
   writeFileSync(join(folder, "package.json"), `${JSON.stringify({ name, version, type: "commonjs" })}\n`);
@@ -48,7 +58,7 @@ export function licences(folder: string): Plugin {
 }
 
 function licenceOf(path: string): string {
-  const file = readdirSync(path).find((name) => /^licen[cs]e/i.test(name));
-  if (file === undefined) throw new Error(`${path} has no licence`);
-  return `${basename(path)}\n\n${readFileSync(join(path, file), "utf8")}`;
+  const files = readdirSync(path).filter((name) => /^licen[cs]e/i.test(name));
+  if (files.length === 0) throw new Error(`${path} has no licence`);
+  return [basename(path), ...files.map((file) => readFileSync(join(path, file), "utf8"))].join("\n\n");
 }

@@ -3,6 +3,7 @@
  */
 import { type Logger, pino } from "pino";
 import { onDemand } from "../on-demand.ts";
+import { escapeLines, escapingReviver } from "../terminal/escaping.ts";
 import { LogOutput, toStandardOutput, type WriteLine } from "./log-output.ts";
 import type { LogFormat, LogLevel } from "./settings.ts";
 
@@ -17,7 +18,10 @@ export function openLog(format: LogFormat, level: LogLevel, write: WriteLine = t
     formatters: { level: (label: string) => ({ level: label }) },
   };
   const output = new LogOutput(write);
-  const log = pino(options, format === "json" ? output : forPeople(output));
+  const log = pino(
+    options,
+    format === "json" ? { write: (line) => output.write(escapeLines(line)) } : forPeople(output),
+  );
   output.onMissing = ({ lines, reason }) =>
     log.warn({ missingLines: lines }, `${lines} lines of this log are missing: ${reason}`);
   return log;
@@ -30,7 +34,10 @@ function forPeople(output: LogOutput): { write(line: string): void } {
     translateTime: "SYS:HH:MM:ss.l",
     singleLine: true,
   });
-  return { write: (line) => output.write(readable(line)) };
+  // Only a stack trace may have several lines.
+  const reviver = (name: string, value: unknown): unknown =>
+    name === "stack" && typeof value === "string" ? escapeLines(value) : escapingReviver(name, value);
+  return { write: (line) => output.write(readable(JSON.parse(line, reviver))) };
 }
 
 function pinoIsoTime(): string {

@@ -13,6 +13,7 @@ import type {
   UpgradePlan,
 } from "../../src/index.ts";
 import { CommandFailed } from "../command-failed.ts";
+import { escapeControls, escapingReviver } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
 import { AnswerRefused, NodeUnreachable } from "./answer-refused.ts";
 import { type Credentials, NO_CREDENTIALS } from "./credentials.ts";
@@ -54,11 +55,20 @@ export interface PutBackAnswer {
   readonly libraries?: number;
 }
 
+/** `escaped`: control characters in answers are made visible, so a name cannot add lines or colours to a view. `exact`: for `--json`. */
+export type AnswerStrings = "escaped" | "exact";
+
 export class ClusterHttp {
   readonly #doors: NodeDoors;
+  readonly #strings: AnswerStrings;
 
   /** `host:port` of any node's HTTP door; of several the first living one is asked. */
-  constructor(addresses: string | readonly string[], credentials = NO_CREDENTIALS) {
+  constructor(
+    addresses: string | readonly string[],
+    credentials = NO_CREDENTIALS,
+    strings: AnswerStrings = "escaped",
+  ) {
+    this.#strings = strings;
     this.#doors = new NodeDoors(typeof addresses === "string" ? [addresses] : addresses, credentials);
   }
 
@@ -69,7 +79,12 @@ export class ClusterHttp {
 
   /** The same cluster, through the member at `address`, which its status names. */
   through(address: string): ClusterHttp {
-    return new ClusterHttp(address, this.credentials);
+    return new ClusterHttp(address, this.credentials, this.#strings);
+  }
+
+  /** Parses an answer in JSON. Its shape is trusted. */
+  parse<Answer>(text: string): Answer {
+    return JSON.parse(text, this.#strings === "escaped" ? escapingReviver : undefined);
   }
 
   /** For people: where the answers come from. */
@@ -89,7 +104,7 @@ export class ClusterHttp {
   async status(timeoutMs = STATUS_TIMEOUT_MS, signal?: AbortSignal): Promise<ClusterStatus> {
     const request: DoorRequest = { method: "GET", path: "/status", timeoutMs };
     const answer = await this.#exchange(signal === undefined ? request : { ...request, signal });
-    const status: ClusterStatus = JSON.parse(accepted(answer).toString());
+    const status: ClusterStatus = this.parse(accepted(answer).toString());
     return status;
   }
 
@@ -103,7 +118,7 @@ export class ClusterHttp {
     const {
       reason,
       problems = [],
-    }: { readonly reason: string | null; readonly problems?: readonly string[] } = JSON.parse(text);
+    }: { readonly reason: string | null; readonly problems?: readonly string[] } = this.parse(text);
     return { reason, problems };
   }
 
@@ -154,13 +169,13 @@ export class ClusterHttp {
   async recoveryPlan(): Promise<RecoveryPlan> {
     const timeoutMs = MEMBERSHIP_TIMEOUT_MS;
     const answer = await this.#exchange({ method: "GET", path: "/admin/recover", timeoutMs });
-    const plan: RecoveryPlan = JSON.parse(accepted(answer).toString());
+    const plan: RecoveryPlan = this.parse(accepted(answer).toString());
     return plan;
   }
 
   /** Gives up the members in `lost`, and lets every group without a majority go on with what is left. */
   async recover(lost: readonly string[]): Promise<RecoveryPlan> {
-    const plan: RecoveryPlan = JSON.parse((await this.#order("/admin/recover", { lost })).toString());
+    const plan: RecoveryPlan = this.parse((await this.#order("/admin/recover", { lost })).toString());
     return plan;
   }
 
@@ -171,13 +186,13 @@ export class ClusterHttp {
       path: "/admin/upgrade",
       timeoutMs: STATUS_TIMEOUT_MS,
     });
-    const plan: UpgradePlan = JSON.parse(accepted(answer).toString());
+    const plan: UpgradePlan = this.parse(accepted(answer).toString());
     return plan;
   }
 
   /** Has the cluster use what its newer release brought, for good. */
   async upgrade(): Promise<UpgradePlan> {
-    const plan: UpgradePlan = JSON.parse((await this.#order("/admin/upgrade", {})).toString());
+    const plan: UpgradePlan = this.parse((await this.#order("/admin/upgrade", {})).toString());
     return plan;
   }
 
@@ -192,14 +207,14 @@ export class ClusterHttp {
       accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
     }
     for await (const line of this.#lines(response)) {
-      const event: NodeEvent | { readonly type: "heartbeat" } = JSON.parse(line);
+      const event: NodeEvent | { readonly type: "heartbeat" } = this.parse(line);
       if (event.type !== "heartbeat") yield event;
     }
   }
 
   async rebalanceStatus(): Promise<RebalanceStatus> {
     const answer = await this.#exchange({ method: "GET", path: "/rebalance", timeoutMs: STATUS_TIMEOUT_MS });
-    const status: RebalanceStatus = JSON.parse(accepted(answer).toString());
+    const status: RebalanceStatus = this.parse(accepted(answer).toString());
     return status;
   }
 
@@ -210,7 +225,7 @@ export class ClusterHttp {
 
   async keyspaces(): Promise<readonly KeyspaceStatus[]> {
     const answer = await this.#exchange({ method: "GET", path: "/keyspaces", timeoutMs: STATUS_TIMEOUT_MS });
-    const keyspaces: readonly KeyspaceStatus[] = JSON.parse(accepted(answer).toString());
+    const keyspaces: readonly KeyspaceStatus[] = this.parse(accepted(answer).toString());
     return keyspaces;
   }
 
@@ -220,7 +235,7 @@ export class ClusterHttp {
 
   /** False: there was none. */
   async dropKeyspace(name: string): Promise<boolean> {
-    const answer: { readonly dropped: boolean } = JSON.parse(
+    const answer: { readonly dropped: boolean } = this.parse(
       (await this.#order("/keyspaces/drop", { name })).toString(),
     );
     return answer.dropped;
@@ -228,7 +243,7 @@ export class ClusterHttp {
 
   /** Members that the asked node has compared itself with. */
   async repairKeyspaces(): Promise<number> {
-    const answer: { readonly compared: number } = JSON.parse(
+    const answer: { readonly compared: number } = this.parse(
       (await this.#order("/keyspaces/repair", {})).toString(),
     );
     return answer.compared;
@@ -237,7 +252,7 @@ export class ClusterHttp {
   /** What the cluster holds. */
   async contents(): Promise<ClusterContents> {
     const answer = await this.#exchange({ method: "GET", path: "/backup", timeoutMs: BACKUP_TIMEOUT_MS });
-    const contents: ClusterContents = JSON.parse(accepted(answer).toString());
+    const contents: ClusterContents = this.parse(accepted(answer).toString());
     return contents;
   }
 
@@ -266,7 +281,7 @@ export class ClusterHttp {
     const contentType = "application/octet-stream";
     const timeoutMs = BACKUP_TIMEOUT_MS;
     const answer = await this.#exchange({ method: "POST", path, body: block, contentType, timeoutMs });
-    const result: PutBackAnswer = JSON.parse(accepted(answer).toString());
+    const result: PutBackAnswer = this.parse(accepted(answer).toString());
     return result;
   }
 
@@ -278,7 +293,7 @@ export class ClusterHttp {
       accepted(answer);
       return null;
     }
-    const { reason }: { readonly reason: string } = JSON.parse(text);
+    const { reason }: { readonly reason: string } = this.parse(text);
     return reason;
   }
 
@@ -327,7 +342,8 @@ function isMissingKey({ status, body }: HttpAnswer): boolean {
 /** Errors come as JSON: a message, a code, and whether the write may have happened. */
 function refusalOf(status: number, text: string): AnswerRefused {
   const failure = failureIn(text);
-  if (failure === null) return new AnswerRefused(`HTTP ${status}: ${text.slice(0, 200)}`, { status });
+  if (failure === null)
+    return new AnswerRefused(`HTTP ${status}: ${escapeControls(text.slice(0, 200))}`, { status });
   const code = "code" in failure ? String(failure.code) : undefined;
   const ambiguous = "ambiguous" in failure && failure.ambiguous === true;
   const retryable = "retryable" in failure && failure.retryable === true;
@@ -344,7 +360,7 @@ function refusalOf(status: number, text: string): AnswerRefused {
 function failureIn(text: string): { readonly message: unknown } | null {
   let failure: unknown;
   try {
-    failure = JSON.parse(text);
+    failure = JSON.parse(text, escapingReviver);
   } catch {
     return null;
   }

@@ -4,6 +4,7 @@
 import { isUtf8 } from "node:buffer";
 import { buffer } from "node:stream/consumers";
 import { parseDurationMs } from "../duration.ts";
+import { escapeControls } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 import { writeOutcome } from "./outcome.ts";
@@ -29,10 +30,11 @@ export const getCommand: OperatorCommand = {
       return value === null ? 1 : 0;
     }
     if (value === null) {
-      process.stderr.write(`crema: no such key: ${key}\n`);
+      process.stderr.write(`crema: no such key: ${escapeControls(key)}\n`);
       return 1;
     }
-    stdout.write(value);
+    // Strings are escaped on their way out; a pipe and --raw get the bytes.
+    stdout.write(stdout.isTTY && given.flags.raw === undefined ? Buffer.from(value).toString() : value);
     if (given.flags.raw === undefined) stdout.write("\n");
     return 0;
   },
@@ -80,7 +82,7 @@ export const delCommand: OperatorCommand = {
       writeOutcome(given, context, { key, deleted });
       return deleted ? 0 : 1;
     }
-    process.stderr.write(`crema: no such key: ${key}\n`);
+    process.stderr.write(`crema: no such key: ${escapeControls(key)}\n`);
     return 1;
   },
 };

@@ -14,6 +14,13 @@
 # The secret. Put what `crema secret` prints into cluster.key below. Whoever reads the user data has it, and so have all programs on a
 # machine that reach its metadata service: where those are too many, let a command in runcmd fetch the file from the secret store of
 # your cloud. For each step that changes the secret (docs/security.md), change it here and have the group replace its machines.
+#
+# The package. Make it with `npm pack`, store the file where your machines can fetch it, and put its address into install-crema-node
+# below. The name crema-node on the npm registry is not ours: never install that.
+
+# Node.js 26 does not start without it. On Fedora, RHEL and Amazon Linux it is called libatomic.
+packages:
+  - libatomic1
 
 write_files:
   - path: /etc/crema/cluster.key
@@ -38,7 +45,7 @@ write_files:
     content: |
       # One Crema node as a systemd service. Its settings are in /etc/crema/crema-node.env, its log in the journal.
       #
-      #   npm install --global --prefix /usr/local crema-node
+      #   npm install --global --prefix /usr/local ./crema-node-*.tgz   # made by `npm pack`; the name on the registry is not ours
       #   install -D -m 640 crema-node.env /etc/crema/crema-node.env
       #   crema secret > /etc/crema/cluster.key   # once; the other machines get a copy of this file
       #   install -m 644 crema-node.service /etc/systemd/system/
@@ -118,9 +125,13 @@ write_files:
     permissions: "0755"
     content: |
       #!/bin/sh
-      # Node.js 20 from nodejs.org, checked against its list of checksums, and crema-node from npm. CREMA_PACKAGE may name
-      # another source: what `npm pack` made, as a path or an address.
+      # Node.js 26 from nodejs.org, checked against its list of checksums, and what `npm pack` made, from a path or an address.
       set -eu
+      package="${CREMA_PACKAGE:-put-the-address-of-the-packed-file-here}"
+      case "$package" in
+        /* | https://* | git+*) ;;
+        *) echo "name the packed file of crema-node by its path or https address, not '$package'" >&2; exit 1 ;;
+      esac
       prefix="${PREFIX:-/usr/local}"
       release="https://nodejs.org/dist/latest-v26.x"
 
@@ -137,7 +148,7 @@ write_files:
       curl --fail --silent --show-error --location --retry 5 --output "$archive" "$release/$archive"
       echo "$line" | sha256sum --check --quiet
       tar -xzf "$archive" -C "$prefix" --strip-components=1
-      PATH="$prefix/bin:$PATH" npm install --global --prefix "$prefix" "${CREMA_PACKAGE:-crema-node}"
+      PATH="$prefix/bin:$PATH" npm install --global --prefix "$prefix" --allow-remote=root --allow-git=root "$package"
       cd /
       rm -r "$folder"
   - path: /usr/local/sbin/describe-machine

@@ -2,7 +2,7 @@
  * A shop that runs on any number of servers behind a load balancer. What all of them have to agree on is in Crema: sessions, how often
  * somebody has asked, and prices that a slow database tells.
  *
- *   npm install crema-node express express-session express-rate-limit
+ *   npm install ./crema-node-*.tgz express express-session express-rate-limit
  *   NODES=10.0.0.5:7946,10.0.0.6:7946 SECRET_FILE=cluster.key SESSION_SECRET=... node server.mjs
  */
 import { setTimeout as delay } from "node:timers/promises";

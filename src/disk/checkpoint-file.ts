@@ -7,8 +7,10 @@
  *
  * Numbers are big-endian.
  */
+
 import { closeSync, openSync, readSync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
+import { errorCode, isError } from "../base/system-error.ts";
 import { crc32c } from "../wire/crc32c.ts";
 import { lz4Compress, lz4Decompress } from "../wire/lz4.ts";
 
@@ -98,8 +100,8 @@ export function checkpointDamage(path: string): string | null {
     return null;
   } catch (error) {
     if (error instanceof CheckpointDamage) return error.message;
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return `${path} is missing`;
-    if (error instanceof Error && "code" in error && error.code === "EIO") return `${path}: ${error.message}`;
+    if (errorCode(error) === "ENOENT") return `${path} is missing`;
+    if (isError(error) && errorCode(error) === "EIO") return `${path}: ${error.message}`;
     throw error;
   }
 }

@@ -182,8 +182,9 @@ class FileWriter implements CheckpointWriter {
   }
 }
 
-/** A renamed file is found after a crash only when its folder is synced, too. */
+/** A renamed file is found after a crash only when its folder is synced, too. Windows cannot sync a folder; NTFS journals its names. */
 export async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === "win32") return;
   const handle = await open(folder, "r");
   try {
     await handle.sync();

@@ -13,11 +13,13 @@
  * The format is the cluster version of what the folder may hold: a node writes nothing that an older release cannot read before its
  * cluster was raised, and says so here first. So an older release refuses the folder, and until then it can have it back.
  */
+
 import { access, constants, mkdir, open, readdir, readFile, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { Level } from "level";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, firstRelease } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
+import { errorCode } from "../base/system-error.ts";
 import type { StoreFormat } from "../host/ports.ts";
 import { syncFolder } from "./checkpoint-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
@@ -171,12 +173,12 @@ async function freshFolder(parent: string, name: string): Promise<string> {
       await mkdir(folder);
       return folder;
     } catch (error) {
-      if (!(error instanceof Error && "code" in error && error.code === "EEXIST")) throw error;
+      if (errorCode(error) !== "EEXIST") throw error;
     }
   }
 }
 
 function ignoreMissing(error: unknown): undefined {
-  if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
+  if (errorCode(error) === "ENOENT") return undefined;
   throw error;
 }

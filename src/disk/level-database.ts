@@ -5,9 +5,11 @@
  * LevelDB begins a new log file when its buffer is full. It syncs neither the rest of the one that it leaves nor the folder that names
  * the new one; both is done here.
  */
+
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { Level } from "level";
+import { errorCode } from "../base/system-error.ts";
 import { syncFolder } from "./checkpoint-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 
@@ -148,8 +150,9 @@ export function logFiles(files: readonly string[]): readonly string[] {
 
 /** One that is gone meanwhile has its content in a table, which is synced. */
 async function syncFile(path: string): Promise<void> {
-  const file = await open(path, "r").catch((error: unknown) => {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return null;
+  // Windows syncs only what is open for writing.
+  const file = await open(path, process.platform === "win32" ? "r+" : "r").catch((error: unknown) => {
+    if (errorCode(error) === "ENOENT") return null;
     throw error;
   });
   try {

@@ -1,6 +1,8 @@
 /** The eventual keyspaces of a node on its disk, in LevelDB. What is confirmed outlives the process; a loss of power may cost the last seconds. */
+
 import { access } from "node:fs/promises";
 import { Level } from "level";
+import { errorCode } from "../base/system-error.ts";
 import type { EventualStorage, StoredChange } from "../eventual/storage.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 import { storeError } from "./store-error.ts";
@@ -62,7 +64,7 @@ async function isMissing(path: string): Promise<boolean> {
     await access(path);
     return false;
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return true;
+    if (errorCode(error) === "ENOENT") return true;
     throw storeError(path, error);
   }
 }

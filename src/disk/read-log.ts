@@ -2,7 +2,9 @@
  * Opens the database of a log and reads its records: what was confirmed and synced, and of the rest a first part without a hole. What is
  * behind a hole is removed, so that no later start finds it.
  */
+
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
+import { errorCode } from "../base/system-error.ts";
 import { decodeStoreRecord } from "../wire/store-record.ts";
 import { EVERY_RECORD, StoreReplay } from "../wire/store-replay.ts";
 import { votesIn } from "../wire/vote-codec.ts";
@@ -67,6 +69,6 @@ function holdsNode(bytes: Uint8Array): boolean {
 
 /** Before the first start there is nothing to look at. */
 function missingIsSound(error: unknown): null {
-  if (error instanceof Error && "code" in error && error.code === "ENOENT") return null;
+  if (errorCode(error) === "ENOENT") return null;
   throw error;
 }

@@ -6,8 +6,10 @@
  *
  *   slot:  u32 CRC-32 of what follows | u8 bytes of what follows | varint turn | content | zeros
  */
+
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
+import { errorCode } from "../base/system-error.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { crc32 } from "../wire/crc32.ts";
@@ -109,6 +111,6 @@ function decode(slot: Uint8Array): { readonly turn: number; readonly content: Ui
 }
 
 function ignoreMissing(error: unknown): undefined {
-  if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
+  if (errorCode(error) === "ENOENT") return undefined;
   throw error;
 }

@@ -1,11 +1,13 @@
 /**
  * What a file system or LevelDB says, in the words of a person who has to do something about it.
  */
+
 import { CremaError } from "../base/errors.ts";
+import { isError } from "../base/system-error.ts";
 
 /** Whether `error`, or what caused it, means that the disk has no space left (or the user no quota). */
 export function isNoSpace(error: unknown): boolean {
-  for (let at = error; at instanceof Error; at = at.cause) {
+  for (let at = error; isError(at); at = at.cause) {
     if ("code" in at && (at.code === "ENOSPC" || at.code === "EDQUOT")) return true;
     if (/No space left on device|Disk quota exceeded/i.test(at.message)) return true;
   }
@@ -19,7 +21,7 @@ const SHORTAGES: ReadonlySet<unknown> = new Set(["EMFILE", "ENFILE", "ENOMEM", "
  * had begun: nobody knows what is on the disk then.
  */
 export function isShortage(error: unknown): boolean {
-  for (let at = error; at instanceof Error; at = at.cause) {
+  for (let at = error; isError(at); at = at.cause) {
     const { code, syscall } = at as NodeJS.ErrnoException;
     if (code === "LEVEL_LOCKED" || at.message.includes("IO error: lock ")) return false;
     if (SHORTAGES.has(code)) return syscall !== "fsync" && syscall !== "fdatasync";
@@ -71,13 +73,13 @@ export function logError(directory: string, error: unknown): CremaError {
 /** The innermost message. */
 function reasonOf(error: unknown): string {
   let at = error;
-  while (at instanceof Error && at.cause instanceof Error) at = at.cause;
-  return at instanceof Error ? at.message : String(at);
+  while (isError(at) && at.cause instanceof Error) at = at.cause;
+  return isError(at) ? at.message : String(at);
 }
 
 function textOf(error: unknown): string {
   let text = "";
-  for (let at = error; at instanceof Error; at = at.cause)
+  for (let at = error; isError(at); at = at.cause)
     text += `${"code" in at ? String(at.code) : ""} ${at.message}\n`;
   return text;
 }

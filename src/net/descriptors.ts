@@ -18,7 +18,9 @@ export interface ConnectionShares {
 
 /** What `ulimit -n` says now. Infinity: no limit, or none that is known. */
 export function descriptorsMax(): number {
-  const report: typeof process.report & { excludeNetwork?: boolean } = process.report;
+  const report: (typeof process.report & { excludeNetwork?: boolean }) | undefined = process.report;
+  // The layout of a report is not documented, and other runtimes may have none.
+  if (typeof report?.getReport !== "function") return Number.POSITIVE_INFINITY;
   const { excludeNetwork = false } = report;
   // Else it looks up the names of all peers.
   report.excludeNetwork = true;

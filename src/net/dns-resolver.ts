@@ -2,9 +2,11 @@
  * The `Resolver` port on DNS: what a configured seed stands for right now. Nothing is cached here: seeds are
  * resolved anew for every attempt, because their addresses change while a fleet is replaced.
  */
+
 import { resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";
 import { type Address, formatAddress } from "../base/address.ts";
+import { errorCode } from "../base/system-error.ts";
 import type { Resolver } from "../host/ports.ts";
 import { SYSTEM_LOOKUPS } from "./name-lookups.ts";
 
@@ -84,7 +86,7 @@ export class DnsResolver implements Resolver {
       return await query(host);
     } catch (error) {
       this.#onFailure(host, error instanceof Error ? error : new Error(String(error)));
-      return error instanceof Error && "code" in error && error.code === "EAI_AGAIN" ? null : [];
+      return errorCode(error) === "EAI_AGAIN" ? null : [];
     }
   }
 }

@@ -1,7 +1,10 @@
 /** The release, as INFO and other members show it. */
 import { existsSync, readFileSync } from "node:fs";
 
-export const VERSION = readVersion();
+/** Set by the bundler. Inside a program's own bundle the nearest package.json is not ours. */
+declare const PACKAGED_VERSION: string | undefined;
+
+export const VERSION = typeof PACKAGED_VERSION === "string" ? PACKAGED_VERSION : readVersion();
 
 /** From the package's own description, above this file wherever it was built to. */
 function readVersion(): string {

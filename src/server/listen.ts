@@ -10,7 +10,8 @@ export function listen(server: Server, wanted: Address, flag: string): Promise<A
   return new Promise((resolve, reject) => {
     const onError = (error: Error): void => reject(listenError(error, wanted, flag));
     server.once("error", onError);
-    server.listen({ host: wanted.host, port: wanted.port }, () => {
+    // Workers of `node:cluster` would all be given the same "free" port. One that the program names stays shared between them.
+    server.listen({ host: wanted.host, port: wanted.port, exclusive: wanted.port === 0 }, () => {
       server.off("error", onError);
       const bound = server.address();
       const port = typeof bound === "object" && bound !== null ? bound.port : wanted.port;

@@ -6,8 +6,8 @@
  * before memory is allocated, it is checked against the caller's limit and against what so few bytes can
  * expand to.
  *
- * The package reads a file of its own when it is loaded, so it is loaded at the first use: nodes without a disk start sooner, and run where
- * a bundler has left that file behind.
+ * The package compiles WebAssembly when it is loaded, so it is loaded at the first use: nodes without a disk start sooner. The build puts
+ * it inside this package (packaging/portable.ts).
  */
 import { Buffer } from "node:buffer";
 import { createRequire } from "node:module";

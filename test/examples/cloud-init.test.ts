@@ -23,6 +23,8 @@ const files = new Map(data?.write_files.map((file) => [file.path, file]));
 const UNIT = "/etc/systemd/system/crema-node.service";
 const contentOf = (path: string): string => files.get(path)?.content ?? `${path} is not written`;
 
+const PACKED = "https://files.example/crema-node.tgz";
+
 let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "crema-cloud-"));
@@ -30,7 +32,12 @@ beforeEach(() => {
 });
 
 /** Runs a script of the user data, with `tools` in front of what the machine has. */
-function run(path: string, tools: Readonly<Record<string, string>>, argv: readonly string[] = []) {
+function run(
+  path: string,
+  tools: Readonly<Record<string, string>>,
+  argv: readonly string[] = [],
+  source = PACKED,
+) {
   const bin = join(folder, "bin");
   mkdirSync(bin);
   mkdirSync(join(folder, "usr"));
@@ -43,6 +50,7 @@ function run(path: string, tools: Readonly<Record<string, string>>, argv: readon
     PATH: `${bin}:${process.env.PATH}`,
     PREFIX: join(folder, "usr"),
     FOLDER: folder,
+    CREMA_PACKAGE: source,
   };
   return spawnSync(join(bin, "script"), argv, { env, encoding: "utf8" });
 }
@@ -119,8 +127,18 @@ describe("the script that installs", () => {
     const { status, stderr } = run(script, { curl: curl("right"), uname: machine("x86_64") });
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
     expect(readFileSync(join(folder, "npm-was-asked"), "utf8").trim()).toBe(
-      `install --global --prefix ${join(folder, "usr")} crema-node`,
+      `install --global --prefix ${join(folder, "usr")} --allow-remote=root --allow-git=root ${PACKED}`,
     );
+  });
+
+  it.each(["", "crema-node", "crema-node@latest"])("does not ask the registry for %j", (source) => {
+    const { status, stderr } = run(script, { curl: curl("right"), uname: machine("x86_64") }, [], source);
+    expect([status, stderr]).toEqual([1, expect.stringContaining("name the packed file")]);
+    expect(existsSync(join(folder, "npm-was-asked"))).toBe(false);
+  });
+
+  it("runs after the library that Node.js needs is installed", () => {
+    expect(data).toMatchObject({ packages: ["libatomic1"] });
   });
 
   it("installs nothing whose checksum is another", () => {

@@ -1,9 +1,16 @@
 /**
- * What stops a node when its cloud takes the machine back. Scripts are only read: a metadata service is nobody's to ask in a test.
+ * What stops a node when its cloud takes the machine back. The scripts run as copies that ask a mock on loopback, never a metadata service.
  */
-import { spawnSync } from "node:child_process";
-import { describe, expect, it } from "vitest";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
+import { testFolder } from "../integration/backup-process.ts";
 import { settingsOf } from "./example-settings.ts";
 
 describe("what stops a node when the cloud takes its machine back", () => {
@@ -21,3 +28,51 @@ describe("what stops a node when the cloud takes its machine back", () => {
     expect(drainMs(others)).toBeLessThan(30_000);
   });
 });
+
+const preempting = (name: string) =>
+  JSON.stringify({ Events: [{ EventType: "Preempt", Resources: [name] }] });
+
+/** The page that each script polls, an answer that is no notice, and one that is. */
+const CLOUDS = [
+  ["aws", "instance-action", "{}", '{"action": "terminate", "time": "2030-01-01T00:00:00Z"}'],
+  ["azure", "scheduledevents", preempting("another"), preempting("this-machine")],
+  ["gcp", "preempted", "FALSE", "TRUE"],
+] as const;
+
+const hasTools = ["curl", "jq"].every((tool) => spawnSync(tool, ["--version"]).status === 0);
+
+it.skipIf(!hasTools).each(CLOUDS)(
+  "%s stops the node at a notice, and at no other answer",
+  async (cloud, page, calm, notice) => {
+    const answers: ((response: ServerResponse) => unknown)[] = [
+      (response) => response.writeHead(429).end(),
+      (response) => response.writeHead(500).end(notice),
+      (response) => response.writeHead(302, { location: "/" }).end(),
+      (response) => response.destroy(),
+      (response) => response.end(),
+      (response) => response.end("<html>busy</html>"),
+      (response) => response.end(calm),
+      (response) => response.end(notice),
+    ];
+    const mock = createServer(({ url }, response) => {
+      if (url?.includes(page)) answers.shift()?.(response);
+      else response.end("this-machine");
+    });
+    await once(mock.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void mock.close());
+    const origin = `http://127.0.0.1:${(mock.address() as AddressInfo).port}`;
+    const script = readSource(`examples/spot/${cloud}`).replace(
+      /^metadata=http:\/\/[^/]+/m,
+      `metadata=${origin}`,
+    );
+    expect(script.match(/https?:\/\/[^/\s]+/g)).toEqual([origin]);
+    const folder = await testFolder();
+    writeFileSync(join(folder, "systemctl"), '#!/bin/sh\necho "systemctl $*"\n', { mode: 0o755 });
+    writeFileSync(join(folder, "sleep"), "#!/bin/sh\n", { mode: 0o755 });
+    const env = { PATH: `${folder}:${process.env.PATH}` };
+    const child = spawn("sh", ["-c", script], { env, stdio: ["ignore", "pipe", "ignore"] });
+    onTestFinished(() => void child.kill());
+    expect(await text(child.stdout)).toContain("systemctl stop crema-node");
+    expect(answers).toHaveLength(0);
+  },
+);

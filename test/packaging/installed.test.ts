@@ -2,7 +2,16 @@
  * The packed file in an empty project: whatever a program is written in, it imports the package, stores a value and reads it back.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { accessSync, constants, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import {
+  accessSync,
+  constants,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { build } from "rolldown";
@@ -107,4 +116,157 @@ test("a bundled program needs no other file in memory mode", async () => {
   });
   cpSync(join(PROJECT, "bundle"), OUTSIDE, { recursive: true });
   expect(run([join(OUTSIDE, "bundled.js")], OUTSIDE)).toMatchObject({ code: 0, output: "Ada\n" });
+});
+
+test("a bundle in CommonJS, without `import.meta`, knows its release and needs no other file", async () => {
+  const program = write(
+    "bundled-cjs.mjs",
+    `import { CremaNode } from "crema-node";
+     CremaNode.open({ port: 0, httpPort: 0, shards: 1 }).then(async (node) => {
+       await node.put("key", "compressible ".repeat(1000));
+       const ask = (path) => fetch("http://127.0.0.1:" + node.httpAddress.port + path);
+       const backup = await ask("/backup/shards/0");
+       const { members } = await node.status();
+       console.log(members[0].release, (await backup.arrayBuffer()).byteLength < 1000, (await ask("/dashboard/dashboard.js")).status);
+       await node.close();
+     });`,
+  );
+  const file = join(OUTSIDE, "nested/bundle.cjs");
+  await build({
+    input: program,
+    platform: "node",
+    logLevel: "silent",
+    transform: { define: { "import.meta.url": "undefined" } },
+    output: { file, format: "cjs", codeSplitting: false },
+  });
+  writeFileSync(join(OUTSIDE, "package.json"), '{ "version": "9.9.9", "type": "module" }');
+  const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+  expect(run([file], OUTSIDE)).toEqual({ code: 0, output: `${version} true 404\n` });
+});
+
+/** A node with a disk and a secret, and a client with a near cache. */
+const CLIENT_JOB = `
+  const { CremaNode } = require("crema-node");
+  const { CremaClient } = require("crema-node/client");
+  async function job() {
+    const secret = "ab".repeat(32);
+    const dataDir = require("node:fs").mkdtempSync(${JSON.stringify(join(OUTSIDE, "data-"))});
+    const node = await CremaNode.open({ port: 0, shards: 1, secret, dataDir, fsync: "always" });
+    const client = await CremaClient.connect({ nodes: ["127.0.0.1:" + node.clusterAddress.port], secret });
+    const users = client.namespace("users", { near: {} });
+    await users.put("1", "Ada");
+    console.log(await users.get("1"));
+    await client.close();
+    await node.close();
+  }
+`;
+
+test("it works as Jest loads it: without import(), and with another Error than Node.js throws", () => {
+  const program = write(
+    "sandboxed.cjs",
+    `const Module = require("node:module");
+     const { compileFunction, runInNewContext } = require("node:vm");
+     const OtherError = runInNewContext("Error");
+     Module.prototype._compile = function (text, filename) {
+       const body = compileFunction(text, ["exports", "require", "module", "__filename", "__dirname", "Error"], { filename });
+       body(this.exports, Module.createRequire(filename), this, filename, require("node:path").dirname(filename), OtherError);
+     };
+     ${CLIENT_JOB} job();`,
+  );
+  expect(run([program])).toEqual({ code: 0, output: "Ada\n" });
+});
+
+test("it works while all timers are fake, in the globals and in node:timers", () => {
+  const program = write(
+    "faked.cjs",
+    `${CLIENT_JOB}
+     for (const name of ["setTimeout", "setInterval", "setImmediate", "clearTimeout", "queueMicrotask"])
+       globalThis[name] = require("node:timers")[name] = () => {};
+     globalThis.performance = { now: () => 0 };
+     job();`,
+  );
+  expect(run([program])).toEqual({ code: 0, output: "Ada\n" });
+});
+
+test.each(["always", "never"])(
+  "a data directory with fsync %s works where, as on Windows, only files open for writing can be synced",
+  (fsync) => {
+    const program = write(
+      "windows.cjs",
+      `require("./node_modules/crema-node/lib/level/index.js");
+     const files = require("node:fs/promises");
+     const { open } = files;
+     const refuse = async () => { throw Object.assign(new Error("EPERM"), { code: "EPERM", syscall: "fsync" }); };
+     files.open = async (path, flags, ...rest) =>
+       Object.assign(await open(path, flags, ...rest), flags === "r" ? { sync: refuse, datasync: refuse } : {});
+     Object.defineProperty(process, "platform", { value: "win32" });
+     (async () => {
+       const options = { port: 0, shards: 1, dataDir: ${JSON.stringify(join(OUTSIDE, `windows-${fsync}`))}, fsync: "${fsync}" };
+       for (const value of ["Ada", "Grace"]) {
+         const node = await require("crema-node").CremaNode.open(options);
+         console.log(await node.consistentGet("key"));
+         await node.put("key", value);
+         await node.close();
+       }
+     })();`,
+    );
+    expect(run([program])).toEqual({ code: 0, output: "null\nAda\n" });
+  },
+);
+
+test("workers of node:cluster form one cluster, each with ports of its own", () => {
+  const program = write(
+    "workers.cjs",
+    `const cluster = require("node:cluster");
+     const { once } = require("node:events");
+     async function primary() {
+       const first = cluster.fork();
+       const [one] = await once(first, "message");
+       const second = cluster.fork({ SEED: "127.0.0.1:" + one.ports[0] });
+       const [other] = await once(second, "message");
+       console.log(other.count, new Set([...one.ports, ...other.ports]).size);
+       for (const worker of [first, second]) worker.process.kill();
+     }
+     async function worker() {
+       const seeds = process.env.SEED ? [process.env.SEED] : [];
+       const node = await require("crema-node").CremaNode.open({ port: 0, respPort: 0, httpPort: 0, shards: 1, seeds });
+       await node.waitUntilReady();
+       const count = Number(await node.consistentGet("count")) + 1;
+       await node.put("count", String(count));
+       process.send({ count: String(count), ports: [node.clusterAddress, node.respAddress, node.httpAddress].map(({ port }) => port) });
+     }
+     if (cluster.isPrimary) primary();
+     else worker().catch((error) => { console.log(error); process.exit(1); });`,
+  );
+  expect(run([program])).toEqual({ code: 0, output: "2 6\n" });
+});
+
+test("a runtime that ignores pre-shared keys is named as the cause", () => {
+  const program = write(
+    "no-psk.cjs",
+    `const tls = require("node:tls");
+     const { connect } = tls;
+     tls.connect = ({ pskCallback, ...options }) => connect(options);
+     ${CLIENT_JOB} job().catch((error) => console.log(error.code, error.message));`,
+  );
+  expect(run([program]).output).toMatch(
+    /^CREMA_SECRET_INVALID .* does not support TLS 1.3 with pre-shared keys/,
+  );
+});
+
+test("it carries the licences of everything that is compiled into it", () => {
+  const licences = (folder: string) =>
+    readFileSync(join(PROJECT, "node_modules/crema-node", folder, "LICENSES.txt"), "utf8");
+  expect(licences("lib/level")).toMatch(/^LevelDB\n\n.*The LevelDB Authors/m);
+  expect(licences("lib/level")).toMatch(/^Snappy\n\n.*Google/m);
+  expect(licences("lib")).toMatch(/^lz4-wasm-nodejs$/m);
+});
+
+test("no example or page installs the package by its name, which is not ours on the registry", () => {
+  const pages = ["README.md", "docs", "examples"];
+  const found = spawnSync("grep", ["-rE", "npm (i|install) ([^#`]* )?crema(-node)?( |$|@)", ...pages], {
+    cwd: ROOT,
+    encoding: "utf8",
+  });
+  expect([found.status, found.stdout]).toEqual([1, ""]);
 });

@@ -71,17 +71,28 @@ async function open(options: object) {
   return { node, client };
 }
 
-async function whatOpens({ node, client }: Awaited<ReturnType<typeof open>>): Promise<string> {
-  const opening: string[] = [];
-  for (const [name, password] of Object.entries({ anything: null, own: "own", secret: passwordOf(KEY) })) {
-    await client.ask("RESET");
+/** All at once: each wrong password is answered late. */
+async function whatOpens({ node }: Awaited<ReturnType<typeof open>>): Promise<string> {
+  const opensRedis = async (password: string | null) => {
+    const client = await RespClient.open(node.respAddress?.port ?? 0);
+    onTestFinished(() => client.close());
     if (password !== null) await client.send("AUTH", "default", password);
+    return (await client.send("ECHO", "in")) === "in";
+  };
+  const opensHttp = async (password: string | null) => {
     const headers = password === null ? {} : { authorization: `Bearer ${password}` };
     const response = await fetch(`http://127.0.0.1:${node.httpAddress?.port}/status`, { headers });
     await response.arrayBuffer();
-    expect((await client.send("ECHO", "in")) === "in", `both ports agree on ${name}`).toBe(response.ok);
-    if (response.ok) opening.push(name);
-  }
+    return response.ok;
+  };
+  const tries = Object.entries({ anything: null, own: "own", secret: passwordOf(KEY) }).map(
+    async ([name, password]) => {
+      const [redis, http] = await Promise.all([opensRedis(password), opensHttp(password)]);
+      expect(redis, `both ports agree on ${name}`).toBe(http);
+      return http ? [name] : [];
+    },
+  );
+  const opening = (await Promise.all(tries)).flat();
   return opening.includes("anything") ? "anything" : opening.join(" and ") || "nothing";
 }
 

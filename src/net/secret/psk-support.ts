@@ -49,8 +49,9 @@ async function handshake(): Promise<void> {
         checkServerIdentity: () => undefined,
       }).on("error", reject);
       sockets.push(client);
-      server.once("secure", () => {
-        if (sockets.every(usedPreSharedKey)) resolve();
+      // The client's view proves both ends. The server's needs a further write, which fake timers would hold back.
+      client.once("secureConnect", () => {
+        if (usedPreSharedKey(client)) resolve();
         else reject(new Error("the handshake did not use the key"));
       });
     });

@@ -75,7 +75,11 @@ async function partOfPage(name: string): Promise<HttpAnswer> {
 }
 
 async function packagedFile(name: string): Promise<Buffer> {
-  const file = PLACES.map((place) => new URL(place + name, import.meta.url)).find((each) => existsSync(each));
+  // A bundle in CommonJS has an empty `import.meta`.
+  const here: string | undefined = import.meta.url;
+  const file = (here === undefined ? [] : PLACES)
+    .map((place) => new URL(place + name, here))
+    .find((each) => existsSync(each));
   if (file !== undefined) return readFile(file);
   throw new HttpFailure(404, "NOT_FOUND", "this program was bundled without the dashboard");
 }

@@ -29,6 +29,10 @@ export const ENTRY_STEPS_MAX = 400_000_000;
 export const COMMAND_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
 /** Text of one script. */
 export const SCRIPT_BYTES_MAX = 1024 * 1024;
+/** Tokens of one script or library, from cluster version 3 on. Each takes up to 450 bytes when it is compiled. */
+export const SCRIPT_TOKENS_MAX = 300_000;
+/** What the compressed parts of one `RESTORE` or `FUNCTION RESTORE` may expand to, with 16 bytes for each member of a packed list. */
+export const DUMP_EXPANDED_BYTES_MAX = 64 * 1024 * 1024;
 /** Scripts that a shard knows by their names, and their text together; those that were not used for longest are forgotten first. */
 export const SCRIPTS_KEPT_MAX = 1_000;
 export const SCRIPTS_KEPT_BYTES_MAX = 4 * 1024 * 1024;

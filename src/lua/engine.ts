@@ -4,6 +4,7 @@
  * Nothing stays from one script to the next. Libraries and global variables cannot be changed, and limits, random numbers
  * and settings begin anew.
  */
+
 import { compileFunction } from "./compile/functions.ts";
 import { baseFunctions, nextInList } from "./libraries/base-library.ts";
 import { bitFunctions } from "./libraries/bit-library.ts";
@@ -19,6 +20,7 @@ import { tableFunctions } from "./libraries/table-library.ts";
 import { toText } from "./runtime/arithmetic.ts";
 import { Closure } from "./runtime/closure.ts";
 import { Interpreter, type RunLimits } from "./runtime/interpreter.ts";
+import { FREE_NODES, NODE_BYTES } from "./runtime/prices.ts";
 import { TableWalk } from "./runtime/table-walk.ts";
 import { firstOf, type LuaFunction, LuaTable, type LuaValue } from "./runtime/value.ts";
 import { parse } from "./syntax/parser.ts";
@@ -85,6 +87,7 @@ export class LuaEngine {
     interpreter.reset(limits, seed);
     for (const name in variables) globals.set(name, variables[name]);
     try {
+      this.#chargeCode(script);
       return firstOf(script.invoke([]));
     } finally {
       // The next script has mostly the same ones.
@@ -126,6 +129,7 @@ export class LuaEngine {
     interpreter.reset(limits, seed);
     interpreter.globals = globals;
     try {
+      this.#chargeCode(script);
       script.invoke([]);
       interpreter.globals = usual;
       return use();
@@ -138,6 +142,12 @@ export class LuaEngine {
   /** Calls a function that {@link define} has defined, and answers its first result. */
   call(callee: LuaFunction, args: LuaValue[]): LuaValue {
     return firstOf(callee.invoke(args));
+  }
+
+  /** The code of a large script counts as memory of its run. */
+  #chargeCode({ code }: Script): void {
+    const { interpreter } = this;
+    if (interpreter.isMetered) interpreter.allocate((code.nodes - FREE_NODES) * NODE_BYTES);
   }
 
   #extension(fields: Readonly<Record<string, Native | LuaValue>>): LuaTable {

@@ -51,6 +51,8 @@ export interface Call extends ReplySink {
   select(database: number | null): void;
   /** Goes on with `step` when others had their turn; a read only if somebody still waits for it. */
   later(step: () => void): void;
+  /** In a script: pays for work that is about to be done and that the size of the arguments does not bound. May end the script. */
+  charge?(steps: number): void;
   /**
    * The moment, in milliseconds since 1970, at which `key` ends, of which its shard has said since `askedMs` that it has `remainingMs` left.
    */

@@ -1,7 +1,7 @@
 /** Compiled scripts that are kept, the oldest first. The others are compiled again, which changes nothing but the time it takes. */
+import { NODE_BYTES } from "../lua/runtime/prices.ts";
 
-/** Heap of one node of compiled code, and of one character of the source, which constants and error messages keep alive. */
-const NODE_BYTES = 300;
+/** Constants and error messages keep the source alive. */
 const CHARACTER_BYTES = 2;
 const BYTES_MAX = 32 * 1024 * 1024;
 

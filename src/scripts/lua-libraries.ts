@@ -4,7 +4,13 @@
  */
 
 import { keyOf } from "../base/databases.ts";
-import { LIBRARY_STEPS_MAX, SCRIPT_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX } from "../base/limits.ts";
+import {
+  LIBRARY_STEPS_MAX,
+  SCRIPT_BYTES_MAX,
+  SCRIPT_MEMORY_BYTES_MAX,
+  SCRIPT_STEPS_MAX,
+} from "../base/limits.ts";
+import { detached } from "../cache/flat-string.ts";
 import { type Fault, refusal } from "../cache/reply.ts";
 import type { Library, ScriptOrder } from "../cache/scripts/script-runner.ts";
 import type { LuaEngine, RunLimits, Script } from "../lua/engine.ts";
@@ -20,6 +26,18 @@ const CHUNK = "user_function";
 /** Libraries that are kept ready. Others are compiled again, which changes nothing but the time it takes. */
 const COMPILED_MAX = 200;
 const LIMITS = Object.freeze({ steps: LIBRARY_STEPS_MAX, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered: false });
+/** Those of a metered call. A library that cannot register its functions within them could never be called. */
+const CALL_LIMITS = Object.freeze({
+  steps: SCRIPT_STEPS_MAX,
+  bytes: SCRIPT_MEMORY_BYTES_MAX,
+  isMetered: true,
+});
+/** Names, descriptions and flags stay in memory. They may take this many bytes for each byte of the source, and some more. */
+const KEPT_PER_SOURCE_BYTE = 16;
+const KEPT_BYTES_FREE = 16_384;
+const KEPT_TOO_LARGE = refusal(
+  "ERR Error registering functions: their names, descriptions and flags are too large",
+);
 
 export class LuaLibraries {
   readonly #engine: LuaEngine;
@@ -34,8 +52,8 @@ export class LuaLibraries {
     this.#globals = engine.globalsWith({ redis: registeringLibrary(() => this.#registered) });
   }
 
-  /** The library that `source` describes, or why it is none. */
-  read(source: string): Library | Fault {
+  /** The library that `source` describes, or why it is none. `isMetered` refuses more libraries, and changes none. */
+  read(source: string, isMetered: boolean): Library | Fault {
     if (source.length > SCRIPT_BYTES_MAX) {
       return refusal(
         `ERR a library of ${source.length} bytes is too large: at most ${SCRIPT_BYTES_MAX} are allowed`,
@@ -44,9 +62,17 @@ export class LuaLibraries {
     const header = readLibraryHeader(source);
     if ("refusal" in header) return refusal(header.refusal);
     try {
+      if (isMetered) {
+        const kept = this.#register(source, CALL_LIMITS, 0, keptBytesOf);
+        if (kept > KEPT_BYTES_FREE + KEPT_PER_SOURCE_BYTE * source.length) return KEPT_TOO_LARGE;
+      }
       const registered = this.#register(source, LIMITS, 0, (functions) => functions);
       if (registered.length === 0) return refusal("ERR No functions registered");
-      const functions = registered.map(({ name, description, flags }) => ({ name, description, flags }));
+      const functions = registered.map(({ name, description, flags }) => ({
+        name: detached(name),
+        description: description && detached(description),
+        flags,
+      }));
       return { name: header.name, source, functions };
     } catch (error) {
       if (error instanceof LuaSyntaxError) return refusal(`ERR Error compiling function: ${error.message}`);
@@ -92,4 +118,11 @@ export class LuaLibraries {
     this.#compiled.add(source, script, source, script.code.nodes);
     return script;
   }
+}
+
+function keptBytesOf(functions: readonly Registered[]): number {
+  let bytes = 0;
+  for (const { name, description, flags } of functions)
+    bytes += name.length + (description?.length ?? 0) + 8 * flags.length;
+  return bytes;
 }

@@ -1,11 +1,13 @@
 /** Turns the answer of a command into values of a script, as Redis does for RESP2 and RESP3. */
+
 import { scoreDigits } from "../cache/score-digits.ts";
+import { RECORD_BYTES } from "../lua/runtime/prices.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import type { ReplyWriter } from "../redis/reply-writer.ts";
 
 /** Of a value in a table. */
 export const VALUE_BYTES = 16;
-/** A longer text is the stored one itself, not a copy. */
+/** Release 0.2.0 takes a longer text for the stored one itself, not a copy. */
 const TEXT_BYTES_MAX = 64;
 
 /** Something that was begun, and has `count` of its `size` replies. */
@@ -22,6 +24,8 @@ export class LuaReplyWriter implements ReplyWriter {
   value: LuaValue = undefined;
   /** What it takes, roughly. */
   bytes = 0;
+  /** What a metered script pays in addition: tables, and long texts, which may be copies. */
+  meteredBytes = 0;
   readonly version: 2 | 3;
   readonly #isResp3: boolean;
   readonly #open: Open[] = [];
@@ -126,6 +130,9 @@ export class LuaReplyWriter implements ReplyWriter {
 
   #add(value: LuaValue): void {
     this.bytes += VALUE_BYTES + (typeof value === "string" ? Math.min(value.length, TEXT_BYTES_MAX) : 0);
+    if (typeof value === "string")
+      this.meteredBytes += VALUE_BYTES + Math.max(0, value.length - TEXT_BYTES_MAX);
+    else if (value instanceof LuaTable) this.meteredBytes += RECORD_BYTES;
     const open = this.#open.at(-1);
     if (open === undefined) {
       this.value = value;

@@ -20,6 +20,7 @@ import { headerOf, readHeader, type ScriptHeader } from "./script-header.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
 import { ScriptRun, WrongShard } from "./script-run.ts";
+import { ScriptSizes } from "./script-size.ts";
 
 const CHUNK = "user_script";
 /** Compiled scripts that are kept. Others are compiled again, which changes nothing but the time it takes. */
@@ -53,6 +54,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   readonly #compiled = new CompiledCache<Compiled | Fault>(COMPILED_MAX);
   /** The one that was asked for last: each is checked before it runs, and clients repeat themselves. */
   #latest: { readonly name: string; readonly compiled: Compiled | Fault } | null = null;
+  readonly #sizes = new ScriptSizes();
   #run: ScriptRun | null = null;
   #rights = new ScriptRights("");
   readonly #counts = new CallCounts();
@@ -61,7 +63,9 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     this.#findShard = findShard;
   }
 
-  check(name: string, source: string): Fault | null {
+  check(name: string, source: string, isMetered = false): Fault | null {
+    const tooLarge = isMetered ? this.#sizes.refusalOf(name, source) : null;
+    if (tooLarge !== null) return tooLarge;
     const compiled = this.#compile(name, source);
     return compiled instanceof Fault ? compiled : null;
   }
@@ -75,8 +79,9 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     );
   }
 
-  readLibrary(source: string): Library | Fault {
-    return this.#readyTools().libraries.read(source);
+  readLibrary(source: string, isMetered = false): Library | Fault {
+    const tooLarge = isMetered ? this.#sizes.refusalOf(source, source) : null;
+    return tooLarge ?? this.#readyTools().libraries.read(source, isMetered);
   }
 
   call(shard: ShardState, order: ScriptOrder, library: Library, index: number): Reply {
@@ -134,7 +139,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       return result.parts;
     } finally {
       this.#run = null;
-      meter.endScript(SCRIPT_STEPS_MAX - Math.max(0, interpreter.steps));
+      meter.endScript(SCRIPT_STEPS_MAX - Math.max(0, interpreter.steps) + result.parts.length);
     }
   }
 

@@ -48,6 +48,10 @@ export class ScriptCall implements Call {
     }
   }
 
+  charge(steps: number): void {
+    this.door.chargeExpansion(steps);
+  }
+
   arg(index: number): string {
     return this.args[index] as string;
   }

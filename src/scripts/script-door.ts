@@ -73,6 +73,11 @@ export class ScriptDoor implements ShardDoor {
     this.#interpreter.spend(steps);
   }
 
+  /** Pays for unpacking an argument, which had no price in release 0.2.0. */
+  chargeExpansion(steps: number): void {
+    this.#interpreter.charge(steps);
+  }
+
   shardOf(key: string): ShardId {
     if (key !== this.#lastKey) {
       this.#lastShard = this.#findShard(key, this.shardCount, this.keyHash);

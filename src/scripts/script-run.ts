@@ -146,6 +146,7 @@ export class ScriptRun {
     const writer = new LuaReplyWriter(this.isResp3);
     form(writer, value);
     interpreter.allocate(writer.bytes);
+    if (interpreter.isMetered) interpreter.allocate(writer.meteredBytes);
     return writer.value;
   }
 

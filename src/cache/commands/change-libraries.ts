@@ -57,7 +57,7 @@ export const changeLibrariesCommand: CommandSpec<ChangeLibrariesCommand> = {
     }
     const names: string[] = [];
     for (const source of added) {
-      const library = shard.runner.readLibrary(source);
+      const library = shard.runner.readLibrary(source, shard.entryMeter.limits !== null);
       if (library instanceof Fault) return library;
       libraries = libraries.with(library, replaces);
       if (libraries instanceof Fault) return libraries;

@@ -24,8 +24,8 @@ export const loadScriptCommand: CommandSpec<LoadScriptCommand> = {
   read: (reader) => ({ type: "load-script", name: reader.latin1(), source: reader.latin1(SCRIPT_BYTES_MAX) }),
   carry: ({ source }, payload) => payload.value(source),
   growth: neverGrows,
-  apply({ scripts, runner }, { name, source }) {
-    const fault = runner.check(name, source);
+  apply({ scripts, runner, entryMeter }, { name, source }) {
+    const fault = runner.check(name, source, entryMeter.limits !== null);
     if (fault === null) scripts.add(name, source);
     return fault;
   },

@@ -46,7 +46,7 @@ export const runScriptCommand: CommandSpec<RunScriptCommand> = {
     const { scripts, runner } = shard;
     const source = sent ?? scripts.use(name);
     if (source === undefined) return NO_SCRIPT;
-    const fault = runner.check(name, source);
+    const fault = runner.check(name, source, shard.entryMeter.limits !== null);
     if (fault !== null) return fault;
     if (sent !== null) scripts.add(name, source);
     return runner.run(shard, order, source, index);

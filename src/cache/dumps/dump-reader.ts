@@ -2,10 +2,12 @@
  * The parts that a dump consists of: numbers of several widths, lengths, and strings. Whatever it claims is compared with what there is before
  * anything is made of it, for a dump comes from anybody.
  */
+
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Whole } from "../collections/number-text.ts";
 import { detached } from "../flat-string.ts";
 import { narrowInt64 } from "../integer-text.ts";
+import { DumpBudget } from "./dump-budget.ts";
 import { integerOf, wholeOf } from "./little-endian.ts";
 import { unpackLzf } from "./lzf.ts";
 
@@ -19,6 +21,8 @@ const LONG_WORD = 0x81;
 const PACKED = 3;
 /** Lengths of {@link DumpReader.digits} that have a meaning of their own. */
 const DIGITS: Readonly<Record<number, string>> = { 253: "nan", 254: "inf", 255: "-inf" };
+/** Three bytes of LZF stand for at most 264. */
+const LZF_RATIO_MAX = 88;
 const NEVER = "\xff".repeat(8);
 
 /** Thrown where a dump is not what it says; caught by who reads it. */
@@ -26,9 +30,11 @@ export class DamagedDump extends Error {}
 
 export class DumpReader {
   readonly #text: string;
+  readonly budget: DumpBudget;
   #at = 0;
 
-  constructor(text: string) {
+  constructor(text: string, budget = new DumpBudget()) {
+    this.budget = budget;
     this.#text = text;
   }
 
@@ -101,7 +107,10 @@ export class DumpReader {
     if (kind !== PACKED) throw new DamagedDump("a string of unknown kind");
     const packed = this.count();
     const length = Number(this.whole());
-    const unpacked = length > VALUE_BYTES_MAX ? null : unpackLzf(this.bytes(packed), length);
+    if (length > VALUE_BYTES_MAX || length > packed * LZF_RATIO_MAX)
+      throw new DamagedDump("a packed string is too long");
+    this.budget.expand(length);
+    const unpacked = unpackLzf(this.bytes(packed), length);
     if (unpacked === null) throw new DamagedDump("a packed string is none");
     return unpacked;
   }

@@ -2,6 +2,7 @@
  * Values as DUMP and RESTORE carry them from one Redis to another: the kind of value, the value, the version of the format, and a checksum. Written
  * is the form of Redis 7.0 that has the fewest parts; read is every form since Redis 2.6.
  */
+
 import { parseDouble } from "../calls/arguments.ts";
 import { SortedSet } from "../collections/sorted-set.ts";
 import { Stream } from "../collections/stream.ts";
@@ -11,6 +12,7 @@ import type { StoredValue } from "../value-table.ts";
 import { hashKind } from "../values/hash.ts";
 import { setKind } from "../values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../work.ts";
+import { DumpBudget, OversizedDump } from "./dump-budget.ts";
 import { lengthText, stringText } from "./dump-parts.ts";
 import { DamagedDump, DumpReader } from "./dump-reader.ts";
 import { sealing, unsealing } from "./dump-seal.ts";
@@ -38,17 +40,17 @@ const READERS: Readonly<Record<number, (reader: DumpReader) => StoredValue | Wor
     return yield* hashOf(yield* stringsOf(reader, 2));
   },
   [SORTED_SET]: readSortedSet,
-  10: (reader) => listOf(ziplistTexts(reader.string())),
-  11: (reader) => setOf(integerTexts(reader.string())),
-  12: (reader) => sortedSetOf(ziplistTexts(reader.string())),
-  13: (reader) => hashOf(ziplistTexts(reader.string())),
-  14: (reader) => listOf(reader.strings().flatMap(ziplistTexts)),
+  10: (reader) => listOf(ziplistTexts(reader.string(), reader.budget)),
+  11: (reader) => setOf(integerTexts(reader.string(), reader.budget)),
+  12: (reader) => sortedSetOf(ziplistTexts(reader.string(), reader.budget)),
+  13: (reader) => hashOf(ziplistTexts(reader.string(), reader.budget)),
+  14: (reader) => listOf(reader.strings().flatMap((list) => ziplistTexts(list, reader.budget))),
   15: (reader) => readStream(reader, { hasCounts: false, hasActivity: false }),
-  16: (reader) => hashOf(listpackTexts(reader.string())),
-  17: (reader) => sortedSetOf(listpackTexts(reader.string())),
+  16: (reader) => hashOf(listpackTexts(reader.string(), reader.budget)),
+  17: (reader) => sortedSetOf(listpackTexts(reader.string(), reader.budget)),
   18: readQuicklist,
   [STREAM]: (reader) => readStream(reader, { hasCounts: true, hasActivity: false }),
-  20: (reader) => setOf(listpackTexts(reader.string())),
+  20: (reader) => setOf(listpackTexts(reader.string(), reader.budget)),
   21: (reader) => readStream(reader, { hasCounts: true, hasActivity: true }),
 };
 
@@ -68,23 +70,26 @@ export function* dumping(value: StoredValue): Work<string> {
 export type Restored =
   | { readonly type: "value"; readonly value: StoredValue }
   /** `damaged`: no dump, or changed on its way. `unreadable`: whole, but not what it says, or of a kind that is not known here. */
-  | { readonly type: "damaged" | "unreadable" };
+  | { readonly type: "damaged" | "unreadable" }
+  /** It expands to more than `DUMP_EXPANDED_BYTES_MAX`. */
+  | { readonly type: "oversized" };
 
 export function restoredFrom(dump: string): Restored {
   return finish(restoringFrom(dump));
 }
 
-/** A piece at a time. */
-export function* restoringFrom(dump: string): Work<Restored> {
+/** A piece at a time. `charge` receives the steps of work beyond the size of the dump. */
+export function* restoringFrom(dump: string, charge?: (steps: number) => void): Work<Restored> {
   const text = yield* unsealing(dump);
   if (text === null || text === "") return { type: "damaged" };
-  const reader = new DumpReader(text);
+  const reader = new DumpReader(text, new DumpBudget(charge));
   const read = READERS[reader.byte()];
   try {
     const started = read?.(reader);
     const value = isWork(started) ? yield* started : started;
     return value === undefined || !reader.isAtEnd ? { type: "unreadable" } : { type: "value", value };
   } catch (error) {
+    if (error instanceof OversizedDump) return { type: "oversized" };
     if (error instanceof DamagedDump) return { type: "unreadable" };
     throw error;
   }
@@ -216,7 +221,7 @@ function readQuicklist(reader: DumpReader): Work<TextList> {
     if (form !== PLAIN && form !== PACKED) throw new DamagedDump("a part of a list is none");
     const part = reader.string();
     if (form === PLAIN) texts.push(part);
-    else for (const text of listpackTexts(part)) texts.push(text);
+    else for (const text of listpackTexts(part, reader.budget)) texts.push(text);
   }
   return listOf(texts);
 }

@@ -1,4 +1,5 @@
 /** The libraries of functions as FUNCTION DUMP and RESTORE carry them: their texts, each behind a mark, then what every dump ends with. */
+import { OversizedDump } from "./dump-budget.ts";
 import { stringText } from "./dump-parts.ts";
 import { DamagedDump, DumpReader } from "./dump-reader.ts";
 import { sealed, unsealed } from "./dump-seal.ts";
@@ -13,7 +14,7 @@ export function libraryText(source: string): string {
   return String.fromCharCode(LIBRARY) + stringText(source);
 }
 
-/** null: no dump of libraries, or changed on its way. */
+/** null: no dump of libraries, changed on its way, or far too large. */
 export function librariesFrom(dump: string): readonly string[] | null {
   const text = unsealed(dump);
   if (text === null) return null;
@@ -25,7 +26,7 @@ export function librariesFrom(dump: string): readonly string[] | null {
       sources.push(reader.string());
     }
   } catch (error) {
-    if (error instanceof DamagedDump) return null;
+    if (error instanceof DamagedDump || error instanceof OversizedDump) return null;
     throw error;
   }
   return sources;

@@ -2,7 +2,9 @@
  * The three forms in which Redis packs short collections into one string: listpacks (since 7.0), ziplists (before), and whole numbers in order.
  * Each is a row of texts here; a listpack is also written, because entries of streams have no other form.
  */
+
 import { detached } from "../flat-string.ts";
+import type { DumpBudget } from "./dump-budget.ts";
 import { DamagedDump } from "./dump-reader.ts";
 import { bytesOfNumber, integerOf, wholeOf } from "./little-endian.ts";
 
@@ -20,38 +22,47 @@ interface Place {
   readonly end: number;
 }
 
-export function listpackTexts(list: string): string[] {
-  return textsOf(list, LISTPACK_HEADER_BYTES, wholeOf(list.slice(4, 6)), (at) => {
+export function listpackTexts(list: string, budget: DumpBudget): string[] {
+  return textsOf(list, budget, LISTPACK_HEADER_BYTES, wholeOf(list.slice(4, 6)), (at) => {
     const { text, end } = listpackText(list, at);
     return { text, end: end + trailerBytes(end - at) };
   });
 }
 
-export function ziplistTexts(list: string): string[] {
-  return textsOf(list, ZIPLIST_HEADER_BYTES, wholeOf(list.slice(8, 10)), (at) => {
+export function ziplistTexts(list: string, budget: DumpBudget): string[] {
+  return textsOf(list, budget, ZIPLIST_HEADER_BYTES, wholeOf(list.slice(8, 10)), (at) => {
     // In front of each text stands how long the one before is.
     return ziplistText(list, at + (list.charCodeAt(at) === 0xfe ? 5 : 1));
   });
 }
 
 /** Numbers of equal width, behind that width and how many there are. */
-export function integerTexts(list: string): string[] {
+export function integerTexts(list: string, budget: DumpBudget): string[] {
   const width = Number(wholeOf(list.slice(0, 4)));
   const count = Number(wholeOf(list.slice(4, INTEGERS_HEADER_BYTES)));
   if (![2, 4, 8].includes(width) || list.length !== INTEGERS_HEADER_BYTES + width * count)
     throw new DamagedDump("a row of numbers is none");
   const texts: string[] = [];
-  for (let at = INTEGERS_HEADER_BYTES; at < list.length; at += width)
+  for (let at = INTEGERS_HEADER_BYTES; at < list.length; at += width) {
+    budget.addMember();
     texts.push(String(integerOf(list.slice(at, at + width))));
+  }
   return texts;
 }
 
-function textsOf(list: string, start: number, count: number | bigint, read: (at: number) => Place): string[] {
+function textsOf(
+  list: string,
+  budget: DumpBudget,
+  start: number,
+  count: number | bigint,
+  read: (at: number) => Place,
+): string[] {
   const last = list.length - 1;
   const isWhole = last >= start && wholeOf(list.slice(0, 4)) === list.length && list.charCodeAt(last) === END;
   const texts: string[] = [];
   let at = start;
   while (isWhole && at < last) {
+    budget.addMember();
     const { text, end } = read(at);
     texts.push(text);
     at = end;

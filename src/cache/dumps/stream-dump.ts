@@ -81,7 +81,7 @@ function* listsOf(stream: Stream): Work<StreamEntry[][]> {
 export function readStream(reader: DumpReader, { hasCounts, hasActivity }: StreamForm): Stream {
   const stream = new Stream();
   for (let left = reader.count(); left > 0; left--) {
-    for (const [id, fields] of entriesOf(reader.string(), reader.string())) {
+    for (const [id, fields] of entriesOf(reader.string(), reader.string(), reader.budget)) {
       if (id <= stream.lastId) throw new DamagedDump("entries are out of order");
       stream.add(id, fields);
     }
@@ -116,12 +116,14 @@ function readGroup(reader: DumpReader, stream: Stream, { hasCounts, hasActivity 
     const consumer = reader.string();
     const seenMs = reader.moment();
     const activeMs = hasActivity ? reader.momentOrNull() : seenMs;
+    reader.budget.expand(name.length);
     groups.saveConsumer(name, { name: consumer, seenMs, activeMs });
     for (let own = reader.count(); own > 0; own--) {
       const id = idOfBytes(reader.bytes(ID_BYTES));
       const delivery = pending.get(id);
       if (delivery === undefined) throw new DamagedDump("a consumer owns what is not pending");
       const [deliveredMs, deliveries] = delivery;
+      reader.budget.expand(name.length + consumer.length);
       groups.savePending(name, { id, consumer, deliveredMs, deliveries });
       pending.delete(id);
     }

@@ -2,8 +2,10 @@
  * Entries of a stream as Redis packs some dozens of them into a listpack: first the field names that most of them have, then each entry, whose id is
  * told by its distance from the one that names the list.
  */
+
 import type { Fields } from "../collections/ordered-page.ts";
 import { partsOf, type StreamId, streamId } from "../collections/stream-id.ts";
+import type { DumpBudget } from "./dump-budget.ts";
 import { highestFirst } from "./dump-parts.ts";
 import { DamagedDump } from "./dump-reader.ts";
 import { wholeOf } from "./little-endian.ts";
@@ -28,16 +30,17 @@ export function packedEntries(entries: readonly StreamEntry[], first: StreamId):
     members.push(isSame ? SAME_NAMES : 0, ms - firstMs, BigInt.asIntN(64, sequence - firstSequence));
     if (!isSame) members.push(fields.length / 2);
     const texts = isSame ? fields.filter((_, at) => at % 2 === 1) : fields;
-    members.push(...texts, texts.length + (isSame ? 3 : 4));
+    for (const text of texts) members.push(text);
+    members.push(texts.length + (isSame ? 3 : 4));
   }
   return listpackOf(members);
 }
 
 /** The entries of a list whose name is `key`: an id in 16 bytes. */
-export function entriesOf(key: string, list: string): StreamEntry[] {
+export function entriesOf(key: string, list: string, budget: DumpBudget): StreamEntry[] {
   if (key.length !== 16) throw new DamagedDump("an id is none");
   const [firstMs, firstSequence] = partsOf(idOfBytes(key)).map(BigInt) as [bigint, bigint];
-  const texts = listpackTexts(list);
+  const texts = listpackTexts(list, budget);
   let at = 0;
   const text = (): string => {
     const next = texts[at++];
@@ -57,6 +60,7 @@ export function entriesOf(key: string, list: string): StreamEntry[] {
   const expected = count();
   const deleted = count();
   const names = Array.from({ length: count() }, text);
+  const namesBytes = names.reduce((sum, name) => sum + name.length, 0);
   text();
   const entries: StreamEntry[] = [];
   let passed = 0;
@@ -66,6 +70,7 @@ export function entriesOf(key: string, list: string): StreamEntry[] {
     const sequence = BigInt.asUintN(64, firstSequence + integer());
     if (ms < 0n || ms > WORD_MAX) throw new DamagedDump("an id is none");
     const isSame = (flags & SAME_NAMES) !== 0;
+    if (isSame) budget.expand(namesBytes);
     const fields: string[] = [];
     if (isSame) for (const name of names) fields.push(name, text());
     else for (let left = count() * 2; left > 0; left--) fields.push(text());

@@ -47,11 +47,11 @@ export interface Library {
 /** `Shard`: the state that scripts read and change. */
 export interface ScriptRunner<Shard> {
   /** Why `source` cannot run; null when it can. */
-  check(name: string, source: string): Fault | null;
+  check(name: string, source: string, isMetered?: boolean): Fault | null;
   /** Runs a script that was checked, in the same way on every replica. `index`: of the log entry. */
   run(shard: Shard, order: ScriptOrder, source: string, index: number): Reply;
-  /** The library that `source` describes, or why it is none. */
-  readLibrary(source: string): Library | Fault;
+  /** The library that `source` describes, or why it is none. `isMetered` only refuses more: a snapshot is read without it. */
+  readLibrary(source: string, isMetered?: boolean): Library | Fault;
   /** Runs the function of `library` that `order` names, as `run` does with a script. */
   call(shard: Shard, order: ScriptOrder, library: Library, index: number): Reply;
 }

@@ -12,12 +12,13 @@ const PLACEHOLDER: Evaluate = () => undefined;
 
 /** A list of expressions; `rest` is the last one if it may have many values. */
 export interface Arguments {
+  readonly interpreter: Interpreter;
   readonly single: readonly Evaluate[];
   readonly rest: EvaluateMany | null;
 }
 
 /** Evaluates them from left to right into a new array. */
-export function listOfArguments({ single, rest }: Arguments): (frame: Frame) => LuaValue[] {
+export function listOfArguments({ interpreter, single, rest }: Arguments): (frame: Frame) => LuaValue[] {
   const [first, second, third] = single;
   if (rest === null && single.length <= 3) {
     if (first === undefined) return () => [];
@@ -27,15 +28,20 @@ export function listOfArguments({ single, rest }: Arguments): (frame: Frame) => 
   }
   return (frame) => {
     const args: LuaValue[] = [];
-    for (const evaluate of single) args.push(evaluate(frame));
-    if (rest !== null) append(args, rest(frame));
+    // Loops that can be part of a recursion use an index: `for ... of` makes the frame of cold code much larger.
+    for (let at = 0; at < single.length; at++) args.push((single[at] as Evaluate)(frame));
+    if (rest !== null) append(interpreter, args, rest(frame));
     return args;
   };
 }
 
-export function append(list: LuaValue[], results: LuaResults): void {
-  if (!isMany(results)) list.push(results);
-  else for (const value of results) list.push(value);
+export function append(interpreter: Interpreter, list: LuaValue[], results: LuaResults): void {
+  if (!isMany(results)) {
+    list.push(results);
+    return;
+  }
+  interpreter.chargeValues(results.length);
+  for (const value of results) list.push(value);
 }
 
 export function call(interpreter: Interpreter, callee: Evaluate, args: Arguments, site: Site): EvaluateMany {

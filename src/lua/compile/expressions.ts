@@ -33,19 +33,9 @@ export function compileArguments(compilation: Compilation, list: readonly Expres
   const single = hasRest ? list.slice(0, -1) : list;
   compilation.list(single.length);
   return {
+    interpreter: compilation.interpreter,
     single: single.map((expression) => compileExpression(compilation, expression)),
-    rest: hasRest ? compileRest(compilation, last) : null,
-  };
-}
-
-/** Code for the values that end a list. It pays for copying them there. */
-function compileRest(compilation: Compilation, expression: Expression): EvaluateMany {
-  const { interpreter } = compilation;
-  const many = compileMany(compilation, expression);
-  return (frame) => {
-    const results = many(frame);
-    if (isMany(results)) interpreter.chargeValues(results.length);
-    return results;
+    rest: hasRest ? compileMany(compilation, last) : null,
   };
 }
 
@@ -202,7 +192,7 @@ function compileTable(compilation: Compilation, fields: readonly TableField[], l
     key: key === null ? null : compileExpression(compilation, key),
     value: compileExpression(compilation, value),
   }));
-  const rest = hasRest ? compileRest(compilation, last.value) : null;
+  const rest = hasRest ? compileMany(compilation, last.value) : null;
   compilation.list(2 * compiled.length);
   return tableOf(compilation.interpreter, compiled, rest, line);
 }

@@ -8,6 +8,8 @@ import { compileBlock } from "./statements.ts";
 
 /** Levels of the stack that a call takes beside its expressions. */
 const CALL_DEPTH = 4;
+/** In a metered run, levels of a function beyond these count twice: nested expressions take the most of V8's stack. */
+const USUAL_LEVELS = 12;
 
 export function compileFunction(interpreter: Interpreter, tree: FunctionTree, outerLevels = 0): FunctionCode {
   const compilation = new Compilation(interpreter, tree.chunk, compileFunction, outerLevels);
@@ -16,6 +18,7 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
   const count = parameters.length;
   const shared = parameters.filter(({ captured }) => captured).map(({ slot }) => slot);
   const depth = compilation.deepest + CALL_DEPTH;
+  const meteredDepth = depth + Math.max(0, compilation.deepest - USUAL_LEVELS);
   const cost = compilation.cost + CALL_DEPTH;
   const width = compilation.width + slotCount;
   const slotSteps = (slotCount >>> 1) + (shared.length >>> 1);
@@ -23,7 +26,7 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
 
   function run(closure: Closure, args: LuaValue[]): LuaResults {
     const caller = interpreter.frame;
-    const reached = caller.depth + depth;
+    const reached = caller.depth + (interpreter.isMetered ? meteredDepth : depth);
     if (reached > DEPTH_MAX) throw interpreter.error("stack overflow");
     interpreter.steps -= cost;
     if (interpreter.steps < 0) interpreter.exhausted();

@@ -119,7 +119,7 @@ export function joined(
 ): Evaluate {
   return (frame) => {
     const values: LuaValue[] = [];
-    for (const part of parts) values.push(part(frame));
+    for (let at = 0; at < parts.length; at++) values.push((parts[at] as Evaluate)(frame));
     let result = values.pop();
     for (let at = values.length - 1; at >= 0; at--) {
       const left = values[at];

@@ -27,8 +27,8 @@ export function compileBlock(compilation: Compilation, body: readonly Statement[
   if (second === undefined) return first;
   if (statements.length === 2) return (frame) => first(frame) || second(frame);
   return (frame) => {
-    for (const statement of statements) {
-      const signal = statement(frame);
+    for (let at = 0; at < statements.length; at++) {
+      const signal = (statements[at] as Execute)(frame);
       if (signal !== GO_ON) return signal;
     }
     return GO_ON;
@@ -162,7 +162,10 @@ function compileIf(
     return (frame) => (isTrue(condition(frame)) ? body(frame) : last(frame));
   }
   return (frame) => {
-    for (const { condition, body } of compiled) if (isTrue(condition(frame))) return body(frame);
+    for (let at = 0; at < compiled.length; at++) {
+      const { condition, body } = compiled[at] as (typeof compiled)[number];
+      if (isTrue(condition(frame))) return body(frame);
+    }
     return last(frame);
   };
 }

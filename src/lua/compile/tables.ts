@@ -1,5 +1,4 @@
 /** Table constructors. Fields are evaluated in the order in which they are written. */
-import type { Frame } from "../runtime/closure.ts";
 import { createTable, setRaw } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import type { LuaTable, LuaValue } from "../runtime/value.ts";
@@ -24,12 +23,11 @@ export function tableOf(
     return createTable(interpreter, list);
   };
   if (fields.every(({ key }) => key === null)) {
-    const list = listOfArguments({ single: fields.map(({ value }) => value), rest });
+    const list = listOfArguments({ interpreter, single: fields.map(({ value }) => value), rest });
     return (frame) => create(list(frame));
   }
-  return (frame) => {
-    const { list, named } = evaluate(fields, frame);
-    if (rest !== null) append(list, rest(frame));
+  /** `named`: key, value, key, value, ... */
+  const createNamed = (list: LuaValue[], named: readonly LuaValue[]): LuaTable => {
     const listed = list.length;
     const table = create(list);
     for (let at = 0; at < named.length; at += 2) {
@@ -40,18 +38,15 @@ export function tableOf(
     }
     return table;
   };
-}
-
-/** `named`: key, value, key, value, ... */
-function evaluate(
-  fields: readonly Field[],
-  frame: Frame,
-): { readonly list: LuaValue[]; readonly named: readonly LuaValue[] } {
-  const list: LuaValue[] = [];
-  const named: LuaValue[] = [];
-  for (const { key, value } of fields) {
-    if (key === null) list.push(value(frame));
-    else named.push(key(frame), value(frame));
-  }
-  return { list, named };
+  return (frame) => {
+    const list: LuaValue[] = [];
+    const named: LuaValue[] = [];
+    for (let at = 0; at < fields.length; at++) {
+      const { key, value } = fields[at] as Field;
+      if (key === null) list.push(value(frame));
+      else named.push(key(frame), value(frame));
+    }
+    if (rest !== null) append(interpreter, list, rest(frame));
+    return createNamed(list, named);
+  };
 }

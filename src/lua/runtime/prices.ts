@@ -45,6 +45,10 @@ export function numeralSteps({ length }: string): number {
 export const TOKEN_STEPS = 100;
 export const TOKEN_BYTES = 256;
 
+/** A node of compiled code, and how many a script has for free. */
+export const NODE_BYTES = 300;
+export const FREE_NODES = 20_000;
+
 /** What a table takes beyond its price in release 0.2.0: when empty, for its first named field, and when its list first grows. */
 export const TABLE_EXTRA_BYTES = 24;
 export const MAP_BYTES = 160;

@@ -1,5 +1,7 @@
 /** RESTORE: a key with a value that was dumped, here or elsewhere. It is read here, so that a shard only gets what is whole. */
+
 import { SINCE } from "../../base/cluster-version.ts";
+import { DUMP_EXPANDED_BYTES_MAX } from "../../base/limits.ts";
 import { type Command, NO_TTL } from "../../cache/command.ts";
 import { type Restored, restoringFrom } from "../../cache/dumps/dump-text.ts";
 import { Fault, type Reply } from "../../cache/reply.ts";
@@ -35,7 +37,8 @@ export const RESTORE = singleKeySpec({
     }
     const key = call.arg(1);
     const ttlMs = ttlOf(call, options.isAbsolute);
-    read(call, restoringFrom(call.arg(3)), (restored) => {
+    const restoring = restoringFrom(call.arg(3), (steps) => call.charge?.(steps));
+    read(call, restoring, (restored) => {
       if (typeof ttlMs === "string") lookFirst(call, options, () => call.refuse(ttlMs));
       else if (restored.type !== "value")
         lookFirst(call, options, () => call.refuse(REFUSALS[restored.type]));
@@ -62,6 +65,7 @@ function read(call: Call, work: Work<Restored>, then: (restored: Restored) => vo
 const REFUSALS = Object.freeze({
   damaged: "ERR DUMP payload version or checksum are wrong",
   unreadable: "ERR Bad data format",
+  oversized: `ERR the payload is too large: it may expand to ${DUMP_EXPANDED_BYTES_MAX} bytes`,
 });
 
 interface RestoreOptions {

@@ -1,0 +1,153 @@
+/** Commands of every kind, for tests of their codec. */
+import * as fc from "fast-check";
+import { bootNonce, nodeId } from "../../src/base/ids.ts";
+import type { Command, SessionCommand } from "../../src/cache/command.ts";
+import { commandSpec } from "../../src/cache/command-table.ts";
+import type { SingleCommand, Step } from "../../src/cache/transactions/step.ts";
+import type { Collection } from "../../src/cache/value-table.ts";
+import { CallDriver } from "../cache/calls/call-driver.ts";
+import { drained } from "../cache/shard-driver.ts";
+import { binaryString } from "./arbitrary-bytes.ts";
+
+const key = binaryString(40);
+const value = binaryString(400);
+const whole = fc.maxSafeNat();
+const integer = fc.maxSafeInteger().map((number) => number + 0 || 0);
+const hex64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }).map((id) => id.toString(16).padStart(16, "0"));
+
+/** One of each kind, small and large. */
+function collections(): readonly Collection[] {
+  const shard = new CallDriver();
+  for (const count of [2, 300]) {
+    const names = Array.from({ length: count }, (_, at) => `member:${at}`);
+    shard.callWith(["hset", `hash${count}`, ...names.flatMap((name) => [name, "value"])]);
+    shard.callWith(["rpush", `list${count}`, ...names]);
+    shard.callWith(["sadd", `set${count}`, ...names]);
+    shard.callWith(["zadd", `zset${count}`, ...names.flatMap((name, at) => [String(at / 4), name])]);
+    for (const name of names) shard.callWith(["xadd", `stream${count}`, "*", "field", name]);
+    shard.callWith(["xgroup", "create", `stream${count}`, "readers", "0"]);
+    shard.callWith(["xreadgroup", "group", "readers", "Ada", "streams", `stream${count}`, ">"]);
+  }
+  return drained(shard.machine.beginSnapshot()).flatMap(({ records }) =>
+    records.flatMap((record) =>
+      record.type === "entry" && typeof record.value !== "string" ? [record.value] : [],
+    ),
+  );
+}
+
+const command: fc.Arbitrary<Command> = fc.oneof(
+  fc.record({
+    type: fc.constant("restore" as const),
+    key,
+    value: fc.constantFrom(...collections()),
+    from: whole,
+    ttlMs: whole,
+    overwrites: fc.boolean(),
+  }),
+  fc
+    .record({
+      type: fc.constant("set" as const),
+      key,
+      value,
+      ttlMs: fc.oneof(fc.constantFrom(0, -1), whole),
+      condition: fc.constantFrom("always", "if-absent", "if-present", "if-version" as const),
+      expectedVersion: whole,
+      returnOld: fc.boolean(),
+    })
+    .map((set) => (set.condition === "if-version" ? set : { ...set, expectedVersion: 0 })),
+  fc.record({
+    type: fc.constant("set-many" as const),
+    pairs: fc.array(fc.tuple(key, value), { maxLength: 5 }),
+    onlyIfAllAbsent: fc.boolean(),
+  }),
+  fc.record({ type: fc.constant("delete" as const), keys: fc.array(key, { maxLength: 5 }) }),
+  fc.record({ type: fc.constant("delete-if-version" as const), key, expectedVersion: whole }),
+  fc.record({ type: fc.constant("get-delete" as const), key }),
+  fc.record({ type: fc.constant("get-expire" as const), key, ttlMs: integer }),
+  fc.record({
+    type: fc.constant("expire" as const),
+    key,
+    ttlMs: integer,
+    condition: fc.constantFrom("always", "if-none", "if-some", "if-later", "if-earlier" as const),
+  }),
+  fc.record({ type: fc.constant("persist" as const), key }),
+  fc.record({
+    type: fc.constant("increment" as const),
+    key,
+    by: fc.oneof(integer, fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })),
+  }),
+  fc.record({ type: fc.constant("increment-float" as const), key, by: fc.double() }),
+  fc.record({ type: fc.constant("append" as const), key, value }),
+  fc.record({ type: fc.constant("set-range" as const), key, offset: whole, value }),
+  fc.record({ type: fc.constant("rename" as const), from: key, to: key, onlyIfAbsent: fc.boolean() }),
+  fc.record({ type: fc.constant("call" as const), args: fc.array(value, { maxLength: 5 }) }),
+  fc.record({ type: fc.constant("call" as const), args: fc.array(value), atMs: fc.integer({ min: 1 }) }),
+  fc.record({
+    type: fc.constant("take-tokens" as const),
+    key,
+    way: fc.constantFrom("bucket", "window" as const),
+    count: whole,
+    limit: fc.integer({ min: 1 }),
+    periodMs: fc.integer({ min: 1 }),
+    burst: whole,
+  }),
+  fc.record({
+    type: fc.constant("run-script" as const),
+    source: fc.oneof(value, fc.constant(null)),
+    order: fc.record({
+      name: key,
+      keys: fc.array(key, { maxLength: 3 }),
+      args: fc.array(value, { maxLength: 3 }),
+      database: fc.integer({ min: 0, max: 15 }),
+      isReadOnly: fc.boolean(),
+      seed: fc.nat(),
+      atMs: whole,
+      shard: fc.nat(),
+      shardCount: fc.nat(),
+      rights: value,
+      isShortOfMemory: fc.constant(true as const),
+      tells: fc.constantFrom("counts", "calls" as const),
+    }),
+  }),
+  fc.constant<Command>({ type: "clear" }),
+  fc.constant<Command>({ type: "clear-all" }),
+  fc.record({ type: fc.constant("close-session" as const), id: whole }),
+  fc.record({
+    type: fc.constant("remove-expired" as const),
+    items: fc.array(fc.record({ key, expiresAtMs: fc.double({ min: 0, max: 1e15, noNaN: true }) }), {
+      maxLength: 5,
+    }),
+  }),
+  fc.record({
+    type: fc.constant("evict" as const),
+    reason: fc.constantFrom("memory" as const, "idle" as const),
+    items: fc.array(fc.record({ key, version: fc.nat(Number.MAX_SAFE_INTEGER) }), { maxLength: 5 }),
+  }),
+  fc
+    .tuple(hex64, hex64)
+    .map(([node, boot]): Command => ({ type: "open-session", node: nodeId(node), boot: bootNonce(boot) })),
+);
+
+const transaction: fc.Arbitrary<Command> = fc.record({
+  type: fc.constant("transaction" as const),
+  conditions: fc.array(
+    fc.oneof(fc.record({ key, version: whole }), fc.record({ key, version: whole, expiresAtMs: whole })),
+    { maxLength: 3 },
+  ),
+  steps: fc.array(
+    fc.oneof(
+      command
+        .filter((one) => commandSpec(one).applied === "once")
+        .map((one) => ({ command: one as SingleCommand, query: null })),
+      key.map((one): Step => ({ command: null, query: { type: "get-versioned", key: one } })),
+    ),
+    { maxLength: 5 },
+  ),
+});
+
+export const sessionCommand: fc.Arbitrary<SessionCommand> = fc.record({
+  session: whole,
+  sequence: whole,
+  lowWater: whole,
+  command: fc.oneof({ arbitrary: command, weight: 4 }, transaction),
+});

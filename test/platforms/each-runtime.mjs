@@ -14,6 +14,7 @@ const TESTS = [
   "test/net/secret/secure-links.test.ts",
   "test/net/shared-input.test.ts",
   "test/net/streams.test.ts",
+  "test/upgrade/security.test.ts",
 ];
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 

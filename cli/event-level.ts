@@ -25,6 +25,7 @@ export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {
     case "outage":
     case "disk-full":
     case "disk-stalled":
+    case "shard-quarantined":
     case "store-damaged":
       return "warn";
     default:

@@ -18,6 +18,8 @@ import type {
   NodeMetrics,
   RebalanceStatus,
   RecoveryPlan,
+  SkipOrder,
+  SkipPlan,
   UpgradePlan,
 } from "./node/door.ts";
 import { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
@@ -153,6 +155,19 @@ export class CremaNode extends CremaCache {
    */
   recover(lost: readonly NodeId[]): Promise<RecoveryPlan> {
     return this.#running.recover(lost);
+  }
+
+  /** The shards that cannot apply a log entry, and what {@link skipEntry} would skip in each. */
+  skipPlan(): Promise<readonly SkipPlan[]> {
+    return this.#running.node.quarantines.plan();
+  }
+
+  /**
+   * Skips the failing command of a quarantined shard on all replicas. `order` is an item of {@link skipPlan}. Resolves with what was
+   * skipped. CREMA_RECOVERY_REFUSED: nothing was done.
+   */
+  skipEntry(order: SkipOrder): Promise<SkipPlan> {
+    return this.#running.skipEntry(order);
   }
 
   /** Whether every member runs a release that speaks what this node's brought, and who does not. @see upgrade */

@@ -38,6 +38,7 @@ export type { CacheValue, Versioned } from "./node/cache-values.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./node/call-options.ts";
 export type {
   ClusterStatus,
+  EntryCommand,
   GroupStatus,
   JoinOptions,
   LeaveOptions,
@@ -48,10 +49,13 @@ export type {
   NodeEvent,
   NodeMetrics,
   OldMember,
+  QuarantinedReplica,
   RebalanceStatus,
   RecoveryPlan,
   RecoveryStep,
   ShardStatus,
+  SkipOrder,
+  SkipPlan,
   UpgradePlan,
 } from "./node/door.ts";
 export { describeEvent } from "./node/event-text.ts";

@@ -16,6 +16,8 @@ const REMEDIES: Readonly<Record<string, string>> = Object.freeze({
   "no leader": "An election is running, which takes a second or two. If it stays so, see crema events.",
   "no quorum":
     "Start or reconnect the machines that are missing. If they are lost for good, use crema recover.",
+  quarantined:
+    "A log entry cannot be applied. Keep the logs. If no healthy replica replaces it, use crema recover.",
   "one copy": "Start more machines: each shard wants as many as there are copies.",
   "two copies": "Start another machine: each shard wants as many as there are copies.",
   "few copies": "Start another machine: each shard wants as many as there are copies.",

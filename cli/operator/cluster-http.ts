@@ -10,6 +10,8 @@ import type {
   NodeEvent,
   RebalanceStatus,
   RecoveryPlan,
+  SkipOrder,
+  SkipPlan,
   UpgradePlan,
 } from "../../src/index.ts";
 import { CommandFailed } from "../command-failed.ts";
@@ -177,6 +179,24 @@ export class ClusterHttp {
   async recover(lost: readonly string[]): Promise<RecoveryPlan> {
     const plan: RecoveryPlan = this.parse((await this.#order("/admin/recover", { lost })).toString());
     return plan;
+  }
+
+  /** What {@link skipEntry} would do to each quarantined shard. */
+  async skipPlan(): Promise<readonly SkipPlan[]> {
+    const answer = await this.#exchange({
+      method: "GET",
+      path: "/admin/skip",
+      timeoutMs: MEMBERSHIP_TIMEOUT_MS,
+    });
+    const { skips }: { skips: readonly SkipPlan[] } = JSON.parse(accepted(answer).toString());
+    return skips;
+  }
+
+  async skipEntry({ shard, index, step }: SkipOrder): Promise<SkipPlan> {
+    const skipped: SkipPlan = JSON.parse(
+      (await this.#order("/admin/skip", { shard, index, step })).toString(),
+    );
+    return skipped;
   }
 
   /** What {@link upgrade} would do. */

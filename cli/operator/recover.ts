@@ -1,18 +1,21 @@
 /**
- * `crema recover`: what to do when a majority is lost for good. Without `--force` it only tells what it would do.
+ * `crema recover`: what to do when a majority is lost for good, or a shard cannot apply a log entry. Without `--force` it only tells what it would do.
  */
-import type { RecoveryPlan } from "../../src/index.ts";
+import type { RecoveryPlan, SkipPlan } from "../../src/index.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 import { recoveryLines } from "./recovery-view.ts";
+import { skipLines, skippedLine } from "./skip-view.ts";
 
 export const recoverCommand: OperatorCommand = {
   name: "recover",
   usage: "",
-  meaning: "when a majority of replicas is lost for good: show what can be saved, and what is lost",
+  meaning:
+    "when a majority of replicas is lost for good, or a shard is quarantined: show what can be saved, and what is lost",
   flags: [
     {
       name: "force",
-      meaning: "remove the members that do not answer, and continue with what the others hold",
+      meaning:
+        "remove the members that do not answer, and continue with what the others hold; skip what keeps a shard in quarantine",
       placeholder: null,
     },
     JSON_FLAG,
@@ -21,9 +24,16 @@ export const recoverCommand: OperatorCommand = {
     ["$0 recover", "which groups have lost their majority, and what would happen to them"],
     ["$0 recover --force", "accept the loss and continue"],
   ],
-  async run(given, { cluster, colours, stdout }) {
-    const [plan, { members }] = await Promise.all([cluster.recoveryPlan(), cluster.status()]);
+  async run(given, context) {
+    const { cluster, colours, stdout } = context;
+    const [plan, { members, shards }] = await Promise.all([cluster.recoveryPlan(), cluster.status()]);
     const isJson = given.flags.json !== undefined;
+    // A skip needs a majority, so lost majorities come first.
+    if (plan.steps.length === 0 && shards.some(({ quarantined }) => quarantined !== undefined)) {
+      const skips = await cluster.skipPlan();
+      if (skips.length > 0)
+        return skipEntries({ ...plan, skips }, given.flags.force !== undefined, isJson, context);
+    }
     if (given.flags.force === undefined || plan.steps.length === 0) {
       stdout.write(isJson ? json(plan) : text([...recoveryLines(plan, members, colours), ...advice(plan)]));
       return 0;
@@ -42,6 +52,43 @@ export const recoverCommand: OperatorCommand = {
   },
 };
 
+/** Returns the exit code: 1 if `--force` left a shard in quarantine. */
+async function skipEntries(
+  plan: RecoveryPlan & { readonly skips: readonly SkipPlan[] },
+  isForced: boolean,
+  isJson: boolean,
+  { cluster, colours, stdout }: Parameters<OperatorCommand["run"]>[1],
+): Promise<number> {
+  const say = (lines: readonly string[]): void => void (isJson || stdout.write(text(lines)));
+  const possible = plan.skips.filter(({ obstacle }) => obstacle === null);
+  say(plan.skips.flatMap((skip) => [...skipLines(skip, colours), ""]));
+  if (!isForced) {
+    say([`Nothing was done.${possible.length === 0 ? "" : " To skip what is shown: crema recover --force"}`]);
+    if (isJson) stdout.write(json(plan));
+    return 0;
+  }
+  const skipped: SkipPlan[] = [];
+  for (const skip of possible) {
+    const done = await cluster.skipEntry(skip);
+    skipped.push(done);
+    say([skippedLine(done)]);
+  }
+  const left = (await cluster.skipPlan()).filter(
+    ({ shard, index, step }) =>
+      !skipped.some(
+        (done) => done.shard === shard && done.index === index && (done.step === step || step < 0),
+      ),
+  );
+  say(
+    left.map(
+      ({ shard, index }) =>
+        `Shard ${shard} is still quarantined, at log entry ${index}: run 'crema recover' again.`,
+    ),
+  );
+  if (isJson) stdout.write(json({ ...plan, skips: left, skipped }));
+  return left.length === 0 ? 0 : 1;
+}
+
 function advice({ steps, obstacle }: RecoveryPlan): readonly string[] {
   if (steps.length === 0) return [];
   if (obstacle !== null) return ["", `It cannot be done now: ${obstacle}.`];
@@ -52,6 +99,6 @@ function text(lines: readonly string[]): string {
   return `${lines.join("\n")}\n`;
 }
 
-function json(plan: RecoveryPlan): string {
+function json(plan: object): string {
   return `${JSON.stringify(plan, null, 2)}\n`;
 }

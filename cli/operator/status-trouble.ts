@@ -28,6 +28,7 @@ export function memberState({ state, trouble }: MemberStatus): string {
 
 /** `ok`, or what is going on: no leader or nobody to elect one, a joint change, replicas on their way, too few of them. */
 export function groupState(group: GroupStatus, members: readonly MemberStatus[]): string {
+  if (group.quarantined !== undefined) return "quarantined";
   if (group.leader === null) return hasQuorum(group, members) ? "no leader" : "no quorum";
   if (group.joint) return "changing";
   if (lacksOnlyTheDead(group, members)) return COPIES[group.voters.length - 1] ?? "few copies";
@@ -44,7 +45,7 @@ export interface Trouble {
 /** The asked node's own problems first. Empty: the fleet is healthy. */
 export function troublesOf(status: ClusterStatus): readonly Trouble[] {
   const own = (status.problems ?? []).map((text) => ({ state: "problem", text }));
-  return [...own, ...troubledMembers(status), ...troubledGroups(status)];
+  return [...own, ...troubledMembers(status), ...quarantinedShards(status), ...troubledGroups(status)];
 }
 
 /** The same in sentences alone. */
@@ -54,6 +55,19 @@ export function troublesIn(status: ClusterStatus): readonly string[] {
 
 export function memberTroubles(status: ClusterStatus): readonly string[] {
   return troubledMembers(status).map(({ text }) => text);
+}
+
+/** One sentence for each shard and log entry at which replicas are quarantined. */
+export function quarantinedShards(status: ClusterStatus): readonly Trouble[] {
+  const labels = labelsOf(status);
+  return status.shards.flatMap(({ shard, quarantined = [] }) =>
+    [...new Set(quarantined.map(({ index }) => index))].map((index) => {
+      const replicas = quarantined.filter((replica) => replica.index === index);
+      const nodes = labels.all(replicas.map(({ nodeId }) => nodeId));
+      const text = `shard ${shard} is quarantined at log entry ${index} on ${nodes} (${replicas[0]?.reason}); see 'crema recover'`;
+      return { state: "quarantined", text };
+    }),
+  );
 }
 
 /** Members that are gone, or do not do their part. */
@@ -73,7 +87,7 @@ function troubledGroups({ system, shards, members, shardCount }: ClusterStatus):
   const counts = new Map<string, number>();
   for (const shard of shards) {
     const state = groupState(shard, members);
-    if (isTrouble(state)) counts.set(state, (counts.get(state) ?? 0) + 1);
+    if (isTrouble(state) && state !== "quarantined") counts.set(state, (counts.get(state) ?? 0) + 1);
   }
   const ofShards = [...counts].map(([state, count]) => ({
     state,

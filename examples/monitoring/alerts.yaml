@@ -43,6 +43,13 @@ groups:
         annotations:
           summary: "A replica on {{ $labels.instance }} stopped: a broken invariant, or its disk could not be read. The log says which and why."
 
+      - alert: CremaShardQuarantined
+        expr: crema_shards_quarantined{job="crema"} > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A replica on {{ $labels.instance }} cannot apply a log entry. crema status names shard and index."
+
       - alert: CremaDiskFull
         expr: crema_disk_full{job="crema"} == 1
         labels:

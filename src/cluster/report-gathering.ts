@@ -63,3 +63,9 @@ function isBetter(one: GroupReport, other: GroupReport): boolean {
   if (one.term !== other.term) return one.term > other.term;
   return one.commitIndex > other.commitIndex;
 }
+
+/** What `node` says of the groups that it holds. Every release answers this. */
+export async function reportsOf(calls: Calls, node: NodeId): Promise<readonly GroupReport[]> {
+  const value = await calls.call(node, METHOD_REPORTS, null, { timeoutMs: CALL_TIMEOUT_MS });
+  return Array.isArray(value) ? value.map(decodeReport) : [];
+}

@@ -16,6 +16,7 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
+  StoredReplica,
 } from "../host/ports.ts";
 import type { Entry } from "../raft/entry.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
@@ -197,6 +198,14 @@ export class LevelLogStore implements LogStore {
 
   checkpoint(group: GroupId, base: LogBase, checkpoint: Checkpoint, done: StoreDone): void {
     this.#append([{ type: "checkpoint", group, base, machine: machineOf(checkpoint) }], done);
+  }
+
+  async reread(group: GroupId): Promise<StoredReplica | null> {
+    const newest = (await this.#checkpointsOf(group)).at(-1);
+    if (newest?.base == null) return null;
+    const { base, machine } = newest;
+    const entries = await this.#entriesOf(group);
+    return { index: base.index, checkpoint: isFile(machine) ? this.#files.read(machine) : machine, entries };
   }
 
   remove(group: GroupId, tombstone: Tombstone): void {

@@ -22,7 +22,7 @@ export interface Beginning {
 }
 
 /** The log of a new group begins behind this entry, which stands for the founding configuration. */
-const FOUNDING_INDEX = logIndex(1);
+export const FOUNDING_INDEX = logIndex(1);
 const FOUNDING_TERM = term(1);
 /** Bytes of one slice of a checkpoint, about. */
 export const CHECKPOINT_SLICE_BYTES = 256 * 1024;

@@ -27,6 +27,8 @@ export interface GroupCheckpointsParts {
   readonly logBytes: number;
   /** The machine, and where it stands now. */
   readonly now: () => { readonly machine: StateMachine<unknown>; readonly base: LogBase };
+  /** False while the machine must not be written. Left out: always true. */
+  readonly isAllowed?: () => boolean;
   readonly onTaken: (checkpoint: TakenCheckpoint) => void;
   readonly onFailed: (error: Error) => void;
 }
@@ -91,6 +93,7 @@ export class GroupCheckpoints {
   /** Takes a checkpoint if one is due: after entries were applied, and now and then. */
   look(applied: LogIndex): void {
     if (this.#closed || this.#inLine || applied <= this.#index || !this.#isDue()) return;
+    if (this.#parts.isAllowed?.() === false) return;
     this.#inLine = true;
     this.#parts.line.enter((leave) => this.#begin(leave));
   }
@@ -110,6 +113,11 @@ export class GroupCheckpoints {
     this.#lastAtMs = this.#parts.clock.nowMs();
   }
 
+  /** Gives up the checkpoint that is under way. */
+  interrupt(): void {
+    if (this.#underWay !== null) this.#end();
+  }
+
   close(): void {
     this.#closed = true;
     this.#end();
@@ -127,6 +135,7 @@ export class GroupCheckpoints {
 
   #begin(leave: () => void): void {
     const { now, store, clock, group } = this.#parts;
+    if (this.#parts.isAllowed?.() === false) this.#inLine = false;
     if (this.#closed || !this.#inLine) {
       leave();
       return;

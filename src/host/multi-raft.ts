@@ -8,14 +8,12 @@
  */
 import { type GroupId, type LogIndex, type NodeId, SYSTEM_GROUP, term } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import type { Configuration } from "../raft/configuration.ts";
 import type { Entry } from "../raft/entry.ts";
 import { entryBytes } from "../raft/log.ts";
 import type { RaftMessage, SnapshotMetadata } from "../raft/messages.ts";
 import type { RaftOptions } from "../raft/options.ts";
 import { OverruledError } from "../raft/overruled.ts";
 import { Raft } from "../raft/raft.ts";
-import type { Leadership } from "../raft/ready.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteSlab } from "../wire/byte-slab.ts";
@@ -33,6 +31,7 @@ import {
 } from "./group-beginning.ts";
 import { GroupCheckpoints, type TakenCheckpoint } from "./group-checkpoints.ts";
 import { type FrameFlush, GroupTurns } from "./group-turns.ts";
+import type { MultiRaftEvents } from "./multi-raft-events.ts";
 import type { HostOptions } from "./options.ts";
 import { countedOn, type PeerEar, PeerWatch } from "./peer-watch.ts";
 import type {
@@ -46,6 +45,7 @@ import type {
   Timer,
 } from "./ports.ts";
 import type { HostProbe } from "./probe.ts";
+import type { ApplyJournal } from "./quarantine/apply-journal.ts";
 import { type GroupObserver, RaftGroup } from "./raft-group.ts";
 import type { Standing } from "./standing.ts";
 import type { SnapshotSink, StateMachine } from "./state-machine.ts";
@@ -54,26 +54,6 @@ import { WriteWatch } from "./write-watch.ts";
 
 /** How raft frames leave this node, and what the links know of who is there. */
 export interface RaftTransport extends FrameFlush, PeerEar {}
-
-export interface MultiRaftEvents {
-  onLeadership(group: GroupId, leadership: Leadership): void;
-  onConfiguration(group: GroupId, configuration: Configuration): void;
-  /** `node` needs a snapshot of `group`. */
-  onSnapshotWanted(group: GroupId, node: NodeId): void;
-  /** A message for a group that is not here. Whoever knows may open the group and return true. */
-  onUnknownGroup(group: GroupId, from: NodeId, message: RaftMessage): boolean;
-  /** Nothing came from `node`, asked or unasked, for longer than an election timeout. The groups know already. */
-  onSilent(node: NodeId): void;
-  /** An invariant broke: the group has stopped on this node. */
-  onGroupFailed(group: GroupId, error: unknown): void;
-  /** The group lost, with the power of others, what was committed here. Its replica was destroyed, to be filled again. */
-  onOverruled(group: GroupId, error: OverruledError): void;
-  onCheckpoint(taken: TakenCheckpoint): void;
-  /** It will be tried again. */
-  onCheckpointFailed(group: GroupId, error: Error): void;
-  /** Writes wait for the store for an election timeout; or again none did for several. */
-  onStoreStalled(stalled: boolean): void;
-}
 
 /** Election timeouts without a late write before a store that stalled is believed again. */
 const CALM_ELECTION_TIMEOUTS = 5;
@@ -88,6 +68,7 @@ export class MultiRaft {
   readonly #options: HostOptions;
   readonly #events: MultiRaftEvents;
   readonly #probe: HostProbe | null;
+  readonly #journal: ApplyJournal | null;
   readonly #groups = new Map<GroupId, RaftGroup<unknown>>();
   readonly #tombstones = new Map<GroupId, Tombstone>();
   /** Groups whose invariant broke here. They stay silent: an emptied replica must not vote. */
@@ -123,6 +104,7 @@ export class MultiRaft {
     readonly options: HostOptions;
     readonly events: MultiRaftEvents;
     readonly probe?: HostProbe | undefined;
+    readonly journal?: ApplyJournal | null;
   }) {
     this.#self = parts.self;
     this.#clock = parts.clock;
@@ -133,6 +115,7 @@ export class MultiRaft {
     this.#options = parts.options;
     this.#events = parts.events;
     this.#probe = parts.probe ?? null;
+    this.#journal = parts.journal ?? null;
     // A leader that confirms nothing for as long as followers wait for one that says nothing is no better.
     const { electionTimeoutTicks } = parts.raftOptions;
     this.#writeWatch = new WriteWatch(
@@ -180,6 +163,7 @@ export class MultiRaft {
     for (const group of this.#groups.values()) group.close();
     this.#groups.clear();
     this.#turns.close();
+    this.#journal?.close();
   }
 
   /** What is written here outlives the process. */
@@ -279,6 +263,8 @@ export class MultiRaft {
         this.#peerWatch.countOn(changed, countedOn(raft, this.#self));
         this.#events.onConfiguration(changed, raft.configuration);
       },
+      onHalt: (halted, error) => this.#events.onHalt?.(halted, error),
+      journal: this.#journal,
       standing: () => this.#standing,
       probe: this.#probe,
     };
@@ -293,6 +279,7 @@ export class MultiRaft {
           index: base.index,
           logBytes,
           now: () => ({ machine, base: raft.snapshotMetadata(raft.applied) }),
+          isAllowed: (): boolean => group.guard.canSnapshot,
           onTaken: (taken) => this.#checkpointTaken(taken),
           onFailed: (error) => this.#checkpointFailed(id, error),
         })
@@ -359,7 +346,7 @@ export class MultiRaft {
       if (group === undefined) return;
     }
     group.messagesStepped++;
-    if (this.#standing !== "leads" && message.type === "timeout-now") return;
+    if (message.type === "timeout-now" && (this.#standing !== "leads" || group.isHalted)) return;
     try {
       group.raft.step(message);
     } catch (error) {

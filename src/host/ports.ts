@@ -167,6 +167,27 @@ export interface StoredGroup {
   readonly entries: readonly Entry[];
 }
 
+/** The newest checkpoint of a running replica, and its log. */
+export interface StoredReplica {
+  /** The index of the checkpoint. */
+  readonly index: LogIndex;
+  /** null: the machine as it is made. */
+  readonly checkpoint: Iterable<Uint8Array> | null;
+  /** Ascending; may begin before the checkpoint. */
+  readonly entries: readonly Entry[];
+}
+
+/** A small file that is written synchronously, so that a write outlives a process that dies right after it. No method throws. */
+export interface JournalFile {
+  /** What decides whether an entry is fatal: the release, the runtime and its heap limit. */
+  readonly environment: string;
+  /** Empty if there is no file. */
+  read(): Uint8Array;
+  write(bytes: Uint8Array, offset: number): void;
+  sync(): void;
+  close(): void;
+}
+
 /** What stays of a group that was removed from this node, whether or not it came back since. */
 export interface StoredTombstone {
   readonly group: GroupId;
@@ -232,6 +253,8 @@ export interface LogStore {
    * behind them, and drops the rest. Ignored when the stored base is further. Only in durable mode.
    */
   checkpoint(group: GroupId, base: LogBase, checkpoint: Checkpoint, done: StoreDone): void;
+  /** Reads again what is confirmed of `group`, to rebuild its machine; null: nothing. Left out: the store cannot, until the next start. */
+  reread?(group: GroupId): Promise<StoredReplica | null>;
   /** Forgets a group that was removed from this node, keeping what {@link Tombstone} says. */
   remove(group: GroupId, tombstone: Tombstone): void;
   /** Replaces what is remembered of the node itself. */

@@ -7,9 +7,10 @@
 import type { GroupId } from "../base/ids.ts";
 import type { Ready } from "../raft/ready.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
-import type { GroupProbe, RaftGroup } from "./raft-group.ts";
+import type { GroupProbe } from "./group-observer.ts";
+import type { RaftGroup } from "./raft-group.ts";
 
-export interface HostProbe extends GroupProbe {
+export interface HostProbe extends GroupProbe<RaftGroup<unknown>> {
   /** A replica began on this node, empty, founding or from the store. */
   opened(group: RaftGroup<unknown>): void;
   /** What the core handed out, before anything of it is done. */

@@ -6,18 +6,24 @@
  */
 import type { GroupId, LogIndex, NodeId } from "../base/ids.ts";
 import { logIndex, SYSTEM_GROUP } from "../base/ids.ts";
+import type { LateResult } from "../base/late-result.ts";
 import type { Entry } from "../raft/entry.ts";
+import type { SnapshotMetadata } from "../raft/messages.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Leadership, Ready } from "../raft/ready.ts";
 import { ByteSlab } from "../wire/byte-slab.ts";
+import { ApplyQueue } from "./apply-queue.ts";
 import { EntryBatches } from "./entry-batches.ts";
 import type { GroupCheckpoints } from "./group-checkpoints.ts";
+import type { GroupObserver as Observer } from "./group-observer.ts";
 import { GroupReads } from "./group-reads.ts";
 import { LateSinks } from "./late-sinks.ts";
 import { cutOfLog } from "./log-tail.ts";
 import { MachineClock } from "./machine-clock.ts";
 import type { HostOptions } from "./options.ts";
 import type { Clock, KeptCheckpoint } from "./ports.ts";
+import { EntryGuard, type Halt } from "./quarantine/entry-guard.ts";
+import { isSkipRecord, NO_COMMANDS } from "./quarantine/skip-record.ts";
 import { isShortOfSpace, type Standing } from "./standing.ts";
 import type { OutcomeSink, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
 import { Succession } from "./succession.ts";
@@ -29,26 +35,7 @@ interface Waiter<Result> {
   readonly sinks: readonly OutcomeSink<Result>[];
 }
 
-/** What a group tells whoever watches it from inside. @see probe.ts */
-export interface GroupProbe {
-  /** `entry` has been applied to the machine of `group`, next in order. */
-  applied(group: RaftGroup<unknown>, entry: Entry): void;
-  /** A snapshot has replaced the machine's state. */
-  installed(group: RaftGroup<unknown>): void;
-  /** The core took the read `context`; its grant comes with a {@link Ready} or never. */
-  readAsked(group: RaftGroup<unknown>, context: number): void;
-}
-
-/** What a group tells its host. Called during the host's turn. */
-export interface GroupObserver {
-  /** Something is to be done for this group in this turn. */
-  onDirty(): void;
-  onLeadership(group: GroupId, leadership: Leadership): void;
-  onConfiguration(group: GroupId): void;
-  /** Whether this node should lead. */
-  standing(): Standing;
-  readonly probe: GroupProbe | null;
-}
+export type GroupObserver = Observer<RaftGroup<unknown>>;
 
 export class RaftGroup<Result> {
   readonly id: GroupId;
@@ -71,8 +58,11 @@ export class RaftGroup<Result> {
   #waiters: Waiter<Result>[] = [];
   readonly #late = new LateSinks<Result>();
   readonly #reads = new GroupReads();
-  #applyQueue: Entry[] = [];
-  #applyHead = 0;
+  readonly #applyQueue = new ApplyQueue();
+  /** Applies the entries, and halts at one that fails. */
+  readonly guard: EntryGuard<Result>;
+  /** The state of another replica, which replaces a halted machine once its index is committed here. */
+  #copy: { readonly sink: SnapshotSink; readonly at: SnapshotMetadata } | null = null;
   /** Until then the present turn may apply entries. */
   #deadlineMs = 0;
   readonly #isTimeUp = (): boolean => this.#clock.nowMs() > this.#deadlineMs;
@@ -108,6 +98,16 @@ export class RaftGroup<Result> {
     this.#options = options;
     this.#observer = observer;
     this.#checkpoints = checkpoints;
+    const onHalt = (halt: Halt, error: unknown): void => this.#halted(halt, error);
+    const journal = observer.journal ?? null;
+    this.guard = new EntryGuard({
+      group: id,
+      raft,
+      machine,
+      journal,
+      isDurable: checkpoints !== null,
+      onHalt,
+    });
     // A machine that comes out of a checkpoint goes on from its newest stamp: time not run is time not passed.
     if (machine.timeMs > 0) this.machineClock.applied(machine.timeMs);
   }
@@ -125,7 +125,12 @@ export class RaftGroup<Result> {
    * stamped and expiry judged. @see machine-clock.ts
    */
   get isReadyLeader(): boolean {
-    return this.isLeader && this.#appliedTerm === this.raft.term;
+    return this.isLeader && this.#appliedTerm === this.raft.term && !this.isHalted;
+  }
+
+  /** The machine cannot pass an entry. It serves nothing, although the replica may lead. */
+  get isHalted(): boolean {
+    return this.guard.halt !== null;
   }
 
   /** A snapshot was accepted and is about to be installed: until then the machine is behind what the core calls applied. */
@@ -150,7 +155,7 @@ export class RaftGroup<Result> {
    * that one entry holds little of what writes large values anew (`rewrittenBytes`): an entry is applied in one go.
    */
   submit(command: Uint8Array, sink: OutcomeSink<Result>, rewrittenBytes = 0): void {
-    if (!this.isLeader) {
+    if (!this.isLeader || this.isHalted) {
       sink.dropped("not-leader");
       return;
     }
@@ -181,7 +186,7 @@ export class RaftGroup<Result> {
 
   /** Asks for a linearizable read. Shares one quorum round with everything else of this turn. */
   read(sink: ReadSink): void {
-    if (!this.isLeader) {
+    if (!this.isLeader || this.isHalted) {
       sink.dropped("not-leader");
       return;
     }
@@ -209,21 +214,15 @@ export class RaftGroup<Result> {
   takeReady(ready: Ready): KeptCheckpoint | null {
     if (ready.leadership !== null) this.#leadershipChanged(ready.leadership);
     const checkpoint = ready.persist?.snapshot ? this.#installSnapshot(ready.persist.snapshot.index) : null;
-    this.#queueToApply(ready.committed);
+    for (const entry of ready.committed) this.guard.notice(entry);
+    this.#applyQueue.add(ready.committed);
     this.#reads.takeAnswers(ready);
     if (ready.configuration !== null) this.#observer.onConfiguration(this.id);
     return checkpoint;
   }
 
-  /** A copy takes just the room it needs; an array that grows takes that for seventeen at once, in each turn of each group. */
-  #queueToApply(entries: readonly Entry[]): void {
-    if (entries.length === 0) return;
-    if (this.#applyQueue.length === 0) this.#applyQueue = [...entries];
-    else for (const entry of entries) this.#applyQueue.push(entry);
-  }
-
   get hasWorkToApply(): boolean {
-    return this.#applyHead < this.#applyQueue.length || this.#reads.areGranted;
+    return this.#applyQueue.first !== undefined || this.#reads.areGranted;
   }
 
   /**
@@ -233,27 +232,38 @@ export class RaftGroup<Result> {
   applyUntil(deadlineMs: number): boolean {
     let last: LogIndex | null = null;
     this.#deadlineMs = deadlineMs;
-    while (this.#applyHead < this.#applyQueue.length) {
-      const entry = this.#applyQueue[this.#applyHead] as Entry;
-      if (!this.#isPrepared(entry)) break;
-      this.#applyHead++;
+    if (this.#copy !== null) this.#installCopy(this.#copy.sink, this.#copy.at);
+    for (let entry = this.#applyQueue.first; entry !== undefined; entry = this.#applyQueue.first) {
+      const results = entry.kind === "data" ? this.guard.apply(entry, this.#isTimeUp) : null;
+      if (entry.kind === "data" && results === null) break;
+      this.#applyQueue.drop(1);
       last = entry.index;
-      this.#applyEntry(entry);
-      if (this.#closed) return true;
-      if (this.#isTimeUp()) break;
+      this.#applied(entry, results);
+      if (this.#closed || this.#isTimeUp()) break;
     }
-    const finished = this.#applyHead === this.#applyQueue.length;
-    if (finished) {
-      this.#applyQueue.length = 0;
-      this.#applyHead = 0;
-    }
-    if (last !== null) {
-      this.raft.appliedTo(last);
-      this.#becomeReadyLeader();
-      this.#compact();
-      this.lookAtCheckpoint();
-    }
+    this.guard.pause();
+    if (this.#closed) return true;
+    if (last !== null) this.#advanceTo(last);
+    const finished = this.#applyQueue.first === undefined || this.guard.isBlocked;
     return this.#reads.serve(this.raft.applied, this.#isTimeUp) && finished;
+  }
+
+  /** Gives the halted machine the state of `rebuilt`. The halted entry is tried again in the next turn. */
+  adopt(rebuilt: StateMachine<Result>): void {
+    this.machine.recovery?.adopt(rebuilt);
+    this.#observer.probe?.rebuilt?.(this);
+    this.#observer.onDirty();
+  }
+
+  /** The state of another replica at `at` has arrived. It is used if it takes a halted machine past its entry. */
+  offerCopy(sink: SnapshotSink, at: SnapshotMetadata): void {
+    this.#copy = { sink, at };
+    this.#observer.onDirty();
+  }
+
+  /** A copy has arrived, and waits until the log here has reached it. */
+  get hasCopy(): boolean {
+    return this.#copy !== null;
   }
 
   /** A whole snapshot has arrived: the core decides whether it is news. `kept`: its bytes, in durable mode. */
@@ -321,8 +331,8 @@ export class RaftGroup<Result> {
     this.#pendingRestore?.kept?.discard();
     this.#pendingRestore = null;
     this.#failWaiters(null);
-    this.#applyQueue = [];
-    this.#applyHead = 0;
+    this.#applyQueue.clear();
+    this.#copy = null;
   }
 
   /** While leadership is handed over commands are held: the new leader gets them, or this one when it stays. */
@@ -408,8 +418,8 @@ export class RaftGroup<Result> {
     const arrived = this.#pendingRestore;
     this.#pendingRestore = null;
     if (arrived === null) throw new Error(`group ${this.id}: a snapshot was accepted that never arrived`);
-    this.#applyQueue.length = 0;
-    this.#applyHead = 0;
+    this.#applyQueue.clear();
+    this.guard.replaced(index);
     this.#checkpoints?.replaced(index);
     arrived.sink.install();
     this.machineClock.applied(this.machine.timeMs);
@@ -417,17 +427,42 @@ export class RaftGroup<Result> {
     return arrived.kept;
   }
 
-  /** Whether `entry` can be applied in little time. Those behind it wait until it can, and so do reads that came after it. */
-  #isPrepared(entry: Entry): boolean {
-    if (entry.kind !== "data") return true;
-    return this.machine.prepare?.(entry.index, entry.data, this.#isTimeUp) ?? true;
+  #installCopy(sink: SnapshotSink, { index, term }: SnapshotMetadata): void {
+    const isUseful = this.guard.halt !== null && index >= this.guard.halt.entry.index;
+    const entry = this.#applyQueue.at(index);
+    if (isUseful && entry === undefined) return;
+    this.#copy = null;
+    if (!isUseful || entry?.term !== term) return;
+    // Such a copy has applied an entry that is being skipped.
+    if (this.guard.recordsAhead(index).some((record) => record.index <= index)) return;
+    this.#applyQueue.drop(index - this.raft.applied);
+    this.#appliedTerm = term;
+    this.guard.replaced(index);
+    this.guard.rebuildFloor = index;
+    this.raft.appliedTo(index);
+    sink.install();
+    this.machineClock.applied(this.machine.timeMs);
+    this.#observer.probe?.installed(this);
+    this.takeCheckpoint();
+    this.#advanceTo(index);
   }
 
-  #applyEntry(entry: Entry): void {
+  #halted(halt: Halt, error: unknown): void {
+    this.#checkpoints?.interrupt();
+    this.machineClock.stopLeading();
+    this.#observer.probe?.halted?.(this, halt, error);
+    this.#failWaiters(null);
+    this.#observer.onHalt?.(this.id, error);
+  }
+
+  #applied(entry: Entry, results: readonly (Result | LateResult<Result>)[] | null): void {
     this.#appliedTerm = entry.term;
-    const results = entry.kind === "data" ? this.machine.apply(entry.index, entry.data) : null;
     if (results !== null) this.machineClock.applied(this.machine.timeMs);
-    this.#observer.probe?.applied(this, entry);
+    const { probe } = this.#observer;
+    probe?.applied(
+      this,
+      entry.kind === "data" && isSkipRecord(entry.data) ? { ...entry, data: NO_COMMANDS } : entry,
+    );
     const waiter = this.#waiters[0];
     if (waiter !== undefined && waiter.index <= entry.index) {
       this.#waiters.shift();
@@ -438,15 +473,16 @@ export class RaftGroup<Result> {
     this.#late.answerSettled(entry.index);
   }
 
-  #becomeReadyLeader(): void {
-    if (!this.isReadyLeader) return;
-    this.machineClock.startLeading();
-    if (this.#batchSinks.length > 0 || this.#reads.areNew) this.#observer.onDirty();
-  }
-
-  #compact(): void {
+  #advanceTo(index: LogIndex): void {
+    this.raft.appliedTo(index);
+    if (this.isHalted) return;
+    if (this.isReadyLeader) {
+      this.machineClock.startLeading();
+      if (this.#batchSinks.length > 0 || this.#reads.areNew) this.#observer.onDirty();
+    }
     const to = cutOfLog(this.raft, this.machine.sizeBytes, this.snapshotsInFlight, this.#options);
     if (to !== null) this.raft.compact(logIndex(to));
+    this.lookAtCheckpoint();
   }
 }
 

@@ -21,6 +21,9 @@ import type { RaftGroup } from "./raft-group.ts";
 import { SliceCutter, SliceJoiner } from "./slice-stream.ts";
 import type { SnapshotSink } from "./state-machine.ts";
 
+/** In place of the term of the leader: the stream is a copy for a halted replica. */
+const COPY_TERM = 0;
+
 export interface SnapshotTransferParts {
   readonly groups: MultiRaft;
   readonly bulk: Bulk;
@@ -53,6 +56,12 @@ export class SnapshotTransfer {
     const replica = groups.get(group);
     const address = this.#parts.addressOf(node);
     if (replica === undefined || address === null || this.#sending.has(key)) return;
+    if (!replica.guard.canSnapshot) {
+      // Reported as failed, so that Raft asks again.
+      groups.snapshotStarted(group, node, replica.raft.snapshotMetadata(replica.raft.applied));
+      groups.snapshotFinished(group, node, false, replica.raft.applied);
+      return;
+    }
     this.#sending.add(key);
     this.counters.started++;
     const metadata = replica.raft.snapshotMetadata(replica.raft.applied);
@@ -77,6 +86,29 @@ export class SnapshotTransfer {
       });
   }
 
+  /** Sends the present state of `group` to the halted replica on `node`, which keeps its log. Any replica may; Raft takes no part. */
+  sendCopy(group: GroupId, node: NodeId): void {
+    const key = `${group}/${node}/copy`;
+    const replica = this.#parts.groups.get(group);
+    const address = this.#parts.addressOf(node);
+    if (replica === undefined || address === null || this.#sending.has(key)) return;
+    if (!replica.guard.canSnapshot || replica.isRestoring) return;
+    this.#sending.add(key);
+    this.counters.started++;
+    const header = encodeHeader(group, COPY_TERM, replica.raft.snapshotMetadata(replica.raft.applied));
+    const source = replica.machine.beginSnapshot();
+    this.#parts.bulk
+      .send(node, address, header, new SliceCutter(source))
+      .then(
+        () => this.counters.sent++,
+        (error: unknown) => this.#notSent(group, node, error),
+      )
+      .finally(() => {
+        source.close();
+        this.#sending.delete(key);
+      });
+  }
+
   /** A node that joins is owed more replicas than travel at once, so most of them are postponed first. That is no failure. */
   #notSent(group: GroupId, node: NodeId, error: unknown): void {
     if (error instanceof CremaError && error.code === "CREMA_BUSY") {
@@ -90,14 +122,15 @@ export class SnapshotTransfer {
 
   #incoming(header: unknown, from: NodeId): BulkSink | CremaError {
     const { group, leaderTerm, metadata } = decodeHeader(header);
-    const replica = this.#parts.admit(group, from);
-    if (replica === null) {
+    const isCopy = leaderTerm === COPY_TERM;
+    const replica = isCopy ? (this.#parts.groups.get(group) ?? null) : this.#parts.admit(group, from);
+    if (replica === null || (isCopy && (!replica.isHalted || replica.hasCopy))) {
       return new CremaError("CREMA_NOT_READY", `group ${group} takes no snapshot from ${from} here`, {
         retryable: true,
       });
     }
     const restore: SnapshotSink = replica.machine.beginRestore();
-    const writer = this.#parts.groups.keepSnapshot(group);
+    const writer = isCopy ? null : this.#parts.groups.keepSnapshot(group);
     let aborted = false;
     const arrived: Promise<void>[] = [];
     const joiner = new SliceJoiner((slice) => {
@@ -120,7 +153,8 @@ export class SnapshotTransfer {
         joiner.finish();
         restore.finish();
         const kept = writer === null ? null : await finished(writer);
-        if (!this.#parts.groups.installSnapshot(replica, from, leaderTerm, metadata, restore, kept))
+        if (isCopy) replica.offerCopy(restore, metadata);
+        else if (!this.#parts.groups.installSnapshot(replica, from, leaderTerm, metadata, restore, kept))
           throw new CremaError("CREMA_NOT_READY", `the replica of group ${group} has gone meanwhile`, {
             retryable: true,
           });

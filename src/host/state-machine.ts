@@ -43,6 +43,26 @@ export interface StateMachine<Result> {
   readonly sizeBytes: number;
   beginSnapshot(): SnapshotSource;
   beginRestore(): SnapshotSink;
+  /** Left out: an entry that fails stops the group on this node. */
+  readonly recovery?: MachineRecovery<Result>;
+}
+
+/** What a machine offers so that its replica can survive an entry that fails. @see quarantine/entry-guard.ts */
+export interface MachineRecovery<Result> {
+  /** The step of the entry that began last. @see cache/entry-steps.ts */
+  step(): number;
+  /** Applies an entry in one go, calling `guard` before each step. A step for which it returns false is skipped. */
+  applyGuarded(
+    index: LogIndex,
+    data: Uint8Array,
+    guard: (step: number) => boolean,
+  ): readonly (Result | LateResult<Result>)[];
+  /** Empties the machine, so that nothing can read its state. `keep`: the state stays in memory, out of reach, for a salvage. */
+  setAside(keep: boolean): void;
+  /** An empty machine without listeners, in which a state is rebuilt. */
+  blank(): StateMachine<Result>;
+  /** Takes over the state of a machine that {@link blank} made. */
+  adopt(rebuilt: StateMachine<Result>): void;
 }
 
 export type ProposalFailure =

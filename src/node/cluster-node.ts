@@ -70,6 +70,7 @@ import { type Encounter, OtherClusters } from "./other-clusters.ts";
 import type { OwnAddress } from "./own-address.ts";
 import type { Patience } from "./patience.ts";
 import { PortWatch } from "./port-watch.ts";
+import { Quarantines } from "./quarantine/quarantines.ts";
 import { notReadyReason } from "./readiness.ts";
 import { Rebalancing } from "./rebalancing.ts";
 import type { Router } from "./router.ts";
@@ -111,6 +112,7 @@ export class ClusterNode {
   readonly forwarding: Forwarding;
   readonly bulk: Bulk;
   readonly transfers: SnapshotTransfer;
+  readonly quarantines: Quarantines;
   readonly backups: Backups;
   readonly feeds: Feeds;
   readonly view: ClusterView;
@@ -245,6 +247,7 @@ export class ClusterNode {
     this.messages = openMessages(this, ports.listeners);
     this.messageApi = new MessageApi(this.messages, this.version, clock);
     this.transfers = openTransfers(this, this.#background);
+    this.quarantines = new Quarantines(this, ports.store, this.#background);
     this.backups = openBackups(this, this.#calls, this.#background);
     this.feeds = new Feeds(this, this.#calls, this.#background);
     this.#membership = new Membership({

@@ -13,11 +13,13 @@ import type { Calls } from "../host/links/calls.ts";
 import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "./door.ts";
 import type { MemberReleases } from "./member-releases.ts";
 import { MemberTroubles, type ServingMember } from "./member-trouble.ts";
+import type { Quarantines } from "./quarantine/quarantines.ts";
 
 /** A member that knows what the others run. */
 export interface ReportingMember extends ServingMember {
   readonly releases: MemberReleases;
   readonly version: ClusterVersion;
+  readonly quarantines: Quarantines;
   problems(): readonly string[];
 }
 
@@ -26,10 +28,12 @@ const HANDS_OVER_SINCE = 2;
 /** Reports gathered within this time are used again: many may ask at once. */
 const REPORTS_FRESH_MS = 250;
 
+type Gathered = readonly [ReadonlyMap<number, GroupReport>, Awaited<ReturnType<Quarantines["gather"]>>];
+
 export class ClusterView {
   readonly #node: ReportingMember;
   readonly #troubles: MemberTroubles;
-  #gathering: Promise<ReadonlyMap<number, GroupReport>> | null = null;
+  #gathering: Promise<Gathered> | null = null;
   #gatheredAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: ReportingMember, calls: Calls) {
@@ -65,7 +69,7 @@ export class ClusterView {
   }
 
   async status(): Promise<ClusterStatus> {
-    const [reports, troubles] = await Promise.all([this.#reports(), this.#troubles.gather()]);
+    const [[reports, quarantined], troubles] = await Promise.all([this.#reports(), this.#troubles.gather()]);
     const { map } = this.#node.control;
     const problems = this.#node.problems();
     const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
@@ -84,6 +88,7 @@ export class ClusterView {
       shards: (map?.shards ?? []).map(({ wanted }, shard) => ({
         shard: shardId(shard),
         ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),
+        ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
       })),
       ...(problems.length === 0 ? {} : { problems }),
     };
@@ -103,11 +108,11 @@ export class ClusterView {
     return unsafeToStop(map, reports, living, this.#node.nodeId, elders);
   }
 
-  #reports(): Promise<ReadonlyMap<number, GroupReport>> {
+  #reports(): Promise<Gathered> {
     const nowMs = this.#node.clock.nowMs();
     if (this.#gathering === null || nowMs - this.#gatheredAtMs > REPORTS_FRESH_MS) {
       this.#gatheredAtMs = nowMs;
-      this.#gathering = this.#node.control.gatherReports();
+      this.#gathering = Promise.all([this.#node.control.gatherReports(), this.#node.quarantines.gather()]);
     }
     return this.#gathering;
   }

@@ -20,6 +20,7 @@ import type { RebalanceProgress } from "../cluster/rebalance-progress.ts";
 import type { RecoveryPlan } from "../cluster/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
 import type { Feed, FeedWishes } from "./feeds/feed.ts";
+import type { QuarantinedReplica, SkipOrder, SkipPlan } from "./quarantine/quarantine-types.ts";
 
 /**
  * Order: the requests of one node to one shard are decided in the order they were asked, across retries and changes of
@@ -58,6 +59,8 @@ export type {
 } from "../cache/shard-door.ts";
 export type { RecoveryPlan, RecoveryStep } from "../cluster/recovery-plan.ts";
 export type { OldMember, UpgradePlan } from "../cluster/upgrade.ts";
+
+export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./quarantine/quarantine-types.ts";
 
 export type MemberState = "joining" | "alive" | "suspect" | "dead" | "draining" | "left";
 
@@ -119,6 +122,8 @@ export interface GroupStatus {
   readonly joint: boolean;
   /** The replicas that the cluster map wants. */
   readonly wanted: readonly NodeId[];
+  /** Replicas that cannot apply a log entry. Absent: none. */
+  readonly quarantined?: readonly QuarantinedReplica[];
 }
 
 export interface ShardStatus extends GroupStatus {
@@ -221,6 +226,15 @@ export type NodeEvent =
     }
   /** The disk is full or nearly so, confirms nothing, or does again what it should (`reason`, for people). */
   | { readonly type: "disk-full" | "disk-stalled" | "disk-recovered"; readonly reason: string }
+  /** The replica on this node cannot apply the log entry at `index`, and serves nothing. */
+  | {
+      readonly type: "shard-quarantined";
+      readonly shard: ShardId;
+      readonly index: number;
+      readonly reason: string;
+    }
+  /** The quarantine at `index` is over on this node. */
+  | { readonly type: "shard-resumed"; readonly shard: ShardId; readonly index: number }
   /** What the store had kept of a group was damaged: a leader fills it again. */
   | { readonly type: "store-damaged"; readonly group: GroupId; readonly reason: string }
   | {
@@ -306,6 +320,10 @@ export interface AdminDoor {
   recoveryPlan(): Promise<RecoveryPlan>;
   /** Lets groups that lost their majority for good go on with what is left. @see Recovery.run */
   recover(lost: readonly NodeId[], by: string): Promise<RecoveryPlan>;
+  /** What {@link skipEntry} would do to each quarantined shard. */
+  skipPlan(): Promise<readonly SkipPlan[]>;
+  /** Skips what keeps a shard in quarantine. @see Quarantines.skip */
+  skipEntry(order: SkipOrder, by: string): Promise<SkipPlan>;
   /** What {@link upgrade} would do now. */
   upgradePlan(): Promise<UpgradePlan>;
   /** Has the cluster use what the newer release brought, for good. @see Upgrade.run */

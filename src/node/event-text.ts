@@ -60,6 +60,13 @@ export function describeEvent(event: NodeEvent): string {
       return event.reason;
     case "store-damaged":
       return `${groupText(event.group)} was damaged on this disk and is filled again by its leader: ${event.reason}`;
+    case "shard-quarantined":
+      return (
+        `shard ${event.shard} is quarantined on this node at log entry ${event.index}: ${event.reason}. ` +
+        "It copies a healthy replica if there is one; otherwise see 'crema recover'"
+      );
+    case "shard-resumed":
+      return `shard ${event.shard} is no longer quarantined on this node at log entry ${event.index}`;
     case "checkpoint-taken": {
       const { index, bytes, durationMs } = event;
       return `${groupText(event.group)} has a checkpoint at index ${index}: ${bytes} bytes in ${Math.round(durationMs)} ms`;

@@ -3,6 +3,7 @@
  * connection. A node that does not lead says so, with the best hint it has; it never passes a request on, so a
  * request cannot wander.
  */
+import { SINCE } from "../base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../base/limits.ts";
 import type { Command } from "../cache/command.ts";
@@ -47,6 +48,7 @@ const FAILURES: readonly AttemptFailure[] = [
   "too-large",
   "disk-full",
   "capacity",
+  "quarantined",
 ];
 
 /** Writes what a request asks, behind the header that is written here. */
@@ -278,7 +280,9 @@ class RemoteAnswer implements AttemptSink, Answer {
   }
 
   dropped(why: AttemptFailure): void {
-    this.failure = why;
+    // An older release does not know this failure; `busy` also ends its request at once.
+    const isUnknown = why === "quarantined" && this.#channel.terms.protocol < SINCE.skippedEntries;
+    this.failure = isUnknown ? "busy" : why;
     this.span?.ended(why);
     this.#forwarding.respond(this.#channel, this);
   }

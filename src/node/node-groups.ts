@@ -6,6 +6,7 @@ import type { Random } from "../base/random.ts";
 import type { Background } from "../host/background.ts";
 import { MultiRaft } from "../host/multi-raft.ts";
 import { DEFAULT_HOST_OPTIONS } from "../host/options.ts";
+import { ApplyJournal } from "../host/quarantine/apply-journal.ts";
 import type { SnapshotTransfer } from "../host/snapshot-transfer.ts";
 import type { TurnWatch } from "../host/turn-watch.ts";
 import { resolveRaftOptions } from "../raft/options.ts";
@@ -13,6 +14,7 @@ import type { Leadership } from "../raft/ready.ts";
 import { FRAME_RAFT } from "../wire/frame-types.ts";
 import type { Member } from "./member.ts";
 import type { NodePorts } from "./node-ports.ts";
+import type { Quarantines } from "./quarantine/quarantines.ts";
 import type { ShardMoves } from "./shard-moves.ts";
 import type { NodeStanding } from "./standing.ts";
 
@@ -21,6 +23,7 @@ export interface GroupsOwner extends Omit<Member, "groups"> {
   readonly turns: TurnWatch;
   readonly moves: ShardMoves;
   readonly transfers: SnapshotTransfer;
+  readonly quarantines: Quarantines;
   readonly standing: NodeStanding;
   leadershipChanged(group: GroupId, leadership: Leadership): void;
 }
@@ -72,6 +75,7 @@ export function openGroups(
       },
       onGroupFailed: (group, error) =>
         node.log("error", `group ${group} stopped on this node: ${describe(error)}`),
+      onHalt: (group, error) => node.quarantines.halted(group, error),
       onOverruled: (group, error) =>
         node.log(
           "warn",
@@ -83,6 +87,7 @@ export function openGroups(
       onStoreStalled: (stalled) => node.standing.stallChanged(stalled),
     },
     probe: ports.probe,
+    journal: ports.journal === undefined ? null : new ApplyJournal(ports.journal),
   });
 }
 

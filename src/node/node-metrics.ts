@@ -24,6 +24,7 @@ import type { Watches } from "./watches.ts";
 
 /** Everything that counts something. */
 export interface MeteredNode extends Member {
+  readonly quarantines: { readonly count: number };
   readonly router: Router;
   readonly forwarding: Forwarding;
   readonly watches: Watches;
@@ -155,6 +156,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     groups_led: led,
     groups_quiesced: quiesced,
     groups_failed: node.groups.failedGroups.size,
+    shards_quarantined: node.quarantines.count,
     raft_log_bytes: logBytes,
     disk_full: node.standing.diskFull === null ? 0 : 1,
     disk_stalled: node.standing.diskStalled ? 1 : 0,

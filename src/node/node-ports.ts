@@ -9,6 +9,7 @@ import type {
   Clock,
   DataBounds,
   Datagrams,
+  JournalFile,
   LogStore,
   Machine,
   Resolver,
@@ -43,6 +44,8 @@ export interface NodePorts {
   readonly past?: StoredPast;
   /** What the store says of itself. Absent: it says nothing. */
   readonly format?: StoreFormat;
+  /** Where the entry that is being replayed is marked. Absent: a crash is not attributed to an entry. */
+  readonly journal?: JournalFile;
   /** Of this program, for people. Absent: nobody is told. */
   readonly release?: string;
   /** Cluster versions that this node is to speak. Default: all that the program does. */

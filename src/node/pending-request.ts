@@ -25,6 +25,8 @@ export type AttemptFailure =
   | ProposalFailure
   /** Not appended, because the shard may not grow now. */
   | "capacity"
+  /** Not appended, because no replica of the shard can apply its log. */
+  | "quarantined"
   /** Decided, but the answer cannot travel. */
   | "too-large";
 
@@ -167,6 +169,15 @@ export function diskFullError(shard: ShardId): CremaError {
     "CREMA_DISK_FULL",
     `the disk of the node that leads shard ${shard} is full, and no other node can take over; nothing was changed`,
     { retryable: true, retryAfterMs: 1_000 },
+  );
+}
+
+/** `ambiguous`: an earlier attempt of the write may be in the log, and is applied when the shard resumes. */
+export function quarantinedError(shard: ShardId, ambiguous: boolean): CremaError {
+  return new CremaError(
+    "CREMA_QUARANTINED",
+    `shard ${shard} is quarantined, because a log entry cannot be applied; see 'crema status' and 'crema recover'`,
+    ambiguous ? { ambiguous } : { retryable: true, retryAfterMs: 5_000 },
   );
 }
 

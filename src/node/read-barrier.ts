@@ -5,7 +5,8 @@ import type { CacheMachine } from "../cache/cache-machine.ts";
 import type { Reply } from "../cache/reply.ts";
 import type { Clock } from "../host/ports.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
-import type { ShardService } from "./shard-service.ts";
+import { quarantinedError } from "./pending-request.ts";
+import { refusalBy, type ShardService } from "./shard-service.ts";
 
 /** How long a leader is looked for, and a barrier waited for. */
 export const BARRIER_TIMEOUT_MS = 5_000;
@@ -19,6 +20,7 @@ export function atReadBarrier<Result>(
   begin: (group: RaftGroup<Reply>, cache: CacheMachine) => Result,
 ): Promise<Result> {
   const group = shards.group(shard);
+  if (refusalBy(group) === "quarantined") return Promise.reject(quarantinedError(shard, false));
   if (group === undefined) return Promise.reject(notLeader(shard));
   return new Promise((resolve, reject) => {
     let waiting = true;

@@ -29,6 +29,7 @@ import {
   diskFullError,
   noQuorumError,
   PendingRequest,
+  quarantinedError,
   type RequestOwner,
 } from "./pending-request.ts";
 import { replySizeError } from "./request-limits.ts";
@@ -224,6 +225,12 @@ export class ShardLane implements RequestOwner, RequestEncoder {
       return;
     }
     if (request.inFlight > 0) return;
+    if (why === "quarantined" && this.#pending.size > 0) {
+      const refused = request === this.#opening ? this.#pending.select(() => true) : [request];
+      for (const each of refused)
+        this.#finish(each, null, quarantinedError(this.shard, each.kind === "write" && each.uncertain > 0));
+      return;
+    }
     if (request === this.#opening && this.#pending.size === 0) {
       // Nobody waits for it: the first write will ask again.
       request.finished = true;

@@ -1,21 +1,23 @@
 /**
  * The cache machine behind the face a Raft group drives: bytes in, replies out, snapshots as checked bytes.
  */
-
+import { assert } from "../base/assert.ts";
 import type { LogIndex } from "../base/ids.ts";
 import { CacheMachine } from "../cache/cache-machine.ts";
 import type { Change, KeyNote } from "../cache/change.ts";
 import type { SessionCommand } from "../cache/command.ts";
+import { WHOLE_ENTRY } from "../cache/entry-steps.ts";
 import type { HeatMeter } from "../cache/heat.ts";
 import type { EntryLimits } from "../cache/metering/entry-meter.ts";
 import type { LateReply, Reply } from "../cache/reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "../cache/scripts/script-runner.ts";
 import type { ShardState } from "../cache/shard-state.ts";
-import type { SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
+import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
 import type { TurnWatch } from "../host/turn-watch.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { type Batch, decodeBatch, encodeLimits } from "../wire/command-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../wire/snapshot-codec.ts";
+import { HeldChanges } from "./quarantine/held-changes.ts";
 import { HeldQuestions } from "./waits/held-questions.ts";
 
 const SLICE_BYTES_USUAL = 72 * 1024;
@@ -23,10 +25,17 @@ const SLICE_BYTES_USUAL = 72 * 1024;
 const SLICE_BYTES_KEPT = 128 * 1024;
 const TRAILER_BYTES_MAX = 32;
 
+/** The state of a machine that was set aside. Only a salvage may read it. */
+export interface SetAsideState {
+  readonly cache: CacheMachine;
+  /** Keys that the failed step had changed. */
+  readonly changedKeys: ReadonlySet<string>;
+}
+
 export class ShardMachine implements StateMachine<Reply> {
   /** Replaced whole when a snapshot is installed: never keep a reference across turns. */
   cache: CacheMachine;
-  /** Called for every change in order of revision, during apply. */
+  /** Called for every change in order of revision, when its entry has been applied. */
   onChange: ((change: Change) => void) | null = null;
   /** Likewise, for what is no change. */
   onNote: ((key: string, note: KeyNote) => void) | null = null;
@@ -40,6 +49,10 @@ export class ShardMachine implements StateMachine<Reply> {
   readonly questions = new HeldQuestions();
   /** Commands applied here since the start. */
   commandsApplied = 0;
+  /** null unless the machine has halted and kept its state. */
+  setAside: SetAsideState | null = null;
+  readonly recovery: MachineRecovery<Reply> = this.#recovery();
+  readonly #held = new HeldChanges();
   readonly #scripts: ScriptRunner<ShardState>;
   readonly #meter: HeatMeter | null;
   readonly #turns: TurnWatch | null;
@@ -83,10 +96,12 @@ export class ShardMachine implements StateMachine<Reply> {
 
   apply(index: LogIndex, data: Uint8Array): readonly (Reply | LateReply)[] {
     if (this.#next === null) this.#turns?.begins("apply", "");
+    this.#held.begin(data.length);
     const batch = this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.limits);
+    this.#held.release(this);
     if (this.onHolding !== null) this.onHolding();
     if (this.questions.size !== 0) this.questions.look(this.cache);
     if (this.#turns?.isNotable === true) this.#turns.rename(namesOf(batch.commands));
@@ -121,19 +136,49 @@ export class ShardMachine implements StateMachine<Reply> {
     return {
       write: (slice) => sink.write(decodeSnapshotChunk(slice)),
       finish: () => sink.finish(),
-      install: () => {
-        this.cache = restored;
-        this.#next = null;
-        this.#listen();
-        this.onReplaced?.();
-        this.onHolding?.();
-      },
+      install: () => this.#replace(restored),
     };
   }
 
+  #replace(cache: CacheMachine): void {
+    this.cache = cache;
+    this.setAside = null;
+    this.#next = null;
+    this.#listen();
+    this.onReplaced?.();
+    this.onHolding?.();
+  }
+
   #listen(): void {
-    this.cache.onChange = (change) => this.onChange?.(change);
-    this.cache.onNote = (key, note) => this.onNote?.(key, note);
+    this.cache.onChange = (change) => this.#held.change(change);
+    this.cache.onNote = (key, note) => this.#held.note(key, note);
+  }
+
+  #recovery(): MachineRecovery<Reply> {
+    return {
+      step: () => this.cache.steps.current,
+      applyGuarded: (index, data, guard) => {
+        const { steps } = this.cache;
+        this.#next = null;
+        steps.current = WHOLE_ENTRY;
+        steps.guard = guard;
+        try {
+          return this.apply(index, data);
+        } finally {
+          steps.guard = null;
+        }
+      },
+      setAside: (keep) => {
+        const state = { cache: this.cache, changedKeys: this.#held.takeKeys(this.cache.steps.revision) };
+        this.#replace(new CacheMachine({}, this.#meter, this.#scripts));
+        if (keep) this.setAside = state;
+      },
+      blank: () => new ShardMachine(this.#meter, null, this.#scripts),
+      adopt: (rebuilt) => {
+        assert(rebuilt instanceof ShardMachine, "a shard is rebuilt in the machine of a shard");
+        this.#replace(rebuilt.cache);
+      },
+    };
   }
 }
 

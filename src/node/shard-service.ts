@@ -69,15 +69,15 @@ export class ShardService {
   }
 
   machine(shard: ShardId): ShardMachine | undefined {
-    const machine = this.group(shard)?.machine;
-    return machine instanceof ShardMachine ? machine : undefined;
+    const group = this.group(shard);
+    return group?.machine instanceof ShardMachine && !group.isHalted ? group.machine : undefined;
   }
 
   /** Proposes an encoded session command; the sink learns the outcome of this attempt only. */
   propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
     const group = this.group(shard);
-    if (group === undefined) {
-      sink.dropped("not-leader");
+    if (group === undefined || group.isHalted) {
+      sink.dropped(refusalBy(group));
       return;
     }
     const { machine } = group;
@@ -104,8 +104,8 @@ export class ShardService {
   /** A linearizable read at the leader: a quorum confirms the leadership first. */
   read(shard: ShardId, query: Query, sink: AttemptSink): void {
     const group = this.group(shard);
-    if (group === undefined) {
-      sink.dropped("not-leader");
+    if (group === undefined || group.isHalted) {
+      sink.dropped(refusalBy(group));
       return;
     }
     if (query.type === "wait-news") {
@@ -155,7 +155,7 @@ export class ShardService {
       return;
     }
     const reply = this.readIfHere(shard, query, floor);
-    if (reply === undefined) sink.dropped("not-leader");
+    if (reply === undefined) sink.dropped(refusalBy(this.group(shard)));
     else sink.answered(reply, this.appliedIndex(shard));
   }
 
@@ -236,13 +236,18 @@ function hold(group: RaftGroup<Reply>, query: WaitNewsQuery, sink: AttemptSink):
   else sink.dropped("not-leader");
 }
 
+/** Why a replica that cannot serve refuses. Only a leader knows that no other replica can. */
+export function refusalBy(group: RaftGroup<Reply> | undefined): "quarantined" | "not-leader" {
+  return group?.isLeader === true && group.guard.isStuck ? "quarantined" : "not-leader";
+}
+
 function commandIn(encoded: Uint8Array): Command {
   return decodeSessionCommand(new ByteReader(encoded)).command;
 }
 
 /** Whether the machine holds what a leader, or the founding of the group, has said that this replica holds. */
-function wasFilled({ raft, isRestoring }: RaftGroup<Reply>): boolean {
-  return raft.applied > 0 && raft.configuration.voters.length > 0 && !isRestoring;
+function wasFilled({ raft, isRestoring, isHalted }: RaftGroup<Reply>): boolean {
+  return raft.applied > 0 && raft.configuration.voters.length > 0 && !isRestoring && !isHalted;
 }
 
 /**

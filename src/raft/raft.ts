@@ -336,6 +336,12 @@ export class Raft {
     return { index: at, term, configuration: configurations.at(at) };
   }
 
+  /** The entries above `index` that are not compacted, committed or not. */
+  entriesAfter(index: number): readonly Entry[] {
+    const { log } = this.#state;
+    return log.slice(Math.max(index, log.baseIndex) + 1, log.lastIndex, Number.POSITIVE_INFINITY);
+  }
+
   status(): RaftStatus {
     return statusOf(this.#state);
   }

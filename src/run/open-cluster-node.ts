@@ -4,7 +4,7 @@
 import { randomBytes } from "node:crypto";
 import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
-import type { LogStore, StoredPast } from "../host/ports.ts";
+import type { JournalFile, LogStore, StoredPast } from "../host/ports.ts";
 import { VolatileLogStore } from "../host/volatile-log-store.ts";
 import { bindClusterAddress } from "../net/cluster-address.ts";
 import { HostNames } from "../net/host-names.ts";
@@ -43,6 +43,8 @@ export async function openClusterNode(world: World, given: NodeOptions): Promise
   } = world;
   const { options, store, past } = await openMemory(world, given);
   try {
+    const disk =
+      directory === null ? {} : { format: directory, journal: await openJournal(directory.logPath, log) };
     const { streams, datagrams } = await bindClusterAddress(
       options.host,
       options.port,
@@ -79,7 +81,7 @@ export async function openClusterNode(world: World, given: NodeOptions): Promise
         replica,
         services,
         release: VERSION,
-        ...(directory === null ? {} : { format: directory }),
+        ...disk,
       },
       options,
       log,
@@ -88,6 +90,11 @@ export async function openClusterNode(world: World, given: NodeOptions): Promise
     await store.close();
     throw error;
   }
+}
+
+async function openJournal(logPath: string, log: World["log"]): Promise<JournalFile> {
+  const { DiskJournalFile } = await import("../disk/journal-file.ts");
+  return new DiskJournalFile(logPath, VERSION, (message) => log("warn", message));
 }
 
 /** What this node remembers: nothing in memory mode. */

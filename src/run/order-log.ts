@@ -5,7 +5,7 @@
 import type { Address } from "../base/address.ts";
 import { formatAddress } from "../base/address.ts";
 import type { NodeId } from "../base/ids.ts";
-import type { LogLevel } from "../node/door.ts";
+import type { LogLevel, SkipOrder } from "../node/door.ts";
 
 /** The program that holds the node calls one of its methods. */
 export const BY_PROGRAM = "by the program";
@@ -16,6 +16,7 @@ export const ORDERS = Object.freeze({
     `join the cluster of ${seeds.map(formatAddress).join(", ")}${accepting(force)}`,
   leave: (node: NodeId, force: boolean) => `let node ${node} leave the cluster${accepting(force)}`,
   recover: (lost: readonly NodeId[]) => `recover without the nodes ${lost.join(", ")}`,
+  skip: ({ shard, index, step }: SkipOrder) => `skip step ${step} of log entry ${index} of shard ${shard}`,
   upgrade: () => "finish the upgrade of the cluster",
   rebalancing: (paused: boolean) => `${paused ? "pause" : "resume"} rebalancing`,
 });

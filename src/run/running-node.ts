@@ -3,7 +3,14 @@
  */
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
-import { groupOfShard, isHex64, type NodeId, nodeId as parseNodeId, shardId } from "../base/ids.ts";
+import {
+  groupOfShard,
+  isHex64,
+  type NodeId,
+  nodeId as parseNodeId,
+  SHARDS_MAX,
+  shardId,
+} from "../base/ids.ts";
 import { CurrentMessages } from "../messages/current-messages.ts";
 import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import { ChangeTap } from "../node/change-tap.ts";
@@ -20,6 +27,7 @@ import type { KeyspaceDoor } from "../node/keyspaces/keyspace-door.ts";
 import { OwnKeyspaces } from "../node/keyspaces/own-keyspaces.ts";
 import type { NodeEvents } from "../node/node-events.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../node/options.ts";
+import type { SkipOrder, SkipPlan } from "../node/quarantine/quarantine-types.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
 import { SuccessiveLives } from "../node/successive-lives.ts";
 import { isWholeStop } from "../node/whole-stop.ts";
@@ -151,6 +159,14 @@ export class RunningNode {
   /** @see CremaNode.recover */
   recover(lost: readonly NodeId[], by = BY_PROGRAM): Promise<RecoveryPlan> {
     return this.#orders.follow(by, ORDERS.recover(lost), () => this.node.control.recovery.run(lost));
+  }
+
+  /** @see CremaNode.skipEntry */
+  async skipEntry(order: SkipOrder, by = BY_PROGRAM): Promise<SkipPlan> {
+    const { shard, index, step } = order;
+    if (![shard, index, step].every(Number.isSafeInteger) || shard < 0 || shard >= SHARDS_MAX)
+      throw new TypeError("shard, index and step are the integers that skipPlan() returned");
+    return this.#orders.follow(by, ORDERS.skip(order), () => this.node.quarantines.skip(order));
   }
 
   /** @see CremaNode.upgrade */
@@ -287,6 +303,8 @@ export class RunningNode {
       leave: (target, force, by) => this.#leaveByCommand(target ?? this.node.nodeId, { force }, by),
       recoveryPlan: () => this.node.control.recovery.plan(),
       recover: (lost, by) => this.recover(lost, by),
+      skipPlan: () => this.node.quarantines.plan(),
+      skipEntry: (order, by) => this.skipEntry(order, by),
       upgradePlan: () => Promise.resolve(this.node.control.upgrade.plan()),
       upgrade: (by) => this.upgrade(by),
       backupShard: (shard, sink, signal) => this.node.backups.send(shard, sink, signal),

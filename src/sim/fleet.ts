@@ -81,6 +81,8 @@ export class Fleet {
   observer: FleetObserver | null = null;
   /** Every event of every node. */
   onEvent: (life: FleetLife, event: NodeEvent) => void = () => {};
+  /** Every life, before it starts. */
+  onLife: (life: FleetLife) => void = () => {};
   /** Every line for people that a node logs. */
   onLog: (message: string) => void = () => {};
   /** What a run cannot survive: code of a node threw outside of any group. */
@@ -267,6 +269,7 @@ export class Fleet {
     const seeds = options.seeds.length === 0 ? "none" : options.seeds.join(", ");
     this.trace.say(this.nowMs, name, `starts as node ${node.nodeId}, seeds ${seeds}`);
     this.observer?.started(life);
+    this.onLife(life);
     node.events.add((event) => this.#heard(life, event));
     return life;
   }
@@ -427,13 +430,13 @@ export class Fleet {
     process: VirtualProcess,
     name: string,
     options: NodeOptions,
-  ): Pick<NodePorts, "store" | "past"> & { readonly options: NodeOptions } {
+  ): Pick<NodePorts, "store" | "past" | "journal"> & { readonly options: NodeOptions } {
     if (machine.disk === null) return { options, store: new VolatileLogStore() };
     try {
       const fsync = parseFsync(options.fsync) ?? { type: "always" };
       const disk = { rewriteBytesMin: REWRITE_BYTES_MIN, fsync };
       const store = new VirtualLogStore(machine.disk, process, disk, process);
-      return { options, store, past: store.past() };
+      return { options, store, past: store.past(), journal: machine.disk.journal.open() };
     } catch (error) {
       if (!(error instanceof CremaError) || error.code !== "CREMA_STORE_DAMAGED") throw error;
       this.trace.say(this.nowMs, name, `${error.message}: it gets a new disk`);

@@ -6,11 +6,13 @@
  *
  * Nothing here knows what the records mean, and every fault acts on real bytes: who reads must find it by the checksum.
  */
+
 import { assert } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
 import type { Clock, Timer } from "../host/ports.ts";
 import { type FoundRecord, frameRecord, readRecord } from "./disk-record.ts";
+import { VirtualJournal } from "./virtual-journal.ts";
 
 /** How a disk behaves; may be changed at any time with {@link VirtualDisk.setConditions}. */
 export interface DiskConditions {
@@ -79,6 +81,7 @@ export class VirtualDisk {
   readonly #holes: Random;
   /** Small things that are changed in place, and durable as soon as that is confirmed. */
   readonly cells = new Map<number, Uint8Array>();
+  readonly journal = new VirtualJournal();
   /** What the store has noted of its log, which is durable at once. */
   mark: DiskMark = Object.freeze({ to: 0, from: 1 });
   /** Oldest first: they end in this order. */
@@ -186,6 +189,7 @@ export class VirtualDisk {
    * lost, or torn at a random byte, and those behind it may be there.
    */
   crash({ loses, tears }: CrashDamage = POWER_LOST): void {
+    this.journal.crash(loses);
     this.#timer?.cancel();
     this.#timer = null;
     this.#open = [];
@@ -226,6 +230,11 @@ export class VirtualDisk {
   cut(count: number): void {
     this.#records.length = Math.min(this.#records.length, count);
     this.#synced = Math.min(this.#synced, count);
+  }
+
+  /** The payloads that the running process can read back, synced or not. */
+  written(): readonly Uint8Array[] {
+    return this.#records.map(({ bytes }) => readRecord(bytes).payload);
   }
 
   /** The payloads that are synced, for who wants to rewrite them; null when one of them is damaged. */

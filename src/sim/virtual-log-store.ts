@@ -16,6 +16,7 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
+  StoredReplica,
 } from "../host/ports.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { mustLast, NewVotes } from "../wire/lasting-changes.ts";
@@ -141,6 +142,13 @@ export class VirtualLogStore implements LogStore {
 
   checkpoint(group: GroupId, base: LogBase, checkpoint: Checkpoint, done: StoreDone): void {
     this.#append([{ type: "checkpoint", group, base, machine: machineOf(checkpoint) }], done);
+  }
+
+  async reread(group: GroupId): Promise<StoredReplica | null> {
+    const replay = new StoreReplay(CHECKPOINTS_KEPT);
+    for (const payload of this.#disk.written()) replay.add(payload);
+    const stored = pastOf(replay.finish(() => null)).groups.find((each) => each.group === group);
+    return stored === undefined ? null : { ...stored, index: stored.base.index };
   }
 
   remove(group: GroupId, tombstone: Tombstone): void {

@@ -468,6 +468,18 @@ export class FakeAdmin implements AdminDoor {
 
   readonly upgrades: UpgradePlan[] = [];
 
+  skips = [];
+
+  async skipPlan() {
+    return this.skips;
+  }
+
+  async skipEntry({ shard }) {
+    const skipped = this.skips.find((plan) => plan.shard === shard);
+    this.skips = this.skips.filter((plan) => plan !== skipped);
+    return skipped;
+  }
+
   async upgradePlan(): Promise<UpgradePlan> {
     return { clusterVersion: 1, nextVersion: 2, release: "0.2.0", tooOld: [] };
   }

@@ -35,7 +35,7 @@ export interface VirtualMember {
 
 /** What a node starts from and writes to, how, and who watches. */
 type Memory = Pick<NodePorts, "store" | "past" | "host" | "probe" | "events" | "memory" | "replica"> &
-  Partial<Pick<NodePorts, "resolver" | "speaks" | "format">>;
+  Partial<Pick<NodePorts, "resolver" | "speaks" | "format" | "journal">>;
 
 export class VirtualCluster {
   readonly clock = new VirtualClock();
@@ -74,7 +74,13 @@ export class VirtualCluster {
   ): Promise<VirtualMember> {
     const store = new VirtualLogStore(disk, this.clock, { rewriteBytesMin: REWRITE_BYTES });
     const past = await store.load();
-    return this.start(machine, seeds, options, { store, past, ...extras }, disk);
+    return this.start(
+      machine,
+      seeds,
+      options,
+      { store, past, journal: disk.journal.open(), ...extras },
+      disk,
+    );
   }
 
   /** Starts a process on `machine`. `seeds`: machine numbers. */

@@ -103,6 +103,7 @@ function markOf(state: string): string {
       return "moving";
     case "no leader":
     case "no quorum":
+    case "quarantined":
       return "leaderless";
     default:
       return "few";

@@ -2,7 +2,8 @@
  * What an operator can order by HTTP: join other seeds, drain a node, recover from a lost majority, finish an upgrade.
  */
 import { type Address, parseAddress } from "../../base/address.ts";
-import { isHex64, type NodeId, nodeId } from "../../base/ids.ts";
+import { isHex64, type NodeId, nodeId, SHARDS_MAX, shardId } from "../../base/ids.ts";
+import type { SkipOrder } from "../../node/door.ts";
 import { badRequest } from "./http-failure.ts";
 import type { HttpRequest } from "./http-request.ts";
 import type { Route } from "./http-route.ts";
@@ -34,6 +35,14 @@ export function adminRoutes({ admin }: HttpServices): readonly Route[] {
       run: async () => ({ body: await admin.recoveryPlan() }),
     },
     order("/admin/recover", (given, by) => admin.recover(lostIn(given), by)),
+    // The plan names keys, so reading it takes the same right as carrying it out.
+    {
+      method: "GET",
+      path: "/admin/skip",
+      right: "crema|manage",
+      run: async () => ({ body: { skips: await admin.skipPlan() } }),
+    },
+    order("/admin/skip", (given, by) => admin.skipEntry(skipIn(given), by)),
     {
       method: "GET",
       path: "/admin/upgrade",
@@ -79,6 +88,16 @@ function lostIn({ lost }: Order): readonly NodeId[] {
     if (typeof node === "string" && isHex64(node)) return nodeId(node);
     throw badRequest(`not a node id: ${JSON.stringify(node)}`);
   });
+}
+
+function skipIn({ shard, index, step }: Order): SkipOrder {
+  if (isInteger(shard) && shard >= 0 && shard < SHARDS_MAX && isInteger(index) && isInteger(step))
+    return { shard: shardId(shard), index, step };
+  throw badRequest("shard, index and step are the integers that GET /admin/skip returned");
+}
+
+function isInteger(value: unknown): value is number {
+  return Number.isSafeInteger(value);
 }
 
 function seedsIn({ seeds }: Order): readonly Address[] {

@@ -173,6 +173,7 @@ export const METRIC_TEXTS: Readonly<Record<string, string>> = Object.freeze({
   groups_hosted: "Replicas on this node, the one of the cluster map included.",
   groups_led: "Replicas here that lead their shard, and so carry its reads and writes.",
   groups_quiesced: "Replicas here that rest, because nobody writes to their shard.",
+  shards_quarantined: "Replicas on this node that cannot apply a log entry and serve nothing.",
   groups_failed:
     "Replicas here that stopped after a broken invariant or unreadable data. Always 0 on a healthy node; the log says why.",
   shards_without_leader:

@@ -19,6 +19,7 @@ import { ReplicasEqual } from "./replicas-equal.ts";
 import { SessionsAppliedOnce } from "./sessions-applied-once.ts";
 import { SpokenVersions } from "./spoken-versions.ts";
 import { StateMachineSafety } from "./state-machine-safety.ts";
+import { WholeEntries } from "./whole-entries.ts";
 
 export interface CheckerOptions {
   /** How much faster than real time a node's monotonic clock may run, as a fraction. Default 0. */
@@ -73,6 +74,7 @@ export function allCheckers(
     new ReplicasEqual(of("replicas-equal"), { everyIndexes: digestEveryIndexes }),
     new FreshReads(of("fresh-reads")),
     new GroupAlive(of("group-alive")),
+    new WholeEntries(of("whole-entries")),
   ];
 }
 

@@ -28,7 +28,7 @@ export interface CheckerContext {
 
 /** The methods of the host's probe, with the life in which it happened. */
 type Heard = {
-  [Name in keyof HostProbe]?: (life: Life, ...heard: Parameters<HostProbe[Name]>) => void;
+  [Name in keyof HostProbe]?: (life: Life, ...heard: Parameters<NonNullable<HostProbe[Name]>>) => void;
 };
 
 export interface Checker extends Heard {

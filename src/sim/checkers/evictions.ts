@@ -92,6 +92,10 @@ export class Evictions implements Checker {
     }
   }
 
+  rebuilt(life: Life, group: RaftGroup<unknown>): void {
+    this.#noteRevision(life, group);
+  }
+
   applied(life: Life, group: RaftGroup<unknown>, entry: Entry): void {
     const { machine } = group;
     if (!(machine instanceof ShardMachine)) return;

@@ -7,6 +7,7 @@
  * @see docs/decisions/0007; src/host/machine-clock.ts
  */
 import type { Command } from "../../cache/command.ts";
+import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import { ShardMachine } from "../../node/shard-machine.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
@@ -44,7 +45,7 @@ export class ExpiryNeverEarly implements Checker {
     if (persist === null || persist.entries.length === 0 || !(group.machine instanceof ShardMachine)) return;
     const time = this.#times.of(life, group.id);
     for (const entry of persist.entries) {
-      if (entry.kind !== "data" || time.isKnown(entry)) continue;
+      if (entry.kind !== "data" || isSkipRecord(entry.data) || time.isKnown(entry)) continue;
       const proposal = time.propose(entry, this.#context.nowMs());
       this.#checkStamp(life, group, entry, time, proposal);
       for (const { command } of proposal.batch.commands) {

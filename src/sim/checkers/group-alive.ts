@@ -25,6 +25,14 @@ export class GroupAlive implements Checker {
 
   failed(life: Life, group: RaftGroup<unknown>, error: unknown): void {
     this.#stoppedIn(life).add(group.id);
+    this.#judge(life, group, error);
+  }
+
+  halted(life: Life, group: RaftGroup<unknown>, _halt: unknown, error: unknown): void {
+    this.#judge(life, group, error);
+  }
+
+  #judge(life: Life, group: RaftGroup<unknown>, error: unknown): void {
     if (!MISTAKES.some((kind) => error instanceof kind)) return;
     const { message, stack } = error as Error;
     const found = { group: group.id, error: message, stack };

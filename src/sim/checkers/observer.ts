@@ -24,6 +24,8 @@ export class Observer {
   readonly #removed: readonly Hearing<"removed">[];
   readonly #buried: readonly Hearing<"buried">[];
   readonly #forced: readonly Hearing<"forced">[];
+  readonly #halted: readonly Hearing<"halted">[];
+  readonly #rebuilt: readonly Hearing<"rebuilt">[];
   readonly #failed: readonly Hearing<"failed">[];
 
   /** `context`: who is told about a checker that throws. */
@@ -41,6 +43,8 @@ export class Observer {
     this.#removed = hearing(checkers, "removed");
     this.#buried = hearing(checkers, "buried");
     this.#forced = hearing(checkers, "forced");
+    this.#halted = hearing(checkers, "halted");
+    this.#rebuilt = hearing(checkers, "rebuilt");
     this.#failed = hearing(checkers, "failed");
   }
 
@@ -80,6 +84,10 @@ export class Observer {
         this.#each(this.#buried, life(), (checker) => checker.buried(life(), group, tombstone));
       },
       forced: (group) => this.#each(this.#forced, life(), (checker) => checker.forced(life(), group)),
+      halted: (group, halt, error) => {
+        this.#each(this.#halted, life(), (checker) => checker.halted(life(), group, halt, error));
+      },
+      rebuilt: (group) => this.#each(this.#rebuilt, life(), (checker) => checker.rebuilt(life(), group)),
       failed: (group, error) => {
         this.#each(this.#failed, life(), (checker) => checker.failed(life(), group, error));
       },

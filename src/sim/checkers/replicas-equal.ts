@@ -46,6 +46,10 @@ export class ReplicasEqual implements Checker {
     this.#everyIndexes = options.everyIndexes ?? 32;
   }
 
+  rebuilt(life: Life, group: RaftGroup<unknown>): void {
+    this.#sample(life, group, this.#histories.of(life, group.id), group.raft.applied);
+  }
+
   applied(life: Life, group: RaftGroup<unknown>, entry: Entry): void {
     const { index } = entry;
     const history = this.#histories.of(life, group.id);

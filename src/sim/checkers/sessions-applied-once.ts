@@ -59,6 +59,10 @@ export class SessionsAppliedOnce implements Checker {
     this.#begin(life, group);
   }
 
+  rebuilt(life: Life, group: RaftGroup<unknown>): void {
+    this.#begin(life, group);
+  }
+
   applied(life: Life, group: RaftGroup<unknown>, entry: Entry): void {
     if (entry.kind !== "data" || !(group.machine instanceof ShardMachine)) return;
     const counted = this.#counted.get(life, group.id);

@@ -4,6 +4,7 @@
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clonedDisk } from "./cloned-disk.ts";
 import { emptySeed } from "./empty-seed.ts";
+import { failingEntry } from "./failing-entry.ts";
 import { freshFleet } from "./fresh-fleet.ts";
 import { lastMachines } from "./last-machines.ts";
 import { lopsidedPartitions } from "./lopsided-partitions.ts";
@@ -56,4 +57,5 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   powerCut,
   onePowerCut,
   twoReleases,
+  failingEntry,
 ]);

@@ -76,6 +76,7 @@ test("every order is passed on with the address that it came from", async () => 
     ["/admin/join", '{"seeds":["a:1"]}'],
     ["/admin/leave", "{}"],
     ["/admin/recover", '{"lost":[]}'],
+    ["/admin/skip", '{"shard":0,"index":5,"step":0}'],
     ["/admin/upgrade", "{}"],
     ["/rebalance/pause", "{}"],
     ["/rebalance/resume", "{}"],

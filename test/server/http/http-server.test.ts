@@ -43,6 +43,8 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "POST /admin/leave",
       "GET /admin/recover",
       "POST /admin/recover",
+      "GET /admin/skip",
+      "POST /admin/skip",
       "GET /admin/upgrade",
       "POST /admin/upgrade",
       "GET /rebalance",

@@ -17,8 +17,8 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/host/snapshot-transfer.ts",
-        find: "new SliceCutter(source))",
-        replace: "source)",
+        find: "metadata), new SliceCutter(source))",
+        replace: "metadata), source)",
       },
       {
         file: "src/host/snapshot-transfer.ts",

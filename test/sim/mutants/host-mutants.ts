@@ -187,4 +187,47 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     options: { swarm: false, faults: ["large-values", "crash"] },
     caughtBy: ["group-alive"],
   },
+  {
+    name: "failed-state-is-kept",
+    room: "host",
+    what: "A machine that failed within an entry keeps its state, and the entry is tried again on top of its own first half.",
+    edits: [
+      {
+        file: "src/host/quarantine/entry-guard.ts",
+        find: '    this.isDamaged = true;\n    this.halt = halt;\n    recovery.setAside(!this.#deps.isDurable || halt.kind !== "failed");\n',
+        replace: "",
+      },
+    ],
+    world: "failing-entry",
+    caughtBy: ["whole-entries"],
+  },
+  {
+    name: "deaths-are-not-counted",
+    room: "host",
+    what: "Each start counts its predecessor's death as the first one, so an entry that ends the process does so for ever.",
+    edits: [
+      {
+        file: "src/host/quarantine/apply-journal.ts",
+        find: "before?.skips === mark.skips ? before.count + 1 : 1",
+        replace: "1",
+      },
+    ],
+    world: "failing-entry",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "one-stale-mark-quarantines",
+    room: "host",
+    what: "One mark in the journal is enough for a quarantine, although a power loss can leave one.",
+    edits: [
+      {
+        file: "src/host/quarantine/entry-guard.ts",
+        find: "death.count >= FAILURES_MAX",
+        replace: "death.count >= 1",
+      },
+    ],
+    world: "churn",
+    options: { storage: "disk", faults: ["crash", "power-loss"] },
+    caughtBy: ["whole-entries"],
+  },
 ] satisfies readonly Mutant[]);

@@ -1,0 +1,55 @@
+/**
+ * An entry is applied whole or not at all, and only an entry that fails halts a replica: no kill or power loss does. The write of the
+ * failing script is never in a machine, whether that has applied on, was rebuilt, or came from a checkpoint or another replica.
+ * @see ../failing-script.ts
+ */
+import type { Halt } from "../../host/quarantine/entry-guard.ts";
+import type { RaftGroup } from "../../host/raft-group.ts";
+import { commandsIn } from "../../node/quarantine/failed-entry.ts";
+import { ShardMachine } from "../../node/shard-machine.ts";
+import { FAILING_KEY, HALF_WRITTEN, isFailing } from "../failing-script.ts";
+import type { Life } from "../life.ts";
+import type { Checker, CheckerContext } from "./checker.ts";
+
+export class WholeEntries implements Checker {
+  readonly name = "whole-entries";
+  readonly #context: CheckerContext;
+  /** Until a replica has halted, the script has not run anywhere. */
+  #isArmed = false;
+
+  constructor(context: CheckerContext) {
+    this.#context = context;
+  }
+
+  halted(life: Life, group: RaftGroup<unknown>, { entry, reason }: Halt): void {
+    this.#isArmed = true;
+    this.#look(life, group);
+    if (commandsIn(entry.data).some(({ command }) => isFailing(command))) return;
+    const found = { group: group.id, index: entry.index, reason };
+    this.#context.report("only an entry that fails halts a replica", found, [life]);
+  }
+
+  opened(life: Life, group: RaftGroup<unknown>): void {
+    this.#look(life, group);
+  }
+
+  applied(life: Life, group: RaftGroup<unknown>): void {
+    this.#look(life, group);
+  }
+
+  installed(life: Life, group: RaftGroup<unknown>): void {
+    this.#look(life, group);
+  }
+
+  rebuilt(life: Life, group: RaftGroup<unknown>): void {
+    this.#look(life, group);
+  }
+
+  #look(life: Life, { id, machine, raft }: RaftGroup<unknown>): void {
+    if (!this.#isArmed || !(machine instanceof ShardMachine)) return;
+    if (machine.cache.query({ type: "get", key: FAILING_KEY }, null) !== HALF_WRITTEN) return;
+    this.#context.report("no machine holds a half-applied entry", { group: id, applied: raft.applied }, [
+      life,
+    ]);
+  }
+}

@@ -1,0 +1,35 @@
+/** The apply journal of a virtual disk. A power loss does the worst that it can: the last mark that was not synced away comes back. */
+import type { JournalFile } from "../host/ports.ts";
+
+export class VirtualJournal {
+  #content = new Uint8Array(0);
+  #afterPowerLoss = this.#content;
+  /** Counts the processes that have opened it: only the newest can write. */
+  #owner = 0;
+
+  open(environment = "simulator"): JournalFile {
+    const owner = ++this.#owner;
+    return {
+      environment,
+      read: () => this.#content,
+      write: (bytes, offset) => {
+        if (owner !== this.#owner) return;
+        const content = new Uint8Array(Math.max(this.#content.length, offset + bytes.length));
+        content.set(this.#content);
+        content.set(bytes, offset);
+        this.#content = content;
+        if (bytes.some((byte) => byte !== 0)) this.#afterPowerLoss = content;
+      },
+      sync: () => {
+        if (owner === this.#owner) this.#afterPowerLoss = this.#content;
+      },
+      close: () => {},
+    };
+  }
+
+  /** The process has died at this very moment: what its code still does in this event is not written. */
+  crash(losesPower: boolean): void {
+    this.#owner++;
+    if (losesPower) this.#content = this.#afterPowerLoss;
+  }
+}

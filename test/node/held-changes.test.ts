@@ -1,0 +1,31 @@
+import { expect, it } from "vitest";
+import { HeldChanges } from "../../src/node/quarantine/held-changes.ts";
+
+const put = (revision, key, value = "v") => ({ revision, type: "put", key, value });
+
+function released(held) {
+  const told = [];
+  held.release({
+    onChange: ({ key }) => told.push(key),
+    onNote: (key, note) => told.push(`${note} ${key}`),
+    onReplaced: () => told.push("replaced"),
+  });
+  return told;
+}
+
+it("releases changes and notes once, in their order", () => {
+  const held = new HeldChanges();
+  held.begin(0);
+  held.note("a", "new");
+  held.change(put(1, "a"));
+  held.change(put(2, "b"));
+  expect([released(held), released(held)]).toEqual([["new a", "a", "b"], []]);
+});
+
+it("drops changes that are too large to hold, and makes watchers reconnect", () => {
+  const held = new HeldChanges();
+  const value = "x".repeat(1024 * 1024);
+  held.begin(0);
+  for (let at = 1; at <= 40; at++) held.change(put(at, "a", value));
+  expect(released(held)).toEqual(["replaced"]);
+});

@@ -73,12 +73,11 @@ async function skipEntries(
     skipped.push(done);
     say([skippedLine(done)]);
   }
-  const left = (await cluster.skipPlan()).filter(
-    ({ shard, index, step }) =>
-      !skipped.some(
-        (done) => done.shard === shard && done.index === index && (done.step === step || step < 0),
-      ),
-  );
+  // Replicas that are still catching up with a skip show as an obstacle at the same entry.
+  const isCatchingUp = ({ shard, index, step, obstacle }: SkipPlan): boolean =>
+    obstacle !== null &&
+    skipped.some((done) => done.shard === shard && done.index === index && (done.step === step || step < 0));
+  const left = (await cluster.skipPlan()).filter((skip) => !isCatchingUp(skip));
   say(
     left.map(
       ({ shard, index }) =>

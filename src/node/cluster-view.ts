@@ -14,12 +14,14 @@ import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "./do
 import type { MemberReleases } from "./member-releases.ts";
 import { MemberTroubles, type ServingMember } from "./member-trouble.ts";
 import type { Quarantines } from "./quarantine/quarantines.ts";
+import type { ShardService } from "./shard-service.ts";
 
 /** A member that knows what the others run. */
 export interface ReportingMember extends ServingMember {
   readonly releases: MemberReleases;
   readonly version: ClusterVersion;
   readonly quarantines: Quarantines;
+  readonly shards: ShardService;
   problems(): readonly string[];
 }
 
@@ -98,7 +100,14 @@ export class ClusterView {
   async unsafeToStopReason(): Promise<string | null> {
     const { map } = this.#node.control;
     if (map === null) return null;
-    const reports = await this.#node.control.gatherReports();
+    const { control, quarantines, shards, durable } = this.#node;
+    const [reports, quarantined] = await Promise.all([control.gatherReports(), quarantines.gather()]);
+    for (const shard of quarantined.keys()) {
+      const replica = shards.group(shard);
+      // A quarantined replica on a disk loses nothing by a restart, which may bring the release that fixes it.
+      if (replica !== undefined && !(replica.isHalted && durable))
+        return `shard ${shard} has quarantined replicas, which need the one on this node`;
+    }
     const living = new Set<NodeId>();
     const elders = new Set<NodeId>();
     for (const { id, state, meta } of this.#node.gossip.members()) {

@@ -137,7 +137,11 @@ test.each([
   const machine = { beginSnapshot: () => ({ next: () => null, close: () => told.push("closed") }) };
   const raft = { applied: 7, term: 1, snapshotMetadata: () => ({ index: 7, term: 1, configuration: {} }) };
   const transfer = new SnapshotTransfer({
-    groups: { get: () => ({ machine, raft }), snapshotStarted: () => {}, snapshotFinished: () => {} },
+    groups: {
+      get: () => ({ machine, raft, guard: { canSnapshot: true } }),
+      snapshotStarted: () => {},
+      snapshotFinished: () => {},
+    },
     bulk: { send: () => Promise.reject(new CremaError(code, "no")) },
     addressOf: () => ({ host: "127.0.0.1", port: 1 }),
     onFailed: () => told.push("failed"),

@@ -33,7 +33,7 @@ async function recover(node, key, replicas) {
   } = await quarantined(node);
   const client = await RespClient.open(node.respPort);
   await expect
-    .poll(async () => String(await client.send("GET", key)))
+    .poll(async () => (await client.send("GET", key))?.message)
     .toContain(`CLUSTERDOWN shard ${shard} is quarantined`);
   const served = (await Promise.all(KEYS.map((each) => client.send("STRLEN", each)))).filter(
     (reply) => reply === 4_000,
@@ -68,7 +68,7 @@ it.for(["disk", "memory"])(
     await Promise.all(nodes.map((node) => node.untilReady()));
     await cluster.untilSettled();
     const client = await fill(nodes[0]);
-    expect(String(await client.send("SET", "poison:throw", "1"))).toContain("ambiguous");
+    expect((await client.send("SET", "poison:throw", "1")).message).toContain("ambiguous");
     await recover(nodes[1], "poison:throw", 3);
   },
 );

@@ -141,6 +141,9 @@ describe.each([
       expect(node.notReadyReason()).toBeNull();
       expect(node.metrics().gauges.shards_quarantined).toBe(1);
     }
+    expect((await fleet.ask(({ view }) => view.unsafeToStopReason()))?.includes("quarantined") ?? false).toBe(
+      setup.durable === false,
+    );
     const { shards } = await fleet.ask(({ view }) => view.status());
     expect(shards[0].quarantined).toMatchObject(Array(size).fill({ index: plan.index }));
     await expect(fleet.skip({ ...plan, index: plan.index + 1 })).rejects.toMatchObject({
@@ -216,6 +219,21 @@ test("a replica that applied the entry and was away during the skip gives up wha
   expect(back.log.join("\n")).toContain("which was skipped later");
 });
 
+test("a new salvage replaces one whose node has died", async () => {
+  const fleet = await Fleet.start(3, { durable: false });
+  void fleet.send(COUNT, FAILING, COUNT);
+  const plan = await fleet.untilStuck();
+  const first = fleet.leader;
+  first.node.transfers.sendCopy = () => {};
+  await fleet.cluster.settle(first.node.quarantines.skip(plan));
+  fleet.cluster.kill(first);
+  const next = await fleet.untilStuck();
+  expect(next).toMatchObject({ scope: "command", removedKeys: [FAILING_KEY], obstacle: null });
+  await fleet.skip(next);
+  expect(await fleet.untilEqual()).toBeNull();
+  expect(await counted(fleet)).toBe("2");
+});
+
 test("the skip outlives a restart of all nodes, and a retry of the command is refused", async () => {
   const fleet = await Fleet.start(3, { host: {} });
   const { writes } = fleet.leader.node.router;
@@ -242,6 +260,23 @@ test("the skip outlives a restart of all nodes, and a retry of the command is re
   expect(await fleet.untilEqual()).toBe("before");
   expect(fleet.failures.size).toBe(0);
 });
+
+test.each([true, false])(
+  "a failing part of a transaction is dropped and releases its keys (disk: %s)",
+  async (durable) => {
+    const fleet = await Fleet.start(1, { durable });
+    const id = { shard: SHARD, session: 1, sequence: 1 };
+    const steps = [COUNT, FAILING].map((command) => ({ command, query: null }));
+    await fleet.cluster.settle(
+      fleet.send({ type: "prepare", id, waits: true, foretells: false, steps, conditions: [] }),
+    );
+    void fleet.send({ type: "end", id, commits: true });
+    await fleet.skip(await fleet.untilStuck());
+    expect(await fleet.untilEqual()).toBe(durable ? "before" : null);
+    expect(await counted(fleet)).toBeNull();
+    expect(fleet.nodes[0].shards.machine(SHARD).cache.hasTransactions).toBe(false);
+  },
+);
 
 test("a command that fails after waiting for a transaction is skipped, and the transaction commits", async () => {
   const fleet = await Fleet.start(1);
@@ -272,7 +307,11 @@ describe("at cluster version 2", () => {
     let speaks = 2;
     const fleet = await Fleet.start(3, { speaks: () => speaks });
     void fleet.send(FAILING);
-    await fleet.cluster.run(1_000);
+    await fleet.cluster.run(4_000);
+    const { node } = fleet.cluster.living.find((member) => member !== fleet.leader);
+    await expect(fleet.cluster.settle(node.cache.put("a", "b"), 200)).rejects.toMatchObject({
+      code: "CREMA_BUSY",
+    });
     speaks = 3;
     for (const member of fleet.cluster.living) fleet.cluster.kill(member);
     for (const machine of fleet.machines) await fleet.boot(machine);

@@ -474,10 +474,11 @@ export class FakeAdmin implements AdminDoor {
     return this.skips;
   }
 
-  async skipEntry({ shard }) {
+  async skipEntry({ shard }, by) {
+    this.orderedBy.push(by);
     const skipped = this.skips.find((plan) => plan.shard === shard);
     this.skips = this.skips.filter((plan) => plan !== skipped);
-    return skipped;
+    return skipped ?? { shard };
   }
 
   async upgradePlan(): Promise<UpgradePlan> {

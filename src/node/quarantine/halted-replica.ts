@@ -83,8 +83,11 @@ export class HaltedReplica {
       return;
     }
     node.clock.setTimer(BEAT_MS, () => this.#beat());
-    if (halt !== this.#halt) this.#rebuilds = halt.kind === "salvaged" ? REBUILDS_MAX : 0;
-    this.#halt = halt;
+    if (halt !== this.#halt) {
+      this.#halt = halt;
+      this.#rebuilds = halt.kind === "salvaged" ? REBUILDS_MAX : 0;
+      this.#surveyAtMs = 0;
+    }
     if (isDamaged && !this.#isRepairing) void this.#repair(halt);
     this.#report(halt);
     if (!this.#isSurveying && node.clock.nowMs() >= this.#surveyAtMs) void this.#survey(halt);

@@ -86,6 +86,17 @@ test("every order is passed on with the address that it came from", async () => 
   for (const by of fixture.admin.orderedBy) expect(by).toMatch(/^over HTTP from 127\.0\.0\.1:\d+$/);
 });
 
+test("a skip names shard, index and step as integers", async () => {
+  for (const bad of [
+    "{}",
+    '{"shard":-1,"index":5,"step":0}',
+    '{"shard":0,"index":"5","step":0}',
+    '{"shard":0,"index":5}',
+  ])
+    expect(await order("/admin/skip", bad)).toMatchObject({ status: 400 });
+  expect(fixture.admin.orderedBy).toEqual([]);
+});
+
 test("an order that is not JSON by name is refused, so that no web page can give one unasked", async () => {
   for (const type of ["text/plain", "application/x-www-form-urlencoded"]) {
     expect(await order("/admin/leave", "{}", type)).toMatchObject({ status: 415 });

@@ -3,6 +3,7 @@
  */
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { amount, LONG_TESTS } from "../support/amount.ts";
 import { crema, testFolder } from "./backup-process.ts";
 import { freePorts, TestCluster } from "./harness.ts";
 import { RespClient } from "./resp-client.ts";
@@ -10,13 +11,14 @@ import { waitUntil } from "./wait-until.ts";
 
 const PRELOAD = new URL("./failing-preload.mjs", import.meta.url).href;
 const VIA = ["env", `NODE_OPTIONS=--import=${PRELOAD} --max-old-space-size=96`];
-const FLAGS = { shards: "4", "checkpoint-log-bytes": "64kb", "log-level": "info" };
+const FLAGS = { shards: "4", "log-level": "info" };
+const DISK = { "checkpoint-log-bytes": "64kb" };
 const KEYS = Array.from({ length: 40 }, (_, at) => `key:${at}`);
 
 async function fill(node) {
   const client = await RespClient.open(node.respPort);
   // Large enough for checkpoints, and for the log in memory to be cut.
-  for (let round = 0; round < 40; round++)
+  for (let round = 0; round < amount(10, 40); round++)
     await Promise.all(KEYS.map((key) => client.ask("SET", key, "v".repeat(4_000))));
   return client;
 }
@@ -54,7 +56,7 @@ async function recover(node, key, replicas) {
   await expect.poll(() => quarantined(node)).toBeUndefined();
 }
 
-it.for(["disk", "memory"])(
+it.for(LONG_TESTS ? ["disk", "memory"] : ["disk"])(
   "a write that throws on three nodes (%s) quarantines its shard until it is skipped",
   async (storage) => {
     const root = await testFolder();
@@ -62,8 +64,8 @@ it.for(["disk", "memory"])(
     const ports = await freePorts(3);
     const seed = ports.map((port) => `127.0.0.1:${port}`).join(",");
     const nodes = ports.map((port) => {
-      const dataDir = storage === "disk" ? join(root, String(port)) : "";
-      return cluster.launch({ ...FLAGS, seed, port: String(port), "data-dir": dataDir }, [], VIA);
+      const disk = storage === "disk" ? { ...DISK, "data-dir": join(root, String(port)) } : {};
+      return cluster.launch({ ...FLAGS, seed, port: String(port), ...disk }, [], VIA);
     });
     await Promise.all(nodes.map((node) => node.untilReady()));
     await cluster.untilSettled();
@@ -73,10 +75,10 @@ it.for(["disk", "memory"])(
   },
 );
 
-it.for(["heap", "hang"])(
+it.for(LONG_TESTS ? ["heap", "hang"] : ["heap"])(
   "a write that ends the process (%s) does so three times, and can then be skipped",
   async (how) => {
-    const flags = { ...FLAGS, "data-dir": await testFolder() };
+    const flags = { ...FLAGS, ...DISK, "data-dir": await testFolder() };
     const cluster = new TestCluster();
     const key = `poison:${how}`;
     let node = cluster.launch(flags, [], VIA);

@@ -94,4 +94,6 @@ try {
   console.error(`${(error as Error).message}\n${USAGE}`);
   process.exit(2);
 }
+// Only the long run checks processor time.
+process.env.CREMA_FUZZ_TIMED = "1";
 process.exitCode = await fuzz(options);

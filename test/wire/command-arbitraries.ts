@@ -16,7 +16,7 @@ const integer = fc.maxSafeInteger().map((number) => number + 0 || 0);
 const hex64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }).map((id) => id.toString(16).padStart(16, "0"));
 
 /** One of each kind, small and large. */
-function collections(): readonly Collection[] {
+export function collections(): readonly Collection[] {
   const shard = new CallDriver();
   for (const count of [2, 300]) {
     const names = Array.from({ length: count }, (_, at) => `member:${at}`);

@@ -27,7 +27,7 @@ export type Execute = (frame: Frame) => Signal;
 /** Expressions may stand in each other this deep: `a + b + c` counts as two levels. */
 const LEVELS_MAX = 500;
 /** The same, counted through all functions that enclose each other. It bounds the recursion of the compiler. */
-const TOTAL_LEVELS_MAX = 1_000;
+const TOTAL_LEVELS_MAX = 750;
 /** Lists of up to this many variables or values have no price of their own. */
 const SHORT_LIST = 4;
 

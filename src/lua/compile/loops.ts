@@ -110,10 +110,12 @@ export function forEach(
     }
     return GO_ON;
   };
-  return (frame) => {
-    const [iterator, state, initial] = values(frame);
-    if (iterator === interpreter.next && state instanceof LuaTable && initial === undefined)
-      return walk(frame, state);
+  const iterate = (
+    frame: Frame,
+    iterator: LuaValue,
+    state: LuaValue,
+    initial: LuaValue,
+  ): ReturnType<Execute> => {
     let control = initial;
     for (;;) {
       interpreter.spend(cost);
@@ -128,5 +130,12 @@ export function forEach(
       const signal = body(frame);
       if (signal !== GO_ON) return signal === BREAK ? GO_ON : signal;
     }
+  };
+  return (frame) => {
+    const list = values(frame);
+    const state = list[1];
+    if (list[0] === interpreter.next && state instanceof LuaTable && list[2] === undefined)
+      return walk(frame, state);
+    return iterate(frame, list[0], state, list[2]);
   };
 }

@@ -13,8 +13,8 @@ import type { Native } from "./library.ts";
 
 /** Of the first line of a text, where it stands for a name. */
 const NAME_LENGTH_MAX = 43;
-/** Leaves the compiler 50 levels and the parser 10 in the deepest call. */
-const OUTER_LEVELS_MAX = 950;
+/** Leaves the compiler 50 levels and the parser 25 in the deepest call. */
+const OUTER_LEVELS_MAX = 700;
 
 export const loading: Readonly<Record<string, Native>> = Object.freeze({
   loadstring(args, check) {
@@ -52,11 +52,11 @@ function load(interpreter: Interpreter, text: string, name: string): LuaResults 
     // The parser and the compiler recurse on top of the running calls, so they may go less deep.
     const outerLevels = Math.min(
       OUTER_LEVELS_MAX,
-      Math.floor(interpreter.frame.depth / 3) + interpreter.nativeDepth,
+      Math.floor(interpreter.frame.depth / 4) + interpreter.nativeDepth,
     );
     const code = compileFunction(
       interpreter,
-      parse(text, displayed(name), onToken, Math.floor(outerLevels / 5)),
+      parse(text, displayed(name), onToken, Math.floor(outerLevels / 4)),
       outerLevels,
     );
     return new Closure(code, [], interpreter);

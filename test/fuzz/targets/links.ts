@@ -1,0 +1,162 @@
+/** What nodes send each other: link frames with their codecs, gossip, and structured values. Only a `WireError` may be thrown. */
+import { deepStrictEqual, equal } from "node:assert";
+import fc from "fast-check";
+import { bootNonce } from "../../../src/base/ids.ts";
+import type { Reply } from "../../../src/cache/reply.ts";
+import { decodeMap, encodeMap } from "../../../src/cluster/cluster-codec.ts";
+import { ByteReader } from "../../../src/wire/byte-reader.ts";
+import { ByteWriter } from "../../../src/wire/byte-writer.ts";
+import { decodeSessionCommand, encodeSessionCommand } from "../../../src/wire/command-codec.ts";
+import { beginFrame, endFrame, FrameReader } from "../../../src/wire/frame.ts";
+import {
+  type Hello,
+  NO_PROOF,
+  readHello,
+  readRefusal,
+  readWelcome,
+  writeHello,
+} from "../../../src/wire/handshake-codec.ts";
+import { lz4Compress, lz4Decompress } from "../../../src/wire/lz4.ts";
+import { decodeQuery, encodeQuery } from "../../../src/wire/query-codec.ts";
+import { decodeRaftMessage, encodeRaftMessage } from "../../../src/wire/raft-codec.ts";
+import { decodeReply, encodeReply } from "../../../src/wire/reply-codec.ts";
+import {
+  decodePacket,
+  decodeStateExchange,
+  encodePacket,
+  encodeStateExchange,
+} from "../../../src/wire/swim-codec.ts";
+import { decodeValue, encodeValue } from "../../../src/wire/value-codec.ts";
+import { WireError } from "../../../src/wire/wire-error.ts";
+import { CLUSTER, mapOf } from "../../cluster/example-map.ts";
+import { anyPacket, anyState } from "../../swim/arbitraries.ts";
+import { sessionCommand } from "../../wire/command-arbitraries.ts";
+import { query } from "../../wire/query-arbitraries.ts";
+import { FROM, messages, TO } from "../../wire/raft-arbitraries.ts";
+import { shown, survives } from "../inputs/checks.ts";
+import { bytesOf, Dice, textOf } from "../inputs/dice.ts";
+import type { Target } from "../target.ts";
+
+const PACK_WORDS =
+  "\x91 \x81 \xdc \xdd \xdf \xdb \xc6 \xc7 \xc9 \xd4\x72 \xd4\x69 \xd6\xff \xd4\x42 \xc1 \xa9__proto__".split(
+    " ",
+  );
+
+function written<T>(write: (writer: ByteWriter, value: T) => void): (value: T) => Uint8Array {
+  return (value) => {
+    const writer = new ByteWriter();
+    write(writer, value);
+    return writer.copy();
+  };
+}
+
+const reading =
+  <T>(read: (reader: ByteReader) => T) =>
+  (bytes: Uint8Array) =>
+    read(new ByteReader(bytes));
+
+/** Checks a round trip of a valid value, then damages its bytes. */
+function codec<T>(
+  name: string,
+  values: fc.Arbitrary<T>,
+  encode: (value: T) => Uint8Array,
+  decode: (bytes: Uint8Array) => T,
+  words?: readonly string[],
+) {
+  return (dice: Dice): void => {
+    const valid = textOf(encode(dice.sample(values)));
+    equal(textOf(encode(decode(bytesOf(valid)))), valid, `${name} changes ${shown(valid)}`);
+    for (let left = 30; left > 0; left--) {
+      const input = dice.mutate(valid, words);
+      survives(name, input, WireError, () => decode(bytesOf(input)));
+    }
+  };
+}
+
+const { reply } = fc.letrec<{ reply: Reply }>((tie) => ({
+  reply: fc.oneof(
+    { maxDepth: 6 },
+    fc.oneof(fc.constant(null), fc.string(), fc.double({ noNaN: true })),
+    fc.array(tie("reply"), { maxLength: 4 }),
+  ),
+}));
+const hello: fc.Arbitrary<Hello> = fc.domain().map((host) => ({
+  protocolMin: 1,
+  protocolMax: 3,
+  purpose: "bulk",
+  identity: {
+    node: FROM,
+    boot: bootNonce("fedcba9876543210"),
+    clusterId: CLUSTER,
+    address: { host, port: 7946 },
+  },
+  proof: NO_PROOF,
+  expected: TO,
+  release: "0.3.0",
+}));
+const structured = fc.anything({
+  key: fc.stringMatching(/^[a-z]{1,4}$/),
+  withDate: true,
+  withBigInt: true,
+
+  maxDepth: 3,
+});
+
+const CODECS = [
+  codec("command", sessionCommand, written(encodeSessionCommand), reading(decodeSessionCommand)),
+  codec("query", query, written(encodeQuery), decodeQuery),
+  codec("reply", reply, written(encodeReply), reading(decodeReply), ["\x07\x01", "\x07\xff\xff\x03", "\x06"]),
+  codec("raft", messages, written(encodeRaftMessage), (bytes) => decodeRaftMessage(bytes, 0, FROM, TO)),
+  codec("hello", hello, written(writeHello), reading(readHello)),
+  codec("gossip packet", anyPacket, encodePacket, decodePacket),
+  codec("gossip state", anyState, encodeStateExchange, decodeStateExchange),
+  codec("cluster map", fc.constant(mapOf(3)), encodeMap, decodeMap, PACK_WORDS),
+  codec(
+    "value",
+    structured.map((value) => decodeValue(encodeValue(value))),
+    encodeValue,
+    decodeValue,
+    PACK_WORDS,
+  ),
+  codec(
+    "lz4",
+    fc.string({ minLength: 1 }).map((text): Uint8Array => bytesOf(text.repeat(20))),
+    lz4Compress,
+    (bytes) => lz4Decompress(bytes, 1_000_000),
+  ),
+];
+
+function framesOf(input: string, chunks: readonly Buffer[]): [number, string][] {
+  const frames: [number, string][] = [];
+  const reader = new FrameReader((type, body) => frames.push([type, textOf(body)]), 1_000_000);
+  survives("frames", input, WireError, () => {
+    for (const chunk of chunks) reader.push(chunk);
+  });
+  return frames;
+}
+
+export const target: Target = {
+  name: "links",
+  weight: 2,
+  quickSeeds: 15,
+  run(seed) {
+    const dice = new Dice(seed);
+    for (const check of CODECS) check(dice);
+    const frames = dice.list(8, (): [number, string] => [dice.nextBelow(256), dice.bytes(500)]);
+    const writer = new ByteWriter();
+    for (const [type, body] of frames) {
+      const start = beginFrame(writer, type);
+      writer.raw(bytesOf(body));
+      endFrame(writer, start);
+    }
+    const valid = textOf(writer.copy());
+    deepStrictEqual(framesOf(valid, dice.chunks(valid)), frames);
+    for (let left = 10; left > 0; left--) {
+      const input = dice.mutate(valid);
+      deepStrictEqual(framesOf(input, dice.chunks(input)), framesOf(input, [bytesOf(input)]));
+      const answer = dice.mutate(textOf(written(writeHello)(dice.sample(hello))).slice(dice.nextBelow(4)));
+      for (const read of [readWelcome, readRefusal])
+        survives(read.name, answer, WireError, () => read(new ByteReader(bytesOf(answer))));
+    }
+  },
+};

@@ -1,0 +1,63 @@
+/** Requests of Redis clients: valid ones come back as they were, and the cuts between chunks never change a result. */
+import { deepStrictEqual } from "node:assert";
+import { RespRequestParser } from "../../../src/wire/resp/resp-request-parser.ts";
+import { shown, survives } from "../inputs/checks.ts";
+import { bytesOf, Dice } from "../inputs/dice.ts";
+import type { Target } from "../target.ts";
+
+const WORDS = [
+  "*",
+  "$",
+  "\r",
+  "\n",
+  "\r\n",
+  "*0\r\n",
+  "*-1\r\n",
+  "*250000\r\n",
+  "$16777216\r\n",
+  "$-1\r\n",
+  "'",
+  '"',
+  "\\x4",
+  " ",
+];
+
+function parsed(input: string, chunks: readonly Buffer[]) {
+  return survives("RESP", input, null, () => {
+    const requests: string[][] = [];
+    const parser = new RespRequestParser((args) => requests.push([...args]));
+    let error: string | null = null;
+    for (const chunk of chunks) error = parser.push(chunk);
+    return { requests, error };
+  });
+}
+
+export const target: Target = {
+  name: "resp",
+  weight: 1,
+  quickSeeds: 20,
+  run(seed) {
+    const dice = new Dice(seed);
+    const requests = dice.list(8, () => [
+      "set",
+      ...dice.list(20, () => dice.bytes(dice.oneIn(30) ? 9_000 : 30)),
+    ]);
+    const hex = (arg: string) => bytesOf(arg).toString("hex").replace(/../g, "\\x$&");
+    const valid = requests
+      .map((args) =>
+        dice.oneIn(3) && args.join("").length < 1_000
+          ? `${args.map((arg) => `"${hex(arg)}"`).join(" ")}\r\n`
+          : `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join("")}`,
+      )
+      .join("");
+    deepStrictEqual(parsed(valid, dice.chunks(valid)), { requests, error: null });
+    for (let left = 50; left > 0; left--) {
+      const input = dice.mutate(valid, WORDS);
+      deepStrictEqual(
+        parsed(input, dice.chunks(input)),
+        parsed(input, [bytesOf(input)]),
+        `cuts change ${shown(input)}`,
+      );
+    }
+  },
+};

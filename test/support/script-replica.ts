@@ -1,0 +1,55 @@
+/** A shard that runs scripts and functions, with or without the meter of cluster version 3. */
+import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
+import { sha1 } from "../../src/base/sha1.ts";
+import { CacheMachine } from "../../src/cache/cache-machine.ts";
+import type { Command } from "../../src/cache/command.ts";
+import { NO_GROWTH_LIMIT } from "../../src/cache/metering/entry-meter.ts";
+import { Fault, type Reply } from "../../src/cache/reply.ts";
+import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
+import { SCRIPT_ORDER } from "./script-order.ts";
+
+export const createRunner = (): LuaScripts => new LuaScripts(() => shardId(0));
+
+export class ScriptReplica {
+  readonly machine: CacheMachine;
+  readonly #isMetered: boolean;
+  #index = 0;
+
+  constructor(isMetered: boolean, runner = createRunner()) {
+    this.#isMetered = isMetered;
+    this.machine = new CacheMachine({}, null, runner);
+    const boot = bootNonce("00000000000000bb");
+    this.#apply({ type: "open-session", node: nodeId("00000000000000aa"), boot });
+  }
+
+  /** The result as a flat list of letters and values, or the text of the refusal. */
+  eval(source: string, ...args: string[]): Reply {
+    const order = { ...SCRIPT_ORDER, name: sha1(source), args, tells: "calls" as const };
+    return this.#apply({ type: "run-script", source, order });
+  }
+
+  load(library: string): Reply {
+    return this.#apply({ type: "change-libraries", removed: null, added: [library], replaces: true });
+  }
+
+  /** Runs `body` as the only function of a library. */
+  fcall(body: string): Reply {
+    const loaded = this.load(
+      `#!lua name=lib\nredis.register_function('f', function(KEYS, ARGV) ${body}\nend)`,
+    );
+    if (typeof loaded === "string") return loaded;
+    return this.#apply({ type: "call-function", order: { ...SCRIPT_ORDER, name: "f" } });
+  }
+
+  #apply(command: Command): Reply {
+    const sequence = this.#index++;
+    const entry = [{ session: Math.min(sequence, 1), sequence, lowWater: sequence, command }];
+    const [reply] = this.machine.apply(
+      logIndex(this.#index),
+      1_000,
+      entry,
+      this.#isMetered ? NO_GROWTH_LIMIT : null,
+    );
+    return reply instanceof Fault ? reply.text : (reply as Reply);
+  }
+}

@@ -1,7 +1,9 @@
 /**
  * Which commands a user may run: rules like `+get`, `-@dangerous` or `+config|get`, obeyed in the order in which they were given.
  */
+
 import { type Category, findCategory } from "../base/categories.ts";
+import { credentialLines } from "../wire/credential-lines.ts";
 import type { Rights } from "./rights.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
 
@@ -127,6 +129,9 @@ export class CommandRules {
     if (command.includes("|")) return RULE_ERRORS.firstArgument;
     if (cut === name.length - 1) return RULE_ERRORS.syntax;
     if (this.#rights.hasSubcommands(command)) return RULE_ERRORS.unknown;
+    // Users are stored as lines of text, in which such an argument would become other rules.
+    if (/[ \t]/.test(name) || credentialLines(Buffer.from(name, "latin1"))[0]?.text !== name)
+      return RULE_ERRORS.syntax;
     this.#firstArguments.add(name);
     return null;
   }

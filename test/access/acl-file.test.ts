@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { formatAclFile, parseAclFile } from "../../src/access/acl-file.ts";
 import { Rights } from "../../src/access/rights.ts";
+import { User } from "../../src/access/user.ts";
 
 const RIGHTS = new Rights([{ name: "get", categories: ["read"] }]);
 
@@ -14,6 +15,15 @@ describe("parseAclFile", () => {
       "user bob off sanitize-payload resetchannels -@all +get",
     ]);
   });
+
+  it.each(["+get|a ~*", "+get|a\nuser eve on nopass", "+get|a\t", "+get|a\xef\xbb\xbf"])(
+    "never has to hold the rule %j",
+    (rule) => {
+      const user = new User("ann", RIGHTS);
+      expect(user.apply(rule)).not.toBeNull();
+      expect(user.commandRules).toBe("-@all");
+    },
+  );
 
   it("reads what it has written", () => {
     const { users } = parseAclFile("user ann on >secret ~a* %R~b* &c +@all -get\nuser default on", RIGHTS);

@@ -16,10 +16,11 @@ import { LuaFunction, type LuaResults, LuaTable, type LuaValue, NOTHING, typeNam
  */
 export const DEPTH_MAX = 2_400;
 
-/** Calls by a library, a metamethod or a `for` that are running within each other. Lua has the same limit. */
+/**
+ * Calls by a library, a metamethod or a `for` that are running within each other. Lua has the same limit. Without the meter
+ * only calls of library functions count, as in `pcall(pcall, ...)`.
+ */
 const NATIVE_DEPTH_MAX = 200;
-/** Without the meter only library functions count, as in `pcall(pcall, ...)`. Release 0.2.0 allowed one in each call of a recursion. */
-const UNMETERED_NATIVE_DEPTH_MAX = 400;
 
 /** Characters that are read as quickly as none, since cluster version 3 and before. */
 const SHORT_TEXT = 32;
@@ -215,8 +216,7 @@ export class Interpreter implements TailCall {
     if (target !== callee) args.unshift(callee);
     const { nativeDepth, isMetered } = this;
     if (isMetered || !(target instanceof Closure)) this.nativeDepth++;
-    if (this.nativeDepth > (isMetered ? NATIVE_DEPTH_MAX : UNMETERED_NATIVE_DEPTH_MAX))
-      throw this.error("stack overflow");
+    if (this.nativeDepth > NATIVE_DEPTH_MAX) throw this.error("stack overflow");
     const results = target.invoke(args);
     this.nativeDepth = nativeDepth;
     this.line = before;

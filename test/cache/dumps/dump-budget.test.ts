@@ -1,0 +1,30 @@
+/** A small payload cannot expand without bound. */
+import { expect, it } from "vitest";
+import { Stream } from "../../../src/cache/collections/stream.ts";
+import { streamId } from "../../../src/cache/collections/stream-id.ts";
+import { sealed } from "../../../src/cache/dumps/dump-seal.ts";
+import { dumpOf, restoredFrom } from "../../../src/cache/dumps/dump-text.ts";
+import { librariesFrom } from "../../../src/cache/dumps/libraries-dump.ts";
+import { compressed, repeatedList, streamWithName } from "../../fuzz/inputs/dump-payloads.ts";
+
+const MEGABYTE = "a".repeat(1_000_000);
+
+it.each([
+  ["compressed parts", (count: number) => repeatedList(MEGABYTE, count, false)],
+  ["entries that share a name", (count: number) => streamWithName(MEGABYTE, count)],
+])("a dump with too many %s is refused", (_, bodyOf) => {
+  expect(restoredFrom(sealed(bodyOf(2))).type).toBe("value");
+  expect(restoredFrom(sealed(bodyOf(100))).type).toBe("oversized");
+});
+
+it("a dump of libraries that expands too far is refused", () => {
+  const library = `\xf5${compressed(MEGABYTE)}`;
+  expect(librariesFrom(sealed(library))).toHaveLength(1);
+  expect(librariesFrom(sealed(library.repeat(100)))).toBeNull();
+});
+
+it("a stream entry with 200,000 fields is dumped and restored", () => {
+  const stream = new Stream();
+  stream.add(streamId(1, 1), Array(400_000).fill("f"));
+  expect(restoredFrom(dumpOf(stream)).type).toBe("value");
+});

@@ -98,13 +98,17 @@ export function forEach(
   const setUp = (frame: Frame, { slot, captured }: Variable, value: LuaValue): void => {
     frame.slots[slot] = captured ? new Cell(value) : value;
   };
-  const walk = (frame: Frame, table: LuaTable): ReturnType<Execute> => {
-    const steps = new TableWalk(table);
-    while (steps.advance()) {
-      interpreter.spend(cost + (steps.gaps >>> 3));
-      setUp(frame, first, steps.key);
-      if (second !== undefined) setUp(frame, second, steps.value);
-      for (let at = 2; at < variables.length; at++) setUp(frame, variables[at] as Variable, undefined);
+  // Apart from the loop, whose frame stays on the stack during the body.
+  const advance = (frame: Frame, steps: TableWalk): boolean => {
+    if (!steps.advance()) return false;
+    interpreter.spend(cost + (steps.gaps >>> 3));
+    setUp(frame, first, steps.key);
+    if (second !== undefined) setUp(frame, second, steps.value);
+    for (let at = 2; at < variables.length; at++) setUp(frame, variables[at] as Variable, undefined);
+    return true;
+  };
+  const walk = (frame: Frame, steps: TableWalk): ReturnType<Execute> => {
+    while (advance(frame, steps)) {
       const signal = body(frame);
       if (signal !== GO_ON) return signal === BREAK ? GO_ON : signal;
     }
@@ -135,7 +139,7 @@ export function forEach(
     const list = values(frame);
     const state = list[1];
     if (list[0] === interpreter.next && state instanceof LuaTable && list[2] === undefined)
-      return walk(frame, state);
+      return walk(frame, new TableWalk(state));
     return iterate(frame, list[0], state, list[2]);
   };
 }

@@ -62,6 +62,8 @@ export const SINCE = Object.freeze({
   skippedEntries: 3,
   /** Rights of a script's caller that name subcommands and turn on the check of key patterns. */
   exactScriptRights: 3,
+  /** Eventual keyspaces: confirmed hand-off, and client writes with a reserved timestamp. Used per connection, once both ends speak it. */
+  eventualConfirmations: 3,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

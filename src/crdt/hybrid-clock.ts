@@ -16,6 +16,8 @@ export class HybridClock {
   readonly writer: BootNonce;
   #ms = 0;
   #count = 0;
+  /** The last time issued beyond this clock, to replace a write from a clock that is too far ahead. */
+  #ahead: HybridTime = { ms: 0, count: 0 };
 
   constructor(writer: BootNonce) {
     this.writer = writer;
@@ -28,14 +30,17 @@ export class HybridClock {
   }
 
   /** The stamp of a write, later than `before`, the stamp of what it replaces. */
-  next(wallMs: number, before: Stamp | null): Stamp {
+  next(wallMs: number, before: HybridTime | null): Stamp {
     const previousMs = this.#ms;
     this.raise(wallMs);
     if (this.#ms === previousMs) this.#step();
     const { writer } = this;
     // Somebody with a clock that nobody follows has written here: his value can be replaced all the same.
-    if (before !== null && isLater(before, this.#ms, this.#count)) return { ...after(before), writer };
-    return { ms: this.#ms, count: this.#count, writer };
+    if (before === null || !isLater(before, this.#ms, this.#count))
+      return { ms: this.#ms, count: this.#count, writer };
+    // A reserved stamp is not stored yet, so two writes can replace the same one. Their stamps must differ.
+    this.#ahead = after(isLater(before, this.#ahead.ms, this.#ahead.count) ? before : this.#ahead);
+    return { ...this.#ahead, writer };
   }
 
   /** Follows the clock that gave `stamp`. False: it is too far ahead. */
@@ -65,12 +70,13 @@ export class HybridClock {
   }
 }
 
-type HybridTime = Pick<Stamp, "ms" | "count">;
+export type HybridTime = Pick<Stamp, "ms" | "count">;
 
 function isLater(stamp: HybridTime, ms: number, count: number): boolean {
   return stamp.ms > ms || (stamp.ms === ms && stamp.count >= count);
 }
 
-function after({ ms, count }: HybridTime): HybridTime {
+/** The time that directly follows the given one. */
+export function after({ ms, count }: HybridTime): HybridTime {
   return count < STAMP_COUNT_MAX ? { ms, count: count + 1 } : { ms: ms + 1, count: 0 };
 }

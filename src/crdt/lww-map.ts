@@ -11,7 +11,7 @@ export interface LwwRecord {
   /** A binary string; null: the key was deleted. */
   readonly value: string | null;
   readonly stamp: Stamp;
-  /** When the value ends, in milliseconds since 1970; 0: never. */
+  /** When the value ends, in milliseconds since 1970; 0: never. In a tombstone that has the stamp of the write it deletes: the time of the deletion. */
   readonly expiresMs: number;
 }
 
@@ -70,12 +70,25 @@ export class LwwMap {
 
   /** Takes `record` if it is newer than what is here, which is `known`. True when it was. */
   merge(key: string, record: LwwRecord, known: LwwRecord | undefined = this.#records.get(key)): boolean {
-    const { ms } = record.stamp;
-    if (ms < this.#horizonMs) return false;
-    if (known === undefined ? ms < this.#floorMs && !this.#isYoung(key) : !isNewer(record, known))
-      return false;
+    if (known === undefined && changedMs(record) < this.#floorMs && !this.#isYoung(key)) return false;
+    return this.adopt(key, record, known);
+  }
+
+  /** Like {@link LwwMap.merge}, for a record that is known not to be deleted, however old it is. */
+  adopt(key: string, record: LwwRecord, known: LwwRecord | undefined = this.#records.get(key)): boolean {
+    if (this.isAgedOut(record) || (known !== undefined && !isNewer(record, known))) return false;
     this.#put(key, known, record);
     return true;
+  }
+
+  /** Whether `record` is from before the horizon, and therefore refused. */
+  isAgedOut(record: LwwRecord): boolean {
+    return record.stamp.ms < this.#horizonMs;
+  }
+
+  /** Sets the horizon without a sweep. It moves back when a time to live is extended. */
+  setHorizon(horizonMs: number): void {
+    this.#horizonMs = Math.max(0, horizonMs);
   }
 
   /** Every replica has all that was written before `floorMs`, and the tombstones from that time: {@link LwwMap.sweep} removes them. */
@@ -89,8 +102,9 @@ export class LwwMap {
   sweep(tombstonesMax: number): boolean {
     for (let looked = 0; looked < tombstonesMax && this.#sweeping !== null; looked++) {
       const { value: key, done } = this.#sweeping.next();
+      const record = done === true ? undefined : this.#records.get(key);
       if (done === true) this.#sweeping = null;
-      else if ((this.#records.get(key)?.stamp.ms ?? this.#floorMs) < this.#floorMs && !this.#isYoung(key))
+      else if (record !== undefined && changedMs(record) < this.#floorMs && !this.#isYoung(key))
         this.forget(key);
     }
     return this.#sweeping !== null;
@@ -128,7 +142,7 @@ export class LwwMap {
     if (known === undefined) return;
     this.#records.delete(key);
     if (known.value === null) this.#tombstones.delete(key);
-    if (known.expiresMs !== 0) this.#ending--;
+    if (isEnding(known)) this.#ending--;
     this.#listener(key, known, undefined);
   }
 
@@ -136,10 +150,19 @@ export class LwwMap {
     this.#records.set(key, record);
     if (record.value === null) this.#tombstones.add(key);
     else if (known !== undefined && known.value === null) this.#tombstones.delete(key);
-    if (record.expiresMs !== 0) this.#ending++;
-    if (known !== undefined && known.expiresMs !== 0) this.#ending--;
+    if (isEnding(record)) this.#ending++;
+    if (known !== undefined && isEnding(known)) this.#ending--;
     this.#listener(key, known, record);
   }
+}
+
+/** When the key got this state: the time of the write, or of the deletion. */
+export function changedMs({ value, stamp, expiresMs }: LwwRecord): number {
+  return value === null ? Math.max(stamp.ms, expiresMs) : stamp.ms;
+}
+
+function isEnding({ value, expiresMs }: LwwRecord): boolean {
+  return value !== null && expiresMs !== 0;
 }
 
 /** Whether `record` takes the place of `known`. What deletes exactly one write has the stamp of that write. */

@@ -29,17 +29,25 @@ export class LevelEventualStorage implements EventualStorage {
   }
 
   async write(changes: readonly StoredChange[]): Promise<void> {
-    const level = await this.#opened();
-    await level.batch(
-      changes.map(({ key, value }) =>
-        value === null ? ({ type: "del", key } as const) : ({ type: "put", key, value } as const),
-      ),
-    );
+    try {
+      const level = await this.#opened();
+      await level.batch(
+        changes.map(({ key, value }) =>
+          value === null ? ({ type: "del", key } as const) : ({ type: "put", key, value } as const),
+        ),
+      );
+    } catch (error) {
+      // After a failed write LevelDB's log may end in a torn record, behind which later ones are lost. The next write reopens it.
+      await this.close();
+      throw storeError(this.#path, error);
+    }
   }
 
   async close(): Promise<void> {
     const level = this.#level;
-    await (await level)?.close();
+    this.#level = null;
+    // A failure to open was reported by the call that caused it.
+    await (await level?.catch(() => null))?.close();
   }
 
   #opened(): Promise<Opened> {

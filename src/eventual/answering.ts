@@ -6,7 +6,8 @@ import type { Clock } from "../host/ports.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import type { Collection } from "./collection.ts";
-import type { Responder } from "./exchanges.ts";
+import type { DeferredAnswer, Responder } from "./exchanges.ts";
+import { readOffer } from "./offers.ts";
 import {
   ASK_BRANCHES,
   ASK_KEEP,
@@ -15,12 +16,14 @@ import {
   ASK_READ,
   ASK_RECORDS,
   ASK_SURVEY,
+  ASK_TAKE,
   ASK_TWIGS,
   digestNumber,
   isAmong,
   NO_DIGESTS,
   readBranch,
   readDigest,
+  readDigestList,
   readLeaf,
   type Survey,
   writeBranches,
@@ -28,7 +31,8 @@ import {
   writeDigests,
   writeSurvey,
 } from "./questions.ts";
-import { ID_BYTES_MAX, RecordReader, RecordWriter } from "./record-codec.ts";
+import type { Receiving } from "./receiving.ts";
+import { ID_BYTES_MAX, RecordWriter } from "./record-codec.ts";
 import type { Replica } from "./replica.ts";
 
 /** Records in one answer, unless it is a single larger one. */
@@ -37,39 +41,39 @@ const ANSWER_BYTES_AIM = 256 * 1024;
 export interface AnsweringSurroundings {
   readonly clock: Clock;
   readonly replica: Replica;
+  readonly receiving: Receiving;
   /** `from` compares itself with this replica, and has all that was written anywhere before `hasAllMs`. */
   surveyed(from: NodeId, hasAllMs: number): Survey;
 }
 
 export class Answering implements Responder {
   readonly #node: AnsweringSurroundings;
-  /** Records that others have told, and of these the ones that were news. */
-  readonly counters = { received: 0, news: 0 };
 
   constructor(node: AnsweringSurroundings) {
     this.#node = node;
   }
 
   hear(news: ByteReader): void {
-    const wallMs = this.#node.clock.wallMs();
-    const records = new RecordReader(news);
-    while (news.remaining > 0) {
-      this.counters.received++;
-      if (this.#node.replica.merge(records.read(), wallMs)) this.counters.news++;
-    }
+    this.#node.receiving.hear(news);
   }
 
-  answer(from: NodeId, question: ByteReader, answer: ByteWriter): void {
+  answer(from: NodeId, question: ByteReader, answer: ByteWriter, isLegacy: boolean): DeferredAnswer | null {
+    const { receiving, replica } = this.#node;
     const kind = question.u8();
-    if (kind === ASK_KEEP) {
-      this.hear(question);
-      return;
-    }
+    if (kind === ASK_KEEP) return receiving.keep(question);
+    if (kind === ASK_TAKE) return receiving.take(readOffer(question));
     if (kind === ASK_SURVEY) {
-      writeSurvey(answer, this.#node.surveyed(from, question.varint()));
-      return;
+      const survey = this.#node.surveyed(from, question.varint());
+      writeSurvey(answer, isLegacy ? { ...survey, syncedMs: null } : survey);
+      return null;
     }
-    const collection = this.#node.replica.collections.get(question.latin1(ID_BYTES_MAX));
+    const id = question.latin1(ID_BYTES_MAX);
+    if (kind === ASK_LACKING) {
+      const branch = readBranch(question);
+      return receiving.lacking(id, branch, readDigestList(question));
+    }
+    const collection = replica.collections.get(id);
+    if (collection !== undefined) receiving.refresh(collection);
     switch (kind) {
       case ASK_READ:
         writeGroup(answer, collection, question.latin1(KEY_BYTES_MAX));
@@ -93,12 +97,10 @@ export class Answering implements Responder {
       case ASK_RECORDS:
         writeLeafAnswers(answer, question, collection, this.#node.clock.wallMs());
         break;
-      case ASK_LACKING:
-        writeLacking(answer, question, collection);
-        break;
       default:
         question.fail("unknown question about eventual keyspaces");
     }
+    return null;
   }
 }
 
@@ -108,17 +110,6 @@ function writeGroup(answer: ByteWriter, collection: Collection | undefined, grou
     const record = collection?.map.get(key);
     if (collection !== undefined && record !== undefined) records.write(collection.id, key, record);
   }
-}
-
-function writeLacking(answer: ByteWriter, question: ByteReader, collection: Collection | undefined): void {
-  const branch = readBranch(question);
-  const known = new Set<number>();
-  for (const key of collection?.digests.keysOfBranch(branch) ?? []) {
-    const record = collection?.map.get(key);
-    if (record !== undefined) known.add(digestNumber(recordDigest(key, record)));
-  }
-  const asked = question.count(8);
-  for (let at = 0; at < asked; at++) if (!known.has(digestNumber(readDigest(question)))) answer.varint(at);
 }
 
 /** About as many leaves as the answer has room for. */

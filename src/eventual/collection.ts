@@ -7,7 +7,7 @@ import { groupOfKey } from "../crdt/group-key.ts";
 import { type LwwListener, LwwMap, type LwwRecord } from "../crdt/lww-map.ts";
 import { branchOf, RangeDigests } from "../crdt/range-digests.ts";
 import { BRANCHES, type Owners } from "./owners.ts";
-import { DEFAULT_SETTINGS, type KeyspaceSettings } from "./settings.ts";
+import { DEFAULT_SETTINGS, type KeyspaceRecord, type KeyspaceSettings } from "./settings.ts";
 
 /** The first letter of a collection's id, in front of the name of its keyspace. */
 export const KINDS = Object.freeze({ values: "v", counters: "n", sets: "s", settings: "k" });
@@ -23,6 +23,14 @@ export class Collection {
   settings: KeyspaceSettings = DEFAULT_SETTINGS;
   /** What was written before was dropped with its keyspace. */
   erasedMs = 0;
+  /** @see KeyspaceRecord.expiredMs */
+  #expiredMs = 0;
+  /** The owners that {@link Collection.own} saw last. */
+  #owners: Owners | null = null;
+  /** Per branch, how often this replica told another one that it holds the branch's records. */
+  readonly #pledges = new Uint32Array(BRANCHES);
+  /** True while listeners hear of a record that moved to its owners, as opposed to one that was deleted. */
+  isReleasing = false;
   /** Parts that this machine should hold, and has not yet compared with all others since. */
   readonly #young = new Uint8Array(BRANCHES).fill(1);
   readonly #isOwn = new Uint8Array(BRANCHES);
@@ -73,12 +81,43 @@ export class Collection {
   /** What was written before does not count any more. */
   horizonMs(nowMs: number): number {
     // The parts of a counter end together or not at all.
-    const ttlMs = this.id.startsWith(KINDS.counters) ? 0 : this.settings.ttlMs;
-    return ttlMs === 0 ? this.erasedMs : Math.max(this.erasedMs, nowMs - ttlMs);
+    if (this.id.startsWith(KINDS.counters)) return this.erasedMs;
+    const { ttlMs } = this.settings;
+    return Math.max(this.erasedMs, this.#expiredMs, ttlMs === 0 ? 0 : nowMs - ttlMs);
+  }
+
+  /** Applies the settings of the keyspace. */
+  configure({ settings, erasedMs, expiredMs = 0 }: KeyspaceRecord): void {
+    this.settings = settings ?? DEFAULT_SETTINGS;
+    this.erasedMs = Math.max(this.erasedMs, erasedMs);
+    this.#expiredMs = Math.max(this.#expiredMs, expiredMs);
+    this.map.setHorizon(this.horizonMs(0));
+  }
+
+  /** Records that a peer may drop its copy of `branch` because of this one. null: of every branch. */
+  pledge(branch: number | null): void {
+    for (let each = branch ?? 0; each < (branch ?? BRANCHES - 1) + 1; each++)
+      this.#pledges[each] = this.pledges(each) + 1;
+  }
+
+  pledges(branch: number): number {
+    return this.#pledges[branch] ?? 0;
+  }
+
+  /** Removes a record that its owners have confirmed. */
+  release(key: string): void {
+    this.isReleasing = true;
+    try {
+      this.map.forget(key);
+    } finally {
+      this.isReleasing = false;
+    }
   }
 
   /** Who holds what has changed, perhaps. */
   own(owners: Owners): void {
+    if (owners === this.#owners) return;
+    this.#owners = owners;
     for (let branch = 0; branch < BRANCHES; branch++) {
       const isOwn = owners.at(branch).isOwn ? 1 : 0;
       if (isOwn === this.#isOwn[branch]) continue;
@@ -106,7 +145,13 @@ export class Collection {
 
   /** With whom nobody is there to compare, what is here is all there is. */
   ripen(living: readonly NodeId[]): void {
-    if (living.every((each) => this.#compared.has(each))) this.#young.fill(0);
+    if (!living.every((each) => this.#compared.has(each))) return;
+    for (let branch = 0; branch < BRANCHES; branch++) if (this.isOwn(branch)) this.#young[branch] = 0;
+  }
+
+  /** Every branch that this replica owns is whole. */
+  get isRipe(): boolean {
+    return this.#isOwn.every((isOwn, branch) => isOwn === 0 || this.#young[branch] === 0);
   }
 
   #index(key: string, before: LwwRecord | undefined, now: LwwRecord | undefined): void {

@@ -24,6 +24,11 @@ export class CommonPast {
     this.#takenMs.set(peer, clockMs);
   }
 
+  /** Forgets all comparisons: they do not cover what this replica has taken since. */
+  reset(): void {
+    this.#takenMs.clear();
+  }
+
   claimed(peer: NodeId, hasAllMs: number): void {
     this.#claimedMs.set(peer, hasAllMs);
   }

@@ -49,6 +49,7 @@ export class TooFewAnswersError extends CremaError {
   /** How many others were to. */
   readonly needed: number;
 
+  /** A read is retryable. A write is not, and is `ambiguous`: it has been applied, but not confirmed. */
   constructor(what: string, answered: readonly NodeId[], needed: number, retryable: boolean) {
     const who = answered.length === 0 ? "nobody" : answered.join(", ");
     super(
@@ -56,6 +57,7 @@ export class TooFewAnswersError extends CremaError {
       `${what}: ${answered.length} of ${needed} other members answered (${who})`,
       {
         retryable,
+        ambiguous: !retryable,
       },
     );
     this.what = what;

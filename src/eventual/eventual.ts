@@ -11,6 +11,7 @@ import type { Collection } from "./collection.ts";
 import { CommonPast } from "./common-past.ts";
 import { type Demand, TooFewAnswersError } from "./consistency.ts";
 import { type EventualPeers, Exchanges } from "./exchanges.ts";
+import { Farewell, type FarewellTerms } from "./farewell.ts";
 import { gather } from "./gathering.ts";
 import { needsOf } from "./needs.ts";
 import { Neighbourhood } from "./neighbourhood.ts";
@@ -18,10 +19,13 @@ import type { Place } from "./owners.ts";
 import { type Page, Pages } from "./pages.ts";
 import { ASK_READ, type Survey } from "./questions.ts";
 import { Quota } from "./quota.ts";
+import { Receiving } from "./receiving.ts";
 import { RecordReader } from "./record-codec.ts";
 import { Repair } from "./repair.ts";
 import type { KeyedRecord, Replica } from "./replica.ts";
+import { DEFAULT_SETTINGS } from "./settings.ts";
 import { Spreading } from "./spreading.ts";
+import { StallWatch } from "./stall-watch.ts";
 
 /** Writes that wait for nobody, in one turn of the event loop: a program that writes in a loop leaves time for the links, too. */
 const WRITES_IN_TURN_MAX = 400;
@@ -29,6 +33,7 @@ const DONE: Promise<void> = Promise.resolve();
 
 export class Eventual {
   readonly replica: Replica;
+  readonly stalls: StallWatch;
   readonly #node: EventualPeers;
   readonly #exchanges: Exchanges;
   readonly #neighbourhood: Neighbourhood;
@@ -36,7 +41,8 @@ export class Eventual {
   readonly #repair: Repair;
   readonly #pages: Pages;
   readonly #spreading: Spreading;
-  readonly #answering: Answering;
+  readonly #receiving: Receiving;
+  readonly #farewell: Farewell;
   readonly #reading = new Set<Quota>();
   #writes = 0;
   #writesInTurn = 0;
@@ -48,12 +54,15 @@ export class Eventual {
     this.replica = replica;
     this.#neighbourhood = new Neighbourhood(node);
     this.#past = new CommonPast(() => this.#neighbourhood.living);
-    this.#answering = new Answering({
+    this.stalls = new StallWatch(node.clock);
+    this.#receiving = new Receiving(node.clock, replica, this.#neighbourhood);
+    const answering = new Answering({
       clock: node.clock,
       replica,
+      receiving: this.#receiving,
       surveyed: (from, hasAllMs) => this.#surveyed(from, hasAllMs),
     });
-    this.#exchanges = new Exchanges(node, this.#answering);
+    this.#exchanges = new Exchanges(node, answering);
     this.#spreading = new Spreading(node, this.#exchanges);
     const parts = {
       node,
@@ -64,12 +73,13 @@ export class Eventual {
     };
     this.#repair = new Repair(parts);
     this.#pages = new Pages(parts);
+    this.#farewell = new Farewell(parts);
     replica.onSettings = () => this.#repair.suspect();
     if (!replica.isUnused) this.#repair.start();
   }
 
   counters(): Record<string, number> {
-    const { received, news } = this.#answering.counters;
+    const { received, news } = this.#receiving.counters;
     const { rounds, roundsFailed } = this.#repair.counters;
     return {
       eventual_writes_total: this.#writes,
@@ -113,14 +123,25 @@ export class Eventual {
    * stays, and spreads all the same.
    */
   spread(written: KeyedRecord, group: string, demand: Demand): Promise<void> {
-    const place = this.placeOf(this.replica.collection(written.id), group);
+    const collection = this.replica.collection(written.id);
+    const place = this.placeOf(collection, group);
     this.#writes++;
     this.#repair.start();
     if (!place.isOwn) this.#repair.misplaced();
-    const confirmed = this.#spreading.tell(place, written, demand);
+    const needsDisk = demand.consistency !== "none" && collection.settings.storage === "disk";
+    const settings = needsDisk ? this.replica.settingsOf(written.id) : null;
+    const confirmed = this.#spreading.tell(place, written, demand, settings);
     const stored = this.replica.keeping?.stored(written.id) ?? null;
     if (stored !== null) return Promise.all([stored, confirmed]).then(() => undefined);
     return confirmed ?? this.#pace();
+  }
+
+  /** Also sends `written` to the members that do not own it, without waiting. */
+  broadcast(written: KeyedRecord, group: string): void {
+    const place = this.placeOf(this.replica.collection(written.id), group);
+    if (place.others.length === this.#neighbourhood.others.length) return;
+    const everywhere = this.#neighbourhood.ownersOf(DEFAULT_SETTINGS).at(0);
+    void this.#spreading.tell(everywhere, written, { consistency: "none", timeoutMs: 1 });
   }
 
   /** Whether a read of `group` that waits for nobody needs nobody. */
@@ -168,16 +189,18 @@ export class Eventual {
     return this.#repair.now();
   }
 
-  /** Gives the others what only this node has. Resolves when that is done, or `limitMs` have passed. */
-  async beforeLeaving(limitMs: number): Promise<void> {
-    if (this.replica.isUnused) return;
-    await new Promise<void>((resolve) => {
-      const timer = this.#node.clock.setTimer(limitMs, resolve);
-      void this.#repair.beforeLeaving().then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+  /** Copies this node's records to members that stay. Resolves to whether they have confirmed everything. @see Farewell.run */
+  beforeLeaving(terms: FarewellTerms): Promise<boolean> {
+    return this.#farewell.run(terms);
+  }
+
+  /** The node is about to end: from now on it takes no write and confirms no copy, so that a last {@link beforeLeaving} covers everything. */
+  seal(): void {
+    this.#receiving.isSealed = true;
+  }
+
+  get isSealed(): boolean {
+    return this.#receiving.isSealed;
   }
 
   /** There is a new connection with `peer`, whoever dialled: both may have missed something. */
@@ -204,6 +227,8 @@ export class Eventual {
 
   /** Says and hears nothing more. What it holds stays with the replica. Idempotent. */
   close(): void {
+    this.stalls.close();
+    this.#farewell.close();
     this.#repair.close();
     this.#spreading.close();
     this.#exchanges.close();
@@ -249,6 +274,8 @@ export class Eventual {
           const known = found.get(keyed.key);
           if (known === undefined || isNewer(keyed.record, known)) found.set(keyed.key, keyed.record);
           if (place.isOwn) this.replica.merge(keyed, this.#node.clock.wallMs());
+          // A write that follows this read must win against what it has seen.
+          else this.replica.clock.observe(keyed.record.stamp, this.#node.clock.wallMs());
         }
         return true;
       },
@@ -267,6 +294,7 @@ export class Eventual {
       clockMs,
       hasAllMs: this.#past.hasAllMs(clockMs),
       floorMs: replica.floorMs,
+      syncedMs: replica.syncedMs,
       roots: new Map([...replica.collections].map(([id, { digests }]) => [id, digests.root])),
     };
   }

@@ -2,6 +2,7 @@
  * Questions to other members and their answers, as EVENTUAL frames. Nothing here is sent twice: who gets no answer asks again, and whatever is
  * asked may be asked again.
  */
+import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Channel } from "../host/links/channel.ts";
 import type { LinkWaiter } from "../host/links/peer-link.ts";
@@ -15,7 +16,7 @@ const ANSWER = 0;
 const QUESTION = 1;
 const NEWS = 2;
 
-const ANSWER_TIMEOUT_MS = 3_000;
+export const ANSWER_TIMEOUT_MS = 3_000;
 /** A link on which more waits takes nothing more: Raft uses it, too. */
 const LINK_BYTES_MAX = 4 * 1024 * 1024;
 /** News that wait until a member is dialled. */
@@ -26,6 +27,8 @@ export interface EventualPeers {
   readonly self: NodeId;
   /** All members, this one included; the same array as long as nothing changes. Only this one while some do not know of eventual keyspaces. */
   members(): readonly EventualMember[];
+  /** False while the node has no cluster map, so that `members` names this node alone for lack of knowledge. */
+  knowsMembers(): boolean;
   /** Calls `waiter` once, when the link to `peer` is up or the present attempt has failed; perhaps at once. */
   whenUp(peer: NodeId, waiter: LinkWaiter): void;
   /** Dials `peer` now if the link is down, though that was in vain before. */
@@ -34,10 +37,13 @@ export interface EventualPeers {
   flush(): void;
 }
 
+/** An answer that has to wait for the disk. Resolves to the function that writes it, or to null to leave the question unanswered. Never rejects. */
+export type DeferredAnswer = Promise<((answer: ByteWriter) => void) | null>;
+
 /** Serves the others. Both throw `WireError` on damage. */
 export interface Responder {
-  /** Writes the answer. */
-  answer(from: NodeId, question: ByteReader, answer: ByteWriter): void;
+  /** Writes the answer and returns null, or defers it. `isLegacy`: the peer runs release 0.2.0. */
+  answer(from: NodeId, question: ByteReader, answer: ByteWriter, isLegacy: boolean): DeferredAnswer | null;
   hear(news: ByteReader): void;
 }
 
@@ -71,16 +77,32 @@ export class Exchanges {
     });
   }
 
-  /** What `read` makes of the answer; null without one. */
+  /** Whether `peer` runs release 0.2.0, which cannot confirm a hand-off; null if it cannot be reached. */
+  isLegacy(peer: NodeId): Promise<boolean | null> {
+    return new Promise((resolve) =>
+      this.#node.whenUp(peer, (channel) => resolve(channel === null ? null : isLegacy(channel))),
+    );
+  }
+
+  /** What `read` makes of the answer; null without one. `needs` is the cluster version that the peer must speak. */
   ask<Answer>(
     peer: NodeId,
     write: (writer: ByteWriter) => void,
     read: (answer: ByteReader) => Answer,
+    {
+      timeoutMs = ANSWER_TIMEOUT_MS,
+      needs = 0,
+    }: { readonly timeoutMs?: number; readonly needs?: number } = {},
   ): Promise<Answer | null> {
     return new Promise((resolve) => {
       this.#node.whenUp(peer, (channel) => {
         const id = ++this.#lastId;
-        if (channel === null || this.#closed || !send(channel, QUESTION, id, write)) {
+        if (
+          channel === null ||
+          this.#closed ||
+          channel.terms.protocol < needs ||
+          !send(channel, QUESTION, id, write)
+        ) {
           resolve(null);
           return;
         }
@@ -88,7 +110,7 @@ export class Exchanges {
           if (answer === null) resolve(null);
           else resolve(readOr(answer, read, () => resolve(null)));
         };
-        const timer = this.#node.clock.setTimer(ANSWER_TIMEOUT_MS, () => this.#settle(id, null));
+        const timer = this.#node.clock.setTimer(timeoutMs, () => this.#settle(id, null));
         this.#open.set(id, { channel, timer, done });
       });
     });
@@ -125,13 +147,21 @@ export class Exchanges {
     if (writer === null) return;
     writer.u8(ANSWER);
     writer.varint(id);
+    let deferred: DeferredAnswer | null;
     try {
-      this.#responder.answer(channel.remote.node, question, writer);
+      deferred = this.#responder.answer(channel.remote.node, question, writer, isLegacy(channel));
     } catch (error) {
       channel.cancelFrame();
       throw error;
     }
-    channel.endFrame();
+    if (deferred === null) {
+      channel.endFrame();
+      return;
+    }
+    channel.cancelFrame();
+    void deferred.then((write) => {
+      if (write !== null && !this.#closed) writeFrame(channel, ANSWER, id, write);
+    });
   }
 
   #settle(id: number, answer: ByteReader | null): void {
@@ -140,6 +170,10 @@ export class Exchanges {
     question?.timer.cancel();
     question?.done(answer);
   }
+}
+
+function isLegacy(channel: Channel): boolean {
+  return channel.terms.protocol < SINCE.eventualConfirmations;
 }
 
 /** A damaged answer is none, and closes the link. */
@@ -157,7 +191,15 @@ function readOr<Answer>(
 }
 
 function send(channel: Channel, kind: number, id: number, write: (writer: ByteWriter) => void): boolean {
-  if (channel.bufferedBytes > LINK_BYTES_MAX) return false;
+  return channel.bufferedBytes <= LINK_BYTES_MAX && writeFrame(channel, kind, id, write);
+}
+
+function writeFrame(
+  channel: Channel,
+  kind: number,
+  id: number,
+  write: (writer: ByteWriter) => void,
+): boolean {
   const writer = channel.beginFrame(FRAME_EVENTUAL);
   if (writer === null) return false;
   writer.u8(kind);

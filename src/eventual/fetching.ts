@@ -1,9 +1,10 @@
 /** One comparison of this replica with another: finds by digests what the other one has and this one lacks, and takes it. */
 import type { NodeId } from "../base/ids.ts";
+import { changedMs } from "../crdt/lww-map.ts";
 import { type Digest, FANOUT, recordDigest, TWIGS } from "../crdt/range-digests.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
-import { type Collection, SETTINGS_ID } from "./collection.ts";
+import { type Collection, KINDS, SETTINGS_ID } from "./collection.ts";
 import {
   ALL_TWIGS,
   ASK_BRANCHES,
@@ -37,6 +38,8 @@ interface Comparison {
   readonly isWhole: readonly boolean[];
   /** What is older, and not there, was deleted. */
   readonly floorMs: number;
+  /** @see Survey.syncedMs */
+  readonly syncedMs: number | null;
 }
 
 export class Fetching {
@@ -50,7 +53,8 @@ export class Fetching {
   }
 
   /** Takes what was written until `untilMs`. False: no answer came. */
-  async fetch(peer: NodeId, { roots, floorMs }: Survey, untilMs: number): Promise<boolean> {
+  async fetch(peer: NodeId, survey: Survey, untilMs: number): Promise<boolean> {
+    const { roots } = survey;
     const { replica, neighbourhood } = this.#parts;
     // The settings say what of the others belongs here.
     for (const id of new Set([SETTINGS_ID, ...roots.keys(), ...replica.collections.keys()])) {
@@ -60,8 +64,8 @@ export class Fetching {
       const [first, second] = roots.get(id) ?? [0, 0];
       const own = collection.digests.root;
       const isSame = own[0] === first && own[1] === second;
-      if (!isSame && !(await this.#fetchCollection(peer, collection, floorMs, untilMs))) return false;
-      collection.compared(peer, generation, neighbourhood.living);
+      if (!isSame && !(await this.#fetchCollection(peer, collection, survey, untilMs))) return false;
+      if (this.#parts.node.knowsMembers()) collection.compared(peer, generation, neighbourhood.living);
     }
     return true;
   }
@@ -69,7 +73,7 @@ export class Fetching {
   async #fetchCollection(
     peer: NodeId,
     collection: Collection,
-    floorMs: number,
+    { floorMs, syncedMs }: Survey,
     untilMs: number,
   ): Promise<boolean> {
     const theirs = await this.#ask(peer, collection, ASK_BRANCHES, () => {}, readBranches);
@@ -91,7 +95,7 @@ export class Fetching {
     const leaves = await this.#partsOf(peer, collection, differingLeaves);
     if (leaves === null) return false;
     this.#shareOut(leaves, peer);
-    const comparison = { peer, collection, isWhole: theirs.isWhole, floorMs };
+    const comparison = { peer, collection, isWhole: theirs.isWhole, floorMs, syncedMs };
     /** Of the first leaf: what came already, by key. */
     const received = new Map<string, Digest>();
     while (leaves.length > 0) {
@@ -164,7 +168,7 @@ export class Fetching {
 
   /** The answer about the first of `leaves`, which is taken off when there is no more. */
   #take(
-    { collection, isWhole, floorMs }: Comparison,
+    { collection, isWhole, floorMs, syncedMs }: Comparison,
     leaves: LeafParts[],
     { records, isComplete, unknown }: LeafAnswer,
     received: Map<string, Digest>,
@@ -172,17 +176,26 @@ export class Fetching {
     const { replica, node } = this.#parts;
     for (const keyed of records) {
       received.set(keyed.key, recordDigest(keyed.key, keyed.record));
-      if (!replica.merge(keyed, node.clock.wallMs())) continue;
+      if (!replica.merge(keyed, node.clock.wallMs(), syncedMs ?? 0)) continue;
       this.fetched++;
       this.changes++;
     }
     if (!isComplete) return;
     const leaf = leaves.shift()?.leaf;
-    if (unknown.size > 0 && leaf !== undefined && isWhole[Math.floor(leaf / FANOUT)] === true) {
+    // Release 0.2.0 purges the removal of an old set member or counter part at once.
+    const purgesEarly = syncedMs === null && !collection.id.startsWith(KINDS.values);
+    // Otherwise the peer merely lacks the record, for instance because it took over from owners that were unreachable.
+    const mayHaveMissedPurge = collection.id !== SETTINGS_ID && (purgesEarly || replica.syncedMs < floorMs);
+    if (
+      mayHaveMissedPurge &&
+      unknown.size > 0 &&
+      leaf !== undefined &&
+      isWhole[Math.floor(leaf / FANOUT)] === true
+    ) {
       for (const key of [...collection.digests.keysOf(leaf)]) {
         const record = collection.map.get(key);
         // The others had this key, deleted it, and forgot that, while this replica was not among them.
-        const isGone = record !== undefined && record.stamp.ms < floorMs && !received.has(key);
+        const isGone = record !== undefined && changedMs(record) < floorMs && !received.has(key);
         if (!isGone || !unknown.has(digestNumber(recordDigest(key, record)))) continue;
         collection.map.forget(key);
         this.changes++;

@@ -1,141 +1,121 @@
 /**
- * Brings records to those who should hold them, from a member that should not: it took a write, or held them before the members changed. They go from
- * here when all who should have them do.
+ * Moves records from a member that does not own them to their owners. The member took a write, or owned them before the members or settings changed.
+ *
+ * A copy is dropped only after every living owner has confirmed it as an owner by its own view, at the keyspace's durability, and only if this member
+ * confirmed nothing of that branch meanwhile. Every drop therefore relies on a copy whose own drop begins later, and the last copy always stays.
  */
 import type { NodeId } from "../base/ids.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
-import { recordDigest } from "../crdt/range-digests.ts";
-import type { ByteWriter } from "../wire/byte-writer.ts";
 import { type Collection, KINDS } from "./collection.ts";
+import { type Delivered, Delivery, eachBranch, isConfirmed, recordsOfBranch } from "./delivery.ts";
 import { BRANCHES } from "./owners.ts";
-import { ASK_BRANCHES, ASK_KEEP, ASK_LACKING, differing, readBranches, writeDigest } from "./questions.ts";
-import { RecordWriter } from "./record-codec.ts";
 import type { RepairParts } from "./repair-parts.ts";
+import type { KeyedRecord } from "./replica.ts";
 
-/** Records named in one question. */
-const NAMED_MAX = 8_192;
-/** Records in one message, unless it is a single larger one. */
-const MESSAGE_BYTES_AIM = 256 * 1024;
+/** An owner of release 0.2.0 cannot confirm its disk. It must have held a record for this long instead. */
+const LEGACY_SETTLE_MS = 10_000;
 
-type Held = readonly (readonly [key: string, record: LwwRecord])[];
+/** `joined`: a round was under way; it is followed by another, whose caller gets the outcome. */
+export type HandOffOutcome = "done" | "unfinished" | "joined";
 
 export class HandOff {
   readonly #parts: RepairParts;
+  readonly #delivery: Delivery;
+  /** When owners of release 0.2.0 first confirmed a record, and which owners. */
+  readonly #settling = new WeakMap<LwwRecord, { readonly sinceMs: number; readonly owners: string }>();
+  /** Peers that did not answer in this round. They are not waited for again until the next. */
+  readonly #silent = new Set<NodeId>();
   #isRunning = false;
   #isWanted = false;
 
   constructor(parts: RepairParts) {
     this.#parts = parts;
+    this.#delivery = new Delivery(parts, false);
   }
 
-  /**
-   * One round over everything that is not to stay here. Resolves to whether nothing is left; where a round is under way, at once: that one is followed by
-   * another, and tells.
-   */
-  async run(): Promise<boolean> {
+  /** Runs one round over all records that belong elsewhere. */
+  async run(): Promise<HandOffOutcome> {
     this.#isWanted = true;
-    if (this.#isRunning) return true;
+    if (this.#isRunning) return "joined";
     this.#isRunning = true;
     let isDone = true;
     while (this.#isWanted) {
       this.#isWanted = false;
+      this.#silent.clear();
       isDone = true;
-      for (const collection of [...this.#parts.replica.collections.values()])
-        for (let branch = 0; branch < BRANCHES; branch++)
-          if (!collection.isOwn(branch) && !(await this.#bring(collection, branch))) isDone = false;
+      for (const collection of [...this.#parts.replica.collections.values()]) {
+        await eachBranch(this.#foreignBranches(collection), async (branch) => {
+          if (!(await this.#move(collection, branch))) isDone = false;
+        });
+      }
     }
     this.#isRunning = false;
-    return isDone;
+    return isDone ? "done" : "unfinished";
   }
 
-  /** Everything that others should hold and lack: this member goes. Nothing is removed here. */
-  async beforeLeaving(): Promise<void> {
-    const { neighbourhood, replica } = this.#parts;
-    await Promise.all(
-      neighbourhood.living.map(async (peer) => {
-        for (const collection of [...replica.collections.values()]) await this.#complete(peer, collection);
-      }),
-    );
+  #foreignBranches(collection: Collection): readonly number[] {
+    this.#parts.neighbourhood.refresh(collection);
+    const all = Array.from({ length: collection.map.size === 0 ? 0 : BRANCHES }, (_, branch) => branch);
+    return all.filter((branch) => !collection.isOwn(branch));
   }
 
-  async #complete(peer: NodeId, collection: Collection): Promise<void> {
-    const { exchanges, neighbourhood } = this.#parts;
-    const ask = (question: ByteWriter): void => {
-      question.u8(ASK_BRANCHES);
-      question.latin1(collection.id);
-    };
-    const theirs = await exchanges.ask(peer, ask, readBranches);
-    if (theirs === null) return;
-    const heirs = neighbourhood.heirsOf(collection.settings);
-    for (const branch of differing(theirs.digests, collection.digests.branches)) {
-      if (!heirs.at(branch).living.some(({ id }) => id === peer)) continue;
-      if (!(await this.#bringTo(peer, collection, branch, this.#held(collection, branch, true)))) return;
-    }
-  }
-
-  /** False: somebody did not answer. */
-  async #bring(collection: Collection, branch: number): Promise<boolean> {
+  /** False if the branch has to be tried again. */
+  async #move(collection: Collection, branch: number): Promise<boolean> {
     const { neighbourhood } = this.#parts;
-    const held = this.#held(collection, branch, false);
-    for (let from = 0; from < held.length; from += NAMED_MAX) {
-      const part = held.slice(from, from + NAMED_MAX);
-      const { living } = neighbourhood.ownersOf(collection.settings).at(branch);
-      const brought = await Promise.all(living.map(({ id }) => this.#bringTo(id, collection, branch, part)));
-      if (brought.includes(false)) return false;
-      if (brought.length === 0 || collection.isOwn(branch)) return true;
-      // What has changed meanwhile has to go there, too.
-      for (const [key, record] of part) if (collection.map.get(key) === record) collection.map.forget(key);
-    }
+    const owners = neighbourhood.refresh(collection);
+    const { isOwn, living } = owners.at(branch);
+    const held = isOwn ? [] : recordsOfBranch(collection, branch);
+    if (held.length === 0) return true;
+    const pledges = collection.pledges(branch);
+    const receipts = await Promise.all(living.map(({ id }) => this.#send(id, collection, branch, held)));
+    if (receipts.length === 0 || !receipts.every(isConfirmed)) return false;
+    if (neighbourhood.refresh(collection) !== owners || collection.pledges(branch) !== pledges) return false;
+    const names = living.map(({ id }) => id).join();
+    for (const { key, record } of this.#droppable(collection, held, receipts, names))
+      if (collection.map.get(key) === record) collection.release(key);
     return true;
   }
 
-  /** Unless all are wanted, without the parts of counters that are counted here: the next step needs them. */
-  #held({ id, map, digests }: Collection, branch: number, isAll: boolean): Held {
-    const { writer } = this.#parts.replica.clock;
-    const isCounter = !isAll && id.startsWith(KINDS.counters);
-    const held: (readonly [string, LwwRecord])[] = [];
-    for (const key of digests.keysOfBranch(branch)) {
-      const record = map.get(key);
-      if (record !== undefined && !(isCounter && record.stamp.writer === writer)) held.push([key, record]);
-    }
-    return held;
+  async #send(
+    peer: NodeId,
+    collection: Collection,
+    branch: number,
+    held: readonly KeyedRecord[],
+  ): Promise<Delivered> {
+    if (this.#silent.has(peer)) return { custody: "silent", declined: [], obsolete: [] };
+    const delivered = await this.#delivery.send(peer, collection, branch, held);
+    if (delivered.custody === "silent") this.#silent.add(peer);
+    return delivered;
   }
 
-  /** Whether `peer` has all of `held` now, or something newer. */
-  async #bringTo(peer: NodeId, collection: Collection, branch: number, held: Held): Promise<boolean> {
-    const { exchanges } = this.#parts;
-    const lacking = await exchanges.ask(
-      peer,
-      (question) => {
-        question.u8(ASK_LACKING);
-        question.latin1(collection.id);
-        question.varint(branch);
-        question.varint(held.length);
-        for (const [key, record] of held) writeDigest(question, recordDigest(key, record));
-      },
-      (answer) => {
-        const places: number[] = [];
-        while (answer.remaining > 0) places.push(answer.varint());
-        return places;
-      },
-    );
-    if (lacking === null) return false;
-    while (lacking.length > 0) {
-      const isKept = await exchanges.ask(
-        peer,
-        (question) => {
-          question.u8(ASK_KEEP);
-          const records = new RecordWriter(question);
-          const start = question.length;
-          while (lacking.length > 0 && question.length - start < MESSAGE_BYTES_AIM) {
-            const [key, record] = held[lacking.pop() ?? -1] ?? [];
-            if (key !== undefined && record !== undefined) records.write(collection.id, key, record);
-          }
-        },
-        () => true,
-      );
-      if (isKept === null) return false;
-    }
-    return true;
+  #droppable(
+    collection: Collection,
+    held: readonly KeyedRecord[],
+    receipts: readonly Delivered[],
+    owners: string,
+  ): readonly KeyedRecord[] {
+    const { keeping, clock } = this.#parts.replica;
+    const declined = new Set(receipts.flatMap((receipt) => receipt.declined));
+    const obsolete = new Set(receipts.flatMap((receipt) => receipt.obsolete));
+    const custodies = new Set(receipts.map(({ custody }) => custody));
+    const wantsDisk = collection.settings.storage === "disk";
+    const isCounter = collection.id.startsWith(KINDS.counters);
+    return held.filter((keyed) => {
+      const { value, stamp } = keyed.record;
+      if (obsolete.has(keyed)) return true;
+      // The next step of a counter adds to this process's own part.
+      if (declined.has(keyed) || (isCounter && value !== null && stamp.writer === clock.writer)) return false;
+      if (wantsDisk && custodies.has("unknown")) return this.#hasSettled(keyed.record, owners);
+      // Owners without a data directory cannot replace a copy on disk.
+      return !wantsDisk || keeping === null || custodies.has("disk");
+    });
+  }
+
+  #hasSettled(record: LwwRecord, owners: string): boolean {
+    const nowMs = this.#parts.node.clock.nowMs();
+    const first = this.#settling.get(record);
+    if (first?.owners === owners) return nowMs - first.sinceMs >= LEGACY_SETTLE_MS;
+    this.#settling.set(record, { sinceMs: nowMs, owners });
+    return false;
   }
 }

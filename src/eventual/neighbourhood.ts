@@ -1,5 +1,6 @@
 /** The members as they are now, and who of them holds what. Computed anew only when something has changed. */
 import type { NodeId } from "../base/ids.ts";
+import type { Collection } from "./collection.ts";
 import type { EventualPeers } from "./exchanges.ts";
 import { type EventualMember, Owners } from "./owners.ts";
 import type { KeyspaceSettings } from "./settings.ts";
@@ -9,7 +10,7 @@ export class Neighbourhood {
   #members: readonly EventualMember[] = [];
   #others: readonly NodeId[] = [];
   #living: readonly NodeId[] = [];
-  readonly #owners = new Map<KeyspaceSettings, Owners>();
+  #owners = new WeakMap<KeyspaceSettings, Owners>();
   /** The members when somebody asked whether they have changed. */
   #text = "";
 
@@ -36,6 +37,13 @@ export class Neighbourhood {
     if (text === this.#text) return false;
     this.#text = text;
     return true;
+  }
+
+  /** The owners of `collection` as of now. Also updates which branches the collection counts as its own. */
+  refresh(collection: Collection): Owners {
+    const owners = this.ownersOf(collection.settings);
+    collection.own(owners);
+    return owners;
   }
 
   /** Who holds what once this member has gone. */
@@ -67,6 +75,6 @@ export class Neighbourhood {
     const others = members.filter(({ id }) => id !== this.#node.self);
     this.#others = others.map(({ id }) => id);
     this.#living = others.filter(({ isLiving }) => isLiving).map(({ id }) => id);
-    this.#owners.clear();
+    this.#owners = new WeakMap();
   }
 }

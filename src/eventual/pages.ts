@@ -1,9 +1,10 @@
 /** Walks through a collection, also through those parts of it that other members hold. */
 import type { NodeId } from "../base/ids.ts";
 import { type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
+import type { ByteWriter } from "../wire/byte-writer.ts";
 import type { Collection } from "./collection.ts";
 import { TooFewAnswersError } from "./consistency.ts";
-import { ALL_TWIGS, ASK_RECORDS, readLeafAnswers, writeDigest } from "./questions.ts";
+import { ALL_TWIGS, ASK_RECORDS, readLeafAnswers, writeDigestList } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
 import type { KeyedRecord } from "./replica.ts";
 
@@ -17,6 +18,12 @@ export interface Page {
   readonly next: number | null;
 }
 
+/** The records of some consecutive leaves. */
+interface Leaves {
+  readonly records: readonly KeyedRecord[];
+  readonly leaves: number;
+}
+
 export class Pages {
   readonly #parts: RepairParts;
 
@@ -28,15 +35,16 @@ export class Pages {
   async read(collection: Collection, from: number): Promise<Page> {
     const records: KeyedRecord[] = [];
     let bytes = 0;
-    for (let leaf = from; leaf < LEAVES; leaf++) {
+    for (let leaf = from; leaf < LEAVES; ) {
       if (bytes >= PAGE_BYTES_AIM) return { records, next: leaf };
       const found = this.#isHere(collection, leaf)
-        ? recordsOf(collection, leaf)
+        ? { records: recordsOf(collection, leaf), leaves: 1 }
         : await this.#askOwners(collection, leaf);
-      for (const keyed of found) {
+      for (const keyed of found.records) {
         records.push(keyed);
         bytes += keyed.key.length + (keyed.record.value?.length ?? 0);
       }
+      leaf += found.leaves;
     }
     return { records, next: null };
   }
@@ -45,41 +53,43 @@ export class Pages {
     return this.#parts.neighbourhood.ownersOf(settings).at(Math.floor(leaf / FANOUT)).isOwn;
   }
 
-  async #askOwners(collection: Collection, leaf: number): Promise<readonly KeyedRecord[]> {
+  async #askOwners(collection: Collection, leaf: number): Promise<Leaves> {
     const { living } = this.#parts.neighbourhood.ownersOf(collection.settings).at(Math.floor(leaf / FANOUT));
     for (const { id } of living) {
-      const records = await this.#askFor(id, collection, leaf);
-      if (records !== null) return records;
+      const found = await this.#askFor(id, collection, leaf);
+      if (found !== null) return found;
     }
     throw new TooFewAnswersError("a part of the keyspace cannot be reached", [], 1, true);
   }
 
-  /** null: no answer. */
-  async #askFor(peer: NodeId, { id }: Collection, leaf: number): Promise<readonly KeyedRecord[] | null> {
+  /** The leaf `first`, and as many of the following ones of its branch as fit an answer. null: no answer. */
+  async #askFor(peer: NodeId, { id }: Collection, first: number): Promise<Leaves | null> {
+    const { exchanges, replica, node } = this.#parts;
+    const end = FANOUT * (Math.floor(first / FANOUT) + 1);
     const records: KeyedRecord[] = [];
+    /** Of the first leaf, if it takes several answers. */
     const received: Digest[] = [];
+    const write = (question: ByteWriter): void => {
+      question.u8(ASK_RECORDS);
+      question.latin1(id);
+      question.varint(Number.MAX_SAFE_INTEGER);
+      question.varint(end - first);
+      for (let leaf = first; leaf < end; leaf++) {
+        question.varint(leaf);
+        question.u16(ALL_TWIGS);
+        writeDigestList(question, leaf === first ? received : []);
+      }
+    };
     for (;;) {
-      const answers = await this.#parts.exchanges.ask(
-        peer,
-        (question) => {
-          question.u8(ASK_RECORDS);
-          question.latin1(id);
-          question.varint(Number.MAX_SAFE_INTEGER);
-          question.varint(1);
-          question.varint(leaf);
-          question.u16(ALL_TWIGS);
-          question.varint(received.length);
-          for (const digest of received) writeDigest(question, digest);
-        },
-        readLeafAnswers,
-      );
-      const [answer] = answers ?? [];
-      if (answer === undefined) return null;
-      for (const keyed of answer.records) {
+      const answers = (await exchanges.ask(peer, write, readLeafAnswers)) ?? [];
+      if (answers.length === 0) return null;
+      const complete = answers.filter(({ isComplete }) => isComplete);
+      for (const keyed of (complete.length > 0 ? complete : answers).flatMap((answer) => answer.records)) {
+        replica.clock.observe(keyed.record.stamp, node.clock.wallMs());
         records.push(keyed);
         received.push(recordDigest(keyed.key, keyed.record));
       }
-      if (answer.isComplete) return records;
+      if (complete.length > 0) return { records, leaves: complete.length };
     }
   }
 }

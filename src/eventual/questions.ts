@@ -25,6 +25,8 @@ export const ASK_TWIGS = 8;
 export const ASK_RECORDS = 6;
 /** A collection, a branch, and digests of records; the places in this list of those that are not there are answered. */
 export const ASK_LACKING = 7;
+/** A step of a hand-off, answered once the records are stored. Needs `SINCE.eventualConfirmations`. @see Offer */
+export const ASK_TAKE = 9;
 
 /** Of a collection that is not there. */
 export const NO_DIGESTS = new RangeDigests();
@@ -38,6 +40,8 @@ export interface Survey {
   readonly floorMs: number;
   /** The digest of each collection. */
   readonly roots: ReadonlyMap<string, Digest>;
+  /** `Replica.syncedMs`; null between a node of release 0.2.0 and any other. */
+  readonly syncedMs: number | null;
 }
 
 /** Parts of a leaf: of twig 0 the lowest bit is set, and so on. */
@@ -76,6 +80,16 @@ export function readDigest(reader: ByteReader): Digest {
   return [reader.u32(), reader.u32()];
 }
 
+/** Reads a count, and that many digests. */
+export function readDigestList(reader: ByteReader): readonly Digest[] {
+  return Array.from({ length: reader.count(8) }, () => readDigest(reader));
+}
+
+export function writeDigestList(writer: ByteWriter, digests: readonly Digest[]): void {
+  writer.varint(digests.length);
+  for (const digest of digests) writeDigest(writer, digest);
+}
+
 export function writeDigests(writer: ByteWriter, digests: Uint32Array): void {
   for (const half of digests) writer.u32(half);
 }
@@ -87,7 +101,10 @@ export function readDigests(reader: ByteReader, count = FANOUT): Uint32Array {
   return digests;
 }
 
-export function writeSurvey(writer: ByteWriter, { clockMs, hasAllMs, floorMs, roots }: Survey): void {
+export function writeSurvey(
+  writer: ByteWriter,
+  { clockMs, hasAllMs, floorMs, roots, syncedMs }: Survey,
+): void {
   writer.varint(clockMs);
   writer.varint(hasAllMs);
   writer.varint(floorMs);
@@ -96,6 +113,7 @@ export function writeSurvey(writer: ByteWriter, { clockMs, hasAllMs, floorMs, ro
     writer.latin1(name);
     writeDigest(writer, root);
   }
+  if (syncedMs !== null) writer.varint(syncedMs);
 }
 
 /** Throws `WireError`, as all that read here. */
@@ -106,7 +124,7 @@ export function readSurvey(reader: ByteReader): Survey {
   const roots = new Map<string, Digest>();
   for (let left = reader.count(9); left > 0; left--)
     roots.set(reader.latin1(ID_BYTES_MAX), readDigest(reader));
-  return { clockMs, hasAllMs, floorMs, roots };
+  return { clockMs, hasAllMs, floorMs, roots, syncedMs: reader.remaining > 0 ? reader.varint() : null };
 }
 
 /** What another replica has of the branches of one collection. */

@@ -42,6 +42,8 @@ export class Repair {
   /** How often everybody was asked soon in this interval. */
   #followUps = 0;
   #changes = 0;
+  /** `Replica.unverified` when the comparisons that count began. */
+  #unverified = 0;
   #isSweeping = false;
   #closed = false;
 
@@ -86,10 +88,10 @@ export class Repair {
     const wallMs = node.clock.wallMs();
     for (const collection of replica.collections.values()) {
       collection.own(neighbourhood.ownersOf(collection.settings));
-      collection.ripen(neighbourhood.living);
+      if (node.knowsMembers()) collection.ripen(neighbourhood.living);
     }
     this.age();
-    this.#purge(past.floorMs(replica.clock.read(wallMs), replica.tombstonesKeptMs));
+    if (node.knowsMembers()) this.#purge(past.floorMs(replica.clock.read(wallMs), replica.tombstonesKeptMs));
     void this.#handOver();
     const done = await Promise.all(neighbourhood.others.map((peer) => this.#compare(peer, ON_ITS_WAY_MS)));
     return done.filter(Boolean).length;
@@ -106,11 +108,6 @@ export class Repair {
   fetchFrom(peer: NodeId): Promise<boolean> {
     if (this.#running.has(peer)) this.#again.add(peer);
     return this.#compare(peer, 0);
-  }
-
-  /** @see HandOff.beforeLeaving */
-  beforeLeaving(): Promise<void> {
-    return this.#handOff.beforeLeaving();
   }
 
   close(): void {
@@ -178,9 +175,22 @@ export class Repair {
 
   async #handOver(): Promise<void> {
     this.#isLeft = false;
-    if (await this.#handOff.run()) return;
+    const checkedMs = this.#checkedMs();
+    const outcome = await this.#handOff.run();
+    // Comparisons cover the branches that are owned here, and the hand-off covers the others.
+    if (outcome === "done") this.#parts.replica.synced(Math.min(checkedMs, this.#checkedMs()));
+    if (outcome !== "unfinished") return;
     this.#isLeft = true;
     this.#lookAfter(RETRY_MS);
+  }
+
+  /** The time before which all deletions have been applied to the branches that this replica owns; 0 if unknown. */
+  #checkedMs(): number {
+    const { replica, past, node } = this.#parts;
+    if (replica.unverified !== this.#unverified) past.reset();
+    this.#unverified = replica.unverified;
+    if (!node.knowsMembers() || [...replica.collections.values()].some(({ isRipe }) => !isRipe)) return 0;
+    return past.hasAllMs(replica.clock.read(node.clock.wallMs()));
   }
 
   #purge(floorMs: number): void {
@@ -198,6 +208,7 @@ export class Repair {
   async #fetch(peer: NodeId, youngMs: number): Promise<boolean> {
     const { exchanges, replica, past, node } = this.#parts;
     const hasAllMs = past.hasAllMs(replica.clock.read(node.clock.wallMs()));
+    const { unverified } = replica;
     const survey = await exchanges.ask(
       peer,
       (question) => {
@@ -211,7 +222,7 @@ export class Repair {
     const untilMs = survey.clockMs - youngMs;
     if (!(await this.#fetching.fetch(peer, survey, youngMs === 0 ? Number.MAX_SAFE_INTEGER : untilMs)))
       return false;
-    past.taken(peer, untilMs);
+    if (replica.unverified === unverified) past.taken(peer, untilMs);
     // What the other one has purged is purged here, too: all that was older has just been compared.
     this.#purge(survey.floorMs);
     return true;

@@ -4,10 +4,11 @@
  */
 import type { BootNonce } from "../base/ids.ts";
 import { entryBytes, heapBytesOf } from "../cache/memory-cost.ts";
-import { HybridClock } from "../crdt/hybrid-clock.ts";
+import { after, HybridClock } from "../crdt/hybrid-clock.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
+import { compareStamps, type Stamp } from "../crdt/stamp.ts";
 import { Collection, SETTINGS_ID } from "./collection.ts";
-import { DEFAULT_SETTINGS, decodeSettings, type KeyspaceRecord, NO_RECORD } from "./settings.ts";
+import { decodeSettings, type KeyspaceRecord, NO_RECORD, withMarksOf } from "./settings.ts";
 
 /** How long tombstones stay at least: a machine that was cut off for longer loses what it wrote in the time before that. */
 export const TOMBSTONES_KEPT_MS = 24 * 60 * 60 * 1_000;
@@ -24,12 +25,19 @@ export interface KeyedRecord {
 }
 
 /** Hears of every change; undefined: the record is gone. */
-export type ReplicaListener = (collection: Collection, key: string, now: LwwRecord | undefined) => void;
+export type ReplicaListener = (
+  collection: Collection,
+  key: string,
+  now: LwwRecord | undefined,
+  before: LwwRecord | undefined,
+) => void;
 
 /** Stores what a replica holds. */
 export interface ReplicaKeeper {
-  /** Resolves when what the collection `id` holds now is stored; null: it is, or is not to be. */
+  /** Resolves when what the collection `id` holds now is stored; null: it is, or is not to be. Rejects if the storage fails. */
   stored(id: string): Promise<void> | null;
+  /** {@link Replica.syncedMs} has changed. */
+  syncedChanged(): void;
   /** Resolves when everything is stored. */
   close(): Promise<void>;
 }
@@ -41,7 +49,10 @@ export class Replica {
   /** With what is done when there is nothing more to hear. */
   readonly #listeners = new Map<ReplicaListener, () => void>();
   #floorMs = 0;
+  #syncedMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
+  /** Counts old values taken from a replica that may have missed their deletion. Earlier comparisons do not cover them. */
+  unverified = 0;
   /** Settings of a keyspace have changed. */
   onSettings: () => void = () => {};
   /** Where it is stored; null: nowhere. */
@@ -71,6 +82,21 @@ export class Replica {
     return this.#floorMs;
   }
 
+  /**
+   * No value here was deleted anywhere before this time. While it is not behind the floor of another replica, that one has purged no tombstone that
+   * this one has missed, and an old value that it lacks is not a deleted one.
+   */
+  get syncedMs(): number {
+    return Math.min(this.#syncedMs, this.clock.read(0));
+  }
+
+  /** All deletions before `ms` have been applied here. */
+  synced(ms: number): void {
+    if (ms <= this.#syncedMs) return;
+    this.#syncedMs = ms;
+    this.keeping?.syncedChanged();
+  }
+
   get keys(): number {
     return this.#sum(({ map }) => map.size - map.tombstones);
   }
@@ -92,10 +118,11 @@ export class Replica {
       this.#count(key, before, -1);
       this.#count(key, now, 1);
       if (id === SETTINGS_ID) this.#follow(key, now);
-      if (this.#listeners.size > 0) for (const listener of this.#listeners.keys()) listener(made, key, now);
+      if (this.#listeners.size > 0)
+        for (const listener of this.#listeners.keys()) listener(made, key, now, before);
     });
     this.#collections.set(id, made);
-    if (id !== SETTINGS_ID) this.#apply(made, this.keyspace(made.name));
+    if (id !== SETTINGS_ID) made.configure(this.keyspace(made.name));
     return made;
   }
 
@@ -109,25 +136,44 @@ export class Replica {
     return text === null ? NO_RECORD : decodeSettings(text);
   }
 
+  /** The settings record of the keyspace that the collection `id` belongs to; null if it has none. */
+  settingsOf(id: string): KeyedRecord | null {
+    const key = id.slice(1);
+    const record = id === SETTINGS_ID ? undefined : this.get(SETTINGS_ID, key);
+    return record === undefined ? null : { id: SETTINGS_ID, key, record };
+  }
+
   /** `value`: null to delete. `expiresMs`: 0 for a value that stays. */
   write(id: string, key: string, value: string | null, expiresMs: number, wallMs: number): KeyedRecord {
-    const { map } = this.collection(id);
-    const known = map.get(key);
-    const record = { value, stamp: this.clock.next(wallMs, known?.stamp ?? null), expiresMs };
-    map.merge(key, record, known);
+    const collection = this.collection(id);
+    const known = collection.map.get(key);
+    const record = { value, stamp: this.stampAfter(collection, known, wallMs), expiresMs };
+    collection.map.merge(key, record, known);
+    this.#syncedMs = Math.min(this.#syncedMs, record.stamp.ms);
     return { id, key, record };
   }
 
-  /** Deletes exactly the write that `known` is: who writes the key at the same time wins. null: there is something newer, or nothing, here. */
-  retract({ id, key, record }: KeyedRecord): KeyedRecord | null {
-    const retracted = { id, key, record: { value: null, stamp: record.stamp, expiresMs: 0 } };
-    return this.collection(id).map.merge(key, retracted.record) ? retracted : null;
+  /** A new stamp that wins against `known`, and against the last drop of the keyspace even if that came from a clock far ahead. */
+  stampAfter(collection: Collection, known: LwwRecord | undefined, wallMs: number): Stamp {
+    const horizonMs = collection.horizonMs(0);
+    if (known !== undefined && known.stamp.ms >= horizonMs) return this.clock.next(wallMs, known.stamp);
+    return this.clock.next(wallMs, horizonMs === 0 ? null : { ms: horizonMs, count: 0 });
   }
 
-  /** Another replica has this. True when it was news. */
-  merge({ id, key, record }: KeyedRecord, wallMs: number): boolean {
+  /**
+   * Merges a record from another replica or a client. True when it was news. `sourceSyncedMs` is the {@link Replica.syncedMs} of the source, 0 if
+   * unknown.
+   */
+  merge({ id, key, record }: KeyedRecord, wallMs: number, sourceSyncedMs = 0): boolean {
     this.clock.observe(record.stamp, wallMs);
-    return this.collection(id).map.merge(key, record);
+    const { map } = this.collection(id);
+    const known = map.get(key);
+    if (id === SETTINGS_ID) return this.#mergeSettings(key, record, known);
+    if (record.value === null) return map.merge(key, dated(record, known, wallMs), known);
+    const isNews =
+      sourceSyncedMs >= this.#floorMs ? map.adopt(key, record, known) : map.merge(key, record, known);
+    if (isNews) this.#limitSynced(Math.max(sourceSyncedMs, record.stamp.ms), wallMs);
+    return isNews;
   }
 
   /** `listener` hears of all that changes from now on, until the function that is answered is called. `onClose`: nothing comes any more. */
@@ -166,17 +212,32 @@ export class Replica {
     for (const onClose of [...this.#listeners.values()]) onClose();
   }
 
+  #limitSynced(ms: number, wallMs: number): void {
+    if (ms < wallMs - this.tombstonesKeptMs) this.unverified++;
+    if (ms >= this.#syncedMs) return;
+    this.#syncedMs = ms;
+    this.keeping?.syncedChanged();
+  }
+
+  /** The later settings win, but a drop that their writer had not heard of must not be undone. Settings are never deleted, so no floor applies. */
+  #mergeSettings(name: string, record: LwwRecord, known: LwwRecord | undefined): boolean {
+    const { map } = this.collection(SETTINGS_ID);
+    const isNews = map.adopt(name, record, known);
+    const [winner, loser] = isNews ? [record, known] : [known, record];
+    if (typeof winner?.value !== "string" || typeof loser?.value !== "string") return isNews;
+    const value = winner.value === loser.value ? null : withMarksOf(winner.value, loser.value);
+    if (value === null) return isNews;
+    const stamp = { ...after(winner.stamp), writer: this.clock.writer };
+    this.clock.observe(stamp, this.clock.read(0));
+    return map.adopt(name, { value, stamp, expiresMs: 0 });
+  }
+
   #follow(name: string, now: LwwRecord | undefined): void {
     const text = now?.value ?? null;
     const record = text === null ? NO_RECORD : decodeSettings(text);
     for (const collection of this.#collections.values())
-      if (collection.id !== SETTINGS_ID && collection.name === name) this.#apply(collection, record);
+      if (collection.id !== SETTINGS_ID && collection.name === name) collection.configure(record);
     this.onSettings();
-  }
-
-  #apply(collection: Collection, { settings, erasedMs }: KeyspaceRecord): void {
-    collection.settings = settings ?? DEFAULT_SETTINGS;
-    collection.erasedMs = Math.max(collection.erasedMs, erasedMs);
   }
 
   #count(key: string, record: LwwRecord | undefined, sign: 1 | -1): void {
@@ -192,6 +253,14 @@ export class Replica {
     for (const collection of this.#collections.values()) sum += measure(collection);
     return sum;
   }
+}
+
+/** Release 0.2.0 deletes a single write without saying when. Such a tombstone counts from now, or it would be purged before everybody has it. */
+function dated(tombstone: LwwRecord, known: LwwRecord | undefined, wallMs: number): LwwRecord {
+  if (tombstone.expiresMs !== 0 || known?.expiresMs !== 0) return tombstone;
+  return compareStamps(known.stamp, tombstone.stamp) === 0
+    ? { ...tombstone, expiresMs: Math.ceil(wallMs) }
+    : tombstone;
 }
 
 /** What the stamp of a value takes, and its place in the ranges. */

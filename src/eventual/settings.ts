@@ -31,6 +31,8 @@ export interface KeyspaceRecord {
   readonly settings: KeyspaceSettings | null;
   /** What was written before is gone: the keyspace was dropped then. */
   readonly erasedMs: number;
+  /** Values and set members written before this had expired under an earlier `ttlMs`, and stay expired. Default 0. */
+  readonly expiredMs?: number;
 }
 
 export const NO_RECORD: KeyspaceRecord = Object.freeze({ settings: null, erasedMs: 0 });
@@ -55,17 +57,20 @@ export function resolveSettings(given: Partial<KeyspaceSettings>): KeyspaceSetti
   return Object.freeze({ replicas, zones: [...zones], ttlMs: Math.ceil(ttlMs), storage, consistency });
 }
 
-export function encodeSettings({ settings, erasedMs }: KeyspaceRecord): string {
-  if (settings === null) return JSON.stringify({ erasedMs });
+export function encodeSettings({ settings, erasedMs, expiredMs = 0 }: KeyspaceRecord): string {
+  const marks = expiredMs > erasedMs ? { erasedMs, expiredMs } : { erasedMs };
+  if (settings === null) return JSON.stringify(marks);
   const zones = settings.zones.map((zone) => encodeURIComponent(zone));
-  return JSON.stringify({ settings: { ...settings, zones }, erasedMs });
+  return JSON.stringify({ settings: { ...settings, zones }, ...marks });
 }
 
 /** A newer release may say more, or what is not understood: that counts as the default. */
 export function decodeSettings(text: string): KeyspaceRecord {
   const given = parsed(text);
   const erasedMs = typeof given.erasedMs === "number" ? given.erasedMs : 0;
-  if (typeof given.settings !== "object" || given.settings === null) return { settings: null, erasedMs };
+  const expiredMs = typeof given.expiredMs === "number" ? given.expiredMs : 0;
+  if (typeof given.settings !== "object" || given.settings === null)
+    return { settings: null, erasedMs, expiredMs };
   const { replicas, zones, ttlMs, storage, consistency } = given.settings as Readonly<
     Record<string, unknown>
   >;
@@ -76,7 +81,17 @@ export function decodeSettings(text: string): KeyspaceRecord {
     storage: storage === "disk" ? "disk" : "memory",
     consistency: CONSISTENCIES.find((level) => level === consistency) ?? "none",
   };
-  return { settings, erasedMs };
+  return { settings, erasedMs, expiredMs };
+}
+
+/** The text of `winner` with the drop and expiry times of `loser`, where these are later; null if none is. */
+export function withMarksOf(winner: string, loser: string): string | null {
+  const [kept, lost] = [decodeSettings(winner), decodeSettings(loser)];
+  const erasedMs = Math.max(kept.erasedMs, lost.erasedMs);
+  const expiredMs = Math.max(kept.expiredMs ?? 0, lost.expiredMs ?? 0);
+  if (erasedMs === kept.erasedMs && expiredMs <= Math.max(erasedMs, kept.expiredMs ?? 0)) return null;
+  // The settings are copied as they are: a newer release may have written them.
+  return JSON.stringify({ ...parsed(winner), erasedMs, expiredMs });
 }
 
 function parsed(text: string): Readonly<Record<string, unknown>> {

@@ -5,7 +5,7 @@
 import type { NodeId } from "../base/ids.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { type Demand, TooFewAnswersError } from "./consistency.ts";
-import type { EventualPeers, Exchanges } from "./exchanges.ts";
+import { ANSWER_TIMEOUT_MS, type EventualPeers, type Exchanges } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";
 import type { Place } from "./owners.ts";
 import { ASK_KEEP } from "./questions.ts";
@@ -31,6 +31,8 @@ class Parcel {
   readonly bytes = new ByteWriter();
   readonly records = new RecordWriter(this.bytes);
   readonly waiters: Waiters[] = [];
+  /** Keyspaces whose settings are in the message. */
+  readonly introduced = new Set<string>();
 
   constructor(place: Place) {
     this.place = place;
@@ -58,15 +60,24 @@ export class Spreading {
 
   /**
    * Tells the others at `place`. Resolves when as many as demanded have it, for all writes of this turn that wait for the same; null: nobody is waited for.
-   * Rejects with {@link TooFewAnswersError}.
+   * Rejects with {@link TooFewAnswersError}. `settings` travel along, for peers that must know them before they confirm.
    */
-  tell(place: Place, { id, key, record }: KeyedRecord, demand: Demand): Promise<void> | null {
+  tell(
+    place: Place,
+    { id, key, record }: KeyedRecord,
+    demand: Demand,
+    settings: KeyedRecord | null = null,
+  ): Promise<void> | null {
     if (this.#closed || place.others.length === 0) {
       const waiters = waitersOf(place, demand);
       waiters?.quota.end();
       return waiters?.confirmed ?? null;
     }
     const parcel = this.#parcelTo(place);
+    if (settings !== null && !parcel.introduced.has(settings.key)) {
+      parcel.introduced.add(settings.key);
+      parcel.records.write(settings.id, settings.key, settings.record);
+    }
     parcel.records.write(id, key, record);
     if (demand.consistency === "none") return null;
     for (const { consistency, timeoutMs, confirmed } of parcel.waiters)
@@ -116,12 +127,15 @@ export class Spreading {
       }
       if (isOver()) for (const timer of timers) timer.cancel();
     };
-    for (const peer of place.others) void this.#insist(peer, message, confirmed, isOver);
+    // A confirmation waits for the peer's disk, so it gets as long as the caller allows.
+    const timeoutMs = Math.max(ANSWER_TIMEOUT_MS, ...waiters.map((each) => each.timeoutMs));
+    for (const peer of place.others) void this.#insist(peer, message, timeoutMs, confirmed, isOver);
   }
 
   async #insist(
     peer: NodeId,
     message: Uint8Array,
+    timeoutMs: number,
     confirmed: (peer: NodeId) => void,
     isOver: () => boolean,
   ): Promise<void> {
@@ -132,11 +146,12 @@ export class Spreading {
         question.raw(message);
       },
       () => true,
+      { timeoutMs },
     );
     if (answer !== null) confirmed(peer);
     else if (!isOver() && !this.#closed)
       this.#node.clock.setTimer(RETRY_MS, () => {
-        if (!isOver() && !this.#closed) void this.#insist(peer, message, confirmed, isOver);
+        if (!isOver() && !this.#closed) void this.#insist(peer, message, timeoutMs, confirmed, isOver);
       });
   }
 }

@@ -6,7 +6,7 @@
 import { CremaError } from "../base/errors.ts";
 import { findMember } from "../cluster/cluster-map.ts";
 import { lossText } from "../cluster/loss.ts";
-import type { Eventual } from "../eventual/eventual.ts";
+import { handOverEventual } from "./eventual-hand-over.ts";
 import { lossNow } from "./leave-check.ts";
 import { acceptsLoss, lessPatient, type Patience } from "./patience.ts";
 import type { Router } from "./router.ts";
@@ -16,7 +16,6 @@ import { canHandOver, decidesAlone, isSurvivor, isWholeStop, otherMembers } from
 /** A member that can end, once nobody waits for it. */
 export interface LeavingMember extends StoppingMember {
   readonly router: Router;
-  readonly eventual: Pick<Eventual, "beforeLeaving">;
 }
 
 /** How long a farewell may take to spread before the node closes anyway. */
@@ -71,11 +70,20 @@ export class Departure {
     const { closeDoors, farewellSpread } = this.#parts;
     if (this.#budgetMs > 0 || !acceptsLoss(this.#patience)) {
       if (node.control.isListed && otherMembers(node).length > 0) {
-        await node.eventual.beforeLeaving(Math.max(1, this.#leftMs / 2));
+        // One early attempt moves the bulk, and leaves the last hand-over little to do.
+        const earlyUntilMs = node.clock.nowMs() + this.#leftMs / 2;
+        await node.eventual.beforeLeaving({
+          keepsDisk: false,
+          untilMs: () => earlyUntilMs,
+          retries: () => false,
+        });
         await this.#drain();
       }
       await sayWhatIsLost(node);
       await closeDoors();
+      const untilMs = (): number =>
+        acceptsLoss(this.#patience) ? this.#deadlineMs : Number.POSITIVE_INFINITY;
+      await handOverEventual(node, { keepsDisk: false, untilMs });
       node.gossip.leave();
       await node.waitFor(farewellSpread, Math.max(0, Math.min(FAREWELL_MS, this.#leftMs)));
     }

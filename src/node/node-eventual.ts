@@ -22,7 +22,10 @@ export function openEventual(node: EventualNode, replica: Replica): Eventual {
     if (listed === undefined || !node.version.allows(SINCE.eventual)) return alone;
     if (known?.of !== listed) {
       const all = listed.map((member) => asEventualMember(member, node.nodeId));
-      known = { of: listed, members: all.some(({ id }) => id === own.id) ? all : [own, ...all] };
+      known = {
+        of: listed,
+        members: all.some(({ id }) => id === own.id) ? all : [{ ...own, weight: 0 }, ...all],
+      };
     }
     return known.members;
   };
@@ -31,6 +34,7 @@ export function openEventual(node: EventualNode, replica: Replica): Eventual {
       clock: node.clock,
       self: node.nodeId,
       members,
+      knowsMembers: () => node.control.isListed && node.version.allows(SINCE.eventual),
       whenUp: (peer, waiter) => node.links.whenUp(peer, waiter),
       redial: (peer) => node.links.redial(peer),
       flush: () => node.links.flush(),

@@ -3,7 +3,7 @@ import type { Calls } from "../host/links/calls.ts";
 import { type ServingNode, serveClients } from "./client-door.ts";
 import { type ExpiringMember, serveExpirySwitch } from "./expiry-switch.ts";
 import { serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
-import { type EventualSource, OwnKeyspaces } from "./keyspaces/own-keyspaces.ts";
+import type { EventualSource } from "./keyspaces/own-keyspaces.ts";
 import { type LinkedMember, readLinks } from "./link-readers.ts";
 import { serveServices } from "./services/service.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
@@ -14,10 +14,10 @@ export type ServingMember = LinkedMember &
   EventualSource & { readonly calls: Calls; readonly services: ServiceRegistry };
 
 export function serveOthers(node: ServingMember): void {
-  const { calls, services, clock } = node;
+  const { calls, services } = node;
   readLinks(node);
   serveClients(node, calls);
   serveServices(calls, services);
   serveExpirySwitch(node);
-  serveKeyspaces(calls, new OwnKeyspaces(() => node), clock);
+  serveKeyspaces(calls, node);
 }

@@ -3,13 +3,16 @@
  * disk stays what it is.
  */
 import type { StopNotice } from "../cluster/stop-notice.ts";
+import type { Eventual } from "../eventual/eventual.ts";
 import type { Configuration } from "../raft/configuration.ts";
+import { handOverEventual } from "./eventual-hand-over.ts";
 import type { Member } from "./member.ts";
 import type { MessageApi } from "./message-api.ts";
 import type { Watches } from "./watches.ts";
 
 /** A member that can end. */
 export interface StoppingMember extends Member {
+  readonly eventual: Pick<Eventual, "beforeLeaving" | "seal">;
   readonly watches: Watches;
   readonly messageApi: MessageApi;
   close(): Promise<void>;
@@ -24,8 +27,10 @@ export async function stopForAWhile(
   closeDoors: () => Promise<void>,
 ): Promise<void> {
   const budgetMs = Math.min(HAND_OVER_MS_MAX, node.options.drainTimeoutMs);
+  const untilMs = node.clock.nowMs() + node.options.drainTimeoutMs;
   if (budgetMs > 0) await node.waitFor(() => !isNeeded(node) || !hasHeir(node), budgetMs);
   await closeDoors();
+  if (budgetMs > 0) await handOverEventual(node, { keepsDisk: true, untilMs: () => untilMs });
   if (budgetMs > 0) await notice.give();
   node.watches.finish();
   node.messageApi.finish();

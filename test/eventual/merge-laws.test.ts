@@ -111,5 +111,6 @@ describe("a set", () => {
 /** As a program would: all that this replica knows of the member. */
 function removeFrom(replica: Replica, member: string): void {
   for (const [key, record] of [...(replica.collections.get("sk")?.map.records() ?? [])])
-    if (key.startsWith(groupKey("tags", member))) replica.retract({ id: "sk", key, record });
+    if (key.startsWith(groupKey("tags", member)))
+      replica.merge({ id: "sk", key, record: { ...record, value: null } }, 0);
 }

@@ -20,6 +20,7 @@ import type {
   WaitingCall,
 } from "../door.ts";
 import type { KeyspaceDoor, Wait } from "./keyspace-door.ts";
+import { allWrites } from "./write-outcome.ts";
 
 const REFUSED = refusal(
   "ERR keys of an eventual keyspace take only GET, SET with EX or PX, DEL, EXISTS, MGET and MSET",
@@ -115,13 +116,13 @@ export class BoundKeys implements RequestDoor {
       return 1;
     }
     if (command.type === "set-many" && !command.onlyIfAllAbsent) {
-      await Promise.all(
+      await allWrites(
         command.pairs.map(([key, value]) => this.#keyspaces.put(this.#nameOf(key), key, value, 0, wait)),
       );
       return 1;
     }
     if (command.type !== "delete") return REFUSED;
-    const found = await Promise.all(
+    const found = await allWrites(
       command.keys.map((key) => this.#keyspaces.delete(this.#nameOf(key), key, wait)),
     );
     return found.filter(Boolean).length;

@@ -4,7 +4,7 @@
  */
 import { groupKey } from "../../crdt/group-key.ts";
 import type { LwwRecord } from "../../crdt/lww-map.ts";
-import type { Demand } from "../../eventual/consistency.ts";
+import { type Demand, TooFewAnswersError } from "../../eventual/consistency.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 
 const KNOWN_HERE: Demand = Object.freeze({ consistency: "none", timeoutMs: 1 });
@@ -19,12 +19,20 @@ export async function changeCounter(
 ): Promise<number> {
   const { replica } = eventual;
   const key = groupKey(counter, replica.clock.writer);
-  const total = Number(replica.get(id, key)?.value ?? 0) + by;
-  await eventual.write(id, key, String(total), 0, counter, demand);
   const collection = replica.collection(id);
+  const own = collection.map.get(key);
+  // A part from before a drop of the keyspace may not have been swept yet.
+  const before = own !== undefined && collection.isLiving(own, 0) ? Number(own.value) : 0;
+  await eventual.write(id, key, String(before + by), 0, counter, demand);
   // Who does not hold the counter has only its own part, and need not wait for the others to have counted.
   const reach = eventual.isHere(collection, counter) ? KNOWN_HERE : demand;
-  return countOf(await eventual.read(id, counter, reach));
+  try {
+    return countOf(await eventual.read(id, counter, reach));
+  } catch (error) {
+    if (!(error instanceof TooFewAnswersError)) throw error;
+    // The step is counted. An error would invite a retry that counts it twice.
+    return before + by;
+  }
 }
 
 /** The sum of the parts. */
@@ -32,17 +40,4 @@ export function countOf(parts: ReadonlyMap<string, LwwRecord>): number {
   let sum = 0;
   for (const { value } of parts.values()) sum += Number(value ?? 0);
   return sum;
-}
-
-/** Removes the parts as they are known: who counts at the same time brings its part back. */
-export async function forgetCounter(
-  eventual: Eventual,
-  id: string,
-  counter: string,
-  demand: Demand,
-): Promise<void> {
-  const parts = await eventual.read(id, counter, demand);
-  const { replica } = eventual;
-  const retracted = [...parts].flatMap(([key, record]) => replica.retract({ id, key, record }) ?? []);
-  await Promise.all(retracted.map((each) => eventual.spread(each, counter, demand)));
 }

@@ -28,8 +28,11 @@ export class KeyspaceWatch implements AsyncIterableIterator<BinaryChange, undefi
   /** `id`: of the collection. Ends when the replica is closed, and with `signal`. */
   constructor(replica: Replica, id: string, prefix: string, signal: AbortSignalLike | null) {
     const forget = replica.listen(
-      (collection, key, now) => {
-        if (collection.id === id && key.startsWith(prefix)) this.#hear([key, now?.value ?? null]);
+      (collection, key, now, before) => {
+        if (collection.id !== id || !key.startsWith(prefix)) return;
+        // Neither a record that moved to its owners nor a purged tombstone is a deletion.
+        if (now === undefined && (collection.isReleasing || before?.value === null)) return;
+        this.#hear([key, now?.value ?? null]);
       },
       () => this.#end(),
     );

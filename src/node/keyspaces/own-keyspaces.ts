@@ -3,6 +3,7 @@ import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { firstRelease, SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { EVENTUAL_BYTES_MAX } from "../../base/limits.ts";
+import type { Stamp } from "../../crdt/stamp.ts";
 import { KINDS, SETTINGS_ID } from "../../eventual/collection.ts";
 import {
   type Consistency,
@@ -11,13 +12,16 @@ import {
   TooFewAnswersError,
 } from "../../eventual/consistency.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
-import { recordBytes } from "../../eventual/replica.ts";
-import { encodeSettings, type KeyspaceSettings, resolveSettings } from "../../eventual/settings.ts";
+import { type KeyedRecord, recordBytes } from "../../eventual/replica.ts";
+import { type KeyspaceSettings, resolveSettings } from "../../eventual/settings.ts";
 import type { Clock } from "../../host/ports.ts";
-import { changeCounter, countOf, forgetCounter } from "./counters.ts";
+import { changeCounter, countOf } from "./counters.ts";
 import type { EntriesPage, KeyspaceDoor, KeyspaceStatus, Wait } from "./keyspace-door.ts";
 import { KeyspaceWatch } from "./keyspace-watch.ts";
-import { excludeMembers, includeMembers, membersOf } from "./sets.ts";
+import { isStamp, type Plan, type PreparedWrite, type Reservation, recordsOf } from "./prepared-write.ts";
+import { expiryOf, reserve, retraction, settingsChange } from "./preparing.ts";
+import { inclusion, memberOf, membersOf } from "./sets.ts";
+import { allWrites } from "./write-outcome.ts";
 
 /** What it needs of the node. */
 export interface EventualSource {
@@ -28,8 +32,6 @@ export interface EventualSource {
   /** Whether the process has memory for `bytes` more. */
   readonly capacity: { hasMemoryFor(bytes: number): boolean };
 }
-
-const KNOWN_HERE: Demand = Object.freeze({ consistency: "none", timeoutMs: 1 });
 
 export class OwnKeyspaces implements KeyspaceDoor {
   readonly #source: () => EventualSource;
@@ -44,10 +46,10 @@ export class OwnKeyspaces implements KeyspaceDoor {
 
   put(keyspace: string, key: string, value: string, ttlMs: number, wait: Wait): Promise<void> {
     try {
-      const source = this.#open();
+      const source = this.#openForWrite();
       const id = this.#valuesOf(keyspace);
       checkRoom(source, id, key, value);
-      const expiresMs = ttlMs === 0 ? 0 : Math.ceil(source.clock.wallMs() + ttlMs);
+      const expiresMs = ttlMs === 0 ? 0 : expiryOf(ttlMs, source.clock.wallMs());
       return source.eventual.write(id, key, value, expiresMs, key, demandOf(source, id, wait));
     } catch (error) {
       return Promise.reject(error);
@@ -60,21 +62,16 @@ export class OwnKeyspaces implements KeyspaceDoor {
     ttlMs: number,
     wait: Wait,
   ): Promise<void> {
-    const results = await Promise.allSettled(
-      entries.map(([key, value]) => this.put(keyspace, key, value, ttlMs, wait)),
-    );
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    await allWrites(entries.map(([key, value]) => this.put(keyspace, key, value, ttlMs, wait)));
   }
 
   async delete(keyspace: string, key: string, wait: Wait): Promise<boolean> {
-    const source = this.#open();
+    const source = this.#openForWrite();
     const id = this.#valuesOf(keyspace);
     const demand = demandOf(source, id, wait);
-    const here: Demand = { consistency: "none", timeoutMs: demand.timeoutMs };
-    // Whoever is asked is asked before he is told.
-    const before = source.eventual.read(id, key, here).catch(nothingWhereFewAnswer);
+    const existed = exists(source, id, key, demand);
     await source.eventual.write(id, key, null, 0, key, demand);
-    return (await before)?.has(key) ?? false;
+    return await existed;
   }
 
   async get(keyspace: string, key: string, wait: Wait): Promise<string | null> {
@@ -100,7 +97,7 @@ export class OwnKeyspaces implements KeyspaceDoor {
   }
 
   async add(keyspace: string, counter: string, by: number, wait: Wait): Promise<number> {
-    const source = this.#open();
+    const source = this.#openForWrite();
     const id = KINDS.counters + keyspace;
     checkRoom(source, id, counter, "");
     return await changeCounter(source.eventual, id, counter, by, demandOf(source, id, wait));
@@ -113,22 +110,22 @@ export class OwnKeyspaces implements KeyspaceDoor {
   }
 
   async forgetCounter(keyspace: string, counter: string, wait: Wait): Promise<void> {
-    const source = this.#open();
-    const id = KINDS.counters + keyspace;
-    await forgetCounter(source.eventual, id, counter, demandOf(source, id, wait));
+    await this.commit((await this.planForgetCounter(keyspace, counter, wait)).write, wait);
   }
 
   async include(keyspace: string, set: string, members: readonly string[], wait: Wait): Promise<void> {
-    const source = this.#open();
+    const { eventual, clock } = this.#openForWrite();
     const id = KINDS.sets + keyspace;
-    for (const member of members) checkRoom(source, id, set, member);
-    await includeMembers(source.eventual, id, set, members, demandOf(source, id, wait));
+    await this.commit(
+      inclusion(id, set, members, reserve(eventual.replica, id, [], 0, clock.wallMs())),
+      wait,
+    );
   }
 
   async exclude(keyspace: string, set: string, members: readonly string[], wait: Wait): Promise<number> {
-    const source = this.#open();
-    const id = KINDS.sets + keyspace;
-    return await excludeMembers(source.eventual, id, set, members, demandOf(source, id, wait));
+    const { write, result } = await this.planExclude(keyspace, set, members, wait);
+    await this.commit(write, wait);
+    return result;
   }
 
   async members(keyspace: string, set: string, wait: Wait): Promise<readonly string[]> {
@@ -138,21 +135,80 @@ export class OwnKeyspaces implements KeyspaceDoor {
   }
 
   async create(keyspace: string, given: Partial<KeyspaceSettings>): Promise<void> {
-    const settings = resolveSettings(given);
-    const { erasedMs } = this.#open().eventual.replica.keyspace(keyspace);
-    await this.#tell(keyspace, encodeSettings({ settings, erasedMs }));
+    await this.commit(this.planSettings(null, keyspace, given).write, {});
   }
 
   async drop(keyspace: string): Promise<boolean> {
-    const { eventual, clock } = this.#open();
-    const known = eventual.replica.keyspace(keyspace);
-    const isEmpty = keysOf(eventual, keyspace) === 0;
-    // Later than everything that is known here, and earlier than what is written next.
-    const erasedMs = eventual.replica.clock.read(clock.wallMs()) + 1;
-    eventual.replica.clock.raise(erasedMs);
-    await this.#tell(keyspace, encodeSettings({ settings: null, erasedMs }));
-    eventual.age();
-    return known.settings !== null || !isEmpty;
+    const { write, result } = this.planSettings(null, keyspace, null);
+    await this.commit(write, {});
+    return result;
+  }
+
+  /** Reserves stamps for a write of `keys` in the collection `id`. `isKnown`: the first key has a value here. */
+  reserve(
+    seen: Stamp | null,
+    id: string,
+    keys: readonly string[],
+    ttlMs: number,
+  ): Reservation & { readonly isKnown: boolean } {
+    const { eventual, clock } = this.#openAfter(seen);
+    const reserved = reserve(eventual.replica, id, keys, ttlMs, clock.wallMs());
+    const known = eventual.replica.get(id, keys[0] ?? "");
+    const isKnown = known !== undefined && eventual.replica.collection(id).isLiving(known, reserved.stamp.ms);
+    return { ...reserved, isKnown };
+  }
+
+  /** Prepares the removal of a counter's parts as they are known: a process that counts at the same time brings its part back. */
+  async planForgetCounter(keyspace: string, counter: string, wait: Wait): Promise<Plan<null>> {
+    const source = this.#openForWrite();
+    const id = KINDS.counters + keyspace;
+    const parts = await source.eventual.read(id, counter, demandOf(source, id, wait));
+    return {
+      write: retraction(source.eventual.replica, id, [...parts], source.clock.wallMs()),
+      result: null,
+    };
+  }
+
+  /** Prepares the removal of `members`. The result is how many of them are known. */
+  async planExclude(
+    keyspace: string,
+    set: string,
+    members: readonly string[],
+    wait: Wait,
+  ): Promise<Plan<number>> {
+    const source = this.#openForWrite();
+    const id = KINDS.sets + keyspace;
+    const unwanted = new Set(members);
+    const records = await source.eventual.read(id, set, demandOf(source, id, wait));
+    const found = [...records].filter(([key]) => unwanted.has(memberOf(key)));
+    return {
+      write: retraction(source.eventual.replica, id, found, source.clock.wallMs()),
+      result: membersOf(found).length,
+    };
+  }
+
+  /** Prepares new settings; null prepares a drop. The result is whether the keyspace had settings or data. */
+  planSettings(seen: Stamp | null, keyspace: string, given: Partial<KeyspaceSettings> | null): Plan<boolean> {
+    const settings = given === null ? null : resolveSettings(given);
+    const { eventual, clock } = this.#openAfter(seen);
+    const result = eventual.replica.keyspace(keyspace).settings !== null || keysOf(eventual, keyspace) > 0;
+    return { write: settingsChange(eventual.replica, keyspace, settings, clock.wallMs()), result };
+  }
+
+  /** Applies a prepared write; repeating it changes nothing more. Resolves to whether it deleted a value that was there. */
+  async commit(write: PreparedWrite, wait: Wait): Promise<boolean> {
+    const source = this.#openForWrite();
+    const records = recordsOf(write);
+    const { id } = write;
+    const demand = demandOf(source, id, wait);
+    const deleted = id.startsWith(KINDS.values)
+      ? records.find(({ record }) => record.value === null)
+      : undefined;
+    const existed = deleted !== undefined && exists(source, id, deleted.key, demand);
+    const applied = allWrites(records.map((keyed) => apply(source, keyed, demand)));
+    if (id === SETTINGS_ID) source.eventual.age();
+    await applied;
+    return await existed;
   }
 
   async list(): Promise<readonly KeyspaceStatus[]> {
@@ -172,17 +228,28 @@ export class OwnKeyspaces implements KeyspaceDoor {
     return await this.#open().eventual.repair();
   }
 
-  /** To all members: who is cut off hears of it later. */
-  async #tell(keyspace: string, text: string): Promise<void> {
-    await this.#open().eventual.write(SETTINGS_ID, keyspace, text, 0, keyspace, KNOWN_HERE);
-  }
-
   #valuesOf(keyspace: string): string {
     if (keyspace !== this.#name) {
       this.#name = keyspace;
       this.#id = KINDS.values + keyspace;
     }
     return this.#id;
+  }
+
+  #openForWrite(): EventualSource {
+    const source = this.#open();
+    if (source.eventual.isSealed)
+      throw new CremaError("CREMA_CLOSED", "this node is closing", { retryable: true });
+    return source;
+  }
+
+  /** Opens for a write that must be later than `seen`, the latest time that the client knows. */
+  #openAfter(seen: Stamp | null): EventualSource {
+    const source = this.#openForWrite();
+    if (seen === null) return source;
+    if (!isStamp(seen)) throw new TypeError("malformed timestamp");
+    source.eventual.replica.clock.observe(seen, source.clock.wallMs());
+    return source;
   }
 
   #open(): EventualSource {
@@ -205,10 +272,31 @@ function demandOf({ eventual, options }: EventualSource, id: string, wait: Wait)
   return { consistency, timeoutMs: wait.timeoutMs ?? options.requestTimeoutMs };
 }
 
-/** A delete is told whether the key was there where that can be found out. */
-function nothingWhereFewAnswer(error: unknown): null {
-  if (error instanceof TooFewAnswersError) return null;
-  throw error;
+/** Whether `key` has a value, as far as that can be found out. Call it before the deletion: owners are then asked before they are told. */
+async function exists(
+  { eventual }: EventualSource,
+  id: string,
+  key: string,
+  { timeoutMs }: Demand,
+): Promise<boolean> {
+  try {
+    return (await eventual.read(id, key, { consistency: "none", timeoutMs })).has(key);
+  } catch (error) {
+    if (error instanceof TooFewAnswersError) return false;
+    throw error;
+  }
+}
+
+/** Applies one record of a prepared write. It is spread even if it is known: an earlier attempt may have reached this node alone. */
+async function apply(source: EventualSource, keyed: KeyedRecord, demand: Demand): Promise<void> {
+  const { eventual, clock } = source;
+  const { id, key, record } = keyed;
+  if (record.value !== null && id !== SETTINGS_ID) checkRoom(source, id, key, record.value);
+  const group = eventual.replica.collection(id).groupOf(key);
+  eventual.replica.merge(keyed, clock.wallMs());
+  // A member that does not own a counter keeps its own part, and must not add to one that was deleted.
+  if (id.startsWith(KINDS.counters)) eventual.broadcast(keyed, group);
+  await eventual.spread(keyed, group, demand);
 }
 
 function keysOf({ replica }: Eventual, keyspace: string): number {

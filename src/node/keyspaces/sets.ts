@@ -4,54 +4,29 @@
  */
 import { groupKey, partOfKey } from "../../crdt/group-key.ts";
 import type { LwwRecord } from "../../crdt/lww-map.ts";
-import type { Demand } from "../../eventual/consistency.ts";
-import type { Eventual } from "../../eventual/eventual.ts";
+import type { PreparedWrite, Reservation } from "./prepared-write.ts";
 
 /** Behind the name of a member stands who has added it. */
 const WRITER_UNITS = 16;
 
-export async function includeMembers(
-  eventual: Eventual,
+/** The write that adds `members` to `set` in the collection `id`. */
+export function inclusion(
   id: string,
   set: string,
   members: readonly string[],
-  demand: Demand,
-): Promise<void> {
-  const { writer } = eventual.replica.clock;
-  await Promise.all(
-    members.map((member) => eventual.write(id, groupKey(set, member + writer), "", 0, set, demand)),
-  );
+  reserved: Reservation,
+): PreparedWrite {
+  const entries = members.map((member) => [groupKey(set, member + reserved.stamp.writer), ""] as const);
+  return { ...reserved, id, entries };
 }
 
-/** Answers how many of `members` were known. */
-export async function excludeMembers(
-  eventual: Eventual,
-  id: string,
-  set: string,
-  members: readonly string[],
-  demand: Demand,
-): Promise<number> {
-  const { replica } = eventual;
-  const unwanted = new Set(members);
-  const found = new Set<string>();
-  const writes: Promise<void>[] = [];
-  for (const [key, record] of await eventual.read(id, set, demand)) {
-    const member = memberOf(key);
-    if (record.value === null || !unwanted.has(member)) continue;
-    found.add(member);
-    const retracted = replica.retract({ id, key, record });
-    if (retracted !== null) writes.push(eventual.spread(retracted, set, demand));
-  }
-  await Promise.all(writes);
-  return found.size;
-}
-
-export function membersOf(records: ReadonlyMap<string, LwwRecord>): readonly string[] {
+export function membersOf(records: Iterable<readonly [key: string, record: LwwRecord]>): readonly string[] {
   const members = new Set<string>();
   for (const [key, { value }] of records) if (value !== null) members.add(memberOf(key));
   return [...members];
 }
 
-function memberOf(key: string): string {
+/** The member that the record `key` adds. */
+export function memberOf(key: string): string {
   return partOfKey(key).slice(0, -WRITER_UNITS);
 }

@@ -73,6 +73,7 @@ export class EventualFleet {
       clock: process,
       self: id,
       members: () => member.seen,
+      knowsMembers: () => true,
       whenUp: links.whenUp.bind(links),
       redial: links.redial.bind(links),
       flush: () => links.flush(),

@@ -14,6 +14,7 @@ import { isLong } from "./calls/effort.ts";
 import type { Change, KeyNote } from "./change.ts";
 import { ChunkSink } from "./chunk-sink.ts";
 import { ChunkSource } from "./chunk-source.ts";
+import type { ClockMarks } from "./clock-marks.ts";
 import type { Command, SessionCommand } from "./command.ts";
 import { type AnyCommandSpec, commandSpec } from "./command-table.ts";
 import type { EvictItem } from "./commands/evict.ts";
@@ -155,13 +156,32 @@ export class CacheMachine {
 
   /**
    * Answers a query. `nowMs` is the asking leader's estimate of machine time. A key that has expired by then
-   * must first be removed by a committed entry, and the answer says so. With null (local reads) the answer
+   * must first be removed by a committed entry, and the answer says so. With null the answer
    * follows the committed entries, and keys that have expired by machine time count as absent.
    */
   query(query: Query, nowMs: number | null): Reply | ExpiredFirst {
     // Skipping the look-up saves a fifth of the commonest query, which programs compare with a `Map`.
     if (query.type === "get") return getQuery.answer(this.#asked, query, nowMs);
     return querySpec(query).answer(this.#asked, query, nowMs);
+  }
+
+  /** {@link CacheMachine.query} for a local read: keys that have expired by `clockMs` are absent although no entry says so yet. */
+  queryAt(query: Query, clockMs: number, nowMs: number | null): Reply | ExpiredFirst {
+    return this.#shard.readAt(clockMs, () => this.query(query, nowMs));
+  }
+
+  /** {@link CacheMachine.longAnswer} for a local read. @see queryAt */
+  longAnswerAt(query: Query, clockMs: number, nowMs: number | null): LongAnswer | null {
+    return this.#shard.readAt(clockMs, () => this.longAnswer(query, nowMs));
+  }
+
+  /** The newest marks in the log. To be set before the entry that carries them is applied. */
+  get clockMarks(): ClockMarks | null {
+    return this.#shard.clockMarks;
+  }
+
+  set clockMarks(marks: ClockMarks | null) {
+    this.#shard.clockMarks = marks;
   }
 
   /** Whether `query` goes through so many members that others should have their turn meanwhile. */

@@ -8,6 +8,7 @@ import { CremaError } from "../base/errors.ts";
 import type { CacheEntry } from "./cache-entry.ts";
 import type { CacheOptions } from "./cache-options.ts";
 import { ChangeHistory } from "./change-history.ts";
+import type { ClockMarks } from "./clock-marks.ts";
 import { Keyspace } from "./keyspace.ts";
 import { Fault } from "./reply.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
@@ -45,6 +46,7 @@ export class ChunkSink {
   readonly #libraries: Library[] = [];
   #chunks = 0;
   #header: SnapshotHeader | null = null;
+  #marks: ClockMarks | null = null;
   #session: Session | null = null;
   #lastSequence = 0;
   #lastCreated = 0;
@@ -79,6 +81,7 @@ export class ChunkSink {
     shard.scripts = this.#scripts;
     shard.libraries = new LibraryStore(this.#libraries);
     shard.machineTimeMs = header.machineTimeMs;
+    shard.clockMarks = this.#marks;
     shard.appliedIndex = header.appliedIndex;
     shard.widelyChangedIndex = header.appliedIndex;
     shard.waits.restore(this.#waits);
@@ -93,6 +96,9 @@ export class ChunkSink {
       case "header":
         this.#header = record;
         this.#sessions.restoreLastId(record.lastSessionId);
+        return;
+      case "clock":
+        this.#marks = record.marks;
         return;
       case "script":
         this.#scripts.add(record.name, record.source);
@@ -177,7 +183,7 @@ export class ChunkSink {
       this.#shard.meter?.fresh() ?? 0,
     );
     this.#keyspace.markOffHeap(entry);
-    if (expiresAtMs !== null) this.#keyspace.setExpiry(key, entry, expiresAtMs);
+    if (expiresAtMs !== null) this.#keyspace.setExpiry(key, entry, expiresAtMs, record.momentMs);
     this.#entry = entry;
   }
 

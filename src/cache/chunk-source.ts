@@ -6,6 +6,7 @@
  * runs.
  */
 import type { CacheEntry } from "./cache-entry.ts";
+import { type ClockMarks, NO_MOMENT } from "./clock-marks.ts";
 import { type Keyspace, NEVER_MS } from "./keyspace.ts";
 import { MinHeap } from "./min-heap.ts";
 import { type Reply, replyBytes } from "./reply.ts";
@@ -43,6 +44,7 @@ export class ChunkSource implements PreImageKeeper {
   readonly #shard: ShardState;
   readonly #keyspace: Keyspace;
   readonly #header: SnapshotHeader;
+  readonly #marks: ClockMarks | null;
   readonly #transactions: readonly TransactionRecord[];
   readonly #waits: readonly WaitRecord[];
   readonly #scripts: readonly (readonly [name: string, source: string])[];
@@ -78,6 +80,7 @@ export class ChunkSource implements PreImageKeeper {
     this.#partBytes = partBytes;
     this.#transactions = transactions;
     this.#waits = shard.waits.records();
+    this.#marks = shard.clockMarks;
     this.#keyspace = shard.keyspace;
     this.#scripts = shard.scripts.entries();
     this.#libraries = shard.libraries.all();
@@ -141,6 +144,7 @@ export class ChunkSource implements PreImageKeeper {
   /** Yields when a slice is full, not for each record, because resuming costs as much as making a record. */
   *#records(): Generator<undefined, void> {
     if (this.#add(this.#header)) yield;
+    if (this.#marks !== null && this.#add({ type: "clock", marks: this.#marks })) yield;
     for (const [name, source] of this.#scripts) if (this.#add({ type: "script", name, source })) yield;
     for (const { source } of this.#libraries) if (this.#add({ type: "library", source })) yield;
     const sessions = this.#sessionsLeft.size;
@@ -216,7 +220,8 @@ export class ChunkSource implements PreImageKeeper {
 
 function entryRecord(keyspace: Keyspace, key: string, entry: CacheEntry): SnapshotEntry {
   const expiresAtMs = keyspace.expiryOf(entry);
-  return {
+  const momentMs = keyspace.momentOf(entry);
+  const record: { -readonly [Field in keyof SnapshotEntry]: SnapshotEntry[Field] } = {
     type: "entry",
     key,
     value: kindOf(entry.value).freeze(entry.value),
@@ -224,6 +229,8 @@ function entryRecord(keyspace: Keyspace, key: string, entry: CacheEntry): Snapsh
     createdRevision: entry.createdRevision,
     expiresAtMs: expiresAtMs === NEVER_MS ? null : expiresAtMs,
   };
+  if (momentMs !== NO_MOMENT) record.momentMs = momentMs;
+  return record;
 }
 
 function freeze(session: Session): FrozenSession {

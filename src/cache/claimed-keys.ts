@@ -2,7 +2,9 @@
 export interface ClaimedKeys {
   /** How many claims there are. Nearly always none: ask this first. */
   readonly count: number;
+  /** A prepared transaction holds every key of the shard, as one with a script does. */
+  readonly holdsAll: boolean;
   has(key: string): boolean;
 }
 
-export const NOTHING_CLAIMED: ClaimedKeys = Object.freeze({ count: 0, has: () => false });
+export const NOTHING_CLAIMED: ClaimedKeys = Object.freeze({ count: 0, holdsAll: false, has: () => false });

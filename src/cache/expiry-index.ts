@@ -1,10 +1,11 @@
 /**
  * Which keys expire when: a binary heap that knows the position of each item, so a changed expiry leaves no
- * garbage behind. Typed arrays hold it: 16 bytes and one reference per expiring key.
+ * garbage behind. Typed arrays hold it: 24 bytes and one reference per expiring key.
  *
  * Queries never change it. An expired key stays until the state machine applies its committed removal.
  */
 import { assert } from "../base/assert.ts";
+import { NO_MOMENT } from "./clock-marks.ts";
 
 export interface ExpiryItem {
   readonly key: string;
@@ -22,6 +23,8 @@ const FREE = -1;
  */
 export class ExpiryIndex {
   #times = new Float64Array(CAPACITY_MIN);
+  /** The same times in milliseconds since 1970. They are reported and compared, and decide no removal. */
+  #moments = new Float64Array(CAPACITY_MIN);
   #keys: (string | undefined)[] = [];
   /** Slot -> position in the heap, or {@link FREE}. */
   #positionOf = new Int32Array(CAPACITY_MIN).fill(FREE);
@@ -36,10 +39,11 @@ export class ExpiryIndex {
   }
 
   /** Adds `key` and returns its slot. The caller makes sure that a key has at most one slot. */
-  add(key: string, expiresAtMs: number): number {
+  add(key: string, expiresAtMs: number, momentMs = NO_MOMENT): number {
     // Free slots sit in the heap array right behind the live ones: the next one is where the heap grows.
     const slot = this.#size < this.#slots ? (this.#heap[this.#size] as number) : this.#newSlot();
     this.#times[slot] = expiresAtMs;
+    this.#moments[slot] = momentMs;
     this.#keys[slot] = key;
     this.#place(this.#size, slot);
     this.#size++;
@@ -64,10 +68,11 @@ export class ExpiryIndex {
   }
 
   /** Moves the expiry of `slot` to another time. */
-  move(slot: number, expiresAtMs: number): void {
+  move(slot: number, expiresAtMs: number, momentMs = NO_MOMENT): void {
     const position = this.#positionOf[slot] ?? FREE;
     assert(position !== FREE, "only a slot in use is moved", { slot });
     this.#times[slot] = expiresAtMs;
+    this.#moments[slot] = momentMs;
     this.#siftDown(position);
     this.#siftUp(this.#positionOf[slot] as number);
   }
@@ -75,6 +80,10 @@ export class ExpiryIndex {
   /** When `slot` expires, in machine milliseconds. */
   timeOf(slot: number): number {
     return this.#times[slot] as number;
+  }
+
+  momentOf(slot: number): number {
+    return this.#moments[slot] as number;
   }
 
   /** The earliest expiry, or null when nothing expires. */
@@ -127,7 +136,10 @@ export class ExpiryIndex {
     positionOf.set(this.#positionOf);
     const heap = new Int32Array(capacity);
     heap.set(this.#heap);
+    const moments = new Float64Array(capacity);
+    moments.set(this.#moments);
     this.#times = times;
+    this.#moments = moments;
     this.#positionOf = positionOf;
     this.#heap = heap;
   }

@@ -4,6 +4,7 @@
  */
 import { databaseOf } from "../base/databases.ts";
 import { CacheEntry, NO_EXPIRY_SLOT, NOT_SHORT } from "./cache-entry.ts";
+import { NO_MOMENT } from "./clock-marks.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
 import {
   DATABASE_OVERHEAD_BYTES,
@@ -151,16 +152,21 @@ export class Keyspace {
     return entry.expirySlot === NO_EXPIRY_SLOT ? NEVER_MS : this.expiries.timeOf(entry.expirySlot);
   }
 
-  setExpiry(key: string, entry: CacheEntry, expiresAtMs: number): void {
+  /** When the key expires in milliseconds since 1970, or {@link NO_MOMENT}. */
+  momentOf(entry: CacheEntry): number {
+    return entry.expirySlot === NO_EXPIRY_SLOT ? NO_MOMENT : this.expiries.momentOf(entry.expirySlot);
+  }
+
+  setExpiry(key: string, entry: CacheEntry, expiresAtMs: number, momentMs = NO_MOMENT): void {
     const slot = entry.expirySlot;
     if (expiresAtMs === NEVER_MS) {
       if (slot === NO_EXPIRY_SLOT) return;
       this.expiries.remove(slot);
       entry.expirySlot = NO_EXPIRY_SLOT;
     } else if (slot === NO_EXPIRY_SLOT) {
-      entry.expirySlot = this.expiries.add(key, expiresAtMs);
+      entry.expirySlot = this.expiries.add(key, expiresAtMs, momentMs);
     } else {
-      this.expiries.move(slot, expiresAtMs);
+      this.expiries.move(slot, expiresAtMs, momentMs);
     }
   }
 }

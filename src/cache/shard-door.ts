@@ -19,6 +19,11 @@ export type { CallArguments };
 export interface ReplySink {
   reply(value: Reply): void;
   fail(error: CremaError): void;
+  /**
+   * For a write whose outcome must not get lost. If its deadline passes while it may have been applied, this is called once with the ambiguous
+   * error, and the write stays in line until `reply` or `fail` reports the outcome.
+   */
+  overdue?(error: CremaError): void;
 }
 
 /**
@@ -65,12 +70,18 @@ export type ReadWidely = (questions: readonly KeysQuestion[], timeoutMs: number,
 export interface WaitingCall {
   /** Its time is over: it is answered null, or what has come for it meanwhile. */
   stop(): void;
-  /** Nobody wants its answer any more: what was taken for it is put back. */
-  leave(): void;
+  /**
+   * Nobody wants its answer any more: what was taken for it is put back. Returns whether that is certain even if this process ends now;
+   * otherwise the outcome is ambiguous.
+   */
+  leave(): boolean;
 }
 
+/** `forMs` of a call that is answered null at once if it finds nothing. */
+export const NO_WAIT = -1;
+
 /**
- * Does `call`, and waits for up to `forMs` (0: as long as it takes) if it finds nothing. `timeoutMs`: for the shard to answer. Needs `SINCE.blocking`.
+ * Does `call`, and waits for up to `forMs` (0: as long as it takes, or {@link NO_WAIT}) if it finds nothing. `timeoutMs`: for the shard to answer. Needs `SINCE.blocking`.
  */
 export type Wait = (
   shard: ShardId,

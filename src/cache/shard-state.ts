@@ -11,6 +11,7 @@ import { Chance } from "./chance.ts";
 import { type Change, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
 import { type ClaimedKeys, NOTHING_CLAIMED } from "./claimed-keys.ts";
+import { type ClockMarks, NO_MOMENT } from "./clock-marks.ts";
 import type { EffectNotes } from "./effects/effect-notes.ts";
 import type { HeatMeter } from "./heat.ts";
 import { Keyspace } from "./keyspace.ts";
@@ -48,6 +49,8 @@ export class ShardState {
   history: ChangeHistory;
   /** Never goes back: the highest stamp of any applied entry. */
   machineTimeMs = 0;
+  /** null until an entry of cluster version 3 has carried some. */
+  clockMarks: ClockMarks | null = null;
   appliedIndex = 0;
   /** Since this entry, or an earlier one, no transaction over several shards has changed this one. A replica's own. */
   widelyChangedIndex = 0;
@@ -91,7 +94,9 @@ export class ShardState {
 
   /** Whether an undecided transaction concerns `key`: then a leader must not remove it by itself. */
   isClaimed(key: string): boolean {
-    return this.claimed.count !== 0 && this.claimed.has(key);
+    const { claimed } = this;
+    if (claimed.count === 0) return false;
+    return claimed.has(key) || (this.entryMeter.limits !== null && claimed.holdsAll);
   }
 
   get revision(): number {
@@ -121,6 +126,17 @@ export class ShardState {
     }
     this.touch(entry);
     return entry;
+  }
+
+  /** Runs `read`, which must change nothing, as if machine time had reached `timeMs`. */
+  readAt<Result>(timeMs: number, read: () => Result): Result {
+    const committedMs = this.machineTimeMs;
+    if (timeMs > committedMs) this.machineTimeMs = timeMs;
+    try {
+      return read();
+    } finally {
+      this.machineTimeMs = committedMs;
+    }
   }
 
   /** Notes that the key was read or written. Only this replica knows. */
@@ -178,12 +194,26 @@ export class ShardState {
     if (this.onNote !== null) this.onNote(key, note);
   }
 
-  /** Changes when a present key expires; `NEVER_MS` for never. Not a change that watchers see. */
-  setExpiry(key: string, entry: CacheEntry, expiresAtMs: number): void {
+  /** Machine time `machineMs` in milliseconds since 1970; {@link NO_MOMENT} without clock marks. */
+  momentAt(machineMs: number): number {
+    const momentMs = this.clockMarks === null ? NO_MOMENT : machineMs + this.clockMarks.epochMs;
+    return Number.isSafeInteger(momentMs) && momentMs > 0 ? momentMs : NO_MOMENT;
+  }
+
+  /**
+   * Changes when a present key expires; `NEVER_MS` for never. Not a change that watchers see. `momentMs`: the same time since 1970, as
+   * it is reported and compared.
+   */
+  setExpiry(
+    key: string,
+    entry: CacheEntry,
+    expiresAtMs: number,
+    momentMs = this.momentAt(expiresAtMs),
+  ): void {
     if (this.keepers.length !== 0) this.#keep(key, entry);
     if (this.effects !== null && this.keyspace.expiryOf(entry) !== expiresAtMs)
       this.effects.changed(key, "update");
-    this.keyspace.setExpiry(key, entry, expiresAtMs);
+    this.keyspace.setExpiry(key, entry, expiresAtMs, momentMs);
   }
 
   remove(key: string, entry: CacheEntry, event?: string): void {

@@ -1,9 +1,10 @@
 /**
  * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
- * header; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; entries (ascending creation
+ * header; clock marks; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; entries (ascending creation
  * revisions, which is the order of the map), a large collection followed by the rest of it; end.
  */
 import type { BootNonce, NodeId } from "../base/ids.ts";
+import type { ClockMarks } from "./clock-marks.ts";
 import type { Reply } from "./reply.ts";
 import type { ClaimRecord, DecisionRecord } from "./transactions/transaction-records.ts";
 import type { Collection, StoredValue } from "./value-table.ts";
@@ -15,6 +16,12 @@ export interface SnapshotHeader {
   readonly revision: number;
   readonly machineTimeMs: number;
   readonly lastSessionId: number;
+}
+
+/** Only where there are any, which needs `SINCE.wallClockExpiry`. */
+export interface SnapshotClock {
+  readonly type: "clock";
+  readonly marks: ClockMarks;
 }
 
 export interface SnapshotSession {
@@ -54,6 +61,8 @@ export interface SnapshotEntry {
   readonly createdRevision: number;
   /** Null when the key never expires. */
   readonly expiresAtMs: number | null;
+  /** The same in milliseconds since 1970. Only where it is known, which needs `SINCE.wallClockExpiry`. */
+  readonly momentMs?: number;
 }
 
 /** Members that belong to the entry before it, because a large collection is told in parts. */
@@ -74,6 +83,7 @@ export type TransactionRecord = ClaimRecord | DecisionRecord;
 
 export type SnapshotRecord =
   | SnapshotHeader
+  | SnapshotClock
   | SnapshotSession
   | SnapshotReply
   | TransactionRecord

@@ -2,6 +2,7 @@
  * A fingerprint of everything that must be equal on all replicas of a shard at one log index, however they
  * were built (by entries or by a snapshot). Its 64 bits detect accidents, not attacks.
  */
+import { NO_MOMENT } from "./clock-marks.ts";
 import type { Reply } from "./reply.ts";
 import { Fault } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
@@ -18,6 +19,7 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
   hash.number(shard.machineTimeMs);
   hash.number(shard.appliedIndex);
   hash.number(shard.sessions.lastId);
+  if (shard.clockMarks !== null) hash.text(JSON.stringify(shard.clockMarks));
   sums.add(hash);
   for (const [at, [name]] of shard.scripts.entries().entries()) {
     hash.number(at);
@@ -58,6 +60,8 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hash.number(entry.version);
     hash.number(entry.createdRevision);
     hash.number(shard.keyspace.expiryOf(entry));
+    const momentMs = shard.keyspace.momentOf(entry);
+    if (momentMs !== NO_MOMENT) hash.number(momentMs);
     sums.add(hash);
   }
   return sums.digest();

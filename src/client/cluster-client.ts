@@ -159,6 +159,7 @@ export class ClusterClient {
   async #close(): Promise<void> {
     this.#follower.close();
     this.watches.finish();
+    await this.router.finishPutBacks(FAREWELL_MS);
     await Promise.all(this.router.sessions().map(([shard, id]) => this.#endSession(shard, id)));
     this.router.close();
     this.watches.close();

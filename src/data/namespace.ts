@@ -1,6 +1,7 @@
 /**
  * Keys with a common beginning whose values are of one type. `namespace<User>("users")` keeps the user 17 at the key `users:17`.
  */
+import { afterWrites, allWrites } from "../base/partial-writes.ts";
 import type { StoredValue } from "../node/cache-values.ts";
 import { type CallOptions, checkOptions, type PutOptions } from "../node/call-options.ts";
 import type { GetOrSetOptions } from "./computed-options.ts";
@@ -154,7 +155,10 @@ export class Namespace<Value> {
   async setMany(entries: Iterable<readonly [string, Value]>, options: PutOptions = {}): Promise<void> {
     const all = [...entries];
     for (let at = 0; at < all.length; at += AT_ONCE)
-      await Promise.all(all.slice(at, at + AT_ONCE).map(([key, value]) => this.put(key, value, options)));
+      await allWrites(
+        all.slice(at, at + AT_ONCE).map(([key, value]) => this.put(key, value, options)),
+        at > 0,
+      );
   }
 
   /** Every key of this namespace; of those that come or go meanwhile some may be missing, or come twice. */
@@ -166,16 +170,16 @@ export class Namespace<Value> {
   /** Removes all keys of this namespace that there are when it begins, one after the other. Answers how many there were. */
   async clear(): Promise<number> {
     let removed = 0;
-    let batch: Promise<boolean>[] = [];
+    const batch: string[] = [];
     const settle = async (): Promise<void> => {
-      removed += (await Promise.all(batch)).filter(Boolean).length;
-      batch = [];
+      removed += (await allWrites(batch.splice(0).map((key) => this.delete(key)))).filter(Boolean).length;
     };
-    for await (const key of this.keys()) {
-      batch.push(this.delete(key));
-      if (batch.length === AT_ONCE) await settle();
+    try {
+      for await (const key of this.keys()) if (batch.push(key) === AT_ONCE) await settle();
+      await settle();
+    } catch (error) {
+      throw removed > 0 ? afterWrites(error) : error;
     }
-    await settle();
     return removed;
   }
 

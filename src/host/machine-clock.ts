@@ -5,7 +5,8 @@
  * Invariant (never early): between two moments machine time advances by no more than real time does. Every estimate
  * starts from the NEWEST applied stamp, which was taken before the entry was applied here, and runs at real rate; a
  * leader starts its estimate only after it has applied all that was committed before it, hence never from an older one.
- * It may lag by the time a group had no leader: a key may live that much longer, never shorter.
+ * An estimate lags after a restart or a snapshot. A new leader makes up for that with one step, by time that other clocks
+ * prove to have passed (`node/clocks`).
  */
 import type { Clock } from "./ports.ts";
 
@@ -14,6 +15,8 @@ export class MachineClock {
   #anchorMachineMs = 0;
   #anchorLocalMs: number;
   #leading = false;
+  /** The leader is still finding out how much time has passed. It proposes nothing and answers no read until then. */
+  isHeld = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -32,12 +35,20 @@ export class MachineClock {
     this.#anchorLocalMs = this.#clock.nowMs();
   }
 
-  /** This replica leads and has applied an entry of its own term: from now on it makes the stamps. */
-  startLeading(): void {
+  /** This replica leads and has applied an entry of its own term: from now on it makes the stamps. Returns whether that is new. */
+  startLeading(): boolean {
+    const isNew = !this.#leading;
     this.#leading = true;
+    return isNew;
+  }
+
+  /** Advances the leader's clock by `byMs`. Only before its first stamp: keys written under the old time would expire early. */
+  step(byMs: number): void {
+    this.#anchorMachineMs += byMs;
   }
 
   stopLeading(): void {
     this.#leading = false;
+    this.isHeld = false;
   }
 }

@@ -108,7 +108,7 @@ export class RaftGroup<Result> {
       isDurable: checkpoints !== null,
       onHalt,
     });
-    // A machine that comes out of a checkpoint goes on from its newest stamp: time not run is time not passed.
+    // A machine that comes out of a checkpoint goes on from its newest stamp, until a leader steps the clock.
     if (machine.timeMs > 0) this.machineClock.applied(machine.timeMs);
   }
 
@@ -125,7 +125,9 @@ export class RaftGroup<Result> {
    * stamped and expiry judged. @see machine-clock.ts
    */
   get isReadyLeader(): boolean {
-    return this.isLeader && this.#appliedTerm === this.raft.term && !this.isHalted;
+    return (
+      this.isLeader && this.#appliedTerm === this.raft.term && !this.isHalted && !this.machineClock.isHeld
+    );
   }
 
   /** The machine cannot pass an entry. It serves nothing, although the replica may lead. */
@@ -200,6 +202,12 @@ export class RaftGroup<Result> {
     this.#observer.onDirty();
   }
 
+  /** Ends the hold on the machine clock: the commands and reads that waited go on. */
+  releaseClock(): void {
+    this.machineClock.isHeld = false;
+    this.#observer.onDirty();
+  }
+
   /** Hands this turn's commands and reads to the core. */
   beginTurn(): void {
     if (this.#batchSinks.length > 0) this.#proposeOrHold();
@@ -222,7 +230,7 @@ export class RaftGroup<Result> {
   }
 
   get hasWorkToApply(): boolean {
-    return this.#applyQueue.first !== undefined || this.#reads.areGranted;
+    return this.#applyQueue.first !== undefined || (this.#reads.areGranted && !this.machineClock.isHeld);
   }
 
   /**
@@ -245,7 +253,7 @@ export class RaftGroup<Result> {
     if (this.#closed) return true;
     if (last !== null) this.#advanceTo(last);
     const finished = this.#applyQueue.first === undefined || this.guard.isBlocked;
-    return this.#reads.serve(this.raft.applied, this.#isTimeUp) && finished;
+    return (this.machineClock.isHeld || this.#reads.serve(this.raft.applied, this.#isTimeUp)) && finished;
   }
 
   /** Gives the halted machine the state of `rebuilt`. The halted entry is tried again in the next turn. */
@@ -457,12 +465,10 @@ export class RaftGroup<Result> {
 
   #applied(entry: Entry, results: readonly (Result | LateResult<Result>)[] | null): void {
     this.#appliedTerm = entry.term;
-    if (results !== null) this.machineClock.applied(this.machine.timeMs);
-    const { probe } = this.#observer;
-    probe?.applied(
-      this,
-      entry.kind === "data" && isSkipRecord(entry.data) ? { ...entry, data: NO_COMMANDS } : entry,
-    );
+    const seen = entry.kind === "data" && isSkipRecord(entry.data) ? { ...entry, data: NO_COMMANDS } : entry;
+    // A new leader's empty entry has no stamp: the time since the last one must not be forgotten.
+    if (seen.kind === "data" && seen.data.length > 0) this.machineClock.applied(this.machine.timeMs);
+    this.#observer.probe?.applied(this, seen);
     const waiter = this.#waiters[0];
     if (waiter !== undefined && waiter.index <= entry.index) {
       this.#waiters.shift();
@@ -477,7 +483,7 @@ export class RaftGroup<Result> {
     this.raft.appliedTo(index);
     if (this.isHalted) return;
     if (this.isReadyLeader) {
-      this.machineClock.startLeading();
+      if (this.machineClock.startLeading()) this.machine.onLeading?.();
       if (this.#batchSinks.length > 0 || this.#reads.areNew) this.#observer.onDirty();
     }
     const to = cutOfLog(this.raft, this.machine.sizeBytes, this.snapshotsInFlight, this.#options);

@@ -3,6 +3,7 @@
  * Redis door; nothing here knows where a key lives.
  */
 import { type ShardId, shardId } from "../base/ids.ts";
+import { allWrites, mayHaveChanged } from "../base/partial-writes.ts";
 import { type Command, clearing, KEEP_TTL } from "../cache/command.ts";
 import type { Query } from "../cache/query.ts";
 import { Fault, type Reply } from "../cache/reply.ts";
@@ -274,7 +275,9 @@ export class CacheApi {
     if (reply === null) return null;
     const replies = reply as readonly Reply[];
     for (const { key } of operations) this.#tellWritten(binaryFromText(key));
-    for (const each of replies.slice(operations.length)) if (each instanceof Fault) throw faultError(each);
+    for (const each of replies.slice(operations.length))
+      if (each instanceof Fault)
+        throw mayHaveChanged(faultError(each), "the rest of the transaction is done");
     return resultsOf(operations, replies);
   }
 
@@ -300,11 +303,12 @@ export class CacheApi {
   /** Removes every key of the cluster but those in other databases of Redis clients than 0, shard by shard (not atomic over shards). Answers how many there were. */
   async clear(options: CallOptions = NO_OPTIONS): Promise<number> {
     const command = clearing(this.#door, 0);
-    const removed = await this.#everyShard(
-      (shard, sink) => this.#door.write(shard, command, this.#timeoutMs(options), sink),
-      options,
-    );
-    this.#tellWritten(null);
+    const removed = await allWrites(
+      this.#askEveryShard(
+        (shard, sink) => this.#door.write(shard, command, this.#timeoutMs(options), sink),
+        options,
+      ),
+    ).finally(() => this.#tellWritten(null));
     return removed.reduce<number>((sum, count) => sum + (count as number), 0);
   }
 
@@ -341,8 +345,15 @@ export class CacheApi {
     ask: (shard: ShardId, sink: Parameters<RequestDoor["write"]>[3]) => void,
     options: CallOptions,
   ): Promise<Reply[]> {
+    return Promise.all(this.#askEveryShard(ask, options));
+  }
+
+  #askEveryShard(
+    ask: (shard: ShardId, sink: Parameters<RequestDoor["write"]>[3]) => void,
+    options: CallOptions,
+  ): Promise<Reply>[] {
     const shards = Array.from({ length: this.#door.shardCount }, (_, shard) => shardId(shard));
-    return Promise.all(shards.map((shard) => promisedReply((sink) => ask(shard, sink), options.signal)));
+    return shards.map((shard) => promisedReply((sink) => ask(shard, sink), options.signal));
   }
 
   /** `key`, here and below, is binary. What is wrong with it is thrown. */

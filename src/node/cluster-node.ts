@@ -36,6 +36,7 @@ import { LuaScripts } from "../scripts/lua-scripts.ts";
 import type { Backups } from "./backups.ts";
 import { CacheApi } from "./cache-api.ts";
 import type { Capacity } from "./capacity/capacity.ts";
+import { ShardClocks } from "./clocks/shard-clocks.ts";
 import { ClusterView } from "./cluster-view.ts";
 import type { LeaveManner } from "./departure.ts";
 import type { LogLevel } from "./door.ts";
@@ -103,6 +104,7 @@ export class ClusterNode {
   readonly figures: MemberFigures;
   readonly groups: MultiRaft;
   readonly shards: ShardService;
+  readonly shardClocks: ShardClocks;
   readonly scripts: LuaScripts;
   readonly capacity: Capacity;
   readonly control: ControlPlane;
@@ -197,6 +199,7 @@ export class ClusterNode {
     });
     this.scripts = new LuaScripts((key, shards, by) => ports.keyHash.shardOf(key, shards, by));
     this.shards = new ShardService(this.groups, clock, this.turns);
+    this.shardClocks = new ShardClocks(this, this.#calls);
     const expiry = new ExpirySweep(this.groups, this.shards, this.#background);
     this.eventual = openEventual(this, ports.replica ?? new Replica(this.boot));
     this.capacity = openCapacity(this, this.#calls, ports);

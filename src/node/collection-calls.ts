@@ -9,6 +9,7 @@ import { keyPositions } from "../cache/calls/call-spec.ts";
 import { checkedCall } from "../cache/calls/call-table.ts";
 import type { CallArguments } from "../cache/calls/shard-call.ts";
 import { Fault, type Reply } from "../cache/reply.ts";
+import { NO_WAIT } from "../cache/shard-door.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions, NO_OPTIONS } from "./call-options.ts";
 import type { ReplySink, RequestDoor } from "./door.ts";
@@ -28,9 +29,9 @@ export class CollectionCalls {
 
   /**
    * Does the command that `words` tell, name first, on the shard of its key. Texts in the reply are binary. Linearizable; what it writes is applied exactly
-   * once. When `signal` aborts one that waits, such as BLPOP, what it took is put back.
+   * once. When `signal` aborts one that waits, such as BLPOP, what it took is put back. With `mayWait` false such a command answers null at once if it finds nothing.
    */
-  async ask(words: readonly CacheValue[], options: CallOptions = NO_OPTIONS): Promise<Reply> {
+  async ask(words: readonly CacheValue[], options: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
     checkOptions(options, CALL_OPTIONS);
     const args = words.map(binaryOf);
     const spec = checkedCall(args);
@@ -39,7 +40,7 @@ export class CollectionCalls {
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
     const call = spec.isTimed ? { args, atMs: Math.floor(this.#door.wallMs()) } : { args };
     const waitsMs = spec.waits?.forMs(args) ?? null;
-    if (waitsMs !== null) return this.#wait(shard, call, waitsMs, { timeoutMs, signal });
+    if (waitsMs !== null) return this.#wait(shard, call, mayWait ? waitsMs : NO_WAIT, { timeoutMs, signal });
     return promisedReply((sink) => {
       if (spec.flags.includes("write")) this.#door.write(shard, { type: "call", ...call }, timeoutMs, sink);
       else this.#door.read(shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
@@ -57,8 +58,11 @@ export class CollectionCalls {
     if (signal.aborted) return promisedReply(start, signal);
     return promisedReply((sink) => {
       const onAbort = (): void => {
-        waiting.leave();
-        sink.fail(new CremaError("CREMA_ABORTED", "aborted while waiting: what was taken is put back"));
+        const ambiguous = !waiting.leave();
+        const outcome = ambiguous ? "is put back if this process keeps running" : "is put back";
+        sink.fail(
+          new CremaError("CREMA_ABORTED", `aborted while waiting: what was taken ${outcome}`, { ambiguous }),
+        );
       };
       // Before anybody else can abort: an answer that was given is not put back any more.
       const settled = (): void => signal.removeEventListener("abort", onAbort);

@@ -13,6 +13,7 @@ import { SnapshotTransfer } from "../host/snapshot-transfer.ts";
 import type { TurnWatch } from "../host/turn-watch.ts";
 import { Backups } from "./backups.ts";
 import { Capacity } from "./capacity/capacity.ts";
+import type { ShardClocks } from "./clocks/shard-clocks.ts";
 import type { Member } from "./member.ts";
 import type { NodePorts } from "./node-ports.ts";
 import type { Router } from "./router.ts";
@@ -28,6 +29,7 @@ export interface DataNode extends Member {
   readonly shards: ShardService;
   readonly scripts: ScriptRunner<ShardState>;
   readonly capacity: Capacity;
+  readonly shardClocks: ShardClocks;
   readonly watches: Watches;
   readonly router: Router;
   readonly bulk: Bulk;
@@ -43,6 +45,8 @@ export function openShardMachine(node: DataNode, shard: ShardId): ShardMachine {
     node.version.allows(SINCE.meteredEntries)
       ? node.capacity.gate.limitsOf(shard, machine.cache, pendingBytes)
       : null;
+  machine.marksOf = () => node.shardClocks.marksFor(shard);
+  machine.onLeading = () => node.shardClocks.beginLeading(shard);
   return machine;
 }
 

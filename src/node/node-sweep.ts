@@ -7,6 +7,7 @@ import type { Timer } from "../host/ports.ts";
 import type { TurnWatch } from "../host/turn-watch.ts";
 import { isLiving } from "../swim/member.ts";
 import type { Capacity } from "./capacity/capacity.ts";
+import type { ShardClocks } from "./clocks/shard-clocks.ts";
 import type { ExpirySweep } from "./expiry-sweep.ts";
 import type { KnownLeaders } from "./known-leaders.ts";
 import type { ServingMember } from "./member-trouble.ts";
@@ -24,6 +25,7 @@ export interface SweepingNode extends ServingMember {
   readonly turns: TurnWatch;
   readonly capacity: Capacity;
   readonly moves: ShardMoves;
+  readonly shardClocks: ShardClocks;
   readonly router: Router;
   readonly shards: ShardService;
   readonly leavesForGood: boolean;
@@ -78,6 +80,7 @@ export class NodeSweep {
   #sweep(): void {
     const { turns, capacity, moves, otherClusters, leavesForGood, onGiveUp } = this.#node;
     turns.begins("sweep", "for expired and idle keys");
+    this.#node.shardClocks.look();
     this.#expiry.look();
     capacity.sweep();
     this.#left.look();

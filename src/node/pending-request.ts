@@ -52,7 +52,7 @@ export class PendingRequest implements AttemptSink {
   /** It is sent as this command of this session or not at all. */
   readonly isNumbered: boolean;
   /** On the monotonic clock; whole, for V8 makes an object of each fraction. */
-  readonly deadlineMs: number;
+  deadlineMs: number;
   readonly #owner: RequestOwner;
   readonly #sink: ReplySink;
   session: number;
@@ -106,6 +106,17 @@ export class PendingRequest implements AttemptSink {
     if (this.finished) return;
     this.finished = true;
     this.#sink.fail(error);
+  }
+
+  /** Whether it outlives its deadline while it may have been applied. @see ReplySink.overdue */
+  get isPersistent(): boolean {
+    return this.#sink.overdue !== undefined;
+  }
+
+  /** Reports that the deadline of a persistent request has passed, and removes the deadline. */
+  outliveDeadline(): void {
+    this.deadlineMs = Number.POSITIVE_INFINITY;
+    this.#sink.overdue?.(deadlineError(this));
   }
 
   /** What the node is asked that gets it. */

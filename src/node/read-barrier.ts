@@ -1,9 +1,15 @@
-/** The moment at which the replica of a shard's leader is known to hold every write that was acknowledged before it was asked for. */
+/**
+ * The moment at which the replica of a shard's leader is known to hold every write that was acknowledged before it was asked for.
+ *
+ * A quorum round is not enough: a transaction over several shards is acknowledged once it is decided, possibly before this shard has applied
+ * its part. Such a part is prepared here by then, so the barrier also waits for the end of each part that the quorum round found prepared.
+ */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { CacheMachine } from "../cache/cache-machine.ts";
 import type { Reply } from "../cache/reply.ts";
-import type { Clock } from "../host/ports.ts";
+import type { PrepareCommand } from "../cache/transactions/prepare.ts";
+import type { Clock, Timer } from "../host/ports.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
 import { quarantinedError } from "./pending-request.ts";
 import { refusalBy, type ShardService } from "./shard-service.ts";
@@ -11,8 +17,10 @@ import { refusalBy, type ShardService } from "./shard-service.ts";
 /** How long a leader is looked for, and a barrier waited for. */
 export const BARRIER_TIMEOUT_MS = 5_000;
 export const LEADER_POLL_MS = 50;
+/** How often the prepared parts of transactions are checked. Most end within one round trip. */
+const PREPARED_POLL_MS = 2;
 
-/** What `begin` answers or throws, which is called in the turn in which a quorum confirms that this node leads. Else rejects with CREMA_NOT_LEADER or CREMA_TIMEOUT. */
+/** What `begin` answers or throws, which is called on the leader in the turn in which the barrier is passed. Else rejects with CREMA_NOT_LEADER or CREMA_TIMEOUT. */
 export function atReadBarrier<Result>(
   shards: ShardService,
   clock: Clock,
@@ -24,23 +32,41 @@ export function atReadBarrier<Result>(
   if (group === undefined) return Promise.reject(notLeader(shard));
   return new Promise((resolve, reject) => {
     let waiting = true;
+    /** The parts that were prepared when the quorum answered; null before that. */
+    let awaited: ReadonlySet<PrepareCommand> | null = null;
+    let poll: Timer | null = null;
     const timer = clock.setTimer(BARRIER_TIMEOUT_MS, () => {
       waiting = false;
-      reject(new CremaError("CREMA_TIMEOUT", `no quorum of shard ${shard} answered`, { retryable: true }));
+      poll?.cancel();
+      const why =
+        awaited === null
+          ? `no quorum of shard ${shard} answered`
+          : `a transaction on shard ${shard} is still undecided`;
+      reject(new CremaError("CREMA_TIMEOUT", why, { retryable: true }));
     });
-    const settle = (isGranted: boolean): void => {
+    const cache = shards.machine(shard)?.cache;
+    const check = (isGranted: boolean): void => {
       if (!waiting) return;
+      const leads =
+        isGranted && cache !== undefined && cache === shards.machine(shard)?.cache && group.isReadyLeader;
+      if (leads) {
+        const prepared = cache.preparedSince(Number.POSITIVE_INFINITY);
+        awaited ??= new Set(prepared);
+        if (prepared.some((part) => awaited?.has(part))) {
+          poll = clock.setTimer(PREPARED_POLL_MS, () => check(true));
+          return;
+        }
+      }
       waiting = false;
       timer.cancel();
-      const machine = shards.machine(shard);
       try {
-        if (isGranted && machine !== undefined && group.isReadyLeader) resolve(begin(group, machine.cache));
+        if (leads) resolve(begin(group, cache));
         else reject(notLeader(shard));
       } catch (error) {
         reject(error);
       }
     };
-    group.read({ granted: () => settle(true), dropped: () => settle(false) });
+    group.read({ granted: () => check(true), dropped: () => check(false) });
   });
 }
 

@@ -51,7 +51,7 @@ const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
   "CREMA_TIMEOUT",
 ]);
 
-const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => {} });
+const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
 
 /** What the router asks of the rest of the node. */
 export interface RouterSurroundings extends Omit<LaneSurroundings, "finish" | "counters"> {
@@ -273,6 +273,13 @@ export class Router implements EmbeddedDoor {
     let open = 0;
     for (let shard = 0; shard < this.shardCount; shard++) if (this.#lane(shardId(shard)).prepare()) open++;
     this.#isPrepared = open === this.shardCount;
+  }
+
+  /** Resolves when everything that aborted calls took has been put back, or after `timeoutMs`. For an orderly close. */
+  async finishPutBacks(timeoutMs: number): Promise<void> {
+    const deadlineMs = this.nowMs() + timeoutMs;
+    while (this.nowMs() < deadlineMs && [...this.#waits.values()].some(({ owesPutBack }) => owesPutBack))
+      await new Promise<void>((resolve) => this.#clock.setTimer(SWEEP_MS, resolve));
   }
 
   /** The sessions that are open, by shard. */

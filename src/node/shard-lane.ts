@@ -163,8 +163,11 @@ export class ShardLane implements RequestOwner, RequestEncoder {
 
   /** Called every few milliseconds while requests are outstanding: those whose deadline has passed are given up. */
   sweep(nowMs: number): void {
-    for (const request of this.#pending.select(({ deadlineMs }) => deadlineMs <= nowMs))
-      if (!request.finished) this.#finish(request, null, this.#lateError(request));
+    for (const request of this.#pending.select(({ deadlineMs }) => deadlineMs <= nowMs)) {
+      if (request.finished) continue;
+      if (request.isPersistent && request.uncertain > 0) request.outliveDeadline();
+      else this.#finish(request, null, this.#lateError(request));
+    }
     this.#hopsAtOnce = 0;
     for (const request of this.localReads.takeLate()) this.#dispatch(request);
     if (this.#stalled) this.#tryAgain();
@@ -196,7 +199,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
       this.#finish(
         request,
         null,
-        new CremaError("CREMA_INTERNAL", "a command was sent again after its answer"),
+        new CremaError("CREMA_INTERNAL", "a command was sent again after its answer", { ambiguous: true }),
       );
     } else if (request.kind === "local-read" && !this.localReads.admits(request, index)) {
       this.#askLeader(request);
@@ -289,7 +292,9 @@ export class ShardLane implements RequestOwner, RequestEncoder {
       const isBehind = request.kind === "local-read" && this.#node.shards.canReadLocally(this.shard);
       const changedNothing =
         request.kind === "read" || isBehind || (request.kind === "write" && request.uncertain === 0);
-      if (changedNothing) this.#finish(request, null, error);
+      // A put-back has no deadline and must stay ahead of later commands.
+      const staysInLine = request.isPersistent && request.deadlineMs === Number.POSITIVE_INFINITY;
+      if (changedNothing && !staysInLine) this.#finish(request, null, error);
     }
     if (this.#pending.size > 0) this.#resume();
   }

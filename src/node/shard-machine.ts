@@ -5,6 +5,7 @@ import { assert } from "../base/assert.ts";
 import type { LogIndex } from "../base/ids.ts";
 import { CacheMachine } from "../cache/cache-machine.ts";
 import type { Change, KeyNote } from "../cache/change.ts";
+import type { ClockMarks } from "../cache/clock-marks.ts";
 import type { SessionCommand } from "../cache/command.ts";
 import { WHOLE_ENTRY } from "../cache/entry-steps.ts";
 import type { HeatMeter } from "../cache/heat.ts";
@@ -15,6 +16,7 @@ import type { ShardState } from "../cache/shard-state.ts";
 import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
 import type { TurnWatch } from "../host/turn-watch.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
+import { encodeClockMarks } from "../wire/clock-marks-codec.ts";
 import { type Batch, decodeBatch, encodeLimits } from "../wire/command-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../wire/snapshot-codec.ts";
 import { HeldChanges } from "./quarantine/held-changes.ts";
@@ -45,6 +47,10 @@ export class ShardMachine implements StateMachine<Reply> {
   onHolding: (() => void) | null = null;
   /** The limits of the entries that this replica proposes as leader; null while the cluster version allows none. */
   limitsOf: ((pendingBytes: number) => EntryLimits | null) | null = null;
+  /** The clock marks for those entries; null: the logged ones are recent enough. */
+  marksOf: (() => ClockMarks | null) | null = null;
+  /** @see StateMachine.onLeading */
+  onLeading: (() => void) | null = null;
   /** Of nodes whose clients wait here. */
   readonly questions = new HeldQuestions();
   /** Commands applied here since the start. */
@@ -100,6 +106,9 @@ export class ShardMachine implements StateMachine<Reply> {
     const batch = this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
+    if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
+    // A leader that has not heard of cluster version 3 yet stamps by a clock that the logged marks do not describe.
+    else if (batch.limits === null && data.length > 0) this.cache.clockMarks = null;
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.limits);
     this.#held.release(this);
     if (this.onHolding !== null) this.onHolding();
@@ -113,6 +122,8 @@ export class ShardMachine implements StateMachine<Reply> {
     if (limits === null) return null;
     this.#trailer.reset();
     encodeLimits(this.#trailer, limits);
+    const marks = this.marksOf?.() ?? null;
+    if (marks !== null) encodeClockMarks(this.#trailer, marks);
     return this.#trailer.view();
   }
 

@@ -6,7 +6,7 @@
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import { groupOfShard, logIndex } from "../base/ids.ts";
-import { ExpiredFirst } from "../cache/cache-machine.ts";
+import { type CacheMachine, ExpiredFirst } from "../cache/cache-machine.ts";
 import type { Command } from "../cache/command.ts";
 import type { EvictCommand } from "../cache/commands/evict.ts";
 import type { ExpiryItem } from "../cache/expiry-index.ts";
@@ -50,6 +50,8 @@ export class ShardService {
   gate: GrowthGate | null = null;
   /** Whether expired keys are removed before somebody asks for them. */
   expiresByItself = true;
+  /** The machine time by this node's wall clock, for a replica whose own clock has missed a restart; otherwise null. */
+  suspectedMs: (cache: CacheMachine) => number | null = () => null;
   /** Hears of every query that a replica here answered by itself. */
   onLocalRead: ((shard: ShardId, query: Query) => void) | null = null;
 
@@ -138,25 +140,56 @@ export class ShardService {
    * else undefined. Likewise for a query that takes long: see {@link answerHere}.
    */
   readIfHere(shard: ShardId, query: Query, floor: number): Reply | undefined {
-    const machine = this.#machineAt(shard, floor);
-    if (machine === undefined || machine.cache.takesLong(query)) return undefined;
-    const reply = machine.cache.query(query, null);
-    if (reply instanceof ExpiredFirst)
-      throw new CremaError("CREMA_INTERNAL", "a local read asked for a removal");
-    if (this.onLocalRead !== null) this.onLocalRead(shard, query);
-    return reply;
+    const group = this.group(shard);
+    const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
+    if (group === undefined || cache === undefined || cache.takesLong(query)) return undefined;
+    return this.#readNow(shard, group, cache, query);
   }
 
   /** Answers as {@link readIfHere}, over several turns if that takes long. */
   answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
-    const machine = this.#machineAt(shard, floor);
-    if (machine !== undefined && this.answerLong(machine, query, null, sink)) {
+    const group = this.group(shard);
+    const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
+    if (group === undefined || cache === undefined) {
+      sink.dropped(refusalBy(group));
+      return;
+    }
+    const nowMs = group.machineClock.nowMs();
+    const long = cache.longAnswerAt(query, nowMs, this.#doubtedUntilMs(group, cache));
+    if (long !== null) {
+      this.#longAnswers.add(long, sink);
       if (this.onLocalRead !== null) this.onLocalRead(shard, query);
       return;
     }
-    const reply = this.readIfHere(shard, query, floor);
-    if (reply === undefined) sink.dropped(refusalBy(this.group(shard)));
+    const reply = this.#readNow(shard, group, cache, query);
+    if (reply === undefined) sink.dropped("not-leader");
+    else sink.answered(reply, cache.appliedIndex);
+  }
+
+  /** Answers by the committed entries alone, as a linearizable read must: a key that only a clock hides could return under the next leader. */
+  answerCommitted(shard: ShardId, query: Query, sink: AttemptSink): void {
+    const machine = this.machine(shard);
+    if (machine !== undefined && this.answerLong(machine, query, null, sink)) return;
+    const reply = machine?.cache.query(query, null);
+    if (reply === undefined || reply instanceof ExpiredFirst) sink.dropped(refusalBy(this.group(shard)));
     else sink.answered(reply, this.appliedIndex(shard));
+  }
+
+  /** A local read. Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
+  #readNow(shard: ShardId, group: RaftGroup<Reply>, cache: CacheMachine, query: Query): Reply | undefined {
+    const reply =
+      cache.nextExpiryMs() === null
+        ? cache.query(query, null)
+        : cache.queryAt(query, group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache));
+    if (reply instanceof ExpiredFirst) return undefined;
+    if (this.onLocalRead !== null) this.onLocalRead(shard, query);
+    return reply;
+  }
+
+  /** After a restart, keys that expire before this machine time may be gone already. null: the replica's clock is not in doubt. */
+  #doubtedUntilMs(group: RaftGroup<Reply>, cache: CacheMachine): number | null {
+    const suspectedMs = this.suspectedMs(cache);
+    return suspectedMs === null || group.isReadyLeader ? null : suspectedMs;
   }
 
   /** Begins to answer `query` if that takes long; else returns false, and the sink hears nothing. */
@@ -164,19 +197,6 @@ export class ShardService {
     const answer = machine.cache.longAnswer(query, nowMs);
     if (answer !== null) this.#longAnswers.add(answer, sink);
     return answer !== null;
-  }
-
-  /** The replica here, if it was filled, and has applied the entry at `floor` and what its disk held. */
-  #machineAt(shard: ShardId, floor: number): ShardMachine | undefined {
-    const group = this.group(shard);
-    if (group === undefined || !wasFilled(group)) return undefined;
-    const { machine } = group;
-    if (!(machine instanceof ShardMachine)) return undefined;
-    const { appliedIndex } = machine.cache;
-    // Nearly always everything is applied that the disk held: the second question costs nothing then.
-    const isBehind =
-      appliedIndex < floor || (appliedIndex < group.heldAtStart && appliedIndex < neededBy(group, floor));
-    return isBehind ? undefined : machine;
   }
 
   /**
@@ -239,6 +259,17 @@ function hold(group: RaftGroup<Reply>, query: WaitNewsQuery, sink: AttemptSink):
 /** Why a replica that cannot serve refuses. Only a leader knows that no other replica can. */
 export function refusalBy(group: RaftGroup<Reply> | undefined): "quarantined" | "not-leader" {
   return group?.isLeader === true && group.guard.isStuck ? "quarantined" : "not-leader";
+}
+
+/** The machine of `group`, if it was filled, and has applied the entry at `floor` and what its disk held. */
+function machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undefined {
+  const { machine } = group;
+  if (!wasFilled(group) || !(machine instanceof ShardMachine)) return undefined;
+  const { appliedIndex } = machine.cache;
+  // Nearly always everything is applied that the disk held: the second question costs nothing then.
+  const isBehind =
+    appliedIndex < floor || (appliedIndex < group.heldAtStart && appliedIndex < neededBy(group, floor));
+  return isBehind ? undefined : machine;
 }
 
 function commandIn(encoded: Uint8Array): Command {
@@ -322,7 +353,7 @@ class LeaderRead implements ReadSink, OutcomeSink<Reply> {
    * this replica holds now is newer than the question.
    */
   answered(): void {
-    this.#service.answerHere(this.#shard, this.#query, 0, this.#sink);
+    this.#service.answerCommitted(this.#shard, this.#query, this.#sink);
   }
 
   /** Whatever became of the removal, the read changed nothing: it can be asked again. */

@@ -4,10 +4,12 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { type ShardId, shardId } from "../base/ids.ts";
+import { mayHaveChanged } from "../base/partial-writes.ts";
 import { Fault, type Reply } from "../cache/reply.ts";
 import type { ReplySink, ShardDoor } from "../cache/shard-door.ts";
 import type { Call } from "./call.ts";
 import { forEachKey, KEYS_AT_ONCE_MAX } from "./command-facts.ts";
+import { faultText } from "./error-text.ts";
 import { replyArray } from "./reply-forms.ts";
 
 /** The keys of a request that live on one shard. */
@@ -109,20 +111,29 @@ export function gatherByKey(
         call,
         [parts],
         askAll,
-        ([answers = null]) => mergeUnlessRefused(call, replyArray(answers), merge),
+        ([answers = null]) => mergeUnlessRefused(call, replyArray(answers), merge, first > 0),
         first > 0,
       );
   };
   step(0);
 }
 
-function mergeUnlessRefused(
+/** Calls `merge` unless one of the `answers` of a transaction is a fault. `hasBegun`: earlier steps of the request were applied. */
+export function mergeUnlessRefused(
   call: Call,
   answers: readonly Reply[],
   merge: (answers: readonly Reply[]) => void,
+  hasBegun = false,
 ): void {
   const fault = answers.find((answer) => answer instanceof Fault);
   if (fault === undefined) merge(answers);
+  else refuse(call, fault, hasBegun || answers.some((answer) => !(answer instanceof Fault)));
+}
+
+/** A plain error reply means that nothing changed, so a write that other shards have applied fails as ambiguous instead. */
+function refuse(call: Call, fault: Fault, othersAnswered: boolean): void {
+  if (othersAnswered && call.spec.flags.includes("write"))
+    call.fail(mayHaveChanged(new CremaError("CREMA_CAPACITY", faultText(fault))));
   else call.reply(fault);
 }
 
@@ -181,7 +192,7 @@ class Gathering {
   #ended(): void {
     if (--this.#left > 0) return;
     if (this.#failure !== null) this.#call.fail(this.#partial(this.#failure));
-    else if (this.#fault !== null) this.#call.reply(this.#fault);
+    else if (this.#fault !== null) refuse(this.#call, this.#fault, this.#answered);
     else this.#merge(this.#values);
   }
 

@@ -1,18 +1,20 @@
 /** Writes after which a key ends at a moment that its client has chosen: EXPIREAT, SET with PXAT and their like. */
+import { SINCE } from "../base/cluster-version.ts";
 import type { Command } from "../cache/command.ts";
+import type { WithMoment } from "../cache/expiry-moment.ts";
 import { Fault } from "../cache/reply.ts";
 import type { Call } from "./call.ts";
-import type { ExpiryUnit } from "./expiry-arguments.ts";
+import { type ExpiryUnit, TTL_MS_MAX } from "./expiry-arguments.ts";
 import type { ReplyForm } from "./reply-forms.ts";
 
 /**
- * Sends `command`, which lets `key` end at `time`, and answers in `form`. A shard hears how long the key has left, a little later: whoever asks
- * for its moment is told the one that was chosen, all the same.
+ * Sends `command`, which lets `key` end at `time`, and answers in `form`. Before cluster version 3 the shard stores only the TTL,
+ * and this node remembers the chosen moment for a while.
  */
 export function writeUntil(
   call: Call,
   key: string,
-  command: Command,
+  command: Extract<Command, { readonly type: "set" | "expire" | "get-expire" }>,
   form: ReplyForm,
   unit: ExpiryUnit | null,
   time: string,
@@ -23,6 +25,11 @@ export function writeUntil(
   }
   const { door, timeoutMs } = call;
   const atMs = Number(time) * (unit === "EXAT" ? 1_000 : 1);
+  const moment = storedMoment(call, atMs);
+  if (moment.momentMs !== undefined) {
+    call.writeKey(key, { ...command, ...moment }, form);
+    return;
+  }
   const sentMs = door.wallMs();
   door.write(door.shardOf(key), command, timeoutMs, {
     reply(value) {
@@ -31,4 +38,9 @@ export function writeUntil(
     },
     fail: (error) => call.fail(error),
   });
+}
+
+/** The field that has a shard store `atMs` as a key's expiry time; empty if it cannot. */
+export function storedMoment({ door }: Call, atMs: number): WithMoment {
+  return atMs > 0 && atMs <= TTL_MS_MAX && door.allows(SINCE.wallClockExpiry) ? { momentMs: atMs } : {};
 }

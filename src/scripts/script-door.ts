@@ -88,7 +88,7 @@ export class ScriptDoor implements ShardDoor {
 
   /** What a script does must not depend on when a replica hears of a new cluster version. */
   allows(needed: number): boolean {
-    return needed <= SINCE.scripts;
+    return needed <= (this.shard.entryMeter.limits === null ? SINCE.scripts : SINCE.meteredEntries);
   }
 
   write(_shard: ShardId, command: Command, _timeoutMs: number, sink: ReplySink): void {

@@ -41,7 +41,7 @@ const DENIED = Object.freeze({
 const SLEEPS_TOO_LONG = `ERR a script sleeps for ${SLEEP_SECONDS_MAX} seconds at most`;
 const ELSEWHERE =
   "CROSSSLOT Script attempted to access a key on another shard: declare all keys, with one {hash tag}";
-/** A script waits for the keys that it declares, before it begins. */
+/** Only in entries of cluster version 2, whose results must equal those of release 0.2.0. */
 const CLAIMED = "BUSY Script attempted to access a key of a transaction: declare all keys, or try again";
 
 /** What its commands may not do, whoever runs it. */
@@ -253,7 +253,10 @@ export class ScriptRun {
       return ELSEWHERE;
     }
     this.#isUnbound = false;
-    return this.#door.shard.isClaimed(key) && !this.#declares(key) ? CLAIMED : null;
+    const { shard } = this.#door;
+    // A script claims its whole shard, so every other claim that exists while it runs is queued behind it and holds nothing.
+    if (shard.entryMeter.limits !== null) return null;
+    return shard.isClaimed(key) && !this.#declares(key) ? CLAIMED : null;
   }
 
   #declares(key: string): boolean {

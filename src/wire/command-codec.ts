@@ -8,12 +8,14 @@
  */
 import { SINCE } from "../base/cluster-version.ts";
 import { listFor } from "../base/short-list.ts";
+import type { ClockMarks } from "../cache/clock-marks.ts";
 import type { SessionCommand } from "../cache/command.ts";
 import { commandSpec, commandSpecOfTag } from "../cache/command-table.ts";
 import type { EntryLimits } from "../cache/metering/entry-meter.ts";
 import { hasEntryShare } from "../cache/metering/entry-share.ts";
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
+import { decodeClockMarks } from "./clock-marks-codec.ts";
 import { WireError } from "./wire-error.ts";
 
 /** Three varints and a tag. */
@@ -29,6 +31,8 @@ export interface Batch {
   readonly commands: readonly SessionCommand[];
   /** They follow the commands. null: the entry is of cluster version 1 or 2. */
   readonly limits: EntryLimits | null;
+  /** They follow the limits, in the first entries of a term and then every few seconds. */
+  readonly marks?: ClockMarks;
 }
 
 /**
@@ -46,8 +50,10 @@ export function decodeBatch(bytes: Uint8Array): Batch {
   const commands = listFor<SessionCommand>(count);
   for (let done = 0; done < count; done++) commands[done] = decodeSessionCommand(reader);
   const limits = reader.offset === bytes.length ? null : decodeLimits(reader);
+  if (reader.offset === bytes.length) return { stampMs, commands, limits };
+  const marks = decodeClockMarks(reader);
   reader.expectEnd();
-  return { stampMs, commands, limits };
+  return { stampMs, commands, limits, marks };
 }
 
 /** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */

@@ -11,6 +11,7 @@ import { kindOf, kindOfTag } from "../cache/value-table.ts";
 import type { WaitRecord } from "../cache/waits/wait-line.ts";
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
+import { decodeClockMarks, encodeClockMarks } from "./clock-marks-codec.ts";
 import { decodeSessionCommand, encodeSessionCommand } from "./command-codec.ts";
 import { crc32 } from "./crc32.ts";
 import { readShardId } from "./id-codec.ts";
@@ -25,6 +26,9 @@ const MORE = 7;
 const CLAIM = 64;
 const DECISION = 65;
 const WAIT = 66;
+const CLOCK = 90;
+/** In front of an entry that has one. */
+const MOMENT = 91;
 const SCRIPT = 120;
 const LIBRARY = 121;
 // All others belong to entries, by the kinds of their values.
@@ -64,6 +68,10 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       writer.varint(record.revision);
       writer.f64(record.machineTimeMs);
       writer.varint(record.lastSessionId);
+      return;
+    case "clock":
+      writer.u8(CLOCK);
+      encodeClockMarks(writer, record.marks);
       return;
     case "session":
       writer.u8(SESSION);
@@ -134,6 +142,12 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
         machineTimeMs: readTime(reader),
         lastSessionId: reader.varint(),
       };
+    case CLOCK:
+      return { type: "clock", marks: decodeClockMarks(reader) };
+    case MOMENT: {
+      const momentMs = reader.varint();
+      return Object.assign(decodeEntry(reader, reader.u8()), { momentMs });
+    }
     case SESSION:
       return {
         type: "session",
@@ -224,6 +238,10 @@ function decodeWait(reader: ByteReader): WaitRecord {
 function encodeEntry(writer: ByteWriter, record: SnapshotEntry): void {
   const kind = kindOf(record.value);
   const [lasting, expiring] = kind.tags;
+  if (record.momentMs !== undefined) {
+    writer.u8(MOMENT);
+    writer.varint(record.momentMs);
+  }
   writer.u8(record.expiresAtMs === null ? lasting : expiring);
   writer.latin1(record.key);
   kind.write(writer, record.value);

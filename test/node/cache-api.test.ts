@@ -44,6 +44,8 @@ test("a hash is no string, whoever asks for one", async () => {
     const asked: Promise<unknown> = node.cache[ask]("hash");
     await expect(cluster.settle(asked)).rejects.toMatchObject({ code: "CREMA_WRONG_TYPE" });
   }
+  // The follower has to hear that the refused increment is committed.
+  await cluster.run(100);
   expect(() => node.cache.peek("hash")).toThrow(expect.objectContaining({ code: "CREMA_WRONG_TYPE" }));
   await cluster.settle(node.cache.put("hash", "now a string"));
   expect(await cluster.settle(node.cache.get("hash"))).toBe("now a string");
@@ -103,9 +105,9 @@ describe("through the leader, a follower, and a node without a replica", () => {
       [cache.put("key", "x", { ttl: 60 } as object), TypeError],
       [cache.put("key", "x", 60 as unknown as object), TypeError],
       [cache.get("key", { timeout: 60 } as object), TypeError],
-      [cache.consistentGet("key", { ttlMs: 60 } as object), TypeError],
-      [cache.delete("key", { ifPresent: true } as object), TypeError],
-      [cache.cas("key", 0, "x", { ifAbsent: true } as object), TypeError],
+      [cache.consistentGet("key", { ttl: 60 } as object), TypeError],
+      [cache.delete("key", { ifExists: true } as object), TypeError],
+      [cache.cas("key", 0, "x", { absent: true } as object), TypeError],
       [cache.put("key", "x", { keepTtl: true, ttlMs: 1 }), TypeError],
       [cache.put("key", 5 as unknown as string), TypeError],
       [cache.put("key", "x", { ttlMs: -1 }), RangeError],

@@ -204,7 +204,12 @@ export class ShardCall {
     const copied = this.#shard.live(to);
     if (refused !== null || copied === undefined) return refused ?? 0;
     if (this.#shard.keyspace.isOffHeap(source)) this.#shard.keyspace.markOffHeap(copied);
-    this.#shard.setExpiry(to, copied, this.#shard.keyspace.expiryOf(source));
+    this.#shard.setExpiry(
+      to,
+      copied,
+      this.#shard.keyspace.expiryOf(source),
+      this.#shard.keyspace.momentOf(source),
+    );
     return 1;
   }
 

@@ -1,11 +1,13 @@
 import { unreachable } from "../../base/assert.ts";
+import { NO_MOMENT } from "../clock-marks.ts";
 import type { CommandSpec } from "../command-spec.ts";
+import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { choiceAt, readKey, writeKey } from "../fields.ts";
 import { neverGrows } from "../growth.ts";
 import { NEVER_MS } from "../keyspace.ts";
 
 /** Sets the expiry; `ttlMs` <= 0 removes the key. Reply: 1, or 0 when absent or the condition failed. */
-export interface ExpireCommand {
+export interface ExpireCommand extends WithMoment {
   readonly type: "expire";
   readonly key: string;
   readonly ttlMs: number;
@@ -17,6 +19,7 @@ export interface ExpireCommand {
 }
 
 const EXPIRE = 7;
+const EXPIRE_WITH_MOMENT = 91;
 const CONDITIONS: readonly ExpireCommand["condition"][] = [
   "always",
   "if-none",
@@ -26,7 +29,7 @@ const CONDITIONS: readonly ExpireCommand["condition"][] = [
   "if-some-earlier",
 ];
 
-export const expireCommand: CommandSpec<ExpireCommand> = {
+export const expireCommand: CommandSpec<ExpireCommand> = withMoment<ExpireCommand>(EXPIRE_WITH_MOMENT, {
   type: "expire",
   tags: [EXPIRE],
   applied: "once",
@@ -42,20 +45,26 @@ export const expireCommand: CommandSpec<ExpireCommand> = {
   },
   carry: ({ key }, payload) => payload.key(key),
   growth: neverGrows,
-  apply(shard, { key, ttlMs, condition }) {
+  apply(shard, { key, ttlMs, condition, momentMs }) {
     const entry = shard.live(key);
     if (entry === undefined) return 0;
     const expiresAtMs = shard.machineTimeMs + ttlMs;
-    if (!conditionHolds(condition, shard.keyspace.expiryOf(entry), expiresAtMs)) return 0;
+    const storedMs = shard.keyspace.momentOf(entry);
+    // Converting a moment to a TTL is off by the time that the command travelled.
+    const holds =
+      momentMs === undefined || storedMs === NO_MOMENT
+        ? conditionHolds(condition, shard.keyspace.expiryOf(entry), expiresAtMs)
+        : conditionHolds(condition, storedMs, momentMs);
+    if (!holds) return 0;
     if (ttlMs <= 0) {
       shard.remove(key, entry);
     } else {
-      shard.setExpiry(key, entry, expiresAtMs);
+      shard.setExpiry(key, entry, expiresAtMs, momentMs);
       shard.note(key, "expire");
     }
     return 1;
   },
-};
+});
 
 /** Redis: a key without expiry expires infinitely late. */
 function conditionHolds(condition: ExpireCommand["condition"], nowAtMs: number, nextAtMs: number): boolean {

@@ -42,6 +42,7 @@ export const renameCommand: CommandSpec<RenameCommand> = {
     if (target !== undefined && onlyIfAbsent) return 0;
     const { value } = source;
     const expiresAtMs = shard.keyspace.expiryOf(source);
+    const momentMs = shard.keyspace.momentOf(source);
     // For Redis it is a new key, whatever was there.
     if (target !== undefined) shard.note(to, "new");
     const verb = databaseOf(from) === databaseOf(to) ? "rename" : "move";
@@ -49,7 +50,7 @@ export const renameCommand: CommandSpec<RenameCommand> = {
     shard.remove(from, source, `${verb}_from`);
     const stored = store(shard, to, target, value, `${verb}_to`);
     if (isOffHeap) shard.keyspace.markOffHeap(stored);
-    shard.setExpiry(to, stored, expiresAtMs);
+    shard.setExpiry(to, stored, expiresAtMs, momentMs);
     return 1;
   },
 };

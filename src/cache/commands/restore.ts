@@ -1,5 +1,6 @@
 import { UNTOLD } from "../change.ts";
 import type { CommandSpec } from "../command-spec.ts";
+import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { readKey, writeKey } from "../fields.ts";
 import { growthOfValue, NO_GROWTH } from "../growth.ts";
 import { NEVER_MS } from "../keyspace.ts";
@@ -13,7 +14,7 @@ import { finish, type Work } from "../work.ts";
  * Stores a collection from a backup. A large one comes in several commands. Reply: the new version, or null when nothing was done.
  * Needs `SINCE.collections`.
  */
-export interface RestoreCommand {
+export interface RestoreCommand extends WithMoment {
   readonly type: "restore";
   readonly key: string;
   readonly value: Collection;
@@ -29,8 +30,9 @@ export interface RestoreCommand {
 }
 
 const RESTORE = 31;
+const RESTORE_WITH_MOMENT = 93;
 
-export const restoreCommand: CommandSpec<RestoreCommand> = {
+export const restoreCommand: CommandSpec<RestoreCommand> = withMoment<RestoreCommand>(RESTORE_WITH_MOMENT, {
   type: "restore",
   tags: [RESTORE],
   applied: "once",
@@ -63,7 +65,7 @@ export const restoreCommand: CommandSpec<RestoreCommand> = {
   growth(shard, { key, value, from }) {
     return from === 0 ? growthOfValue(shard, key, bytesOf(value)) : { ...NO_GROWTH, bytes: bytesOf(value) };
   },
-  apply(shard, { key, value, from, ttlMs, overwrites }) {
+  apply(shard, { key, value, from, ttlMs, overwrites, momentMs }) {
     const kind = collectionKindOf(value);
     const entry = shard.live(key);
     if (from === 0) {
@@ -71,7 +73,7 @@ export const restoreCommand: CommandSpec<RestoreCommand> = {
       if (entry === undefined && shard.full) return FAULTS["shard-full"];
       const restored = shard.rehearsed.restored(value) ?? copyOf(value, shard.nextSeed());
       const stored = store(shard, key, entry, restored, "restore");
-      shard.setExpiry(key, stored, ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + ttlMs);
+      shard.setExpiry(key, stored, ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + ttlMs, momentMs);
       return stored.version;
     }
     if (entry === undefined || !kind.is(entry.value) || kind.sizeOf(entry.value) !== from) return null;
@@ -81,7 +83,7 @@ export const restoreCommand: CommandSpec<RestoreCommand> = {
     shard.changed(key, entry, bytesBefore, UNTOLD);
     return entry.version;
   },
-};
+});
 
 function copyOf(value: Collection, seed: number): Collection {
   return finish(restoring(value, seed));

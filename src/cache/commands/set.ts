@@ -2,6 +2,7 @@ import { unreachable } from "../../base/assert.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { CacheEntry } from "../cache-entry.ts";
 import type { CommandSpec } from "../command-spec.ts";
+import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { choiceAt, readKey, readValue, writeKey, writeValue } from "../fields.ts";
 import { growthOfValue } from "../growth.ts";
 import { NEVER_MS } from "../keyspace.ts";
@@ -11,7 +12,7 @@ import { storeCarried } from "../store-value.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
 /** Stores `value`. Reply: the new version, or null when the condition failed; with `returnOld`: [that, old value or null]. */
-export interface SetCommand {
+export interface SetCommand extends WithMoment {
   readonly type: "set";
   readonly key: string;
   readonly value: string;
@@ -24,6 +25,7 @@ export interface SetCommand {
 }
 
 const SET = 1;
+const SET_WITH_MOMENT = 90;
 /** Flags: bits 0-1 the condition, bit 2 `returnOld`, bits 3-4 how the expiry is given. */
 const CONDITIONS: readonly SetCommand["condition"][] = ["always", "if-absent", "if-present", "if-version"];
 const RETURN_OLD = 0b0_0100;
@@ -31,7 +33,7 @@ const WITH_KEPT_TTL = 0b0_1000;
 const WITH_TTL = 0b1_0000;
 const FLAGS_MAX = 0b1_1111;
 
-export const setCommand: CommandSpec<SetCommand> = {
+export const setCommand: CommandSpec<SetCommand> = withMoment<SetCommand>(SET_WITH_MOMENT, {
   type: "set",
   tags: [SET],
   applied: "once",
@@ -79,14 +81,14 @@ export const setCommand: CommandSpec<SetCommand> = {
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
     const stored = storeCarried(shard, key, entry, value);
     if (command.ttlMs > NO_TTL) {
-      shard.setExpiry(key, stored, shard.machineTimeMs + command.ttlMs);
+      shard.setExpiry(key, stored, shard.machineTimeMs + command.ttlMs, command.momentMs);
       shard.note(key, "expire");
     } else if (command.ttlMs === NO_TTL && entry !== undefined) {
       shard.setExpiry(key, stored, NEVER_MS);
     }
     return command.returnOld ? [stored.version, old] : stored.version;
   },
-};
+});
 
 function conditionHolds(command: SetCommand, entry: CacheEntry | undefined): boolean {
   switch (command.condition) {

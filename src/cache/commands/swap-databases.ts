@@ -20,6 +20,7 @@ interface Moving {
   readonly name: string;
   readonly value: StoredValue;
   readonly expiresAtMs: number;
+  readonly momentMs: number;
   readonly isOffHeap: boolean;
 }
 
@@ -42,10 +43,10 @@ export const swapDatabasesCommand: CommandSpec<SwapDatabasesCommand> = {
   apply(shard, { first, second }) {
     if (first === second) return null;
     const moving = [...takeOut(shard, first, second), ...takeOut(shard, second, first)];
-    for (const { name, value, expiresAtMs, isOffHeap } of moving) {
+    for (const { name, value, expiresAtMs, momentMs, isOffHeap } of moving) {
       const entry = shard.insert(name, value, UNTOLD);
       if (isOffHeap) shard.keyspace.markOffHeap(entry);
-      shard.setExpiry(name, entry, expiresAtMs);
+      shard.setExpiry(name, entry, expiresAtMs, momentMs);
     }
     return null;
   },
@@ -61,6 +62,7 @@ function takeOut(shard: ShardState, from: number, to: number): readonly Moving[]
       name: nameIn(to, keyOf(name)),
       value: entry.value,
       expiresAtMs: shard.keyspace.expiryOf(entry),
+      momentMs: shard.keyspace.momentOf(entry),
       isOffHeap: shard.keyspace.isOffHeap(entry),
     });
     shard.remove(name, entry, UNTOLD);

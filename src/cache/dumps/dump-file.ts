@@ -51,7 +51,7 @@ export function* shardPieces(snapshot: ChunkSource, setting: DumpSetting): Gener
 }
 
 /** A key whose time is over is told, too: the effects of commands that come later may count on it. */
-function keyText({ key, value, expiresAtMs }: SnapshotEntry, { wallMsOf }: DumpSetting): string {
-  const expiry = expiresAtMs === null ? "" : EXPIRES_AT + bytesOfNumber(wallMsOf(expiresAtMs), 8);
+function keyText({ key, value, expiresAtMs, momentMs }: SnapshotEntry, { wallMsOf }: DumpSetting): string {
+  const expiry = expiresAtMs === null ? "" : EXPIRES_AT + bytesOfNumber(momentMs ?? wallMsOf(expiresAtMs), 8);
   return expiry + kindText(value) + stringText(keyOf(key));
 }

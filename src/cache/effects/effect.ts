@@ -3,6 +3,7 @@
  * whatever its clock says and whatever it would draw.
  */
 import { databaseOf, keyOf } from "../../base/databases.ts";
+import { NO_MOMENT } from "../clock-marks.ts";
 import { NEVER_MS } from "../keyspace.ts";
 import type { ShardState } from "../shard-state.ts";
 import { type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
@@ -54,8 +55,9 @@ export class Aftermath {
   #momentOf(name: string): string | null {
     const { keyspace } = this.shard;
     const entry = keyspace.entries.get(name);
-    const machineMs = entry === undefined ? NEVER_MS : keyspace.expiryOf(entry);
-    return machineMs === NEVER_MS ? null : String(this.#wallMsOf(machineMs));
+    if (entry === undefined || keyspace.expiryOf(entry) === NEVER_MS) return null;
+    const momentMs = keyspace.momentOf(entry);
+    return String(momentMs === NO_MOMENT ? this.#wallMsOf(keyspace.expiryOf(entry)) : momentMs);
   }
 }
 

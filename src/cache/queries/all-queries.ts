@@ -2,6 +2,7 @@
 export { callQuery } from "./call.ts";
 export { countQuery } from "./count.ts";
 export { existsQuery } from "./exists.ts";
+export { expiryQuery } from "./expiry.ts";
 export { getQuery } from "./get.ts";
 export { getManyQuery } from "./get-many.ts";
 export { getRangeQuery } from "./get-range.ts";

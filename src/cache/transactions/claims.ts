@@ -63,6 +63,12 @@ export class Claims {
     return this.#all.values();
   }
 
+  /** Whether a prepared transaction holds all keys. Its claim is then the oldest, since it has waited for all before it. */
+  get holdsAll(): boolean {
+    const [oldest] = this.#all;
+    return oldest !== undefined && oldest.keys === null && oldest.heldSinceMs !== null;
+  }
+
   /** Whether some claim names `key`. */
   has(key: string): boolean {
     return this.#last.has(key);

@@ -191,7 +191,8 @@ export class ShardTransactions implements WaitingCalls {
     if (this.#prepared.size === 0) this.#prepared = new Map();
     if (claim.heldSinceMs === null) {
       assert(!commits, "a transaction commits when all its shards are prepared", { ...id });
-      this.#settle(claim, VOTE.no);
+      // A "no" would mean that a condition failed. Release 0.2.0 answers so, and entries of its version must too.
+      this.#settle(claim, this.#shard.entryMeter.limits === null ? VOTE.no : FAULTS["transaction-ended"]);
       return [];
     }
     // Others may have filled the shard since.

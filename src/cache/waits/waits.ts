@@ -158,11 +158,10 @@ export class Waits implements WaitLine {
     for (const waiter of this.#byKey.get(key) ?? []) {
       const call = this.#callOf(waiter, key, true);
       if (!waiter.waiting.isServed(call, key)) continue;
-      const { claimed } = this.#shard;
       const { args } = call;
       if (
-        claimed.count !== 0 &&
-        keyPositions(waiter.spec, args).some((at) => claimed.has(args[at] as string))
+        this.#shard.claimed.count !== 0 &&
+        keyPositions(waiter.spec, args).some((at) => this.#shard.isClaimed(args[at] as string))
       )
         return false;
       this.#shard.entryMeter.beginAccepted();
@@ -230,6 +229,21 @@ export class Waits implements WaitLine {
 /** The call that puts back what the call `args` took with its `answer`; null when there is nothing to put back. */
 export function undoing(args: readonly string[], answer: Reply): readonly string[] | null {
   return Array.isArray(answer) ? (waitingOf(args)?.undo?.(args, answer) ?? null) : null;
+}
+
+/**
+ * Whether the call `args` may be sent again after the shard has dropped it, possibly together with its answer. False for XREADGROUP, whose
+ * entries would stay pending unseen, and for XREAD from `$`, which would skip what was added in between.
+ */
+export function isRepeatable(args: readonly string[]): boolean {
+  return isReversible(args) && !(waitingOf(args)?.kept !== undefined && args.includes("$"));
+}
+
+/** Whether the shard can put back everything that the call `args` takes. True for calls that only read. */
+export function isReversible(args: readonly string[]): boolean {
+  const spec = checkedCall(args);
+  if (spec instanceof Fault || !spec.flags.includes("write")) return true;
+  return (spec.waits?.undo ?? spec.waits?.moveBack) !== undefined;
 }
 
 /** Whether it misses nothing when it is ended, and made once more with the same arguments. */

@@ -55,20 +55,15 @@ export class Collection<Value> {
   }
 
   /**
-   * Takes something by the command `name`; where the caller waits, by `waiting`, whose reply names the key first. null: there is nothing.
+   * Takes something by the blocking command `name`, whose reply names the key first. null: there is nothing. A caller that does not wait uses the
+   * same command, because an element that arrives after an abort or a timeout is then put back.
    */
-  async take(name: string, waiting: string, options: TakeOptions = {}): Promise<readonly Reply[] | null> {
+  async take(name: string, options: TakeOptions = {}): Promise<readonly Reply[] | null> {
     const { waitMs = 0, ...rest } = options;
     if (!(waitMs >= 0)) throw new RangeError(`waitMs must be >= 0, got ${waitMs}`);
-    if (waitMs > 0) {
-      const seconds = waitMs === Number.POSITIVE_INFINITY ? "0" : (waitMs / 1_000).toFixed(3);
-      const taken = await this.ask(waiting, [seconds === "0.000" ? "0.001" : seconds], rest);
-      return taken === null ? null : listOf(taken).slice(1);
-    }
-    const taken = await this.ask(name, [], rest);
-    if (taken === null) return null;
-    const all = Array.isArray(taken) ? listOf(taken) : [taken];
-    return all.length === 0 ? null : all;
+    const seconds = waitMs === Number.POSITIVE_INFINITY ? "0" : (Math.max(1, waitMs) / 1_000).toFixed(3);
+    const taken = await this.#source().cache.collections.ask([name, this.key, seconds], rest, waitMs > 0);
+    return taken === null ? null : listOf(taken).slice(1);
   }
 
   /** All members by the command `name`, some at a time. Of those that come or go meanwhile some may be missing, or come twice. */

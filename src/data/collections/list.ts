@@ -26,12 +26,12 @@ export class List<Value> {
 
   /** Takes the last value; null: there is none. */
   async pop(options?: TakeOptions): Promise<Value | null> {
-    return this.#at.decodeOrNull((await this.#at.take("rpop", "brpop", options))?.[0]);
+    return this.#at.decodeOrNull((await this.#at.take("brpop", options))?.[0]);
   }
 
   /** Takes the first value; null: there is none. */
   async shift(options?: TakeOptions): Promise<Value | null> {
-    return this.#at.decodeOrNull((await this.#at.take("lpop", "blpop", options))?.[0]);
+    return this.#at.decodeOrNull((await this.#at.take("blpop", options))?.[0]);
   }
 
   /** Negative places count from the end. */

@@ -79,12 +79,12 @@ export class SortedSet<Value> {
 
   /** Takes the value with the lowest score; null: there is none. */
   async popMin(options?: TakeOptions): Promise<Scored<Value> | null> {
-    return this.#firstOf(await this.#at.take("zpopmin", "bzpopmin", options));
+    return this.#firstOf(await this.#at.take("bzpopmin", options));
   }
 
   /** Takes the value with the highest score; null: there is none. */
   async popMax(options?: TakeOptions): Promise<Scored<Value> | null> {
-    return this.#firstOf(await this.#at.take("zpopmax", "bzpopmax", options));
+    return this.#firstOf(await this.#at.take("bzpopmax", options));
   }
 
   /** Whether it was there. */

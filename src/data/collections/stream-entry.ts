@@ -10,15 +10,15 @@ export interface StreamEntry<Fields extends object> {
   readonly fields: Fields;
 }
 
-/** What `words` answer, which wait until there is something; nothing when `signal` aborts. */
-export async function entriesFrom<Fields extends object>(
+/** The undecoded entries that `words` answer, which may wait until there is something; nothing when `signal` aborts. */
+export async function entriesFrom(
   at: Collection<unknown>,
   words: readonly string[],
   signal: AbortSignalLike | undefined,
-): Promise<StreamEntry<Fields>[]> {
+): Promise<readonly Reply[]> {
   try {
     const found = await at.askWhole(words, signal === undefined ? {} : { signal });
-    return found === null ? [] : listOf(listOf(found)[1]).map((each) => entryOf<Fields>(at, each));
+    return found === null ? [] : listOf(listOf(found)[1]);
   } catch (error) {
     if (signal?.aborted === true) return [];
     throw error;

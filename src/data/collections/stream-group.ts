@@ -5,7 +5,8 @@
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { CremaError } from "../../base/errors.ts";
 import { checkOptions } from "../../node/call-options.ts";
-import { type Collection, listOf } from "./collection.ts";
+import type { Reply } from "../../node/collection-calls.ts";
+import { type Collection, listOf, textOf } from "./collection.ts";
 import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
 
 export interface GroupOptions {
@@ -49,33 +50,63 @@ export class StreamGroup<Fields extends object> {
     this.#options = options;
   }
 
-  /** First what this consumer got earlier and has not acknowledged, then what is new, as it comes. Ends when `signal` aborts. */
+  /**
+   * First what this consumer got earlier and has not acknowledged, then what is new, as it comes. Entries that were deleted or trimmed before
+   * they are read are acknowledged and left out. Ends when `signal` aborts.
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<GroupEntry<Fields>, void> {
-    const { signal } = this.#options;
+    const { signal, takeOverMs } = this.#options;
     await this.#create();
-    let after = FIRST;
+    /** The newest entry that a read has returned. Pending entries after it have not been yielded. */
+    let last = FIRST;
+    let readsPending = true;
     while (signal?.aborted !== true) {
-      const entries = await this.#next(after);
-      for (const entry of entries) yield this.#owned(entry);
-      if (after !== NEW) after = entries.at(-1)?.id ?? NEW;
+      const left = readsPending || takeOverMs === undefined ? [] : await this.#takeOver(takeOverMs);
+      yield* this.#existing(left);
+      if (left.length > 0) continue;
+      const found: readonly Reply[] | null = readsPending
+        ? await this.#read(last, [])
+        : await this.#readNew();
+      readsPending = found === null || (readsPending && found.length > 0);
+      if (found === null || found.length === 0) continue;
+      last = idOf(found.at(-1));
+      yield* this.#existing(found);
     }
   }
 
-  async #next(after: string): Promise<readonly StreamEntry<Fields>[]> {
-    const { takeOverMs, signal } = this.#options;
-    if (after === NEW && takeOverMs !== undefined) {
-      const left = await this.#takeOver(takeOverMs);
-      if (left.length > 0) return left;
+  /** Waits for new entries. null: the reply is lost, so entries may be pending that this consumer has not seen. */
+  async #readNew(): Promise<readonly Reply[] | null> {
+    try {
+      return await this.#read(NEW, ["BLOCK", String(Math.ceil(this.#options.takeOverMs ?? 0))]);
+    } catch (error) {
+      if (error instanceof CremaError && error.code === "CREMA_TIMEOUT" && error.ambiguous) return null;
+      throw error;
     }
-    const block = after === NEW ? ["BLOCK", String(takeOverMs ?? 0)] : [];
+  }
+
+  #read(after: string, block: readonly string[]): Promise<readonly Reply[]> {
     const group = ["xreadgroup", "GROUP", this.#name, this.#consumer, "COUNT", String(READ_AT_ONCE)];
-    return await entriesFrom<Fields>(this.#at, [...group, ...block, "STREAMS", this.#at.key, after], signal);
+    return entriesFrom(this.#at, [...group, ...block, "STREAMS", this.#at.key, after], this.#options.signal);
   }
 
-  async #takeOver(idleMs: number): Promise<readonly StreamEntry<Fields>[]> {
-    const args = [this.#name, this.#consumer, String(idleMs), FIRST, "COUNT", String(READ_AT_ONCE)];
-    const [, entries] = listOf(await this.#at.ask("xautoclaim", args));
-    return listOf(entries).map((each) => entryOf<Fields>(this.#at, each));
+  async #takeOver(idleMs: number): Promise<readonly Reply[]> {
+    const args = [
+      this.#name,
+      this.#consumer,
+      String(Math.ceil(idleMs)),
+      FIRST,
+      "COUNT",
+      String(READ_AT_ONCE),
+    ];
+    return listOf(listOf(await this.#at.ask("xautoclaim", args))[1]);
+  }
+
+  /** A pending entry that was deleted comes without fields, and would stay pending for ever. */
+  async *#existing(found: readonly Reply[]): AsyncGenerator<GroupEntry<Fields>, void> {
+    const isDeleted = (reply: Reply): boolean => listOf(reply)[1] === null;
+    const deleted = found.filter(isDeleted).map(idOf);
+    if (deleted.length > 0) await this.#at.ask("xack", [this.#name, ...deleted]);
+    for (const reply of found) if (!isDeleted(reply)) yield this.#owned(entryOf<Fields>(this.#at, reply));
   }
 
   #owned(entry: StreamEntry<Fields>): GroupEntry<Fields> {
@@ -91,4 +122,8 @@ export class StreamGroup<Fields extends object> {
       if (!(error instanceof CremaError && error.message.includes("BUSYGROUP"))) throw error;
     }
   }
+}
+
+function idOf(entry: Reply | undefined): string {
+  return textOf(listOf(entry)[0]);
 }

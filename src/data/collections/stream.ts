@@ -60,7 +60,8 @@ export class Stream<Fields extends object> {
     let last = after ?? (await this.#lastId());
     while (signal?.aborted !== true) {
       const words = ["xread", "COUNT", READ_AT_ONCE, ...WAIT, "STREAMS", this.key, last];
-      for (const entry of await entriesFrom<Fields>(this.#at, words, signal)) {
+      for (const reply of await entriesFrom(this.#at, words, signal)) {
+        const entry = entryOf<Fields>(this.#at, reply);
         last = entry.id;
         yield entry;
       }

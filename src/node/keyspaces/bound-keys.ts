@@ -93,7 +93,7 @@ export class BoundKeys implements RequestDoor {
   wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
     if (shard !== NO_SHARD) return this.#door.wait(shard, call, forMs, timeoutMs, sink);
     sink.reply(REFUSED);
-    return { stop: () => {}, leave: () => {} };
+    return { stop: () => {}, leave: () => true };
   }
 
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {

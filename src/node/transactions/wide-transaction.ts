@@ -150,7 +150,9 @@ export class WideTransaction {
           if (foretold === null) this.#foretold.delete(shard);
           else this.#foretold.set(shard, foretold);
           if (vote !== VOTE.yes) this.#prepared.delete(shard);
-          voted(vote instanceof Fault ? inUse() : (vote as number));
+          // In cluster version 2 a part that was ended while it waited also votes "no".
+          const wasEnded = vote instanceof Fault || (vote === VOTE.no && conditions.length === 0);
+          voted(wasEnded ? inUse() : (vote as number));
         },
         fail: voted,
       },

@@ -11,7 +11,7 @@ import type { AttemptSink } from "../pending-request.ts";
 /** How long a question is held. */
 const HELD_MS = 1_000;
 /** An owner that asks nothing for so long is dead. */
-const SILENCE_MS = 5_000;
+export const SILENCE_MS = 5_000;
 /** One whose link has gone connects anew and asks within this, if it lives. */
 const RETURN_MS = 500;
 /** One that waited at another leader has found the new one within this, if it lives. */

@@ -6,27 +6,32 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
+import { mayHaveChanged } from "../../base/partial-writes.ts";
 import type { CallArguments } from "../../cache/calls/shard-call.ts";
-import type { Reply } from "../../cache/reply.ts";
+import type { Command } from "../../cache/command.ts";
+import { Fault, type Reply } from "../../cache/reply.ts";
 import type { ReplySink } from "../../cache/shard-door.ts";
-import { undoing } from "../../cache/waits/waits.ts";
+import { isReversible, UNKNOWN_TICKET, undoing } from "../../cache/waits/waits.ts";
 import type { Clock, Timer } from "../../host/ports.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
+import { faultError } from "../promised-reply.ts";
 import type { LaneSurroundings } from "../shard-lane.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
+import { SILENCE_MS as DROPPED_AFTER_MS } from "./held-questions.ts";
+import { PutBacks } from "./put-backs.ts";
 import { WaitingClient, type WaitingLine } from "./waiting-client.ts";
 
 /** After a question that nobody took. */
 const RETRY_MS = 50;
 /** A leader answers within a second. */
 const SILENCE_MS = 3_000;
-/** For what nobody waits for. */
+/** For fetching an answer that the shard has announced. */
 const PATIENCE_MS = 30_000;
-/** After an element could not be put back. */
-const UNDO_AGAIN_MS = 1_000;
+/** A little less than the silence after which a leader drops all calls of this node. */
+const SUSPECT_AFTER_MS = DROPPED_AFTER_MS - 1_000;
 
 const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
 
@@ -39,6 +44,12 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly #waiting = new Map<number, WaitingClient>();
   /** Tickets whose end is on its way. */
   readonly #ending = new Set<number>();
+  /** Calls for which a command is in flight that may bring an element. */
+  readonly #unanswered = new Set<WaitingClient>();
+  readonly #putBacks: PutBacks;
+  /** When the current question was sent, and when the last one was that a leader answered. */
+  #askedMs = 0;
+  #heardMs = 0;
   #lastTicket = 0;
   #question: PendingRequest | null = null;
   #timer: Timer | null = null;
@@ -54,6 +65,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#node = node;
     this.#writes = writes;
     this.clock = clock;
+    this.#putBacks = new PutBacks(shard, writes, clock);
   }
 
   wait(call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingClient {
@@ -62,13 +74,33 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     return client;
   }
 
+  /** Whether something may have been taken for a caller that is gone, and is not back yet. */
+  get owesPutBack(): boolean {
+    return this.#putBacks.isBusy || [...this.#unanswered].some(({ isAwaited }) => !isAwaited);
+  }
+
   begin(client: WaitingClient): void {
+    client.waits = false;
+    client.mayBeDropped = false;
+    if (!client.mayWait) {
+      this.#send({ type: "call", ...client.call }, [client], client.timeoutMs, {
+        reply: (value) => client.reply(value),
+        fail: (error) => client.fail(error),
+        overdue: (error) => client.fail(error),
+      });
+      return;
+    }
     const ticket = ++this.#lastTicket;
     client.ticket = ticket;
-    client.waits = false;
+    if (this.#waiting.size === 0) this.#heardMs = this.clock.nowMs();
     this.#waiting.set(ticket, client);
+    const giveUp = (error: CremaError): void => {
+      // The shard applies this after the call, so the call never stays registered.
+      if (this.#waiting.delete(ticket) && error.ambiguous) this.#giveBack([ticket]);
+      client.fail(error);
+    };
     const command = { type: "wait", owner: this.#node.boot, ticket, ...client.call } as const;
-    this.#writes.send(this.#shard, command, this.#writes.nowMs + client.timeoutMs, {
+    this.#send(command, [client], client.timeoutMs, {
       reply: (value) => {
         const isCurrent = this.#waiting.get(ticket) === client;
         if (value !== null) this.#waiting.delete(ticket);
@@ -77,36 +109,49 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
         if (value === null && isCurrent && !client.isAwaited) this.fetch(client);
         this.#ask();
       },
-      fail: (error) => {
-        this.#waiting.delete(ticket);
-        if (error.ambiguous) this.#end([ticket], true, PATIENCE_MS);
-        client.fail(error);
-      },
+      fail: giveUp,
+      overdue: giveUp,
     });
   }
 
   fetch({ ticket, timeoutMs }: WaitingClient): void {
-    if (!this.#ending.has(ticket)) this.#end([ticket], false, timeoutMs);
+    if (this.#waiting.has(ticket) && !this.#ending.has(ticket)) this.#fetch([ticket], timeoutMs);
   }
 
-  abandon({ ticket }: WaitingClient): void {
-    if (this.#ending.has(ticket)) return;
+  abandon(client: WaitingClient): boolean {
+    const { ticket } = client;
+    if (!this.#waiting.has(ticket) || this.#ending.has(ticket)) return false;
     this.#waiting.delete(ticket);
-    this.#end([ticket], true, PATIENCE_MS);
+    this.#giveBack([ticket]);
+    return client.waits;
   }
 
   putBack(args: readonly string[], answer: Reply): void {
     const undo = undoing(args, answer);
-    if (undo !== null) this.#undo(undo);
+    if (undo !== null) this.#putBacks.send({ type: "call", args: undo });
   }
 
-  /** Until the shard has taken it. What it may have taken is not sent again, or an element would be there twice. */
-  #undo(args: readonly string[]): void {
-    this.#writes.send(this.#shard, { type: "call", args }, this.#writes.nowMs + PATIENCE_MS, {
-      reply: () => {},
-      fail: ({ ambiguous, code }) => {
-        if (!ambiguous && code !== "CREMA_CLOSED") this.clock.setTimer(UNDO_AGAIN_MS, () => this.#undo(args));
+  /** Sends a command whose reply may carry elements for `clients`. It outlives its deadline, so that a late element can be put back. */
+  #send(
+    command: Command,
+    clients: readonly WaitingClient[],
+    timeoutMs: number,
+    sink: Required<ReplySink>,
+  ): void {
+    const settle = (): void => {
+      for (const client of clients) this.#unanswered.delete(client);
+    };
+    for (const client of clients) this.#unanswered.add(client);
+    this.#writes.send(this.#shard, command, this.#writes.nowMs + timeoutMs, {
+      reply(value) {
+        settle();
+        sink.reply(value);
       },
+      fail(error) {
+        settle();
+        sink.fail(error);
+      },
+      overdue: sink.overdue,
     });
   }
 
@@ -116,6 +161,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
       ambiguous: true,
     });
     this.#timer?.cancel();
+    this.#putBacks.close();
+    this.#ending.clear();
     this.#question = null;
     const clients = [...this.#waiting.values()];
     this.#waiting.clear();
@@ -130,12 +177,14 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     if (request !== this.#question) return;
     this.#question = null;
     this.#tries = 0;
+    this.#checkSilence();
+    this.#heardMs = Math.max(this.#heardMs, this.#askedMs);
     const news = (reply as readonly number[]).filter((ticket) => !this.#ending.has(ticket));
     const awaited = news.filter((ticket) => this.#waiting.has(ticket));
     // Their clients were told that nobody knows what became of their calls.
     const strange = news.filter((ticket) => !this.#waiting.has(ticket));
-    if (awaited.length > 0) this.#end(awaited, false, PATIENCE_MS);
-    if (strange.length > 0) this.#end(strange, true, PATIENCE_MS);
+    if (awaited.length > 0) this.#fetch(awaited, PATIENCE_MS);
+    if (strange.length > 0) this.#giveBack(strange);
     this.#ask();
   }
 
@@ -143,40 +192,71 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     if (request === this.#question) this.#askAgain(RETRY_MS);
   }
 
-  #end(tickets: readonly number[], givesBack: boolean, timeoutMs: number): void {
+  /** Ends calls whose callers are gone. The shard puts back what it took for them. */
+  #giveBack(tickets: readonly number[]): void {
     for (const ticket of tickets) this.#ending.add(ticket);
-    const command = { type: "end-waits", owner: this.#node.boot, tickets, givesBack } as const;
-    this.#writes.send(this.#shard, command, this.#writes.nowMs + timeoutMs, {
+    this.#putBacks.send({ type: "end-waits", owner: this.#node.boot, tickets, givesBack: true }, () => {
+      for (const ticket of tickets) this.#ending.delete(ticket);
+      this.#ask();
+    });
+  }
+
+  /** Ends calls and brings their answers. */
+  #fetch(tickets: readonly number[], timeoutMs: number): void {
+    for (const ticket of tickets) this.#ending.add(ticket);
+    const clients = tickets.flatMap((ticket) => this.#waiting.get(ticket) ?? []);
+    const fail = (error: CremaError): void => {
+      for (const ticket of tickets) this.#fetchFailed(ticket, error);
+      this.#ask();
+    };
+    const command = { type: "end-waits", owner: this.#node.boot, tickets, givesBack: false } as const;
+    this.#send(command, clients, timeoutMs, {
       reply: (replies) => {
+        if (replies instanceof Fault) {
+          fail(faultError(replies));
+          return;
+        }
+        this.#checkSilence();
         for (const [at, ticket] of tickets.entries())
-          this.#ended(ticket, (replies as readonly Reply[])[at] ?? null);
+          this.#fetched(ticket, (replies as readonly Reply[])[at] ?? null);
         this.#ask();
       },
-      fail: (error) => {
-        for (const ticket of tickets) this.#endFailed(ticket, error);
-        this.#ask();
+      fail,
+      overdue: (error) => {
+        for (const client of clients) client.fail(error);
       },
     });
   }
 
   /** `reply`: as `end-waits` tells it. */
-  #ended(ticket: number, reply: Reply): void {
+  #fetched(ticket: number, reply: Reply): void {
     const client = this.#waiting.get(ticket);
     this.#ending.delete(ticket);
     this.#waiting.delete(ticket);
     if (Array.isArray(reply)) client?.answered((reply as readonly Reply[])[0] ?? null);
-    else client?.endedEmpty();
+    else client?.endedEmpty(reply !== UNKNOWN_TICKET);
   }
 
-  /** If nothing was changed, the shard will have news of this ticket again; or its leader ends it when this node asks for none any more. */
-  #endFailed(ticket: number, error: CremaError): void {
+  /** If the fetch changed nothing, the shard will have news of this ticket again. */
+  #fetchFailed(ticket: number, error: CremaError): void {
     const client = this.#waiting.get(ticket);
     this.#ending.delete(ticket);
     if (client === undefined || (!error.ambiguous && client.isAwaited)) return;
     // What became of the call itself is still to come, and may be that it took something.
     if (!client.waits) return;
     this.#waiting.delete(ticket);
-    client.fail(error);
+    this.#giveBack([ticket]);
+    client.fail(
+      isReversible(client.call.args)
+        ? error
+        : mayHaveChanged(error, "entries may be pending for this consumer"),
+    );
+  }
+
+  /** Marks the waiting calls if a leader may have gone without a question for long enough to drop them. */
+  #checkSilence(): void {
+    if (this.clock.nowMs() - this.#heardMs < SUSPECT_AFTER_MS) return;
+    for (const client of this.#waiting.values()) client.mayBeDropped = true;
   }
 
   /** Asks for news, unless that is under way or nobody waits. */
@@ -203,6 +283,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     );
     this.#askAgain(SILENCE_MS);
     this.#question = request;
+    this.#askedMs = this.clock.nowMs();
     request.inFlight++;
     request.uncertain++;
     const leader = this.#leader();

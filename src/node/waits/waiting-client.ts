@@ -1,8 +1,9 @@
 /** One call of a client of this node that waits on a shard, from its beginning to its answer. */
-import type { CremaError } from "../../base/errors.ts";
+import { CremaError } from "../../base/errors.ts";
 import type { CallArguments } from "../../cache/calls/shard-call.ts";
 import type { Reply } from "../../cache/reply.ts";
-import type { ReplySink, WaitingCall } from "../../cache/shard-door.ts";
+import { NO_WAIT, type ReplySink, type WaitingCall } from "../../cache/shard-door.ts";
+import { isRepeatable, isReversible } from "../../cache/waits/waits.ts";
 import type { Clock, Timer } from "../../host/ports.ts";
 
 /** Longer times are waited for in parts: a timer cannot take them. */
@@ -15,8 +16,8 @@ export interface WaitingLine {
   begin(client: WaitingClient): void;
   /** Fetches the answer if there is one, and ends the waiting. */
   fetch(client: WaitingClient): void;
-  /** Ends the waiting, and has put back what was taken. */
-  abandon(client: WaitingClient): void;
+  /** Ends the waiting and puts back what was taken. Returns whether the shard still has the answer, and so can do that by itself. */
+  abandon(client: WaitingClient): boolean;
   putBack(args: readonly string[], answer: Reply): void;
 }
 
@@ -27,6 +28,10 @@ export class WaitingClient implements WaitingCall, ReplySink {
   ticket = 0;
   /** The shard has said that it waits. */
   waits = false;
+  /** False: it takes what is there and never waits. */
+  readonly mayWait: boolean;
+  /** This node was silent for so long that the shard may have dropped the call together with its answer. */
+  mayBeDropped = false;
   readonly #line: WaitingLine;
   readonly #sink: ReplySink;
   /** On the monotonic clock. */
@@ -39,8 +44,9 @@ export class WaitingClient implements WaitingCall, ReplySink {
     this.call = call;
     this.timeoutMs = timeoutMs;
     this.#sink = sink;
-    this.#untilMs = forMs === 0 ? Number.POSITIVE_INFINITY : line.clock.nowMs() + forMs;
-    if (forMs !== 0) this.#arm();
+    this.mayWait = forMs !== NO_WAIT;
+    this.#untilMs = forMs > 0 ? line.clock.nowMs() + forMs : Number.POSITIVE_INFINITY;
+    if (forMs > 0) this.#arm();
   }
 
   /** Neither its time is over nor its client gone. */
@@ -55,16 +61,16 @@ export class WaitingClient implements WaitingCall, ReplySink {
     this.#line.fetch(this);
   }
 
-  leave(): void {
-    if (this.#end === "left" || this.#end === "answered") return;
+  leave(): boolean {
+    if (this.#end === "left" || this.#end === "answered") return false;
     this.#end = "left";
     this.#timer?.cancel();
-    this.#line.abandon(this);
+    return this.#line.abandon(this) && isReversible(this.call.args);
   }
 
   /** The shard has answered the call itself; null: it waits. */
   reply(value: Reply): void {
-    if (value === null) this.waits = true;
+    if (value === null && this.mayWait) this.waits = true;
     else this.answered(value);
   }
 
@@ -83,9 +89,10 @@ export class WaitingClient implements WaitingCall, ReplySink {
     else this.#sink.reply(value);
   }
 
-  /** The shard had no answer, and it does not wait there any more. */
-  endedEmpty(): void {
-    if (this.#end === "time") this.answered(null);
+  /** The shard had no answer, and it does not wait there any more. `wasKnown`: false if the shard had dropped it before. */
+  endedEmpty(wasKnown: boolean): void {
+    if (!wasKnown && this.mayBeDropped && !isRepeatable(this.call.args)) this.fail(droppedError(this.call));
+    else if (this.#end === "time") this.answered(null);
     else if (this.#end === "none") this.#line.begin(this);
   }
 
@@ -100,4 +107,17 @@ export class WaitingClient implements WaitingCall, ReplySink {
     if (leftMs <= 0) this.stop();
     else this.#timer = clock.setTimer(Math.min(leftMs, TIMER_MS_MAX), () => this.#arm());
   }
+}
+
+function droppedError({ args }: CallArguments): CremaError {
+  const ambiguous = !isReversible(args);
+  const advice = ambiguous ? "entries may be pending for this consumer" : "entries may have been added since";
+  return new CremaError(
+    "CREMA_TIMEOUT",
+    `the shard dropped the blocking read while this process was unreachable; ${advice}`,
+    {
+      ambiguous,
+      retryable: !ambiguous,
+    },
+  );
 }

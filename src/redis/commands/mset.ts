@@ -1,12 +1,11 @@
 /** MSET and MSETNX: several pairs at once. All are stored at one moment or none, wherever their keys are. */
 
-import { Fault } from "../../cache/reply.ts";
 import { transactOf, writing } from "../at-one-moment.ts";
 import type { Call } from "../call.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../command-facts.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { CROSS_SLOT } from "../error-text.ts";
-import { commonShard, gatherByKey } from "../gather.ts";
+import { commonShard, gatherByKey, mergeUnlessRefused } from "../gather.ts";
 import { integerForm, replyArray } from "../reply-forms.ts";
 
 type Pair = readonly [key: string, value: string];
@@ -76,10 +75,8 @@ function storeOnMany(call: Call, pairs: readonly Pair[]): void {
   });
   transact(steps, conditions, timeoutMs, {
     reply: (replies) => {
-      const fault =
-        replies === null ? undefined : replyArray(replies).find((reply) => reply instanceof Fault);
-      if (fault === undefined) call.answer(integerForm, replies === null ? 0 : 1);
-      else call.reply(fault);
+      if (replies === null) call.answer(integerForm, 0);
+      else mergeUnlessRefused(call, replyArray(replies), () => call.answer(integerForm, 1));
     },
     fail: (error) => call.fail(error),
   });

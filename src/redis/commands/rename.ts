@@ -5,7 +5,7 @@ import { transactOf } from "../at-one-moment.ts";
 import type { Call } from "../call.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { CROSS_SLOT, NO_SUCH_KEY } from "../error-text.ts";
-import { commonShard } from "../gather.ts";
+import { commonShard, mergeUnlessRefused } from "../gather.ts";
 import { integerForm, okForm, type ReplyForm, replyArray } from "../reply-forms.ts";
 
 export const RENAME = renameSpec("rename", false, okForm, "Renames a key and overwrites the destination.");
@@ -81,7 +81,7 @@ function moveFar(call: Call, { from, to, onlyIfAbsent, form }: Move): void {
         {
           reply: (replies) => {
             if (replies === null) call.later(() => moveFar(call, { from, to, onlyIfAbsent, form }));
-            else call.answer(form, 1);
+            else mergeUnlessRefused(call, replyArray(replies), () => call.answer(form, 1));
           },
           fail,
         },

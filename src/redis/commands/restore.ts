@@ -13,6 +13,7 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../error-text.ts";
 import { TTL_MS_MAX } from "../expiry-arguments.ts";
 import { clamped, parseInteger } from "../number-arguments.ts";
 import { okForm } from "../reply-forms.ts";
+import { storedMoment } from "../write-until.ts";
 
 const BUSY_KEY = "BUSYKEY Target key name already exists.";
 /** Of a dump that is read: a millisecond each. */
@@ -110,14 +111,20 @@ function ttlOf(call: Call, isAbsolute: boolean): number | string {
   return ttlMs <= 0 ? OVER : Math.min(TTL_MS_MAX, ttlMs);
 }
 
-function store(call: Call, { replaces }: RestoreOptions, value: StoredValue, ttlMs: number): void {
+function store(
+  call: Call,
+  { replaces, isAbsolute }: RestoreOptions,
+  value: StoredValue,
+  ttlMs: number,
+): void {
   const { door, timeoutMs } = call;
   const key = call.arg(1);
   const condition = replaces ? "always" : "if-absent";
+  const moment = isAbsolute ? storedMoment(call, Number(call.arg(2))) : {};
   const command: Command =
     typeof value === "string"
-      ? { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld: false }
-      : { type: "restore", key, value, from: 0, ttlMs, overwrites: replaces };
+      ? { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld: false, ...moment }
+      : { type: "restore", key, value, from: 0, ttlMs, overwrites: replaces, ...moment };
   door.write(door.shardOf(key), command, timeoutMs, {
     reply(version: Reply) {
       if (version instanceof Fault) call.reply(version);

@@ -1,11 +1,12 @@
 /** TTL, PTTL, EXPIRETIME and PEXPIRETIME: how long, or until when, a key lives. -1: for ever, -2: not at all. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
 import { Fault, type Reply } from "../../cache/reply.ts";
 import type { ReplySink } from "../../cache/shard-door.ts";
 import type { Call } from "../call.ts";
 import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
-import { integerForm, type ReplyForm, replyNumber } from "../reply-forms.ts";
+import { integerForm, type ReplyForm, replyArray, replyNumber } from "../reply-forms.ts";
 
 const secondsForm: ReplyForm = (writer, value) => {
   writer.integer(roundedSeconds(replyNumber(value)));
@@ -42,12 +43,13 @@ function momentSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
     run(call) {
       const { door, consistency, timeoutMs } = call;
       const key = call.arg(1);
-      door.read(door.shardOf(key), { type: "ttl", key }, consistency, timeoutMs, new MomentSink(call, form));
+      const type = door.allows(SINCE.wallClockExpiry) ? "expiry" : "ttl";
+      door.read(door.shardOf(key), { type, key }, consistency, timeoutMs, new MomentSink(call, form));
     },
   });
 }
 
-/** Turns what remains into a moment by the wall clock. */
+/** Passes on the stored moment. For a key without one, turns what remains into a moment by the wall clock. */
 class MomentSink implements ReplySink {
   readonly #call: Call;
   readonly #form: ReplyForm;
@@ -62,6 +64,10 @@ class MomentSink implements ReplySink {
   reply(value: Reply): void {
     if (value instanceof Fault) {
       this.#call.reply(value);
+      return;
+    }
+    if (Array.isArray(value)) {
+      this.#call.answer(this.#form, replyArray(value)[0] ?? null);
       return;
     }
     const remainingMs = replyNumber(value);

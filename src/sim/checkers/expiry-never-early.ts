@@ -3,7 +3,7 @@
  * the world counts; a node's clock may err by `clockDriftMax`. Two things are watched where a leader proposes them:
  *   - the removal of an expired key: at least its time-to-live has passed since its expiry was proposed;
  *   - the stamp of an entry: since any earlier entry that this leader has applied, machine time went no faster than real time.
- * Living longer than asked is allowed (a group without a leader stands still in machine time).
+ * Living longer than asked is allowed: the scenario `downtime` bounds that.
  * @see docs/decisions/0007; src/host/machine-clock.ts
  */
 import type { Command } from "../../cache/command.ts";

@@ -3,7 +3,8 @@
  * anywhere and run a little fast or slow, but never step: no operating system lets them.
  */
 import type { Random } from "../../base/random.ts";
-import { drawLife, type Fault } from "./fault.ts";
+import type { FleetLife } from "../machine.ts";
+import { drawLife, type Fault, isUp } from "./fault.ts";
 
 const HOUR_MS = 3_600_000;
 /** Crystals are within 100 ppm; a virtual machine that is moved may be worse. */
@@ -22,7 +23,10 @@ const skew: Fault = {
 const step: Fault = {
   kind: "clock-step",
   inject(tools) {
-    const life = drawLife(tools);
+    // Downtime is measured by wall clocks, of which one may be wrong. A shard with a single voter has no second clock.
+    const hasMajority = tools.nodes >= 5 && tools.replicationFactor >= 3;
+    const mayJump = ({ machine }: FleetLife): boolean => !tools.durable || (hasMajority && machine === tools.nodes);
+    const life = drawLife(tools, (each) => isUp(each) && mayJump(each));
     if (life === null) return null;
     const byMs = drawHour(tools.random);
     life.process.wallSkewMs += byMs;

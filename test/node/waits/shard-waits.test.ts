@@ -16,7 +16,7 @@ class AwayShard {
   readonly clock = new VirtualClock();
   readonly process = this.clock.process();
   readonly sent: Command[] = [];
-  /** What it fails with when the time of a write is over; null: it takes them. */
+  /** What a write fails with, after 30 s at the latest; null: it takes them. */
   error: CremaError | null = null;
   readonly waits: ShardWaits;
 
@@ -28,7 +28,7 @@ class AwayShard {
         this.sent.push(command);
         const { error } = this;
         if (error === null) sink.reply(1);
-        else process.setTimer(untilMs, () => sink.fail(error));
+        else process.setTimer(Math.min(untilMs, 30_000), () => sink.fail(error));
       },
     };
     this.waits = new ShardWaits(SHARD, {} as never, writes as unknown as ShardWrites, process);

@@ -58,6 +58,11 @@ export const FAULT_KINDS = [
   "locks",
   // Replicas of Redis that follow the cluster.
   "feeds",
+  // Programs that use queues, consumer groups and scripts, and that give up on their calls.
+  "queues",
+  "groups",
+  "scripts",
+  "impatient-calls",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -10,6 +10,7 @@ import type { Eviction } from "./checkers/evictions.ts";
 import { drawHost, drawWays } from "./drawn-surroundings.ts";
 import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";
 import { ADDRESS_FAULTS } from "./faults/address-faults.ts";
+import type { CheckedWorkload } from "./faults/checked-workload.ts";
 import { CLOCK_DRIFT_MAX, CLOCK_FAULTS } from "./faults/clock-faults.ts";
 import { CollectionBooks, collectionFaults } from "./faults/collection-faults.ts";
 import { diskFaults } from "./faults/disk-faults.ts";
@@ -17,10 +18,15 @@ import type { Fault } from "./faults/fault.ts";
 import { FeedBooks, feedFaults } from "./faults/feed-faults.ts";
 import { FLEET_FAULTS } from "./faults/fleet-faults.ts";
 import { founderFaults } from "./faults/founder-faults.ts";
+import { GroupWorkload } from "./faults/group-workload.ts";
 import { LoadBooks, loadFaults } from "./faults/load-faults.ts";
 import { LockBooks, lockFaults } from "./faults/lock-faults.ts";
 import { MESSAGE_FAULTS } from "./faults/message-faults.ts";
 import { processFaults } from "./faults/process-faults.ts";
+import { programsFault } from "./faults/program-faults.ts";
+import { QueueWorkload } from "./faults/queue-workload.ts";
+import { RefusalWorkload } from "./faults/refusal-workload.ts";
+import { ScriptWorkload } from "./faults/script-workload.ts";
 import { Storm } from "./faults/storm.ts";
 import { StreamBooks, streamFaults } from "./faults/stream-faults.ts";
 import { TransactionBooks, transactionFaults } from "./faults/transaction-faults.ts";
@@ -30,6 +36,7 @@ import { Fleet } from "./fleet.ts";
 import { describeThrown, Judge } from "./judge.ts";
 import { becomesWhole, keepsLimits, servesEverywhere } from "./liveness.ts";
 import type { FleetLife, Machine } from "./machine.ts";
+import { memberProgram } from "./program.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { RunReport } from "./run-report.ts";
 import { drawSmallLimits, type LimitOptions, smallMemory } from "./small-limits.ts";
@@ -62,6 +69,10 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "locks",
   "waiting",
   "streams",
+  "queues",
+  "groups",
+  "scripts",
+  "impatient-calls",
   "feeds",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
@@ -94,6 +105,12 @@ class Run {
   readonly #feeds = new FeedBooks();
   readonly #waiting = new WaitingBooks();
   readonly #streams = new StreamBooks(() => this.#fleet.nowMs);
+  readonly #checked: readonly CheckedWorkload[] = [
+    new QueueWorkload(),
+    new GroupWorkload(() => this.#fleet.clock),
+    new ScriptWorkload(() => this.#fleet.lives.filter((life) => !this.#fleet.isStray(life))),
+    new RefusalWorkload(),
+  ];
   /** null: nodes hold whatever comes. */
   readonly #limits: LimitOptions | null;
   /** null: processes can take whatever their limits allow. */
@@ -287,6 +304,11 @@ class Run {
         books: this.#streams,
         promise: "an entry is given to one consumer, and none is lost",
       },
+      ...this.#checked.map((workload) => ({
+        kind: workload.options.kind,
+        books: { reckon: () => workload.check(memberProgram(life)) },
+        promise: workload.promise,
+      })),
     ] as const;
     const played = queues.filter(({ kind }) => this.#enabled.includes(kind));
     if (played.length > 0 && this.#judge.failure === null) await this.#during(QUEUES_SETTLE_MS);
@@ -335,6 +357,7 @@ class Run {
       ...lockFaults(this.#locks),
       ...waitingFaults(this.#waiting),
       ...streamFaults(this.#streams),
+      ...this.#checked.map((workload) => programsFault(workload, workload.options)),
       ...feedFaults(this.#feeds),
     ];
     return all.filter(({ kind }) => this.#enabled.includes(kind));
@@ -391,6 +414,7 @@ class Run {
     this.#locks.evicted(eviction.key);
     this.#waiting.evicted(eviction.key);
     this.#streams.evicted(eviction.key);
+    for (const workload of this.#checked) workload.evicted(eviction.key);
     this.#feeds.evicted(eviction.key);
     this.#workload.evicted(eviction);
   }

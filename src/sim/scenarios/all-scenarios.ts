@@ -3,6 +3,7 @@
  */
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clonedDisk } from "./cloned-disk.ts";
+import { downtime } from "./downtime.ts";
 import { emptySeed } from "./empty-seed.ts";
 import { failingEntry } from "./failing-entry.ts";
 import { freshFleet } from "./fresh-fleet.ts";
@@ -51,6 +52,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   pausedProcess,
   slowDisk,
   wrongClocks,
+  downtime,
   rebalancing,
   bulkReaders,
   bulkWriters,

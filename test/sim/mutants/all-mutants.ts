@@ -5,7 +5,9 @@ import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
 import { COLLECTION_MUTANTS } from "./collection-mutants.ts";
 import { DATA_MUTANTS } from "./data-mutants.ts";
+import { EXPIRY_MUTANTS } from "./expiry-mutants.ts";
 import { FOUND_BUGS } from "./found-bugs.ts";
+import { GUARANTEE_MUTANTS } from "./guarantee-mutants.ts";
 import { HOST_MUTANTS } from "./host-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
@@ -19,6 +21,8 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...CACHE_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...COLLECTION_MUTANTS,
+  ...GUARANTEE_MUTANTS,
+  ...EXPIRY_MUTANTS,
   ...NODE_MUTANTS,
   ...DATA_MUTANTS,
   ...FOUND_BUGS,

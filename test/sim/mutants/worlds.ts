@@ -105,6 +105,52 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["waiting", "streams", "partition", "isolation", "crash", "pause", "heavy-tail"],
     },
   },
+  /** Programs take from typed lists, and abort or time out, while machines fail. */
+  "typed-queues": {
+    patience: 2,
+    options: {
+      ...SMALL,
+      shards: 2,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["queues", "isolation", "stream-stall", "heavy-tail"],
+    },
+  },
+  /** Programs consume streams as a group, restart and stall. */
+  groups: {
+    patience: 2,
+    options: {
+      ...SMALL,
+      shards: 2,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["groups", "isolation", "heavy-tail"],
+    },
+  },
+  /** Scripts with undeclared keys run beside transactions over all shards. */
+  scripts: {
+    patience: 2,
+    options: {
+      ...SMALL,
+      shards: 4,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["scripts", "partition", "isolation", "crash", "pause", "heavy-tail"],
+    },
+  },
+  /** Programs make every kind of call while some shards have no leader. */
+  "impatient-calls": {
+    patience: 2,
+    options: {
+      ...SMALL,
+      shards: 8,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["impatient-calls", "partition", "isolation", "crash", "pause", "heavy-tail"],
+    },
+  },
+  /** TTLs run while leaders, majorities and whole fleets are down. */
+  downtime: { patience: 1, scenario: "downtime", options: {} },
   /** Replicas of Redis follow while answers are late or lost, and leaders change. */
   feeds: {
     patience: 3,

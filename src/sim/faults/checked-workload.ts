@@ -1,0 +1,44 @@
+/** A workload on the data API that records what its callers were told and checks that at the end of a run. */
+import type { AbortSignalLike } from "../../base/abort-signal.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { Random } from "../../base/random.ts";
+import type { CallOptions } from "../../node/call-options.ts";
+import type { Program } from "../program.ts";
+import { drawDurationMs } from "./fault.ts";
+import type { ProgramOptions, ProgramWorkload } from "./program-faults.ts";
+
+export interface CheckedWorkload extends ProgramWorkload {
+  readonly options: ProgramOptions;
+  /** What must hold, for the failure report. */
+  readonly promise: string;
+  /** A leader has chosen `key` for eviction. */
+  evicted(key: string): void;
+  /** Reads back through `program` once the fleet has healed. Returns the first violation, or null. */
+  check(program: Program): Promise<string | null>;
+}
+
+/** The result of `call`, or the `CremaError` that it rejects with. */
+export async function outcomeOf<Result>(call: Promise<Result>): Promise<Result | CremaError> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof CremaError) return error;
+    throw error;
+  }
+}
+
+/** A signal that aborts after `delayMs` on the clock of `program`. */
+export function abortAfter({ process }: Program, delayMs: number): AbortSignalLike {
+  const controller = new AbortController();
+  process.setTimer(delayMs, () => controller.abort());
+  return controller.signal;
+}
+
+/** Draws a deadline and, half of the time, an abort. Both are often shorter than a round trip. */
+export function drawImpatience(random: Random): (program: Program) => CallOptions {
+  const timeoutMs = 1 + Math.floor(drawDurationMs(random, 600, 4_000));
+  const abortMs =
+    random.nextBelow(2) === 0 ? drawDurationMs(random, random.nextBelow(2) === 0 ? 5 : 200, 2_000) : null;
+  return (program) =>
+    abortMs === null ? { timeoutMs } : { timeoutMs, signal: abortAfter(program, abortMs) };
+}

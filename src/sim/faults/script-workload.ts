@@ -1,0 +1,131 @@
+/**
+ * Scripts that move an amount from a declared key to an undeclared one, alone and inside transactions over several shards, while other
+ * transactions and reads claim the same shards. Checks that no script is half applied, that a transaction without conditions never resolves null,
+ * and that a snapshot for a backup holds each transaction that was acknowledged before it.
+ */
+import { CremaError } from "../../base/errors.ts";
+import type { Random } from "../../base/random.ts";
+import { sha1 } from "../../base/sha1.ts";
+import type { RunScriptCommand } from "../../cache/commands/run-script.ts";
+import type { TransactionStep } from "../../node/door.ts";
+import { promisedReply } from "../../node/promised-reply.ts";
+import { atReadBarrier } from "../../node/read-barrier.ts";
+import type { FleetLife } from "../machine.ts";
+import type { Program } from "../program.ts";
+import { ENTRY } from "../virtual-process.ts";
+import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
+import type { ProgramStep } from "./program-faults.ts";
+
+const MOVE = "redis.call('DECR', KEYS[1]) return redis.call('INCR', ARGV[1])";
+const TAGS = ["{north}", "{east}", "{south}", "{west}"];
+const COUNTERS = ["tally-1", "tally-2", "tally-3", "tally-4", "tally-5"];
+const TIMEOUT_MS = 3_000;
+
+export class ScriptWorkload implements CheckedWorkload {
+  readonly options = {
+    kind: "scripts",
+    does: "run scripts and transactions",
+    tasksMax: 8,
+    stepsMax: 40,
+    thinkMs: 5,
+  } as const;
+  readonly promise = "scripts and transactions are applied whole, also in a backup";
+  readonly #lives: () => readonly FleetLife[];
+  readonly #evicted = new Set<string>();
+  #violation: string | null = null;
+
+  /** `lives`: the members that may be asked for a backup. */
+  constructor(lives: () => readonly FleetLife[]) {
+    this.#lives = lives;
+  }
+
+  evicted(key: string): void {
+    this.#evicted.add(key);
+  }
+
+  draw(random: Random): ProgramStep {
+    const [tag = "", otherTag = ""] = random.shuffle([...TAGS]);
+    const choice = random.nextBelow(10);
+    if (choice < 3) return (program) => runScript(program, tag);
+    if (choice < 4) return (program) => runScriptsTogether(program, [tag, otherTag]);
+    if (choice < 6) return async ({ cache }) => void (await outcomeOf(cache.consistentGet(`${tag}to`)));
+    if (choice < 7) return async (program) => void (await outcomeOf(this.#audit(program)));
+    const counters = random.shuffle([...COUNTERS]).slice(0, 3);
+    return (program) => this.#count(program, counters);
+  }
+
+  async check(program: Program): Promise<string | null> {
+    await this.#audit(program);
+    return this.#violation;
+  }
+
+  async #audit({ cache }: Program): Promise<void> {
+    const keys = TAGS.flatMap((tag) => [`${tag}from`, `${tag}to`]);
+    const values = await cache.transaction(keys.map((key) => ({ type: "get", key }) as const));
+    if (values === null) {
+      this.#violation ??= "a read-only transaction without conditions resolved null";
+      return;
+    }
+    for (const [at, tag] of TAGS.entries()) {
+      const [from, to] = [Number(values[2 * at]), Number(values[2 * at + 1])];
+      if (from + to !== 0 && !this.#evicted.has(`${tag}from`) && !this.#evicted.has(`${tag}to`))
+        this.#violation ??= `scripts took ${-from} from ${tag}from, and ${to} arrived`;
+    }
+  }
+
+  async #count({ cache }: Program, keys: readonly string[]): Promise<void> {
+    const sums = await outcomeOf(cache.transaction(keys.map((key) => ({ type: "increment", key }) as const)));
+    if (sums === null) this.#violation ??= "a transaction without conditions resolved null";
+    else if (!(sums instanceof CremaError))
+      for (const [at, key] of keys.entries()) this.#checkBackup(key, Number(sums[at]));
+  }
+
+  /** Passes the barrier that backups and feeds begin with, on each member that believes it leads the shard of `key`. */
+  #checkBackup(key: string, acknowledged: number): void {
+    for (const { node, process } of this.#lives()) {
+      if (!node.control.isListed) continue;
+      const shard = node.router.shardOf(key);
+      if (node.shards.group(shard)?.isLeader !== true) continue;
+      process.enter(ENTRY.client, acknowledged, async () => {
+        const held = await outcomeOf(
+          atReadBarrier(node.shards, node.clock, shard, (_, cache) =>
+            Number(cache.query({ type: "get", key }, null)),
+          ),
+        );
+        if (typeof held === "number" && held < acknowledged && !this.#evicted.has(key))
+          this.#violation ??= `${key} was acknowledged as ${acknowledged}, and a later backup has ${held}`;
+      });
+    }
+  }
+}
+
+async function runScript(program: Program, tag: string): Promise<void> {
+  const { shard, command } = moveStep(program, tag);
+  await outcomeOf(promisedReply((sink) => program.source.router.write(shard, command, TIMEOUT_MS, sink)));
+}
+
+/** As MULTI does. */
+async function runScriptsTogether(program: Program, tags: readonly string[]): Promise<void> {
+  const steps = tags.map((tag) => moveStep(program, tag));
+  await outcomeOf(program.source.cache.transactionWith([], steps, { timeoutMs: TIMEOUT_MS }));
+}
+
+function moveStep(
+  { source: { router }, process }: Program,
+  tag: string,
+): TransactionStep & { readonly command: RunScriptCommand } {
+  const shard = router.shardOf(tag);
+  const order = {
+    name: sha1(MOVE),
+    keys: [`${tag}from`],
+    args: [`${tag}to`],
+    database: 0,
+    isReadOnly: false,
+    seed: 1,
+    atMs: Math.floor(process.wallMs()),
+    shard,
+    shardCount: router.shardCount,
+    rights: "",
+  };
+  return { shard, command: { type: "run-script", source: MOVE, order }, query: null };
+}

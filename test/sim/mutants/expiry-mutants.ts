@@ -1,0 +1,61 @@
+/** Bugs that let a time to live fall behind real time, or run ahead of it. */
+import type { Mutant } from "./mutant.ts";
+
+export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
+  {
+    name: "downtime-does-not-count",
+    room: "node",
+    what: "A new leader goes on from the last stamp, however long the fleet was down.",
+    edits: [
+      {
+        file: "src/node/clocks/shard-clocks.ts",
+        find: "    lead.group.machineClock.step(byMs);\n",
+        replace: "",
+      },
+    ],
+    world: "downtime",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "fastest-wall-clock-wins",
+    room: "node",
+    what: "One wall clock that has jumped forward decides how long the fleet was down.",
+    edits: [
+      {
+        file: "src/node/clocks/elapsed-time.ts",
+        find: "const machineMs = lowerMedian(plausible);",
+        replace: "const machineMs = Math.max(...plausible);",
+      },
+    ],
+    world: "downtime",
+    caughtBy: ["scenario", "expiry-never-early"],
+  },
+  {
+    name: "local-reads-ignore-the-clock",
+    room: "cache",
+    what: "A replica without a leader serves keys for ever, because no entry says that they have expired.",
+    edits: [
+      {
+        file: "src/cache/shard-state.ts",
+        find: "if (timeMs > committedMs) this.machineTimeMs = timeMs;",
+        replace: "if (timeMs < 0) this.machineTimeMs = timeMs;",
+      },
+    ],
+    world: "downtime",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "restarted-replica-trusts-its-clock",
+    room: "node",
+    what: "After a restart a replica serves keys that expired during the downtime, until a leader has stepped the clock.",
+    edits: [
+      {
+        file: "src/node/clocks/shard-clocks.ts",
+        find: "mark.node === nodeId && mark.boot !== boot",
+        replace: "mark.node === nodeId && mark.boot === boot",
+      },
+    ],
+    world: "downtime",
+    caughtBy: ["scenario"],
+  },
+] satisfies readonly Mutant[]);

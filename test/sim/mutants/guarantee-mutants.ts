@@ -1,0 +1,117 @@
+/** Bugs that lose or half apply what a script, a queue, a backup or a failed call has promised. */
+import type { Mutant } from "./mutant.ts";
+
+export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
+  {
+    name: "script-stops-at-a-claim",
+    room: "scripts",
+    what: "A script fails halfway because a command that waits behind it names one of its undeclared keys.",
+    edits: [
+      {
+        file: "src/scripts/script-run.ts",
+        find: "    if (shard.entryMeter.limits !== null) return null;\n",
+        replace: "",
+      },
+    ],
+    world: "scripts",
+    caughtBy: ["scripts"],
+  },
+  {
+    name: "backup-ignores-prepared-parts",
+    room: "node",
+    what: "A backup begins before its shard has applied its part of an acknowledged transaction.",
+    edits: [
+      {
+        file: "src/node/read-barrier.ts",
+        find: "awaited ??= new Set(prepared);",
+        replace: "awaited ??= new Set();",
+      },
+    ],
+    world: "scripts",
+    caughtBy: ["scripts"],
+  },
+  {
+    name: "late-element-is-dropped",
+    room: "node",
+    what: "An element that arrives after its caller has aborted is not put back.",
+    edits: [
+      {
+        file: "src/node/waits/shard-waits.ts",
+        find: "if (undo !== null) this.#putBacks",
+        replace: "if (undo?.length === 0) this.#putBacks",
+      },
+    ],
+    world: "typed-queues",
+    caughtBy: ["queues"],
+  },
+  {
+    name: "overdue-take-is-forgotten",
+    room: "node",
+    what: "A take is given up at its deadline although the shard may have applied it.",
+    edits: [
+      {
+        file: "src/node/shard-lane.ts",
+        find: "request.isPersistent && request.uncertain > 0",
+        replace: "request.isPersistent && request.uncertain < 0",
+      },
+    ],
+    world: "typed-queues",
+    caughtBy: ["queues"],
+  },
+  {
+    name: "dropped-group-read-repeats",
+    room: "node",
+    what: "A blocking XREADGROUP that the shard has dropped with its answer is silently sent again.",
+    edits: [
+      {
+        file: "src/node/waits/shard-waits.ts",
+        find: "client.mayBeDropped = true;",
+        replace: "client.mayBeDropped = false;",
+      },
+    ],
+    world: "groups",
+    caughtBy: ["groups"],
+  },
+  {
+    name: "group-yields-deleted-entries",
+    room: "data",
+    what: "A pending entry that was deleted is yielded without its fields.",
+    edits: [
+      {
+        file: "src/data/collections/stream-group.ts",
+        find: "listOf(reply)[1] === null",
+        replace: "listOf(reply)[1] === undefined",
+      },
+    ],
+    world: "groups",
+    caughtBy: ["groups"],
+  },
+  {
+    name: "partial-writes-deny-changes",
+    room: "base",
+    what: "A call of several writes reports its first failure as unambiguous although other writes were applied.",
+    edits: [
+      {
+        file: "src/base/partial-writes.ts",
+        find: "throw isPartial ? afterWrites(failures[0]) : failures[0];",
+        replace: "throw isPartial && results.length < 0 ? afterWrites(failures[0]) : failures[0];",
+      },
+    ],
+    world: "impatient-calls",
+    caughtBy: ["impatient-calls"],
+  },
+  {
+    name: "abort-denies-a-take",
+    room: "node",
+    what: "An abort claims that nothing changed while the take is still in flight.",
+    edits: [
+      {
+        file: "src/node/collection-calls.ts",
+        find: "const ambiguous = !waiting.leave();",
+        replace: "const ambiguous = waiting.leave() && forMs < NO_WAIT;",
+      },
+    ],
+    world: "impatient-calls",
+    caughtBy: ["impatient-calls"],
+  },
+] satisfies readonly Mutant[]);

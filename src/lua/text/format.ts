@@ -19,6 +19,7 @@ export function formatNumber(value: number, directive: Directive): string {
       return padded(String.fromCharCode(Math.trunc(value) & 255), directive, false);
     case "d":
     case "i":
+      if (precision === null && Number.isSafeInteger(value)) return signed(String(value), directive, true);
       return signed(wholeDigits(wholeOf(value), precision), directive, precision === null);
     case "u":
     case "o":

@@ -68,7 +68,9 @@ export class KeyRules {
 
   /** As ACL LIST shows it. */
   toString(): string {
-    return this.allowsAll ? "~*" : this.#rules.map(textOf).join(" ");
+    // `%RW~*` is listed as `~*`, behind which no other pattern could be read back.
+    const coversAll = this.#rules.some(({ pattern, reads, writes }) => pattern === "*" && reads && writes);
+    return this.allowsAll || coversAll ? "~*" : this.#rules.map(textOf).join(" ");
   }
 }
 

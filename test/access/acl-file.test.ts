@@ -25,6 +25,11 @@ describe("parseAclFile", () => {
     },
   );
 
+  it("reads back a user with %RW~* and a further pattern", () => {
+    const { users } = parseAclFile("user ann on %RW~* ~b", RIGHTS);
+    expect(parseAclFile(formatAclFile(users), RIGHTS).errors).toEqual([]);
+  });
+
   it("reads what it has written", () => {
     const { users } = parseAclFile("user ann on >secret ~a* %R~b* &c +@all -get\nuser default on", RIGHTS);
     const again = parseAclFile(formatAclFile(users), RIGHTS);

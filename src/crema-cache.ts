@@ -12,7 +12,7 @@ import type { GetOrSetOptions } from "./data/computed-options.ts";
 import { ComputedValues, type Load } from "./data/computed-values.ts";
 import type { DataSource } from "./data/data-source.ts";
 import { Election, type ElectionOptions } from "./data/election.ts";
-import { Lock, type LockOptions } from "./data/lock.ts";
+import { Lock, type LockOptions, type TryLockOptions } from "./data/lock.ts";
 import { Namespace, type NamespaceOptions } from "./data/namespace.ts";
 import { NearCaches } from "./data/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./data/rate-limit.ts";
@@ -210,12 +210,32 @@ export abstract class CremaCache {
    * CREMA_ABORTED.
    */
   lock(name: string, options?: LockOptions): Promise<Lock> {
-    return Lock.acquire(this.#source(), name, options);
+    return Lock.acquire(this.#source(), name, "exclusive", options);
+  }
+
+  /** Takes the lock `name` without waiting. Resolves with null if others hold it or wait for it. */
+  tryLock(name: string, options?: TryLockOptions): Promise<Lock | null> {
+    return Lock.attempt(this.#source(), name, "exclusive", options);
+  }
+
+  /** Waits for shared use of the lock `name`. Readers exclude {@link lock}, which is the write lock, but not each other. All share one queue. */
+  readLock(name: string, options?: LockOptions): Promise<Lock> {
+    return Lock.acquire(this.#source(), name, "read", options);
+  }
+
+  /** Takes a {@link readLock} without waiting. Resolves with null if a writer holds the lock or waits for it. */
+  tryReadLock(name: string, options?: TryLockOptions): Promise<Lock | null> {
+    return Lock.attempt(this.#source(), name, "read", options);
   }
 
   /** Waits for one of `permits` that the semaphore `name` has, as for a {@link lock}. All who use it say the same number. */
   semaphore(name: string, permits: number, options?: LockOptions): Promise<Lock> {
-    return Lock.acquirePermit(this.#source(), name, permits, options);
+    return Lock.acquire(this.#source(), name, { permits }, options);
+  }
+
+  /** Takes a permit of a {@link semaphore} without waiting. Resolves with null if none is free. */
+  trySemaphore(name: string, permits: number, options?: TryLockOptions): Promise<Lock | null> {
+    return Lock.attempt(this.#source(), name, { permits }, options);
   }
 
   /** Makes this program a candidate for the leader `name`, until it resigns. The cluster has one at a time. */

@@ -26,7 +26,7 @@ export type { ValueSet } from "./data/collections/value-set.ts";
 export type { GetOrSetOptions } from "./data/computed-options.ts";
 export type { Load } from "./data/computed-values.ts";
 export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./data/election.ts";
-export type { Lock, LockOptions } from "./data/lock.ts";
+export type { Lock, LockOptions, TryLockOptions } from "./data/lock.ts";
 export type { Namespace, NamespaceOptions, TypedValue } from "./data/namespace.ts";
 export type { NearOptions, NearStats } from "./data/near-cache.ts";
 export type { RateLimit, RateLimitOptions, RateLimitResult } from "./data/rate-limit.ts";

@@ -29,6 +29,7 @@ export class RestoreRun {
   readonly #options: RestoreOptions;
   readonly #inFlight = new Set<Promise<void>>();
   #failure: Error | null = null;
+  #raisedRevision = -1;
   /** Of the backup; 1 before that is known. */
   shards = 1;
   shardsDone = 0;
@@ -41,6 +42,8 @@ export class RestoreRun {
   bytes = 0;
   /** Whether anything was sent, so that the cluster may hold it. */
   hasBegun = false;
+  /** False if the cluster cannot continue the versions and fencing tokens of the backup. */
+  continuesVersions = true;
 
   constructor(cluster: ClusterHttp, options: RestoreOptions) {
     this.#cluster = cluster;
@@ -59,7 +62,10 @@ export class RestoreRun {
       const { keys, unchecked } = this.#options;
       await readBackupFile(path, keys, unchecked, async ({ frame, bytes, header }) => {
         if (header !== null) this.shards = header.shardCount;
-        if (frame?.type === "begin") takenAtMs = frame.takenAtMs;
+        if (frame?.type === "begin") {
+          takenAtMs = frame.takenAtMs;
+          await this.#raiseCounters(frame.revision, takenAtMs);
+        }
         if (frame?.type === "shard-end") this.shardsDone++;
         if (frame?.type !== "block") return;
         if (frame.continues) await Promise.all(this.#inFlight);
@@ -69,6 +75,14 @@ export class RestoreRun {
       await Promise.all(this.#inFlight);
     }
     if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** Before the keys of a section, so that each gets a version above its former one. */
+  async #raiseCounters(revision: number, takenAtMs: number): Promise<void> {
+    if (!this.continuesVersions || revision <= this.#raisedRevision) return;
+    const raise = () => this.#cluster.raiseCounters(this.#options.clusterId, revision, takenAtMs);
+    this.continuesVersions = await retried(raise, mayPass);
+    this.#raisedRevision = revision;
   }
 
   /** Sends `block` once there is room for it. */

@@ -96,6 +96,10 @@ export const restoreCommand: OperatorCommand = {
     screen.print(
       `restored ${counted(written, "key")}${restText(run)}, ${paceText(run.keys, performance.now() - restoringAtMs)}`,
     );
+    if (!run.continuesVersions)
+      screen.print(
+        "this cluster is below version 3: versions of keys and fencing tokens may be lower than before",
+      );
     return 0;
   },
 };

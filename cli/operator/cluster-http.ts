@@ -305,6 +305,22 @@ export class ClusterHttp {
     return result;
   }
 
+  /** Lets versions and fencing tokens continue above those of a section of a backup. False: this cluster cannot. */
+  async raiseCounters(clusterId: string, revision: number, takenAtMs: number): Promise<boolean> {
+    const path = `/backup/counters?cluster=${clusterId}&revision=${revision}&takenAtMs=${Math.floor(takenAtMs)}`;
+    const answer = await this.#exchange({
+      method: "POST",
+      path,
+      body: "{}",
+      contentType: "application/json",
+      timeoutMs: BACKUP_TIMEOUT_MS,
+    });
+    // Releases before 0.3.0 lack the route.
+    if (answer.status === 404) return false;
+    const { raised }: { raised: boolean } = this.parse(accepted(answer).toString());
+    return raised;
+  }
+
   /** The reason in an answer of status `no`; null for a good one. */
   async #reason(path: string, no: number, timeoutMs: number): Promise<string | null> {
     const answer = await this.#exchange({ method: "GET", path, timeoutMs });

@@ -46,6 +46,10 @@ export const SCRIPT_STEPS_MAX = 20_000_000;
 export const SCRIPT_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
 /** Members that one command of a script may tell. Each that it looks for or changes counts as four. */
 export const SCRIPT_MEMBERS_MAX = 100_000;
+/** Permits of one semaphore. */
+export const LOCK_PERMITS_MAX = 1_000;
+/** Memory of the locks and their waiters in one shard. */
+export const LOCK_TABLE_BYTES_MAX = 16 * 1024 * 1024;
 /** Earlier lives of one node id that it names when it comes back; the oldest are forgotten first. */
 export const FORMER_BOOTS_MAX = 64;
 /** Members a cluster map can list, dead ones included. */

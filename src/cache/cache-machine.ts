@@ -24,6 +24,7 @@ import type { ExpiredFirst } from "./expired-first.ts";
 import type { ExpiryItem } from "./expiry-index.ts";
 import { type Growth, neverGrows } from "./growth.ts";
 import type { HeatMeter } from "./heat.ts";
+import type { LockTable } from "./locks/lock-table.ts";
 import { LongAnswer } from "./long-answer.ts";
 import type { EntryLimits } from "./metering/entry-meter.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
@@ -320,6 +321,10 @@ export class CacheMachine {
     return this.#shard.revision;
   }
 
+  get locks(): LockTable {
+    return this.#shard.locks;
+  }
+
   get entryCount(): number {
     return this.#shard.keyspace.size;
   }
@@ -438,7 +443,7 @@ export class CacheMachine {
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
     const reply =
-      shard.claimed.count === 0
+      shard.claimed.count === 0 || spec.ignoresClaims === true
         ? applyCommand(spec, shard, command, index)
         : this.#transactions.take(sent.session, sent.sequence, command, index);
     session.remember(sent.sequence, reply);

@@ -10,6 +10,7 @@ import type { CacheOptions } from "./cache-options.ts";
 import { ChangeHistory } from "./change-history.ts";
 import type { ClockMarks } from "./clock-marks.ts";
 import { Keyspace } from "./keyspace.ts";
+import { LockTable } from "./locks/lock-table.ts";
 import { Fault } from "./reply.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
 import type { Library } from "./scripts/script-runner.ts";
@@ -42,6 +43,7 @@ export class ChunkSink {
   readonly #sessions: SessionTable;
   readonly #underWay: TransactionRecord[] = [];
   readonly #waits: WaitRecord[] = [];
+  readonly #locks: LockTable;
   readonly #scripts = new ScriptStore();
   readonly #libraries: Library[] = [];
   #chunks = 0;
@@ -58,6 +60,7 @@ export class ChunkSink {
     this.#shard = shard;
     this.#transactions = transactions;
     this.#options = shard.options;
+    this.#locks = new LockTable(shard);
     this.#sessions = new SessionTable(shard.options.sessionsMax);
   }
 
@@ -78,6 +81,7 @@ export class ChunkSink {
     shard.keyspace = this.#keyspace;
     shard.sessions = this.#sessions;
     this.#transactions.restore(this.#underWay);
+    shard.locks = this.#locks;
     shard.scripts = this.#scripts;
     shard.libraries = new LibraryStore(this.#libraries);
     shard.machineTimeMs = header.machineTimeMs;
@@ -120,6 +124,10 @@ export class ChunkSink {
       case "wait":
         if (this.#keyspace.size > 0) throw damaged("who waits follows an entry");
         this.#waits.push(record);
+        return;
+      case "tokens":
+      case "lock":
+        this.#locks.restore(record);
         return;
       case "entry":
         this.#takeEntry(record);

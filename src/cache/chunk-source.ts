@@ -8,6 +8,7 @@
 import type { CacheEntry } from "./cache-entry.ts";
 import { type ClockMarks, NO_MOMENT } from "./clock-marks.ts";
 import { type Keyspace, NEVER_MS } from "./keyspace.ts";
+import { type LockTableRecord, TICKET_RECORD_BYTES } from "./locks/lock-records.ts";
 import { MinHeap } from "./min-heap.ts";
 import { type Reply, replyBytes } from "./reply.ts";
 import type { Library } from "./scripts/script-runner.ts";
@@ -47,6 +48,7 @@ export class ChunkSource implements PreImageKeeper {
   readonly #marks: ClockMarks | null;
   readonly #transactions: readonly TransactionRecord[];
   readonly #waits: readonly WaitRecord[];
+  readonly #locks: readonly LockTableRecord[];
   readonly #scripts: readonly (readonly [name: string, source: string])[];
   readonly #libraries: readonly Library[];
   readonly #isPlain: boolean;
@@ -81,6 +83,7 @@ export class ChunkSource implements PreImageKeeper {
     this.#transactions = transactions;
     this.#waits = shard.waits.records();
     this.#marks = shard.clockMarks;
+    this.#locks = shard.locks.records();
     this.#keyspace = shard.keyspace;
     this.#scripts = shard.scripts.entries();
     this.#libraries = shard.libraries.all();
@@ -157,6 +160,7 @@ export class ChunkSource implements PreImageKeeper {
     }
     for (const record of this.#transactions) if (this.#add(record)) yield;
     for (const record of this.#waits) if (this.#add(record)) yield;
+    for (const record of this.#locks) if (this.#add(record)) yield;
     let entries = 0;
     for (const [key, entry] of this.#keyspace.entries) {
       if (entry.createdRevision > this.#header.revision) break;
@@ -247,6 +251,7 @@ function recordBytes(record: SnapshotRecord): number {
   if (record.type === "more") return RECORD_BYTES + plainBytesOf(record.value);
   if (record.type === "reply") return RECORD_BYTES + replyBytes(record.reply);
   if (record.type === "wait") return RECORD_BYTES + replyBytes(record.args) + replyBytes(record.answer);
+  if (record.type === "lock") return record.name.length + record.tickets.length * TICKET_RECORD_BYTES;
   if (record.type === "claim") return RECORD_BYTES + payloadBytes(record.command);
   return RECORD_BYTES;
 }

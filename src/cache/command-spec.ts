@@ -31,6 +31,8 @@ export interface CommandDeclaration<Command extends { readonly type: string }> {
   readonly growth: (shard: ShardState, command: Command) => Growth;
   /** Whether it may make the shard grow at all. Left out: unless `growth` is `neverGrows`. */
   readonly mayGrow?: (command: Command) => boolean;
+  /** It changes no key, so it never waits behind a transaction. */
+  readonly ignoresClaims?: true;
   /**
    * For commands that change a part of a value and write all of it anew: the bytes of that value. A short command may be much work.
    */

@@ -3,12 +3,13 @@ import type { Command } from "./command.ts";
 import { CommandIndex } from "./command-index.ts";
 import type { CommandSpec, StagedCommandSpec } from "./command-spec.ts";
 import * as single from "./commands/all-commands.ts";
+import * as locks from "./locks/lock-commands.ts";
 import * as transactions from "./transactions/all-transaction-commands.ts";
 
 /** Each declaration accepts only its own commands, so look it up by the command. */
 export type AnyCommandSpec = CommandSpec<Command> | StagedCommandSpec<Command>;
 
-const specs: readonly unknown[] = [...Object.values(single), ...Object.values(transactions)];
+const specs: readonly unknown[] = [single, transactions, locks].flatMap((each) => Object.values(each));
 const index = new CommandIndex(specs as readonly AnyCommandSpec[]);
 
 export function commandSpec(command: Command): AnyCommandSpec {

@@ -9,6 +9,7 @@
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import type { CommandOf } from "./command-spec.ts";
 import type * as all from "./commands/all-commands.ts";
+import type * as locks from "./locks/lock-commands.ts";
 import type * as transactions from "./transactions/all-transaction-commands.ts";
 
 export { KEEP_TTL, NO_TTL } from "./time-to-live.ts";
@@ -16,6 +17,7 @@ export { isSingle } from "./transactions/step.ts";
 
 export type Command =
   | CommandOf<(typeof all)[keyof typeof all]>
+  | CommandOf<(typeof locks)[keyof typeof locks]>
   | CommandOf<(typeof transactions)[keyof typeof transactions]>;
 
 /** Empties one database of a shard, or all of them (null), in the quickest way that all members know. */

@@ -4,7 +4,7 @@
  * Commands change a shard only through these methods.
  */
 
-import { databaseOf, nameIn } from "../base/databases.ts";
+import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
 import { type CacheEntry, NO_EXPIRY_SLOT } from "./cache-entry.ts";
 import type { CacheOptions } from "./cache-options.ts";
 import { Chance } from "./chance.ts";
@@ -15,6 +15,7 @@ import { type ClockMarks, NO_MOMENT } from "./clock-marks.ts";
 import type { EffectNotes } from "./effects/effect-notes.ts";
 import type { HeatMeter } from "./heat.ts";
 import { Keyspace } from "./keyspace.ts";
+import { LockTable } from "./locks/lock-table.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
 import { NOTHING_REHEARSED, type RehearsedCalls } from "./rehearsed-calls.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
@@ -42,6 +43,7 @@ export class ShardState {
   /** Limits the work and growth of the entry that is being applied. */
   readonly entryMeter: EntryMeter = new EntryMeter(this);
   sessions: SessionTable;
+  locks: LockTable = new LockTable(this);
   scripts = new ScriptStore();
   libraries = new LibraryStore();
   /** Runs them. */
@@ -254,6 +256,17 @@ export class ShardState {
       if (this.keepers.length !== 0) this.#keep(key, entry);
       keyspace.remove(key, entry);
     }
+  }
+
+  /** Makes later revisions higher than `revision`. Connected watchers continue; earlier changes can no longer be replayed. */
+  raiseRevision(revision: number): void {
+    if (revision <= this.revision) return;
+    const { changeHistoryMax, changeHistoryBytesMax } = this.options;
+    this.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, revision);
+    // Followers of all changes wait to hear the newest revision. Watches of programs skip other databases.
+    const change = { type: "update", key: nameIn(DATABASES - 1, ""), value: null, event: UNTOLD } as const;
+    const raised = this.history.record(change.type, change.key, change.value, change.event);
+    this.onChange?.({ ...change, revision: raised });
   }
 
   /** To be called before a session is changed. */

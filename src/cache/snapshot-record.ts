@@ -1,10 +1,11 @@
 /**
  * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
- * header; clock marks; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; entries (ascending creation
+ * header; clock marks; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
  * revisions, which is the order of the map), a large collection followed by the rest of it; end.
  */
 import type { BootNonce, NodeId } from "../base/ids.ts";
 import type { ClockMarks } from "./clock-marks.ts";
+import type { LockTableRecord } from "./locks/lock-records.ts";
 import type { Reply } from "./reply.ts";
 import type { ClaimRecord, DecisionRecord } from "./transactions/transaction-records.ts";
 import type { Collection, StoredValue } from "./value-table.ts";
@@ -88,6 +89,7 @@ export type SnapshotRecord =
   | SnapshotReply
   | TransactionRecord
   | WaitRecord
+  | LockTableRecord
   | SnapshotScript
   | SnapshotLibrary
   | SnapshotEntry

@@ -54,6 +54,10 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hashReply(hash, answer);
     sums.add(hash);
   }
+  for (const record of shard.locks.records()) {
+    hash.text(JSON.stringify(record));
+    sums.add(hash);
+  }
   for (const [key, entry] of shard.keyspace.entries) {
     hash.text(key);
     kindOf(entry.value).digest(hash, entry.value);

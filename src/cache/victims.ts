@@ -13,6 +13,7 @@ import { NO_EXPIRY_SLOT } from "./cache-entry.ts";
 import type { EvictItem } from "./commands/evict.ts";
 import { cooled, type HeatMeter, usesOf } from "./heat.ts";
 import { KeyspaceWalk } from "./keyspace-walk.ts";
+import { isKeyLease } from "./locks/key-leases.ts";
 import { entryBytes } from "./memory-cost.ts";
 import type { ShardState } from "./shard-state.ts";
 
@@ -71,7 +72,7 @@ export class Victims {
     for (let step = 0; step < steps && items.length < keysMax && itemBytes < ITEM_BYTES_MAX; step++) {
       const hand = this.#idleHand;
       if (!hand.next() || hand.entry === undefined) break;
-      if (meter.idleMs(hand.entry.heat) < idleMs) continue;
+      if (meter.idleMs(hand.entry.heat) < idleMs || isKeyLease(hand.key, hand.entry)) continue;
       items.push({ key: hand.key, version: hand.entry.version });
       itemBytes += hand.key.length;
     }
@@ -106,7 +107,7 @@ export class Victims {
     let coldestUses = Number.POSITIVE_INFINITY;
     for (let step = 0; step < STEPS_PER_VICTIM_MAX && hand.next(); step++) {
       const { key, entry } = hand;
-      if (entry === undefined || chosen.has(key)) continue;
+      if (entry === undefined || chosen.has(key) || isKeyLease(key, entry)) continue;
       const uses = usesOf(entry.heat);
       if (uses === 0) return key;
       entry.heat = cooled(entry.heat);

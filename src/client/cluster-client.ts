@@ -157,6 +157,7 @@ export class ClusterClient {
   }
 
   async #close(): Promise<void> {
+    await this.router.locks.releaseAll();
     this.#follower.close();
     this.watches.finish();
     await this.router.finishPutBacks(FAREWELL_MS);

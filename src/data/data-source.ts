@@ -2,12 +2,15 @@
 import type { Clock } from "../host/ports.ts";
 import type { CacheApi } from "../node/cache-api.ts";
 import type { RequestDoor } from "../node/door.ts";
+import type { ProcessLocks } from "../node/locks/process-locks.ts";
 import type { Watches } from "../node/watches.ts";
 
 export interface DataSource {
   readonly cache: CacheApi;
   readonly clock: Clock;
-  readonly router: Pick<RequestDoor, "allows" | "randomU32" | "read" | "shardCount" | "shardOf" | "write">;
+  readonly router: Pick<RequestDoor, "allows" | "randomU32" | "read" | "shardCount" | "shardOf" | "write"> & {
+    readonly locks: ProcessLocks;
+  };
 }
 
 /** What keeping values near needs. */

@@ -7,7 +7,7 @@ import type { TransactionOptions } from "../node/call-options.ts";
 import type { DataSource } from "./data-source.ts";
 
 /** Clocks run at different speeds: a holder gives up by its own so much earlier than the shard does. */
-const CERTAIN_SHARE = 0.99;
+export const CERTAIN_SHARE = 0.99;
 
 export class Lease {
   readonly key: string;

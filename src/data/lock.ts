@@ -1,139 +1,122 @@
 /**
- * A lock that one program in the whole cluster holds at a time. It is renewed until it is released; when its holder dies, or is cut off for longer
- * than the lock lasts, others get it. Whoever was paused may believe in a lock that is lost, so what it protects should refuse tokens lower than one
- * that it has seen.
+ * A held lock, read lock or permit of a semaphore. It is renewed until it is released. If its holder dies or is cut off for longer than its
+ * time to live, it passes on. A holder that was paused can learn of that too late, so a protected resource should refuse lower tokens.
  */
 import type { AbortSignalLike } from "../base/abort-signal.ts";
-import { SINCE } from "../base/cluster-version.ts";
+import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import { checkOptions, type TransactionOptions } from "../node/call-options.ts";
-import { promisedReply } from "../node/promised-reply.ts";
+import { KEY_BYTES_MAX, LOCK_PERMITS_MAX } from "../base/limits.ts";
+import { lockName, semaphoreName } from "../cache/locks/key-leases.ts";
+import { SHARED } from "../cache/locks/lock-records.ts";
+import { checkedTtl } from "../node/cache-values.ts";
+import { checkOptions } from "../node/call-options.ts";
+import type { LockUse } from "../node/locks/process-locks.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
-import { type DataSource, sleep } from "./data-source.ts";
-import { Lease } from "./lease.ts";
+import type { DataSource } from "./data-source.ts";
+import { takeKeyLock } from "./key-lock.ts";
+import { LockTicket } from "./lock-ticket.ts";
+import { type Grant, type LockTerms, LockWait, takenError } from "./lock-wait.ts";
 import { Renewal } from "./renewal.ts";
-import { lineKeyOf, WaitingLine } from "./waiting-line.ts";
 
-export interface LockOptions {
+export interface TryLockOptions {
   /** How long the lock outlives its holder, in milliseconds. Default 30,000; at least 100. */
   readonly ttlMs?: number;
-  /** How long to wait while others hold it, in milliseconds. Default: for ever; 0: not at all. */
-  readonly timeoutMs?: number;
-  /** Gives up waiting. */
+  /** Ends the call. It has no effect on a lock that was granted. */
   readonly signal?: AbortSignalLike;
 }
 
-const LOCK_OPTIONS: Readonly<Record<keyof LockOptions, true>> = Object.freeze({
+export interface LockOptions extends TryLockOptions {
+  /** How long to wait while others hold it, in milliseconds. Default: for ever; 0: not at all. */
+  readonly timeoutMs?: number;
+}
+
+const TRY_OPTIONS: Readonly<Record<keyof TryLockOptions, true>> = Object.freeze({
   ttlMs: true,
-  timeoutMs: true,
   signal: true,
+});
+const LOCK_OPTIONS: Readonly<Record<keyof LockOptions, true>> = Object.freeze({
+  ...TRY_OPTIONS,
+  timeoutMs: true,
 });
 const TTL_MS = 30_000;
 const TTL_MS_MIN = 100;
-/** Who waits looks again after so long, and then less and less often: whose turn it is, and who stands further behind. */
-const LOOK_MS_MIN = 20;
-const LOOK_FIRST_MS_MAX = 100;
-const LOOK_MS_MAX = 500;
-const PERMITS_MAX = 1_000;
-const LOOK_TIMEOUT_MS = 5_000;
+
+/** An exclusive lock, a read lock, or one permit of a semaphore. */
+export type LockKind = "exclusive" | "read" | { readonly permits: number };
 
 export class Lock {
   readonly name: string;
   /** Rises with every holder of this lock. */
   readonly token: number;
   readonly #source: DataSource;
-  readonly #lease: Lease;
+  readonly #grant: Grant;
   readonly #renewal: Renewal;
+  readonly #use: LockUse = { end: (reason, releases) => this.#lose(reason, releases) };
   readonly #lost = new AbortController();
   #releasing: Promise<boolean> | null = null;
 
-  private constructor(source: DataSource, name: string, lease: Lease, ttlMs: number) {
+  private constructor(source: DataSource, name: string, grant: Grant, ttlMs: number) {
+    source.router.locks.add(this.#use);
     this.#source = source;
     this.name = name;
-    this.token = lease.token;
-    this.#lease = lease;
-    this.#renewal = new Renewal(source.clock, lease, ttlMs, () =>
-      this.#lost.abort(new CremaError("CREMA_ABORTED", `the lock '${name}' is lost`)),
-    );
+    this.token = grant.token;
+    this.#grant = grant;
+    this.#renewal = new Renewal(source.clock, grant, ttlMs, () => void this.#lose(undefined, true));
   }
 
-  /** Rejects with CREMA_TIMEOUT while others hold it, and CREMA_ABORTED. */
-  static acquire(source: DataSource, name: string, options?: LockOptions): Promise<Lock> {
-    return Lock.#acquire(source, name, `lock:${name}`, [`lock:${name}`], options);
-  }
-
-  /** One of `permits` that there are under this name. Likewise. */
-  static async acquirePermit(
+  /** Rejects with CREMA_TIMEOUT while others hold it, CREMA_ABORTED and CREMA_CLOSED. */
+  static async acquire(
     source: DataSource,
     name: string,
-    permits: number,
-    options?: LockOptions,
-  ): Promise<Lock> {
-    if (!Number.isSafeInteger(permits) || permits < 1 || permits > PERMITS_MAX)
-      throw new RangeError(`permits must be a whole number from 1 to ${PERMITS_MAX}, got ${permits}`);
-    const key = `semaphore:${name}`;
-    const keys = Array.from({ length: permits }, (_, at) => `{${key}}:${at}`);
-    return Lock.#acquire(source, name, key, keys, options);
-  }
-
-  /** Any of `keys`, which are on one shard with the line for `key`. */
-  static async #acquire(
-    source: DataSource,
-    name: string,
-    key: string,
-    keys: readonly string[],
+    kind: LockKind,
     options: LockOptions = {},
   ): Promise<Lock> {
     checkOptions(options, LOCK_OPTIONS);
-    const { ttlMs = TTL_MS, timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
-    if (!(ttlMs >= TTL_MS_MIN)) throw new RangeError(`ttlMs must be at least ${TTL_MS_MIN}, got ${ttlMs}`);
+    const lock = await Lock.#acquire(source, termsOf(name, kind), options);
+    if (lock === null) throw takenError(name);
+    return lock;
+  }
+
+  /** Resolves with null if others hold it or wait for it. */
+  static async attempt(
+    source: DataSource,
+    name: string,
+    kind: LockKind,
+    options: TryLockOptions = {},
+  ): Promise<Lock | null> {
+    checkOptions(options, TRY_OPTIONS);
+    return Lock.#acquire(source, termsOf(name, kind), { ...options, timeoutMs: 0 });
+  }
+
+  static #acquire(source: DataSource, terms: LockTerms, options: LockOptions): Promise<Lock | null> {
+    const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
+    const ttlMs = checkedLockTtl(options.ttlMs ?? TTL_MS);
     if (!(timeoutMs >= 0)) throw new RangeError(`timeoutMs must be >= 0, got ${timeoutMs}`);
-    if (signal?.aborted) throw gaveUp(name);
-    const { clock, router } = source;
-    const untilMs = clock.nowMs() + timeoutMs;
-    // Members of older releases know no lines: then whoever looks first is served.
-    const isOrdered = router.allows(SINCE.collections);
-    const nobodyWaits = isOrdered ? { ifVersions: { [lineKeyOf(key)]: 0 } } : {};
-    let free = keys.length === 1 ? keys : await freeOf(source, keys);
-    let lease = await takeOne(source, free, ttlMs, nobodyWaits);
-    if (lease !== null) return new Lock(source, name, lease, ttlMs);
-    if (timeoutMs === 0 && (await freeOf(source, keys)).length === 0) throw isBusy(name);
-    const line = isOrdered ? await WaitingLine.join(source, key) : null;
-    try {
-      for (let lookMs = LOOK_MS_MIN; ; lookMs *= 2) {
-        if (signal?.aborted) throw gaveUp(name);
-        const isFirst = (await line?.isFirst()) ?? true;
-        // Asking costs less than trying, which every replica writes down.
-        free = isFirst ? await freeOf(source, keys) : [];
-        lease = await takeOne(source, free, ttlMs);
-        if (lease !== null) return new Lock(source, name, lease, ttlMs);
-        const leftMs = untilMs - clock.nowMs();
-        if (leftMs <= 0) throw isBusy(name);
-        await sleep(clock, Math.min(leftMs, lookMs, isFirst ? LOOK_FIRST_MS_MAX : LOOK_MS_MAX));
-      }
-    } finally {
-      await line?.leave();
-    }
+    const wait = new LockWait(source, terms.name, timeoutMs, signal);
+    return wait.settle(
+      take(source, terms, ttlMs, wait),
+      (grant) => new Lock(source, terms.name, grant, ttlMs),
+    );
   }
 
   /** Whether nobody else can have it yet. */
   get isHeld(): boolean {
-    return (
-      !this.#lost.signal.aborted &&
-      this.#releasing === null &&
-      this.#source.clock.nowMs() < this.#lease.untilMs
-    );
+    return this.#releasing === null && this.#source.clock.nowMs() < this.#grant.untilMs;
   }
 
-  /** Aborts when the lock is lost before it is released: what it protects has to end. */
+  /** Aborts when the lock is lost or its node or client closes, before anybody else can have it. Not by {@link release}. */
   get signal(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** Lets others have it; whether it was held until now. Idempotent. */
+  /** Lets others have it. Resolves with whether it was held until now. Idempotent. */
   release(): Promise<boolean> {
+    if (this.#releasing !== null) return this.#releasing;
     this.#renewal.end();
-    this.#releasing ??= this.#lease.release();
+    this.#releasing = this.#grant.release();
+    // Closing waits for a release that is under way.
+    const forget = (): void => this.#source.router.locks.delete(this.#use);
+    this.#releasing.then(forget, forget);
     return this.#releasing;
   }
 
@@ -141,32 +124,69 @@ export class Lock {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }
+
+  async #lose(cause: CremaError | undefined, releases: boolean): Promise<void> {
+    let releasing = this.#releasing;
+    if (releasing === null) {
+      this.#renewal.end();
+      this.#releasing = Promise.resolve(false);
+      const message = `the lock '${this.name}' is lost${cause === undefined ? "" : `: ${cause.message}`}`;
+      this.#lost.abort(new CremaError("CREMA_ABORTED", message, { cause }));
+      // A late renewal may have extended the lease.
+      if (releases) releasing = this.#grant.release();
+    }
+    try {
+      await releasing;
+    } catch (error) {
+      // The lease expires instead.
+      if (!(error instanceof CremaError)) throw error;
+    }
+    this.#source.router.locks.delete(this.#use);
+  }
 }
 
-/** Those of `keys` that nobody holds. */
-async function freeOf({ router }: DataSource, keys: readonly string[]): Promise<readonly string[]> {
-  const binary = keys.map(binaryFromText);
-  const query = { type: "get-many", keys: binary } as const;
-  const found = (await promisedReply((sink) =>
-    router.read(router.shardOf(binary[0] ?? ""), query, "linearizable", LOOK_TIMEOUT_MS, sink),
-  )) as readonly unknown[];
-  return keys.filter((_, at) => found[at] === null);
+/** Throws `RangeError`. */
+export function checkedLockTtl(ttlMs: number): number {
+  if (!(ttlMs >= TTL_MS_MIN)) throw new RangeError(`ttlMs must be at least ${TTL_MS_MIN}, got ${ttlMs}`);
+  return checkedTtl(ttlMs);
 }
 
-async function takeOne(
+/** Throws `RangeError` and CREMA_KEY_INVALID. */
+export function termsOf(name: string, kind: LockKind): LockTerms {
+  const isSemaphore = typeof kind === "object";
+  const tableName = isSemaphore ? semaphoreName(name) : lockName(name);
+  if (binaryFromText(tableName).length > KEY_BYTES_MAX)
+    throw new CremaError(
+      "CREMA_KEY_INVALID",
+      `the name of a lock must fit into a key of ${KEY_BYTES_MAX} bytes`,
+    );
+  if (!isSemaphore)
+    return { name, tableName, permits: kind === "read" ? SHARED : 1, leaseKeys: () => [tableName] };
+  const { permits } = kind;
+  if (!Number.isSafeInteger(permits) || permits < 1 || permits > LOCK_PERMITS_MAX)
+    throw new RangeError(`permits must be a whole number from 1 to ${LOCK_PERMITS_MAX}, got ${permits}`);
+  return {
+    name,
+    tableName,
+    permits,
+    leaseKeys: () => Array.from({ length: permits }, (_, at) => tableName + at),
+  };
+}
+
+async function take(
   source: DataSource,
-  free: readonly string[],
+  terms: LockTerms,
   ttlMs: number,
-  options?: TransactionOptions,
-): Promise<Lease | null> {
-  const key = free[source.router.randomU32() % Math.max(1, free.length)];
-  return key === undefined ? null : Lease.take(source, key, ttlMs, options);
-}
-
-function gaveUp(name: string): CremaError {
-  return new CremaError("CREMA_ABORTED", `gave up waiting for the lock '${name}'`);
-}
-
-function isBusy(name: string): CremaError {
-  return new CremaError("CREMA_TIMEOUT", `the lock '${name}' is held by somebody else`, { retryable: true });
+  wait: LockWait,
+): Promise<Grant | null> {
+  if (!source.router.allows(SINCE.lockTable)) {
+    if (terms.permits === SHARED) {
+      const release = firstRelease(SINCE.lockTable);
+      const message = `read locks need a cluster whose members all run ${release}, see crema upgrade`;
+      throw new CremaError("CREMA_NOT_READY", message);
+    }
+    const lease = await takeKeyLock(source, terms, ttlMs, wait);
+    if (lease !== "upgraded") return lease;
+  }
+  return new LockTicket(source, terms, ttlMs).acquire(wait);
 }

@@ -1,48 +1,77 @@
-/** Keeps a lease for as long as its holder lives and wants it. */
+/** Renews a lease until its holder ends it, and reports its loss by a local timer: before anybody else can hold it, whatever the network does. */
 import { CremaError } from "../base/errors.ts";
 import type { Clock, Timer } from "../host/ports.ts";
-import type { Lease } from "./lease.ts";
 
-/** A lease is renewed so often within its time. */
+/** Renewals within one time to live. */
 const RENEWALS = 3;
+/** After a renewal has failed. */
+const RETRY_MS = 100;
+/** The loss is reported this much before the lease ends, because timers are late on a busy machine. */
+const NOTICE_SHARE = 0.1;
+const NOTICE_MS_MAX = 500;
+
+export interface Renewable {
+  /** Until when nobody else can hold it, on the monotonic clock. */
+  readonly untilMs: number;
+  /** Resolves false if it is lost. */
+  renew(): Promise<boolean>;
+}
 
 export class Renewal {
   readonly #clock: Clock;
-  readonly #lease: Lease;
-  readonly #everyMs: number;
+  readonly #lease: Renewable;
+  readonly #ttlMs: number;
   readonly #onLost: () => void;
-  #timer: Timer | null = null;
+  #next: Timer | null = null;
+  #deadline: Timer | null = null;
   #ended = false;
 
-  /** `onLost` is called at most once, when somebody else may have it. */
-  constructor(clock: Clock, lease: Lease, ttlMs: number, onLost: () => void) {
+  /** `onLost` is called at most once, and never synchronously. */
+  constructor(clock: Clock, lease: Renewable, ttlMs: number, onLost: () => void) {
     this.#clock = clock;
     this.#lease = lease;
-    this.#everyMs = ttlMs / RENEWALS;
+    this.#ttlMs = ttlMs;
     this.#onLost = onLost;
-    this.#renewLater();
+    this.#schedule();
   }
 
-  /** Nobody is told anything any more. Idempotent. */
+  /** Stops renewing, without calling `onLost`. Idempotent. */
   end(): void {
     this.#ended = true;
-    this.#timer?.cancel();
+    this.#next?.cancel();
+    this.#deadline?.cancel();
   }
 
-  #renewLater(): void {
-    this.#timer = this.#clock.setTimer(this.#everyMs, () => void this.#renew());
+  #schedule(): void {
+    const leftMs = this.#lease.untilMs - this.#clock.nowMs();
+    const noticeMs = Math.min(NOTICE_MS_MAX, this.#ttlMs * NOTICE_SHARE);
+    this.#deadline?.cancel();
+    this.#deadline = this.#clock.setTimer(leftMs - noticeMs, () => this.#lose());
+    this.#renewIn(leftMs - this.#ttlMs * (1 - 1 / RENEWALS));
+  }
+
+  #renewIn(delayMs: number): void {
+    this.#next = this.#clock.setTimer(delayMs, () => void this.#renew());
   }
 
   async #renew(): Promise<void> {
-    let isOurs = true;
+    let isHeld: boolean;
     try {
-      isOurs = await this.#lease.renew();
+      isHeld = await this.#lease.renew();
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
-      // It is tried again as long as nobody else can have it.
+      if (this.#ended) return;
+      if (error.code === "CREMA_CLOSED") this.#lose();
+      else this.#renewIn(Math.min(RETRY_MS, this.#ttlMs * NOTICE_SHARE));
+      return;
     }
     if (this.#ended) return;
-    if (isOurs && this.#clock.nowMs() < this.#lease.untilMs) this.#renewLater();
-    else this.#onLost();
+    if (isHeld) this.#schedule();
+    else this.#lose();
+  }
+
+  #lose(): void {
+    this.end();
+    this.#onLost();
   }
 }

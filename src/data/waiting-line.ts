@@ -1,6 +1,6 @@
 /**
- * Those who wait for a lock, in the order in which they came. Who waits has a ticket that expires when it is not renewed, so nobody waits for a
- * program that has died. The line says whose turn it is, and no more: that a lock has one holder is up to its lease.
+ * The queue of a key-based lock: a sorted set of ticket keys. A ticket expires unless it is renewed, so a dead waiter does not block the
+ * queue. The queue only decides whose turn it is; exclusion comes from the lease of the lock.
  */
 import { CremaError } from "../base/errors.ts";
 import type { TransactionStep } from "../node/door.ts";
@@ -10,38 +10,28 @@ import type { DataSource } from "./data-source.ts";
 import { Lease } from "./lease.ts";
 import { Renewal } from "./renewal.ts";
 
-/** The next one's turn comes so long after a program has died that waited in front. */
+/** How long a dead waiter blocks those behind it. */
 const TICKET_MS = 3_000;
-const TIMEOUT_MS = 5_000;
-
-/** The key of the line for `key`, on the same shard: its tag is that key. */
-export function lineKeyOf(key: string): string {
-  return `line:{${key}}`;
-}
 
 export class WaitingLine {
   readonly #source: DataSource;
   readonly #key: string;
-  readonly #ticket: Lease;
-  readonly #renewal: Renewal;
+  /** The score of this waiter, which it keeps when its ticket is replaced. */
+  #place = 0;
+  #ticket: Lease | null = null;
+  #renewal: Renewal | null = null;
+  #isLost = false;
 
-  private constructor(source: DataSource, key: string, ticket: Lease) {
+  private constructor(source: DataSource, key: string) {
     this.#source = source;
     this.#key = key;
-    this.#ticket = ticket;
-    // A ticket that is lost costs its place: others go ahead.
-    this.#renewal = new Renewal(source.clock, ticket, TICKET_MS, () => {});
   }
 
-  /** At the end of the line for `key`. */
+  /** Joins the end of the queue at `key`. */
   static async join(source: DataSource, key: string): Promise<WaitingLine> {
-    const name = [0, 1, 2].map(() => source.router.randomU32().toString(36)).join("-");
-    const ticket = await Lease.take(source, `${lineKeyOf(key)}:${name}`, TICKET_MS);
-    // Nobody else draws this name.
-    if (ticket === null) return WaitingLine.join(source, key);
-    const line = new WaitingLine(source, key, ticket);
+    const line = new WaitingLine(source, key);
     try {
-      await line.#change("ZADD", String(ticket.token), ticket.key);
+      await line.#enter();
       return line;
     } catch (error) {
       await line.leave();
@@ -49,38 +39,57 @@ export class WaitingLine {
     }
   }
 
-  /** Whether everybody has gone who came before. */
+  /** Whether all earlier waiters are gone. */
   async isFirst(): Promise<boolean> {
     const { cache, router } = this.#source;
-    const line = binaryFromText(lineKeyOf(this.#key));
+    const line = binaryFromText(this.#key);
+    const query = { type: "call", args: ["ZRANGE", line, "0", "0"] } as const;
     for (;;) {
-      const query = { type: "call", args: ["ZRANGE", line, "0", "0"] } as const;
       const found = (await promisedReply((sink) =>
-        router.read(router.shardOf(line), query, "linearizable", TIMEOUT_MS, sink),
+        router.read(router.shardOf(line), query, "linearizable", cache.requestTimeoutMs, sink),
       )) as readonly string[];
       const [first] = found.map(textFromBinary);
-      // Somebody took this place for abandoned.
-      if (first === undefined) await this.#change("ZADD", String(this.#ticket.token), this.#ticket.key);
-      else if (first === this.#ticket.key) return true;
+      if (first !== undefined && first === this.#ticket?.key) return true;
+      // Other waiters remove a ticket that has expired, for example during a pause.
+      if (first === undefined || this.#isLost) await this.#enter();
       else if (await cache.contains(first)) return false;
       else await this.#change("ZREM", first);
     }
   }
 
-  /** Idempotent. Without a leader nobody can be told: then the ticket expires. */
+  /** Idempotent. If the shard cannot be reached, the ticket expires. */
   async leave(): Promise<void> {
-    this.#renewal.end();
+    const ticket = this.#ticket;
+    this.#ticket = null;
+    this.#renewal?.end();
+    if (ticket === null) return;
     try {
-      await this.#change("ZREM", this.#ticket.key);
-      await this.#ticket.release();
+      await this.#change("ZREM", ticket.key);
+      await ticket.release();
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
     }
   }
 
+  /** Takes a new ticket, at the place of the former one if there was one. */
+  async #enter(): Promise<void> {
+    const { clock, router } = this.#source;
+    await this.leave();
+    while (this.#ticket === null) {
+      const name = [0, 1, 2].map(() => router.randomU32().toString(36)).join("-");
+      this.#ticket = await Lease.take(this.#source, `${this.#key}:${name}`, TICKET_MS);
+    }
+    this.#place ||= this.#ticket.token;
+    this.#isLost = false;
+    this.#renewal = new Renewal(clock, this.#ticket, TICKET_MS, () => {
+      this.#isLost = true;
+    });
+    await this.#change("ZADD", String(this.#place), this.#ticket.key);
+  }
+
   async #change(...[name, ...rest]: readonly [string, ...string[]]): Promise<void> {
     const { cache, router } = this.#source;
-    const line = binaryFromText(lineKeyOf(this.#key));
+    const line = binaryFromText(this.#key);
     const args = [name, line, ...rest.map(binaryFromText)];
     const step: TransactionStep = {
       shard: router.shardOf(line),

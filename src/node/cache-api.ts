@@ -83,7 +83,8 @@ export class CacheApi {
   readonly writeListeners = new Set<(key: string | null) => void>();
   readonly collections: CollectionCalls;
   readonly #door: EmbeddedDoor;
-  readonly #defaultTimeoutMs: number;
+  /** Of a call that names none. */
+  readonly requestTimeoutMs: number;
   readonly #defaultTtlMs: number;
 
   constructor(
@@ -92,7 +93,7 @@ export class CacheApi {
   ) {
     this.#door = door;
     this.collections = new CollectionCalls(door, defaults.requestTimeoutMs);
-    this.#defaultTimeoutMs = defaults.requestTimeoutMs;
+    this.requestTimeoutMs = defaults.requestTimeoutMs;
     this.#defaultTtlMs = defaults.defaultTtlMs;
   }
 
@@ -416,6 +417,6 @@ export class CacheApi {
   #timeoutMs(options: CallOptions, known: object = CALL_OPTIONS): number {
     // A transaction must not ignore a condition or a time to live: both belong in its steps.
     checkOptions(options, known, known === TRANSACTION_OPTIONS ? known : SHARED_OPTIONS);
-    return options.timeoutMs ?? this.#defaultTimeoutMs;
+    return options.timeoutMs ?? this.requestTimeoutMs;
   }
 }

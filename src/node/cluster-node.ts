@@ -198,7 +198,7 @@ export class ClusterNode {
       },
     });
     this.scripts = new LuaScripts((key, shards, by) => ports.keyHash.shardOf(key, shards, by));
-    this.shards = new ShardService(this.groups, clock, this.turns);
+    this.shards = new ShardService(this.groups, clock, this.turns, this.version);
     this.shardClocks = new ShardClocks(this, this.#calls);
     const expiry = new ExpirySweep(this.groups, this.shards, this.#background);
     this.eventual = openEventual(this, ports.replica ?? new Replica(this.boot));

@@ -6,6 +6,7 @@ import { StopNotice } from "../cluster/stop-notice.ts";
 import type { Calls } from "../host/links/calls.ts";
 import { Departure, type LeaveManner, type LeavingMember } from "./departure.ts";
 import { lessPatient, type Patience } from "./patience.ts";
+import type { Router } from "./router.ts";
 import type { NodeStanding } from "./standing.ts";
 import { stopForAWhile } from "./stopping.ts";
 
@@ -14,7 +15,11 @@ const METHOD_ACCEPT_LOSS = "node.accept-loss";
 const ACCEPT_LOSS_TIMEOUT_MS = 2_000;
 
 export interface LeavingParts {
-  readonly node: LeavingMember & { readonly standing: NodeStanding; readonly farewellSpread: boolean };
+  readonly node: LeavingMember & {
+    readonly standing: NodeStanding;
+    readonly router: Pick<Router, "locks">;
+    readonly farewellSpread: boolean;
+  };
   readonly calls: Calls;
   /** It leaves for good: what it did for its own future ends. */
   readonly onLeave: () => void;
@@ -56,7 +61,12 @@ export class Leaving {
     if (this.#departure !== null || node.closed) return;
     const farewellSpread = () => node.farewellSpread;
     const patience = lessPatient(this.#patienceMost, manner.patience ?? "in-budget");
-    this.#departure = new Departure({ node, patience, closeDoors, farewellSpread });
+    this.#departure = new Departure({
+      node,
+      patience,
+      closeDoors: this.#withLocks(closeDoors),
+      farewellSpread,
+    });
     onLeave();
     node.events.emit({ type: "leaving" });
     await this.#departure.run();
@@ -88,6 +98,13 @@ export class Leaving {
     this.#stopping = true;
     node.events.emit({ type: "stopping" });
     node.standing.stops();
-    await stopForAWhile(node, this.#stopNotice, closeDoors);
+    await stopForAWhile(node, this.#stopNotice, this.#withLocks(closeDoors));
+  }
+
+  /** The locks of an embedding program are released while requests can still be forwarded. */
+  #withLocks(closeDoors: () => Promise<void>): () => Promise<void> {
+    return async () => {
+      await Promise.all([this.#parts.node.router.locks.releaseAll(), closeDoors()]);
+    };
   }
 }

@@ -10,6 +10,7 @@ import type { Capacity } from "./capacity/capacity.ts";
 import type { ShardClocks } from "./clocks/shard-clocks.ts";
 import type { ExpirySweep } from "./expiry-sweep.ts";
 import type { KnownLeaders } from "./known-leaders.ts";
+import { LockSweep } from "./locks/lock-sweep.ts";
 import type { ServingMember } from "./member-trouble.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import { notReadyReason, ReadinessWatch } from "./readiness.ts";
@@ -40,6 +41,7 @@ export class NodeSweep {
   readonly #readiness: ReadinessWatch;
   readonly #left: LeftTransactions;
   readonly #waits: WaitSweep;
+  readonly #locks: LockSweep;
   #timer: Timer | null = null;
 
   constructor(node: SweepingNode, expiry: ExpirySweep, known: KnownLeaders) {
@@ -51,6 +53,7 @@ export class NodeSweep {
       return member !== undefined && !isLiving(member);
     });
     this.#waits = new WaitSweep(node.groups, node.shards);
+    this.#locks = new LockSweep(node.groups, node.shards);
     this.#readiness = new ReadinessWatch(node);
     this.outages = new OutageWatch(node);
   }
@@ -85,6 +88,7 @@ export class NodeSweep {
     capacity.sweep();
     this.#left.look();
     this.#waits.look();
+    this.#locks.look();
     moves.look();
     this.checkReadiness();
     this.outages.look();

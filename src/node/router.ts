@@ -22,6 +22,7 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "./door.ts";
+import { ProcessLocks } from "./locks/process-locks.ts";
 import {
   barredError,
   type CommandNumber,
@@ -76,6 +77,8 @@ export class Router implements EmbeddedDoor {
   readonly #knownEntries: KnownEntries = new Map();
   /** For transactions, which finish what they have begun. */
   readonly writes: ShardWrites;
+  /** The locks that this process holds or waits for. */
+  readonly locks: ProcessLocks;
   readonly #done: DoneTransactions;
   readonly #promised: PromisedParts;
   /** Requests in all lanes. */
@@ -110,6 +113,7 @@ export class Router implements EmbeddedDoor {
       done: (transaction) => this.#done.add(transaction),
       carryOut: (transaction, parts) => this.#promised.carryOut(transaction, parts),
     };
+    this.locks = new ProcessLocks(node, this.writes, clock);
     this.#done = new DoneTransactions(this.writes, clock);
     this.#promised = new PromisedParts(this.writes, clock);
     this.#laneSurroundings = {
@@ -291,13 +295,16 @@ export class Router implements EmbeddedDoor {
 
   /** Something changed that may let requests to `group` go on. */
   routeChanged(group: GroupId): void {
-    if (group !== SYSTEM_GROUP) this.#lanes.get(shardOfGroup(group))?.routeChanged();
+    if (group === SYSTEM_GROUP) return;
+    this.#lanes.get(shardOfGroup(group))?.routeChanged();
+    this.locks.routeChanged(shardOfGroup(group));
   }
 
   /** Answers nobody from now on, those who wait included, and tells them `reason`; null: answers again. */
   bar(reason: string | null): void {
     this.#barred = reason;
     if (reason === null) return;
+    this.locks.giveUpAll(barredError(reason, null));
     for (const waits of this.#waits.values()) waits.close(barredError(reason, null));
     for (const lane of this.#lanes.values()) lane.close((request) => barredError(reason, request));
   }
@@ -307,6 +314,7 @@ export class Router implements EmbeddedDoor {
     if (this.#closed) return;
     this.#closed = true;
     this.#sweepTimer?.cancel();
+    this.locks.close();
     this.#done.close();
     this.#promised.close();
     for (const waits of this.#waits.values())

@@ -53,6 +53,8 @@ export class ShardMachine implements StateMachine<Reply> {
   onLeading: (() => void) | null = null;
   /** Of nodes whose clients wait here. */
   readonly questions = new HeldQuestions();
+  /** Of processes that wait for locks here. */
+  readonly lockQuestions = new HeldQuestions();
   /** Commands applied here since the start. */
   commandsApplied = 0;
   /** null unless the machine has halted and kept its state. */
@@ -113,6 +115,7 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#held.release(this);
     if (this.onHolding !== null) this.onHolding();
     if (this.questions.size !== 0) this.questions.look(this.cache);
+    if (this.lockQuestions.size !== 0) this.lockQuestions.look(this.cache);
     if (this.#turns?.isNotable === true) this.#turns.rename(namesOf(batch.commands));
     return replies;
   }

@@ -3,6 +3,7 @@
  * and sees to it that an expired key is gone by a committed entry before anybody is told that it is absent.
  */
 
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import { groupOfShard, logIndex } from "../base/ids.ts";
@@ -10,6 +11,8 @@ import { type CacheMachine, ExpiredFirst } from "../cache/cache-machine.ts";
 import type { Command } from "../cache/command.ts";
 import type { EvictCommand } from "../cache/commands/evict.ts";
 import type { ExpiryItem } from "../cache/expiry-index.ts";
+import type { SweepLocksCommand } from "../cache/locks/lock-commands.ts";
+import type { LockNewsQuery } from "../cache/queries/lock-news.ts";
 import type { WaitNewsQuery } from "../cache/queries/wait-news.ts";
 import type { Query } from "../cache/query.ts";
 import type { Reply } from "../cache/reply.ts";
@@ -18,6 +21,7 @@ import type { Clock } from "../host/ports.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink } from "../host/state-machine.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../host/turn-watch.ts";
+import { FORCED_TERM_STEP } from "../raft/forced.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { decodeSessionCommand, encodeSessionCommand, mayTakeLong } from "../wire/command-codec.ts";
@@ -43,6 +47,8 @@ export type Replicas = Pick<
 
 export class ShardService {
   readonly #groups: MultiRaft;
+  readonly #clock: Clock;
+  readonly #version: VersionGate | null;
   readonly #turns: TurnNotes;
   readonly #writer = new ByteWriter(4_096);
   readonly #longAnswers: LongAnswers;
@@ -55,7 +61,14 @@ export class ShardService {
   /** Hears of every query that a replica here answered by itself. */
   onLocalRead: ((shard: ShardId, query: Query) => void) | null = null;
 
-  constructor(groups: MultiRaft, clock: Clock, turns: TurnNotes = NO_TURN_NOTES) {
+  constructor(
+    groups: MultiRaft,
+    clock: Clock,
+    turns: TurnNotes = NO_TURN_NOTES,
+    version: VersionGate | null = null,
+  ) {
+    this.#clock = clock;
+    this.#version = version;
     this.#groups = groups;
     this.#turns = turns;
     this.#longAnswers = new LongAnswers(clock, turns);
@@ -87,11 +100,14 @@ export class ShardService {
       sink.dropped("disk-full");
       return;
     }
+    if (group.raft.term >= FORCED_TERM_STEP && this.#version?.allows(SINCE.lockTable) === true)
+      this.#beginTokenEra(group);
     const asks = this.gate !== null && group.isLeader && machine instanceof ShardMachine;
     const admitted = asks ? this.gate?.admit(shard, machine, command, sink) : sink;
     if (admitted == null) sink.dropped("capacity");
     else if (machine instanceof ShardMachine && mayTakeLong(command)) {
       const decoded = commandIn(command);
+      if (decoded.type === "acquire-lock") this.#beginTokenEra(group);
       const amplified = machine.cache.amplifiedBytesOf(decoded);
       const expected = amplified > 0 ? this.gate?.expect(shard, amplified, admitted) : admitted;
       group.submit(command, expected ?? admitted, machine.cache.entryShareOf(decoded));
@@ -110,7 +126,7 @@ export class ShardService {
       sink.dropped(refusalBy(group));
       return;
     }
-    if (query.type === "wait-news") {
+    if (query.type === "wait-news" || query.type === "lock-news") {
       hold(group, query, sink);
       return;
     }
@@ -233,6 +249,22 @@ export class ShardService {
       this.#submit(group, { type: "drop-waits", ...missed }, { answered: () => {}, dropped: () => {} });
   }
 
+  sweepLocks(group: RaftGroup<Reply>, command: SweepLocksCommand, sink: OutcomeSink<Reply>): void {
+    this.#beginTokenEra(group);
+    this.#submit(group, command, sink);
+  }
+
+  /**
+   * Before the first token of a shard, and the first after a forced recovery, proposes a new era ahead of the command that may draw it.
+   * If the proposal is refused or lost, so is the command behind it.
+   */
+  #beginTokenEra(group: RaftGroup<Reply>): void {
+    const era = Math.floor(group.raft.term / FORCED_TERM_STEP) + 1;
+    if (!(group.machine instanceof ShardMachine) || group.machine.cache.locks.tokens.era >= era) return;
+    const wallMs = Math.max(0, Math.floor(this.#clock.wallMs()));
+    this.#submit(group, { type: "begin-token-era", era, wallMs }, { answered: () => {}, dropped: () => {} });
+  }
+
   /** Proposes the removal of keys that were chosen, on a shard led here. */
   evict(shard: ShardId, command: EvictCommand, sink: OutcomeSink<Reply>): void {
     const group = this.group(shard);
@@ -249,11 +281,12 @@ export class ShardService {
 }
 
 /** Has the leader answer when there is news. It needs no majority: news is a hint, and what follows from it goes through the log. */
-function hold(group: RaftGroup<Reply>, query: WaitNewsQuery, sink: AttemptSink): void {
+function hold(group: RaftGroup<Reply>, query: WaitNewsQuery | LockNewsQuery, sink: AttemptSink): void {
   const { machine } = group;
-  if (group.isReadyLeader && machine instanceof ShardMachine)
-    machine.questions.ask(machine.cache, query, group.machineClock.nowMs(), sink);
-  else sink.dropped("not-leader");
+  if (group.isReadyLeader && machine instanceof ShardMachine) {
+    const questions = query.type === "lock-news" ? machine.lockQuestions : machine.questions;
+    questions.ask(machine.cache, query, group.machineClock.nowMs(), sink);
+  } else sink.dropped("not-leader");
 }
 
 /** Why a replica that cannot serve refuses. Only a leader knows that no other replica can. */

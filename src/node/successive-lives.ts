@@ -63,6 +63,7 @@ export class SuccessiveLives {
       .finally(() => {
         this.#change = null;
       });
+    old.router.locks.succession = this.#change;
   }
 
   async #begin(old: ClusterNode, members: readonly Address[]): Promise<void> {

@@ -5,6 +5,7 @@
 import { unreachable } from "../base/assert.ts";
 import type { ShardId } from "../base/ids.ts";
 import { KEY_BYTES_MAX, SCRIPT_BYTES_MAX } from "../base/limits.ts";
+import { readLockRecord, writeLockRecord } from "../cache/locks/lock-records.ts";
 import type { SnapshotChunk, SnapshotEntry, SnapshotMore, SnapshotRecord } from "../cache/snapshot-record.ts";
 import type { ClaimRecord, DecisionRecord } from "../cache/transactions/transaction-records.ts";
 import { kindOf, kindOfTag } from "../cache/value-table.ts";
@@ -29,6 +30,8 @@ const WAIT = 66;
 const CLOCK = 90;
 /** In front of an entry that has one. */
 const MOMENT = 91;
+const LOCK = 80;
+const TOKENS = 81;
 const SCRIPT = 120;
 const LIBRARY = 121;
 // All others belong to entries, by the kinds of their values.
@@ -102,6 +105,15 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       writer.u8(WAIT);
       encodeWait(writer, record);
       return;
+    case "lock":
+      writer.u8(LOCK);
+      writeLockRecord(writer, record);
+      return;
+    case "tokens":
+      writer.u8(TOKENS);
+      writer.varint(record.era);
+      writer.varint(record.lastToken);
+      return;
     case "script":
       writer.u8(SCRIPT);
       writer.latin1(record.name);
@@ -171,6 +183,10 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       return decodeDecision(reader);
     case WAIT:
       return decodeWait(reader);
+    case LOCK:
+      return readLockRecord(reader);
+    case TOKENS:
+      return { type: "tokens", era: reader.varint(), lastToken: reader.varint() };
     case END:
       return { type: "end", sessions: reader.varint(), entries: reader.varint() };
     default:

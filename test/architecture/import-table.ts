@@ -104,7 +104,20 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
   client: { rooms: UP_TO_NODE, node: [], packages: [] },
   run: { rooms: [...UP_TO_NODE, "access", "client", "net", "disk", "server"], node: "all", packages: [] },
   // What programs build on keys: typed values, locks, values that are computed once.
-  data: { rooms: ["base", "wire", "host/ports.ts", "node"], node: [], packages: ["lru-cache"] },
+  data: {
+    rooms: [
+      "base",
+      "wire",
+      "host/ports.ts",
+      "node",
+      "cache/locks/key-leases.ts",
+      "cache/locks/lock-records.ts",
+      "cache/command.ts",
+      "cache/reply.ts",
+    ],
+    node: [],
+    packages: ["lru-cache"],
+  },
   "crema-cache": { rooms: [...UP_TO_NODE, "data"], node: [], packages: [] },
   "crema-node": { rooms: [...UP_TO_NODE, "crema-cache", "run"], node: [], packages: [] },
   "crema-client": { rooms: ["client", "node", "crema-cache", "run"], node: [], packages: [] },

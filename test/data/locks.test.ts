@@ -55,15 +55,15 @@ describe("a lock", () => {
     await settle(next.release());
   });
 
-  test("that somebody took away is lost, and says so", async () => {
+  test("is independent of keys, also of one with its name", async () => {
+    await settle(node.put("lock:taken", "user data", { ifAbsent: true, ttlMs: 60_000 }));
     const lock = await settle(client.lock("taken", { ttlMs: 300 }));
-    await settle(node.delete("lock:taken"));
-    const next = await settle(other.lock("taken"));
-    expect(await cluster.until(() => lock.signal.aborted, 1_000)).toBe(true);
-    expect(await settle(lock.release())).toBe(false);
-    expect(next.isHeld).toBe(true);
-    await settle(next[Symbol.asyncDispose]());
-    expect(await settle(node.contains("lock:taken"))).toBe(false);
+    expect(await settle(node.get("lock:taken"))).toBe("user data");
+    await settle(node.clear());
+    expect(await settle(node.put("lock:taken", "again", { ifAbsent: true, ttlMs: 60_000 }))).not.toBeNull();
+    await cluster.run(1_000);
+    expect(await settle(other.tryLock("taken"))).toBeNull();
+    expect(await settle(lock.release())).toBe(true);
   });
 
   test("is waited for until a signal aborts", async () => {

@@ -6,6 +6,7 @@ import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { choiceAt, readKey, readValue, writeKey, writeValue } from "../fields.ts";
 import { growthOfValue } from "../growth.ts";
 import { NEVER_MS } from "../keyspace.ts";
+import { leasedName } from "../locks/key-leases.ts";
 import { EXPIRY_OVERHEAD_BYTES } from "../memory-cost.ts";
 import { FAULTS } from "../reply.ts";
 import { storeCarried } from "../store-value.ts";
@@ -79,7 +80,12 @@ export const setCommand: CommandSpec<SetCommand> = withMoment<SetCommand>(SET_WI
     if (old !== null && typeof old !== "string") return FAULTS["wrong-type"];
     if (!conditionHolds(command, entry)) return command.returnOld ? [null, old] : null;
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
+    const lock = shard.locks.isActive ? leaseTakenBy(command) : null;
+    const token = lock === null ? null : shard.locks.takeByKey(lock);
+    if (token === 0) return command.returnOld ? [null, old] : null;
     const stored = storeCarried(shard, key, entry, value);
+    // A key-based holder uses the version as its fencing token, which must be in order with those of the lock table.
+    if (token !== null) stored.version = token;
     if (command.ttlMs > NO_TTL) {
       shard.setExpiry(key, stored, shard.machineTimeMs + command.ttlMs, command.momentMs);
       shard.note(key, "expire");
@@ -89,6 +95,11 @@ export const setCommand: CommandSpec<SetCommand> = withMoment<SetCommand>(SET_WI
     return command.returnOld ? [stored.version, old] : stored.version;
   },
 });
+
+/** The lock that a key-based client takes with `command`; null for any other write. */
+export function leaseTakenBy({ key, value, condition, ttlMs }: SetCommand): string | null {
+  return condition === "if-absent" && ttlMs > NO_TTL ? leasedName(key, value) : null;
+}
 
 function conditionHolds(command: SetCommand, entry: CacheEntry | undefined): boolean {
   switch (command.condition) {

@@ -12,6 +12,7 @@ export { keysQuery } from "./keys.ts";
 export { knownScriptsQuery } from "./known-scripts.ts";
 export { lengthQuery } from "./length.ts";
 export { librariesQuery } from "./libraries.ts";
+export { lockNewsQuery } from "./lock-news.ts";
 export { markedExistsQuery, markedGetManyQuery } from "./marked.ts";
 export { objectQuery } from "./object.ts";
 export { ofDatabaseQuery } from "./of-database.ts";

@@ -6,6 +6,7 @@
  */
 import { ENTRY_STEPS_MAX } from "../../base/limits.ts";
 import { type CacheEntry, NO_EXPIRY_SLOT } from "../cache-entry.ts";
+import { leaseTakenBy } from "../commands/set.ts";
 import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import { ShardState } from "../shard-state.ts";
@@ -57,7 +58,12 @@ export class Foretelling {
   /** The replies of `steps`, which concern `keys`, as long as nobody else changes these; null: nobody knows. Changes nothing. */
   replies(steps: readonly Step[], keys: readonly string[], index: number): readonly Reply[] | null {
     if (!steps.every(isForeseeable)) return null;
-    const { keyspace } = this.#shard;
+    const { keyspace, locks } = this.#shard;
+    if (
+      locks.isActive &&
+      steps.some(({ command }) => command?.type === "set" && leaseTakenBy(command) !== null)
+    )
+      return null;
     const named = keys.length === 1 ? keys : [...new Set(keys)];
     if (!this.#shard.hasRoomFor(named.length)) return null;
     for (const key of named) if (!isSimple(keyspace.entries.get(key))) return null;

@@ -5,6 +5,7 @@
 import type { BootNonce } from "../../base/ids.ts";
 import type { CacheMachine } from "../../cache/cache-machine.ts";
 import type { DropWaitsCommand } from "../../cache/commands/drop-waits.ts";
+import type { LockNewsQuery } from "../../cache/queries/lock-news.ts";
 import type { WaitNewsQuery } from "../../cache/queries/wait-news.ts";
 import type { AttemptSink } from "../pending-request.ts";
 
@@ -21,7 +22,7 @@ const ARRIVAL_MS = 2_000;
 export type MissedOwner = Pick<DropWaitsCommand, "owner" | "mayLive">;
 
 interface Question {
-  readonly query: WaitNewsQuery;
+  readonly query: WaitNewsQuery | LockNewsQuery;
   readonly sink: AttemptSink;
   readonly sinceMs: number;
 }
@@ -45,7 +46,7 @@ export class HeldQuestions {
     return this.#held.size;
   }
 
-  ask(cache: CacheMachine, query: WaitNewsQuery, nowMs: number, sink: AttemptSink): void {
+  ask(cache: CacheMachine, query: Question["query"], nowMs: number, sink: AttemptSink): void {
     const { owner } = query;
     const before = this.#held.get(owner);
     this.#askers.set(owner, { sink, heardMs: nowMs, expectedMs: Number.POSITIVE_INFINITY });
@@ -57,7 +58,7 @@ export class HeldQuestions {
   /** Answers those for whom the last entry brought news. */
   look(cache: CacheMachine): void {
     for (const [owner, { query, sink }] of this.#held) {
-      const news = cache.waits.news(query);
+      const news = query.type === "lock-news" ? cache.locks.news(query) : cache.waits.news(query);
       if (news.length === 0) continue;
       this.#held.delete(owner);
       sink.answered(news, cache.appliedIndex);

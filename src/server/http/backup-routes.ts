@@ -58,6 +58,13 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       bodyBytesMax: BACKUP_FRAME_BYTES_MAX,
       run: restoringSome(services),
     },
+    {
+      method: "POST",
+      path: "/backup/counters",
+      right: "crema|restore",
+      takes: "application/json",
+      run: async (request) => ({ body: { raised: await raiseCounters(services, request) } }),
+    },
   ];
 }
 
@@ -116,6 +123,29 @@ function restoringSome(services: HttpServices): Route["run"] {
   };
 }
 
+/** Lets versions and fencing tokens continue above those of a backup, in every shard. False: the cluster version cannot. */
+async function raiseCounters(
+  { door, admin, requestTimeoutMs }: HttpServices,
+  request: HttpRequest,
+): Promise<boolean> {
+  checkCluster(request, admin.clusterId);
+  const revision = naturalOf("revision", request.query("revision") ?? "");
+  const wallMs = naturalOf("takenAtMs", request.query("takenAtMs") ?? "");
+  if (!door.allows(SINCE.lockTable)) return false;
+  const command = { type: "raise-counters", revision, wallMs } as const;
+  await Promise.all(
+    allShards(door).map((shard) =>
+      promisedReply((sink) => door.write(shard, command, requestTimeoutMs, sink)),
+    ),
+  );
+  return true;
+}
+
+function naturalOf(name: string, text: string): number {
+  if (/^[0-9]+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw badRequest(`${name} is an integer >= 0`);
+}
+
 /** Keys, and bytes of keys and values, of the whole cluster; linearizable per shard. */
 async function contents({ door, requestTimeoutMs }: HttpServices): Promise<{ keys: number; bytes: number }> {
   const replies = await Promise.all(
@@ -150,12 +180,8 @@ function checkCluster(request: HttpRequest, clusterId: ClusterId | null): void {
 
 function putBackOptions(request: HttpRequest, { requestTimeoutMs }: HttpServices): PutBackOptions {
   const existing = request.query("existing") ?? "skip";
-  const elapsed = request.query("elapsedMs") ?? "0";
   if (existing !== "skip" && existing !== "overwrite") throw badRequest("existing is skip or overwrite");
-  const elapsedMs = Number(elapsed);
-  if (!/^[0-9]+$/.test(elapsed) || !Number.isSafeInteger(elapsedMs)) {
-    throw badRequest("elapsedMs is an integer >= 0");
-  }
+  const elapsedMs = naturalOf("elapsedMs", request.query("elapsedMs") ?? "0");
   return { existing, elapsedMs, requestTimeoutMs, deadlineMs: performance.now() + BLOCK_TIMEOUT_MS };
 }
 

@@ -18,7 +18,14 @@ import { IndexTail } from "./index-tail.ts";
 import { PerGroup, PerReplica } from "./per-replica.ts";
 
 /** What a leader proposes by itself, in no session. */
-const LEADERS_OWN: ReadonlySet<string> = new Set(["remove-expired", "evict", "ask", "drop-waits"]);
+const LEADERS_OWN: ReadonlySet<string> = new Set([
+  "remove-expired",
+  "evict",
+  "ask",
+  "drop-waits",
+  "sweep-locks",
+  "begin-token-era",
+]);
 
 /** What an entry does, in commands. */
 interface Outcome {

@@ -76,6 +76,8 @@ const usual: Answer = (request, response, body) => {
     response.end(Buffer.concat(sectionParts(Number(shard), SHARDS[Number(shard)] ?? [])));
   else if (request.url === "/backup") {
     response.end(JSON.stringify({ clusterId: CLUSTER, shardCount: SHARDS.length, keys: keysHeld, bytes: 9 }));
+  } else if (request.url?.startsWith("/backup/counters")) {
+    response.end(JSON.stringify({ raised: true }));
   } else {
     const frame = decodeBackupFrame(body);
     if (frame.type !== "block") throw new Error("not a block");
@@ -106,7 +108,7 @@ async function run(argv: readonly string[], terminal = false): Promise<{ code: n
 
 const backup = (...more: string[]) => run(["backup", "--out", path, ...more]);
 const restore = (...more: string[]) => run(["restore", "--in", path, ...more]);
-const posts = (): string[] => seen.filter((line) => line.startsWith("POST"));
+const posts = (): string[] => seen.filter((line) => line.startsWith("POST /backup/entries"));
 
 async function giveFile(parts = fileParts(SHARDS, Date.now())): Promise<Buffer> {
   const bytes = Buffer.concat(parts);
@@ -273,6 +275,14 @@ describe("crema restore", () => {
     await restore("--merge", "--existing", "overwrite");
     expect(posts().filter((line) => line.includes("existing=skip"))).toHaveLength(3);
     expect(posts().filter((line) => line.includes("existing=overwrite"))).toHaveLength(3);
+  });
+
+  it("raises versions before it sends keys, and warns if the cluster cannot", async () => {
+    await giveFile();
+    expect((await restore()).output).not.toContain("fencing tokens");
+    expect(seen.find((line) => line.startsWith("POST"))).toMatch(/^POST \/backup\/counters\?.*revision=\d+/);
+    odd.set("POST /backup/counters", [refusing(404, { code: "NOT_FOUND", message: "no such path" })]);
+    expect((await restore()).output).toContain("fencing tokens may be lower");
   });
 
   it("tells what was there already and what has expired", async () => {

@@ -50,12 +50,13 @@ export class SystemGroup {
 
   /**
    * Commits `command` and answers its result. Every map command is idempotent, so an attempt whose fate is unknown is
-   * simply made again. Fails with CREMA_NO_LEADER when the deadline passes first.
+   * simply made again. Fails with CREMA_NO_LEADER when the deadline passes first, ambiguously if any attempt was.
    */
   async propose(command: MapCommand, timeoutMs: number): Promise<MapResult> {
     const { clock, calls, self } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
     let last: unknown = null;
+    let ambiguous = false;
     for (let attempt = 0; clock.nowMs() < deadlineMs; attempt++) {
       try {
         if (this.group?.isLeader === true) return await this.proposeHere(command);
@@ -71,11 +72,13 @@ export class SystemGroup {
       } catch (error) {
         if (!(error instanceof CremaError)) throw error;
         last = error;
+        ambiguous ||= error.ambiguous;
       }
       await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
     }
     throw new CremaError("CREMA_NO_LEADER", "the system group has no leader that answers", {
       retryable: true,
+      ambiguous,
       cause: last,
     });
   }

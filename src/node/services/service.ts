@@ -2,6 +2,7 @@
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId } from "../../base/ids.ts";
+import { mayHaveChanged } from "../../base/partial-writes.ts";
 import type { Calls } from "../../host/links/calls.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import { decodeValue, encodeValue } from "../../wire/value-codec.ts";
@@ -93,7 +94,14 @@ export class Service<Handlers extends ServiceHandlers> {
     const member = await memberOf(source, target, options);
     let stream: number | null = null;
     for (;;) {
-      const { items } = await this.#ask(source, member, method, given, stream, options);
+      const hasBegun = stream !== null;
+      const { items }: ServiceAnswer = await this.#ask(source, member, method, given, stream, options).catch(
+        (error: unknown) => {
+          throw hasBegun && error instanceof CremaError
+            ? mayHaveChanged(error, "the function has begun")
+            : error;
+        },
+      );
       if (items === undefined)
         throw new TypeError(`'${method}' of '${this.name}' answers one value: ask for it with call()`);
       for (const item of items.values) yield item as ItemOf<Handlers, Method>;

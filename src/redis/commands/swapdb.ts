@@ -6,8 +6,9 @@ import type { ReplySink } from "../../cache/shard-door.ts";
 import { transactOf } from "../at-one-moment.ts";
 import { keylessSpec } from "../command-spec.ts";
 import { DATABASE_OUT_OF_RANGE, databaseArgument } from "../database-arguments.ts";
-import { allShards, gather } from "../gather.ts";
+import { allShards, gather, mergeUnlessRefused } from "../gather.ts";
 import { parseInteger } from "../number-arguments.ts";
+import { replyArray } from "../reply-forms.ts";
 
 export const SWAPDB = keylessSpec({
   name: "swapdb",
@@ -43,7 +44,10 @@ export const SWAPDB = keylessSpec({
     }
     const steps = shards.map((shard) => ({ shard, command, query: null }));
     transact(steps, [], timeoutMs, {
-      reply: (value) => (value instanceof Fault ? call.reply(value) : call.ok()),
+      reply: (value) =>
+        value instanceof Fault
+          ? call.reply(value)
+          : mergeUnlessRefused(call, replyArray(value), () => call.ok()),
       fail: (error) => call.fail(error),
     });
   },

@@ -1,4 +1,5 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { FAULTS } from "../../../src/cache/reply.ts";
 import { refusal, useDoor } from "../../server/commands/use-door.ts";
 import { clusterError } from "../../server/fake-door.ts";
 import { OK } from "../../server/resp-client.ts";
@@ -20,6 +21,21 @@ describe("MSET", () => {
     ]);
     expect(await use.ask(`MGET ${a} ${b}`)).toEqual(["3", "2"]);
   });
+
+  test.each(["MSET", "MSETNX"])(
+    "%s that one full shard refuses is ambiguous, and plain if all refuse",
+    async (name) => {
+      const [a = "", b = ""] = use.spread("k", 2);
+      const full = FAULTS["shard-full"];
+      const transact = vi.spyOn(use.door, "transact");
+      transact.mockImplementationOnce((_steps, _conditions, _ms, sink) => sink.reply([1, full]));
+      expect(await use.ask(`${name} ${a} 1 ${b} 2`)).toEqual(
+        refusal(expect.stringMatching(/^TIMEOUT OOM.*ambiguous/)),
+      );
+      transact.mockImplementationOnce((_steps, _conditions, _ms, sink) => sink.reply([full, full]));
+      expect(await use.ask(`${name} ${a} 1 ${b} 2`)).toEqual(refusal(expect.stringMatching(/^OOM/)));
+    },
+  );
 
   test("that only some shards took, while a member runs an older release, is ambiguous, and says so", async () => {
     const [a = "", b = ""] = use.spread("k", 2);

@@ -28,6 +28,7 @@ export const failingEntry: Scenario = {
     const supervisor = new Supervisor(world, random.nextBelow(2) === 0);
     workload.start();
     await world.pass(1_000 + world.drawMs(4_000));
+    await losePowerRepeatedly(world, supervisor);
     const away = random.nextBelow(3) === 0 ? world.pick(fleet.lives) : null;
     if (away !== null) fleet.kill(away, "killed");
     const { router } = world.reader().node;
@@ -89,6 +90,17 @@ class Supervisor {
       throw new Error("planted failure");
     });
   }
+}
+
+/** Each power loss may leave the mark of a replayed entry behind, which must quarantine nothing. */
+async function losePowerRepeatedly(world: ScenarioWorld, supervisor: Supervisor): Promise<void> {
+  const { host } = world.pick(world.fleet.lives);
+  for (let losses = 0; losses < 3 && host.life !== null; losses++) {
+    world.fleet.kill(host.life, "power-lost", { loses: true, tears: false });
+    supervisor.boot(host);
+    await world.pass(world.drawMs(50));
+  }
+  await world.whole("power losses quarantine nothing", WHOLE_LIMIT_MS);
 }
 
 async function expectRefusal(world: ScenarioWorld, shard: ShardId): Promise<void> {

@@ -226,8 +226,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
         replace: "death.count >= 1",
       },
     ],
-    world: "churn",
-    options: { storage: "disk", faults: ["crash", "power-loss"] },
+    world: "failing-entry",
     caughtBy: ["whole-entries"],
   },
 ] satisfies readonly Mutant[]);

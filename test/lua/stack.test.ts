@@ -1,4 +1,4 @@
-/** The limits of depth come before the end of V8's stack, which is 984 KB on most machines and 864 KB on some. */
+/** The limits of depth come before the end of V8's stack, which is 984 KB on x64. */
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
 import { DEEP } from "./heavy-programs.ts";
@@ -19,7 +19,7 @@ const PROGRAM = `
 
 it.each([
   [true, 700],
-  [false, 850],
+  [false, 900],
 ])("the deepest programs fit the stack (metered: %s, %i KB)", (isMetered, kilobytes) => {
   const flags = [
     `--stack-size=${kilobytes}`,

@@ -11,6 +11,7 @@ import { CremaError } from "../base/errors.ts";
 import { parseFsync } from "../base/fsync-policy.ts";
 import type { ClusterId } from "../base/ids.ts";
 import { Random } from "../base/random.ts";
+import type { Replica } from "../eventual/replica.ts";
 import { KnownNames, type NameDone } from "../host/known-names.ts";
 import type { HostOptions } from "../host/options.ts";
 import type { DataBounds, Resolver } from "../host/ports.ts";
@@ -89,6 +90,8 @@ export class Fleet {
   onCrash: (life: Life | null, error: unknown) => void = (_, error) => {
     throw error;
   };
+  /** The eventual keyspaces of a new life; `isSuccessor`: the same process goes on under a new id. Default: each life starts empty. */
+  replicaFor: ((machine: Machine, isSuccessor: boolean) => Replica) | null = null;
   readonly #parts: FleetParts;
   readonly #byProcess = new Map<number, FleetLife>();
   #addresses = 0;
@@ -220,7 +223,7 @@ export class Fleet {
     return life;
   }
 
-  #open(machine: Machine, given: NodeOptions): FleetLife {
+  #open(machine: Machine, given: NodeOptions, isSuccessor = false): FleetLife {
     const process = this.clock.process(machine.clocks);
     machine.lives++;
     const name = machine.lives === 1 ? `m${machine.number}` : `m${machine.number}#${machine.lives}`;
@@ -243,6 +246,7 @@ export class Fleet {
         ...(this.#parts.moves === true ? { whereabouts: whereaboutsOf(machine) } : {}),
         ...memory,
         ...releaseOn(machine),
+        ...(this.replicaFor === null ? {} : { replica: this.replicaFor(machine, isSuccessor) }),
         keyHash: this.#parts.keyHash,
         ...(this.#parts.host === undefined ? {} : { host: this.#parts.host }),
         ...(this.#parts.memory === undefined ? {} : { memory: this.#parts.memory }),
@@ -294,7 +298,7 @@ export class Fleet {
         this.replaceDisk(machine);
       },
       open: async (options) => {
-        life = this.#open(machine, options);
+        life = this.#open(machine, options, true);
         return life.node;
       },
       begins: () => {

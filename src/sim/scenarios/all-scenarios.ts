@@ -5,6 +5,7 @@ import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clonedDisk } from "./cloned-disk.ts";
 import { downtime } from "./downtime.ts";
 import { emptySeed } from "./empty-seed.ts";
+import { eventualKeyspaces } from "./eventual-keyspaces.ts";
 import { failingEntry } from "./failing-entry.ts";
 import { freshFleet } from "./fresh-fleet.ts";
 import { lastMachines } from "./last-machines.ts";
@@ -60,4 +61,5 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   onePowerCut,
   twoReleases,
   failingEntry,
+  eventualKeyspaces,
 ]);

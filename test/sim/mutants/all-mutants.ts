@@ -5,6 +5,7 @@ import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
 import { COLLECTION_MUTANTS } from "./collection-mutants.ts";
 import { DATA_MUTANTS } from "./data-mutants.ts";
+import { EVENTUAL_MUTANTS } from "./eventual-mutants.ts";
 import { EXPIRY_MUTANTS } from "./expiry-mutants.ts";
 import { FOUND_BUGS } from "./found-bugs.ts";
 import { GUARANTEE_MUTANTS } from "./guarantee-mutants.ts";
@@ -23,6 +24,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...COLLECTION_MUTANTS,
   ...GUARANTEE_MUTANTS,
   ...EXPIRY_MUTANTS,
+  ...EVENTUAL_MUTANTS,
   ...NODE_MUTANTS,
   ...DATA_MUTANTS,
   ...FOUND_BUGS,

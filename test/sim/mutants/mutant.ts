@@ -6,7 +6,17 @@
 import type { RunOptions } from "../../../src/sim/run-options.ts";
 
 /** A part of the product, named after its folder in `src`. */
-export type Room = "wire" | "raft" | "host" | "cluster" | "cache" | "scripts" | "base" | "node" | "data";
+export type Room =
+  | "wire"
+  | "raft"
+  | "host"
+  | "cluster"
+  | "cache"
+  | "scripts"
+  | "base"
+  | "eventual"
+  | "node"
+  | "data";
 
 /** One replacement in one file. */
 export interface Edit {

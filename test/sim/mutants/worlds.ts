@@ -251,6 +251,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   },
   /** Clients read large values through one machine, over slow ways. */
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },
+  "eventual-keyspaces": { patience: 1, scenario: "eventual-keyspaces", options: {} },
   /** A command fails on every replica, and an operator skips it. */
   "failing-entry": { patience: 1, scenario: "failing-entry", options: {} },
   /** What `crema sim run` does by default, shorter: for bugs that need a little of everything. They are rare. */

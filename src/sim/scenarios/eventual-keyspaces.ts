@@ -1,0 +1,214 @@
+/**
+ * Members and clients write eventual keyspaces in a storm, while settings change and disks are slow or fail. `FleetReplicas` checks every dropped
+ * copy and every timestamp. Once the fleet has healed, all members must read the same, and the checkers `eventual-refusals` and `eventual-history`
+ * compare that with what the programs were answered.
+ */
+import { KINDS } from "../../eventual/collection.ts";
+import { REPAIR_INTERVAL_MS } from "../../eventual/repair.ts";
+import { TOMBSTONES_KEPT_MS } from "../../eventual/replica.ts";
+import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
+import { OwnKeyspaces } from "../../node/keyspaces/own-keyspaces.ts";
+import { FleetReplicas } from "../eventual-fleet/fleet-replicas.ts";
+import type { Contents } from "../eventual-fleet/keyspace-books.ts";
+import {
+  contentsOf,
+  KEYSPACES,
+  type KeyspaceName,
+  KeyspaceWorkload,
+} from "../eventual-fleet/keyspace-workload.ts";
+import { drawDurationMs, drawLife, type Fault } from "../faults/fault.ts";
+import { FLEET_FAULTS } from "../faults/fleet-faults.ts";
+import { MESSAGE_FAULTS } from "../faults/message-faults.ts";
+import { bootLater, processFaults } from "../faults/process-faults.ts";
+import { programsFault } from "../faults/program-faults.ts";
+import { Storm } from "../faults/storm.ts";
+import { WAY_FAULTS } from "../faults/way-faults.ts";
+import type { Scenario } from "./scenario.ts";
+import type { ScenarioWorld } from "./scenario-world.ts";
+
+const STORM_MS = 20_000;
+const WHOLE_LIMIT_MS = 180_000;
+/** Calls that are under way when the storm ends may try every member. */
+const CALLS_END_MS = 15_000;
+/** After the last call: a hand-off, and then a comparison among the owners. */
+const EQUAL_LIMIT_MS = 3 * REPAIR_INTERVAL_MS;
+const READ_LIMIT_MS = 60_000;
+const CLOCK_ERROR_MS_MAX = 500;
+/** Keys per keyspace that are older than any tombstone. */
+const OLD_KEYS = 20;
+const DISK_DELAY_MS_MAX = 4_000;
+const DISK_TROUBLE_MS = { typical: 3_000, longest: 10_000 };
+
+export const eventualKeyspaces: Scenario = {
+  name: "eventual-keyspaces",
+  meaning:
+    "eventual keyspaces under faults, changing settings and slow disks: confirmed writes stay, refused ones change nothing",
+  storage: "either",
+  shards: [1],
+  async run(world) {
+    const { fleet, random } = world;
+    const replicas = new FleetReplicas(world, (name) =>
+      name === "disk" || name === "memory" ? name : "unchecked",
+    );
+    const workload = new KeyspaceWorkload(world);
+    const nodes = random.nextBetween(3, 5);
+    await world.found(nodes);
+    world.workload.start();
+    await prepare(world, workload);
+    world.workload.stop();
+    // A node that had to leave without reaching anybody says so, and may take the only copy with it.
+    let isAbandoned = false;
+    fleet.onLog = (message) => {
+      isAbandoned ||= message.includes("no other member confirmed");
+    };
+    const crashes = world.durable && random.nextBelow(2) === 0;
+    const programs = programsFault(workload, {
+      kind: "collections",
+      does: "use eventual keyspaces",
+      tasksMax: 3,
+      stepsMax: 15,
+      thinkMs: 150,
+    });
+    const parts = {
+      fleet,
+      nodes,
+      replicationFactor: 3,
+      durable: world.durable,
+      seedsFor: () => world.livingSeeds(),
+    };
+    // One storm starts the programs, so that they do not compete with the faults for their turn.
+    const storms = [[programs], drawFaults(world, replicas, crashes)].map(
+      (faults) => new Storm({ ...parts, random: random.fork(), faults }),
+    );
+    for (const storm of storms) storm.begin();
+    await world.pass(STORM_MS);
+    for (const storm of storms) storm.end();
+    await world.pass(CALLS_END_MS);
+    await world.whole("after the storm the fleet becomes whole", WHOLE_LIMIT_MS);
+    const found = await agreedContents(world);
+    for (const name of KEYSPACES) {
+      const books = workload.books[name];
+      const contents = found[name];
+      const applied = books.refusedButApplied(contents, (value) => replicas.hasSeen(value));
+      report(
+        world,
+        "eventual-refusals",
+        "an error with ambiguous: false means that nothing changed",
+        name,
+        applied,
+      );
+      if (isAbandoned || (crashes && name === "memory")) continue;
+      const wrong =
+        name === "cycled"
+          ? books.outlived(contents, workload.droppedMs - 2 * CLOCK_ERROR_MS_MAX)
+          : books.lost(contents);
+      report(world, "eventual-history", "a confirmed write, delete or drop stays", name, wrong);
+    }
+    const writes = KEYSPACES.flatMap((name) => workload.books[name].all);
+    for (const outcome of ["confirmed", "open", "refused"])
+      world.measure(`${outcome} writes`, writes.filter((write) => write.outcome === outcome).length);
+    world.measure("copies moved", replicas.released);
+    world.measure("left unconfirmed", isAbandoned ? 1 : 0);
+  },
+};
+
+/** Creates the keyspaces with some old keys, and sets the clocks a little wrong. */
+async function prepare(world: ScenarioWorld, workload: KeyspaceWorkload): Promise<void> {
+  const { node } = world.reader();
+  const keyspaces = new Keyspaces(new OwnKeyspaces(() => node));
+  const stamp = { ms: Math.floor(node.clock.wallMs()) - 2 * TOMBSTONES_KEPT_MS, count: 0, writer: node.boot };
+  for (const name of KEYSPACES) {
+    for (let at = 0; at < OLD_KEYS; at++) {
+      const [key, value] = [`old${at}`, `old ${name} ${at}`];
+      const keyed = { id: KINDS.values + name, key, record: { value, stamp, expiresMs: 0 } };
+      for (const {
+        node: { eventual, clock },
+      } of world.fleet.lives)
+        eventual.replica.merge(keyed, clock.wallMs(), Math.floor(clock.wallMs()));
+      Object.assign(workload.books[name].begin(key, value), { outcome: "confirmed", endedMs: world.nowMs });
+    }
+    await world.settled(keyspaces.create(name, workload.settingsFor(name)), "a keyspace is created", 5_000);
+  }
+  await world.pass(2_000);
+  for (const { process } of world.fleet.lives)
+    process.wallSkewMs = world.random.nextBetween(-CLOCK_ERROR_MS_MAX, CLOCK_ERROR_MS_MAX);
+}
+
+/** A random part of the faults that lose no machine. Crashes need disks: otherwise they may take every copy of a key. */
+function drawFaults(world: ScenarioWorld, replicas: FleetReplicas, crashes: boolean): readonly Fault[] {
+  const diskTrouble = (kind: "slow-disk" | "broken-disk"): Fault => ({
+    kind,
+    inject(tools) {
+      const life = drawLife(tools);
+      if (life === null) return null;
+      const disk = replicas.diskOf(life.host);
+      if (kind === "slow-disk") disk.delayMs = world.drawMs(DISK_DELAY_MS_MAX);
+      else disk.isFailing = true;
+      const durationMs = drawDurationMs(tools.random, DISK_TROUBLE_MS.typical, DISK_TROUBLE_MS.longest);
+      world.later(durationMs, () => Object.assign(disk, { delayMs: 1, isFailing: false }));
+      return `the disk for eventual keyspaces of ${life.name}, for ${durationMs.toFixed(0)} ms`;
+    },
+  });
+  const stop: Fault = {
+    kind: "leave",
+    inject(tools) {
+      const life = drawLife(tools);
+      if (life === null) return null;
+      void tools.fleet.stop(life).then(() => bootLater(tools, life.host));
+      return `${life.name} stops for a while`;
+    },
+  };
+  const processes = processFaults(world.durable).filter(
+    ({ kind }) => kind === "pause" || (crashes && kind !== "machine-loss"),
+  );
+  const some = [...MESSAGE_FAULTS, ...WAY_FAULTS].filter(() => world.random.nextBelow(3) === 0);
+  return [
+    ...some,
+    ...processes,
+    ...FLEET_FAULTS,
+    ...(world.durable ? [stop] : []),
+    diskTrouble("slow-disk"),
+    diskTrouble("broken-disk"),
+  ];
+}
+
+/** Waits until every member reads the same, and returns that. */
+async function agreedContents(world: ScenarioWorld): Promise<Readonly<Record<KeyspaceName, Contents>>> {
+  await world.pass(EQUAL_LIMIT_MS);
+  const reads = Promise.all(
+    world.fleet.members.map(async ({ name, node }) => {
+      const [disk, memory, cycled] = await Promise.all([
+        contentsOf(node, "disk"),
+        contentsOf(node, "memory"),
+        contentsOf(node, "cycled"),
+      ]);
+      return { name, found: { disk, memory, cycled } };
+    }),
+  );
+  await world.settled(reads, "a whole fleet can read its keyspaces", READ_LIMIT_MS);
+  const [first, ...others] = await reads;
+  if (first === undefined) return world.fail("a whole fleet has members", "");
+  for (const other of others)
+    for (const name of KEYSPACES) {
+      const difference = differenceOf(first.found[name], other.found[name]);
+      const details = difference === null ? null : `${first.name} and ${other.name} differ in ${difference}`;
+      report(world, "eventual-history", "all members read the same", name, details);
+    }
+  return first.found;
+}
+
+function differenceOf(one: Contents, other: Contents): string | null {
+  if (one.count !== other.count) return `the counter: ${one.count} and ${other.count}`;
+  const keys = [...one.entries.keys(), ...other.entries.keys()];
+  return keys.find((key) => one.entries.get(key) !== other.entries.get(key)) ?? null;
+}
+
+function report(
+  { judge }: ScenarioWorld,
+  checker: string,
+  rule: string,
+  keyspace: string,
+  details: string | null,
+): void {
+  if (details !== null) judge.fail(checker, rule, `keyspace ${keyspace}: ${details}`, judge.everybody());
+}

@@ -1,0 +1,104 @@
+/**
+ * Bugs of eventual keyspaces.
+ */
+import type { Mutant } from "./mutant.ts";
+
+const world = "eventual-keyspaces";
+
+export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
+  {
+    name: "hand-off-ignores-refusals",
+    room: "eventual",
+    what: "A member drops its copy after any answer, also from a peer that is no owner by its own view.",
+    edits: [
+      {
+        file: "src/eventual/hand-off.ts",
+        find: "!receipts.every(isConfirmed)",
+        replace: 'receipts.some(({ custody }) => custody === "silent")',
+      },
+    ],
+    world,
+    caughtBy: ["eventual-copies"],
+  },
+  {
+    name: "hand-off-confirmed-before-the-disk",
+    room: "eventual",
+    what: "An owner confirms records that are only in its memory, and the sender deletes them from its disk.",
+    edits: [
+      {
+        file: "src/eventual/receiving.ts",
+        find: "taken === REFUSED || (await this.#isStored(offer.id)) ? taken : FAILING",
+        replace: "taken",
+      },
+    ],
+    world,
+    caughtBy: ["eventual-copies"],
+  },
+  {
+    name: "failed-batch-forgotten",
+    room: "eventual",
+    what: "Changes that the disk refused are not written again, and count as stored after the next batch.",
+    edits: [
+      {
+        file: "src/eventual/keeping.ts",
+        find: "    this.#waiting = new Map([...changes, ...this.#waiting]);\n",
+        replace: "",
+      },
+    ],
+    world,
+    caughtBy: ["eventual-copies", "eventual-history"],
+  },
+  {
+    name: "retry-gets-a-new-stamp",
+    room: "node",
+    what: "A member stamps a client's put when it arrives, so that a retry is a second write.",
+    edits: [
+      {
+        file: "src/node/keyspaces/own-keyspaces.ts",
+        find: "const records = recordsOf(write);",
+        replace:
+          "const records = recordsOf({ ...write, stamp: source.eventual.replica.clock.next(source.clock.wallMs(), write.stamp) });",
+      },
+    ],
+    world,
+    caughtBy: ["eventual-once"],
+  },
+  {
+    name: "last-attempt-decides-ambiguity",
+    room: "node",
+    what: "A client reports the error of its last attempt, although an earlier one may have been applied.",
+    edits: [
+      {
+        file: "src/node/keyspaces/member-calls.ts",
+        find: "mayHaveChanged ||= failure.ambiguous;",
+        replace: 'mayHaveChanged = failure.code === "CREMA_TOO_FEW_ANSWERS" && failure.ambiguous;',
+      },
+    ],
+    world,
+    caughtBy: ["eventual-refusals"],
+  },
+  {
+    name: "unconfirmed-write-called-unchanged",
+    room: "eventual",
+    what: "A write that too few members confirmed fails with ambiguous: false, although it stays.",
+    edits: [
+      { file: "src/eventual/consistency.ts", find: "ambiguous: !retryable,", replace: "ambiguous: false," },
+    ],
+    world,
+    caughtBy: ["eventual-refusals"],
+  },
+  {
+    name: "no-last-hand-over",
+    room: "node",
+    what: "A node ends in order without copying what only it holds.",
+    edits: [
+      {
+        file: "src/node/eventual-hand-over.ts",
+        find: "  node.eventual.seal();\n",
+        replace: "  node.eventual.seal();\n  if (untilMs() > 0) return;\n",
+      },
+    ],
+    world,
+    caughtBy: ["eventual-history"],
+  },
+] satisfies readonly Mutant[]);

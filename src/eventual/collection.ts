@@ -166,3 +166,8 @@ export class Collection {
     }
   }
 }
+
+/** Whether the collection belongs on disk, where there is one. */
+export function isStored({ id, settings }: Collection): boolean {
+  return id === SETTINGS_ID || settings.storage === "disk";
+}

@@ -3,7 +3,7 @@
  * takes it and hands it on later. Nothing is removed here.
  */
 import type { NodeId } from "../base/ids.ts";
-import { type Collection, SETTINGS_ID } from "./collection.ts";
+import { type Collection, isStored } from "./collection.ts";
 import { type Delivered, Delivery, eachBranch, isConfirmed, recordsOfBranch } from "./delivery.ts";
 import { BRANCHES } from "./owners.ts";
 import { differing } from "./questions.ts";
@@ -62,15 +62,20 @@ export class Farewell {
   }
 
   async #work(run: Run, { keepsDisk, retries }: FarewellTerms): Promise<boolean> {
+    // Keyspaces in memory go first: they do not wait for any disk.
     const collections = [...this.#parts.replica.collections.values()];
-    for (const collection of collections)
-      if (!keepsDisk || !(await this.#isOnDisk(collection)))
-        run.open.set(collection, filledBranches(collection));
+    for (const collection of [
+      ...collections.filter((each) => !isStored(each)),
+      ...collections.filter(isStored),
+    ])
+      run.open.set(collection, filledBranches(collection));
     while (!run.isOver && !this.#closed) {
       run.silent.clear();
       run.failing.clear();
-      for (const [collection, open] of run.open)
+      for (const [collection, open] of run.open) {
+        if (keepsDisk && (await this.#isOnDisk(collection))) open.clear();
         if (open.size > 0) await this.#attempt(run, collection, open);
+      }
       if ([...run.open.values()].every(({ size }) => size === 0)) return true;
       // A peer that refuses is ending too.
       if (![...run.silent, ...run.failing].some(retries)) return false;
@@ -130,10 +135,10 @@ export class Farewell {
     return isConfirmed({ custody }) ? (await delivery.confirmAll(peer, collection)).custody : custody;
   }
 
-  async #isOnDisk({ id, settings }: Collection): Promise<boolean> {
+  async #isOnDisk(collection: Collection): Promise<boolean> {
     const { keeping } = this.#parts.replica;
-    if (keeping === null || (id !== SETTINGS_ID && settings.storage !== "disk")) return false;
-    return await (keeping.stored(id) ?? Promise.resolve()).then(
+    if (keeping === null || !isStored(collection)) return false;
+    return await (keeping.stored(collection.id) ?? Promise.resolve()).then(
       () => true,
       () => false,
     );

@@ -8,7 +8,7 @@ import type { LwwRecord } from "../crdt/lww-map.ts";
 import type { Clock, Timer } from "../host/ports.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
-import { type Collection, SETTINGS_ID } from "./collection.ts";
+import { type Collection, isStored, SETTINGS_ID } from "./collection.ts";
 import { RecordReader, RecordWriter } from "./record-codec.ts";
 import type { KeyedRecord, Replica, ReplicaKeeper } from "./replica.ts";
 import type { EventualStorage, StoredChange } from "./storage.ts";
@@ -246,10 +246,6 @@ function syncedAsStored(syncedMs: number): StoredChange {
   value.u8(FORMAT_SYNCED);
   value.varint(syncedMs);
   return { key: SYNCED_KEY, value: value.take() };
-}
-
-function isStored({ id, settings }: Collection): boolean {
-  return id === SETTINGS_ID || settings.storage === "disk";
 }
 
 function asStored({ id, key, record }: Change): StoredChange {

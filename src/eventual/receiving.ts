@@ -7,7 +7,7 @@ import { type Digest, recordDigest } from "../crdt/range-digests.ts";
 import type { Clock } from "../host/ports.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
-import { type Collection, SETTINGS_ID } from "./collection.ts";
+import { type Collection, isStored } from "./collection.ts";
 import type { DeferredAnswer } from "./exchanges.ts";
 import type { Neighbourhood } from "./neighbourhood.ts";
 import { type Offer, type Receipt, writeReceipt } from "./offers.ts";
@@ -99,8 +99,11 @@ export class Receiving {
       if (collection.map.isAgedOut(keyed.record)) lacking.push(index);
       else if (known === undefined || isNewer(known, keyed.record)) obsolete.push(index);
     }
-    const wantsDisk = id === SETTINGS_ID || collection.settings.storage === "disk";
-    return { custody: wantsDisk && this.#replica.keeping !== null ? "disk" : "memory", lacking, obsolete };
+    return {
+      custody: isStored(collection) && this.#replica.keeping !== null ? "disk" : "memory",
+      lacking,
+      obsolete,
+    };
   }
 
   #merge(keyed: KeyedRecord, wallMs: number, sourceSyncedMs: number): boolean {

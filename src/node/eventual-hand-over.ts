@@ -1,4 +1,5 @@
 /** The last step of an orderly leave or stop for eventual keyspaces: refuse further writes, then copy what would be lost to members that stay. */
+import type { NodeId } from "../base/ids.ts";
 import type { Eventual } from "../eventual/eventual.ts";
 import type { FarewellTerms } from "../eventual/farewell.ts";
 import type { Member } from "./member.ts";
@@ -17,11 +18,17 @@ export async function handOverEventual(
   const isConfirmed = await node.eventual.beforeLeaving({
     keepsDisk,
     untilMs: () => Math.max(earliestEndMs, untilMs()),
-    retries: (peer) => ["alive", "suspect"].includes(node.gossip.member(peer)?.state ?? "dead"),
+    retries: (peer) => mayStay(node, peer),
   });
   if (!isConfirmed && otherMembers(node).length > 0)
     node.log(
       "warn",
       "no other member confirmed some records of eventual keyspaces; copies that only this node holds end with it",
     );
+}
+
+/** False for a member that is gone or is ending too, so that a fleet which stops as a whole does not wait for itself. */
+function mayStay({ gossip }: Member, peer: NodeId): boolean {
+  const heard = gossip.member(peer);
+  return (heard?.state === "alive" || heard?.state === "suspect") && !heard.meta.reluctant;
 }

@@ -203,6 +203,16 @@ describe("a node that ends in order", () => {
   );
 });
 
+test("a fleet that stops as a whole does not spend its drain timeout on members that have gone", async () => {
+  await start(3);
+  await create({ replicas: 1 });
+  await cluster.settle(space(0).putMany(ENTRIES));
+  const delayed = (delayMs: number) => () =>
+    new Promise<void>((resolve) => cluster.clock.setTimer(delayMs, resolve));
+  await cluster.settle(Promise.all(members.map(({ node }, at) => node.stop(delayed(100 * at)))), 10_000);
+  expect(member(2).log.join()).toContain("no other member confirmed");
+});
+
 describe("settings", () => {
   test("from a member that missed a drop do not bring the dropped keys back", async () => {
     await start(3);

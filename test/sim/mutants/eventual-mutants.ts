@@ -7,15 +7,17 @@ const world = "eventual-keyspaces";
 
 export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   {
-    name: "hand-off-ignores-refusals",
+    name: "owners-hand-off-to-each-other",
     room: "eventual",
-    what: "A member drops its copy after any answer, also from a peer that is no owner by its own view.",
+    what: "A member hands off branches that it owns, and drops them although it has confirmed them to the other owner.",
     edits: [
       {
         file: "src/eventual/hand-off.ts",
-        find: "!receipts.every(isConfirmed)",
-        replace: 'receipts.some(({ custody }) => custody === "silent")',
+        find: "(branch) => !collection.isOwn(branch)",
+        replace: "(branch) => branch >= 0",
       },
+      { file: "src/eventual/hand-off.ts", find: "isOwn ? [] : recordsOfBranch", replace: "recordsOfBranch" },
+      { file: "src/eventual/hand-off.ts", find: " || collection.pledges(branch) !== pledges", replace: "" },
     ],
     world,
     caughtBy: ["eventual-copies"],

@@ -4,6 +4,7 @@
 export type { Address } from "./base/address.ts";
 export { CremaError, type CremaErrorCode } from "./base/errors.ts";
 export type { GivenClientOptions } from "./client/client-options.ts";
+export type { RejoinedEvent } from "./client/rejoining-client.ts";
 export type { CremaCache } from "./crema-cache.ts";
 export { CremaClient } from "./crema-client.ts";
 export type { CollectionOptions, TakeOptions } from "./data/collections/collection.ts";

@@ -3,17 +3,17 @@
  * only might need one starts as fast as before.
  */
 import type { GivenClientOptions } from "./client/client-options.ts";
-import type { ClusterClient } from "./client/cluster-client.ts";
+import type { RejoinedEvent, RejoiningClient } from "./client/rejoining-client.ts";
 import { CremaCache } from "./crema-cache.ts";
 import type { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
 import type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
 
 /** A client of one cluster. It has no data of its own, opens no port, and needs to reach the cluster port of every member. */
 export class CremaClient extends CremaCache {
-  readonly #client: ClusterClient;
+  readonly #client: RejoiningClient;
 
-  private constructor(client: ClusterClient) {
-    super(() => client);
+  private constructor(client: RejoiningClient) {
+    super(() => client.current);
     this.#client = client;
   }
 
@@ -25,6 +25,16 @@ export class CremaClient extends CremaCache {
   static async connect(options: GivenClientOptions): Promise<CremaClient> {
     const { openClient } = await import("./run/open-client.ts");
     return new CremaClient(await openClient(options));
+  }
+
+  /**
+   * `rejoined`: the cluster was replaced by a new one, and the client now uses that. Its locks are lost, its watches have ended, and
+   * versions that it returned earlier are meaningless. Returns a function that removes `listener`.
+   */
+  on(type: "rejoined", listener: (event: RejoinedEvent) => void): () => void {
+    if (type !== "rejoined") throw new TypeError(`a client has the event 'rejoined', not '${type}'`);
+    if (typeof listener !== "function") throw new TypeError("a listener is a function");
+    return this.#client.onRejoined(listener);
   }
 
   /** Like {@link CremaNode.eventual}: a member does what is asked. A call that fails may have been done all the same where it says `ambiguous`. */

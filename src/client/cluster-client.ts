@@ -4,6 +4,7 @@
  */
 import type { Address } from "../base/address.ts";
 import { ClusterVersion } from "../base/cluster-version.ts";
+import { CremaError } from "../base/errors.ts";
 import {
   groupOfShard,
   type NodeId,
@@ -67,6 +68,8 @@ export class ClusterClient {
   readonly #forwarding: Forwarding;
   readonly #follower: MapFollower;
   #closing: Promise<void> | null = null;
+  /** Called when another cluster has replaced this one. This object cannot use it; see `RejoiningClient`. */
+  onSuccessor: (map: ClusterMap, previous: ClusterMap) => void = () => {};
 
   constructor(ports: ClientPorts, settings: ClientSettings) {
     const { clock, random, keyHash } = ports;
@@ -96,6 +99,7 @@ export class ClusterClient {
       calls: this.#calls,
       nodes: settings.nodes,
       onMap: (map, previous) => this.#follow(map, previous),
+      onSuccessor: (map, previous) => this.onSuccessor(map, previous),
     });
     const surroundings = {
       self: self.node,
@@ -140,6 +144,24 @@ export class ClusterClient {
   /** @see MapFollower.begin */
   connect(timeoutMs: number, isAborted: () => boolean = () => false): Promise<void> {
     return this.#follower.begin(timeoutMs, isAborted);
+  }
+
+  /** Connects with a map that is already known. */
+  adopt(map: ClusterMap): void {
+    this.#follower.adopt(map);
+  }
+
+  /**
+   * Ends this client without contacting its cluster, which is gone. Calls in flight fail with the message of `reason`, as ambiguous if
+   * they may have been applied, and locks are given up. The streams stay open for the next client.
+   */
+  abandon(reason: CremaError): void {
+    this.#follower.close();
+    this.router.bar(reason.message);
+    this.watches.close(new CremaError("CREMA_WATCH_LAGGED", reason.message, { retryable: true }));
+    this.router.close();
+    this.#calls.close();
+    this.links.close();
   }
 
   eventual(keyspace: string): EventualKeyspace {
@@ -212,7 +234,10 @@ export class ClusterClient {
       this.watches.channelClosed(channel);
       this.#follower.doubt();
     });
-    links.onReplaced = () => this.#follower.doubt();
+    links.onReplaced = (_expected, found) => {
+      this.#follower.met(found);
+      this.#follower.doubt();
+    };
     links.onUp = (node) => {
       for (const [group, { leader }] of this.#leaders.entries())
         if (leader === node) this.router.routeChanged(group);

@@ -1,7 +1,7 @@
 /**
  * The cluster map as a client knows it. It is fetched from any of the nodes that the program named, and from then on every few seconds from a
  * member that the client speaks to anyway, or at once when something does not fit. Who was named is asked again when no member answers: all of
- * them may have been replaced meanwhile.
+ * them may have been replaced meanwhile. If a node of another cluster answers instead, the follower looks for a successor of its cluster.
  */
 import { type Address, formatAddress } from "../base/address.ts";
 import { firstRelease, SINCE } from "../base/cluster-version.ts";
@@ -13,6 +13,8 @@ import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import type { Calls } from "../host/links/calls.ts";
 import type { PeerLinks } from "../host/links/peer-links.ts";
 import type { Clock, Timer } from "../host/ports.ts";
+import type { Identity } from "../wire/handshake-codec.ts";
+import { findSuccessor } from "./successor.ts";
 
 /** How often a member is asked whether there is a newer map. */
 const REFRESH_MS = 5_000;
@@ -31,6 +33,8 @@ export interface MapFollowerParts {
   readonly nodes: readonly Address[];
   /** A newer map has come. */
   readonly onMap: (map: ClusterMap, previous: ClusterMap | null) => void;
+  /** The cluster of `previous` is gone, and that of `map` has taken its place. */
+  readonly onSuccessor: (map: ClusterMap, previous: ClusterMap) => void;
 }
 
 export class MapFollower {
@@ -41,6 +45,10 @@ export class MapFollower {
   #isAsking = false;
   /** Fetches in a row that failed. */
   #failures = 0;
+  /** When the first of those fetches began. */
+  #failingSinceMs = 0;
+  /** A node of another cluster was met since the own cluster last answered. */
+  #hasMetForeign = false;
   #closed = false;
 
   constructor(parts: MapFollowerParts) {
@@ -86,6 +94,20 @@ export class MapFollower {
     this.#later(Math.max(0, this.#askedAtMs + PAUSE_MS - this.#parts.clock.nowMs()));
   }
 
+  /** Starts from `map` instead of {@link begin}. */
+  adopt(map: ClusterMap): void {
+    this.#map = map;
+    this.#parts.onMap(map, null);
+    this.#later(PAUSE_MS);
+  }
+
+  /** `remote` answered where a member was expected. Returns whether it belongs to the client's cluster. */
+  met({ clusterId }: Identity): boolean {
+    if (this.#map === null || clusterId === this.#map.clusterId) return true;
+    if (clusterId !== null) this.#hasMetForeign = true;
+    return false;
+  }
+
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
@@ -100,16 +122,35 @@ export class MapFollower {
   async #refresh(): Promise<void> {
     this.#isAsking = true;
     this.#askedAtMs = this.#parts.clock.nowMs();
-    try {
-      await this.#askSomebody();
+    if (this.#failures === 0) this.#failingSinceMs = this.#askedAtMs;
+    if (await succeeds(this.#askSomebody())) {
       this.#failures = 0;
-    } catch (error) {
-      if (!(error instanceof CremaError)) throw error;
+      this.#hasMetForeign = false;
+    } else {
       this.#failures++;
-    } finally {
-      this.#isAsking = false;
+      if (this.#hasMetForeign) await succeeds(this.#seekSuccessor());
     }
+    this.#isAsking = false;
     this.#later(this.#failures === 0 ? REFRESH_MS : PAUSE_MS * Math.min(this.#failures, 8));
+  }
+
+  async #seekSuccessor(): Promise<void> {
+    const { calls, clock, nodes, random } = this.#parts;
+    const map = this.#map;
+    if (map === null || this.#closed) return;
+    const found = await findSuccessor({
+      calls,
+      random,
+      nodes,
+      map,
+      silentMs: clock.nowMs() - this.#failingSinceMs,
+    });
+    if (found === "alive") {
+      this.#failingSinceMs = clock.nowMs();
+      this.#hasMetForeign = false;
+    } else if (found !== "unknown" && found.clusterVersion >= SINCE.clients && !this.#closed) {
+      this.#parts.onSuccessor(found, map);
+    }
   }
 
   /** A member to whom there is a connection; without one any member and who was named, in turn. */
@@ -128,13 +169,18 @@ export class MapFollower {
 
   async #askAddress(address: Address, timeoutMs: number): Promise<void> {
     const options = { timeoutMs };
-    const { value, speaks } = await this.#parts.calls.callAddress(
+    const { value, speaks, remote } = await this.#parts.calls.callAddress(
       address,
       METHOD_FETCH,
       this.#known,
       options,
     );
     if (speaks < SINCE.clients) throw tooOld(formatAddress(address));
+    if (!this.met(remote))
+      throw new CremaError(
+        "CREMA_CLUSTER_MISMATCH",
+        `${formatAddress(address)} is not in this client's cluster`,
+      );
     this.#take(value);
   }
 
@@ -153,6 +199,17 @@ export class MapFollower {
     const previous = this.#map;
     this.#map = map;
     this.#parts.onMap(map, previous);
+  }
+}
+
+/** Whether `work` ends without a `CremaError`. */
+async function succeeds(work: Promise<void>): Promise<boolean> {
+  try {
+    await work;
+    return true;
+  } catch (error) {
+    if (!(error instanceof CremaError)) throw error;
+    return false;
   }
 }
 

@@ -218,6 +218,8 @@ export class NearCache<Value> {
     if (this.#feed?.isOpen && this.#followed === source) return this.#feed;
     this.#feed?.close();
     this.#entries?.clear();
+    // A new read must not join one that went to the previous source.
+    this.#readings.clear();
     if (this.#followed !== source) source.cache.writeListeners.add((binary) => this.#written(binary));
     this.#followed = source;
     this.#feed = new NearFeed(source, this.#binaryPrefix, (change) => this.#changed(change));

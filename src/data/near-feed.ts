@@ -133,7 +133,7 @@ export class NearFeed implements ChangeSink {
       this.#revisions[shard.id] = revision;
       for (;;) {
         const told = (await this.#flow?.toldUpTo(shard.id)) ?? null;
-        if (told === null || isLate() || this.#shards[shard.id] !== shard) return;
+        if (told === null || !this.isOpen || isLate() || this.#shards[shard.id] !== shard) return;
         if (told >= revision) break;
         await sleep(clock, ASK_AGAIN_MS);
       }

@@ -7,6 +7,7 @@ import type { ShardId } from "../base/ids.ts";
 import type { Change } from "../cache/change.ts";
 import type { Clock, Timer } from "../host/ports.ts";
 import type { RequestDoor } from "./door.ts";
+import { FlowProof } from "./flow-proof.ts";
 import { HeardRevisions } from "./heard-revisions.ts";
 import type { ChangeFlow, ChangeSink, Watches } from "./watches.ts";
 
@@ -23,6 +24,8 @@ export interface ChangeListener {
   noted?(key: string, note: string): void;
   /** Changes may have been missed up to now. */
   missed(): void;
+  /** Whether {@link missed} must also be called when the flow is silently cut off. Costs a read per shard and second. */
+  readonly needsProof?: boolean;
 }
 
 /** What the doors ask of it. */
@@ -40,7 +43,7 @@ export interface ChangeDoor {
 /** Where changes come from: a node. */
 export interface ChangeSource {
   readonly watches: Pick<Watches, "flowTo">;
-  readonly router: Pick<RequestDoor, "read">;
+  readonly router: Pick<RequestDoor, "read" | "shardCount">;
 }
 
 export class ChangeTap implements ChangeDoor, ChangeSink {
@@ -49,6 +52,7 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
   readonly #listeners = new Set<ChangeListener>();
   #flow: ChangeFlow | null = null;
   #flows = false;
+  #proof: FlowProof | null = null;
   /** Of the present flow. */
   #heard = new HeardRevisions();
   /** Listeners may have missed something. */
@@ -65,6 +69,7 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
 
   follow(listener: ChangeListener, started: () => void): void {
     this.#listeners.add(listener);
+    this.#updateProof();
     if (this.#flows || this.#closed) {
       started();
       return;
@@ -74,8 +79,9 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
   }
 
   leave(listener: ChangeListener): void {
-    if (!this.#listeners.delete(listener) || this.#listeners.size > 0) return;
-    this.#stop();
+    if (!this.#listeners.delete(listener)) return;
+    if (this.#listeners.size === 0) this.#stop();
+    else this.#updateProof();
   }
 
   catchUp(shard: ShardId, done: (isHeard: boolean) => void): void {
@@ -127,6 +133,7 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
     this.#flow = null;
     this.#flows = false;
     this.#isBroken = true;
+    this.#updateProof();
     for (const listener of this.#listeners) listener.missed();
     this.#retryLater();
   }
@@ -144,13 +151,31 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
     const flow = this.#flow;
     this.#flow = null;
     this.#flows = false;
+    this.#updateProof();
     flow?.end();
+  }
+
+  /** Runs the proof exactly while there is a flow and a listener that needs it. */
+  #updateProof(): void {
+    const flow = this.#flow;
+    const needing = (): ChangeListener[] => [...this.#listeners].filter(({ needsProof }) => needsProof);
+    if (flow === null || needing().length === 0) {
+      this.#proof?.close();
+      this.#proof = null;
+      return;
+    }
+    const source = this.#source();
+    if (source === null) return;
+    this.#proof ??= new FlowProof(flow, source.router, this.#clock, () => {
+      for (const listener of needing()) listener.missed();
+    });
   }
 
   #open(): void {
     this.#heard = new HeardRevisions();
     const flow = this.#source()?.watches.flowTo(this) ?? null;
     this.#flow = flow;
+    this.#updateProof();
     if (flow === null) this.#retryLater();
     else void flow.started.then(() => this.#started(flow));
   }

@@ -286,10 +286,10 @@ export class Watches {
     this.#topics.forEach(({ feed }) => void feed.finish());
   }
 
-  close(): void {
+  close(error = new CremaError("CREMA_CLOSED", "the node closed while it was watched")): void {
     this.#closed = true;
     this.#retryTimer?.cancel();
-    this.#failAll(new CremaError("CREMA_CLOSED", "the node closed while it was watched"));
+    this.#failAll(error);
   }
 
   #failAll(error: CremaError): void {

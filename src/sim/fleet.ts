@@ -50,7 +50,7 @@ export interface FleetObserver {
 }
 
 /** What one command line says beyond that of all the others, and of which release its program is. */
-export interface BootOptions extends Partial<Pick<NodeOptions, "bootstrap" | "zone" | "weight">> {
+export interface BootOptions extends Partial<Pick<NodeOptions, "bootstrap" | "zone" | "weight" | "shards">> {
   /** The caller sees to it that the program can read the disk. */
   readonly speaks?: VersionRange;
 }

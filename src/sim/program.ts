@@ -3,7 +3,8 @@
  * real `ClusterClient` in a process of its own. Workloads use it to exercise locks, computed values and queues as users do.
  */
 import type { Address } from "../base/address.ts";
-import { ClusterClient } from "../client/cluster-client.ts";
+import type { ClusterClient } from "../client/cluster-client.ts";
+import { RejoiningClient } from "../client/rejoining-client.ts";
 import { type CacheSource, CremaCache } from "../crema-cache.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
@@ -13,8 +14,8 @@ const REQUEST_TIMEOUT_MS = 5_000;
 const CLIENT_PORT = 7_946;
 
 class SimulatedCache extends CremaCache {
-  constructor(source: CacheSource) {
-    super(() => source);
+  constructor(source: () => CacheSource) {
+    super(source);
   }
 }
 
@@ -30,7 +31,9 @@ export interface Program {
 }
 
 export interface ClientProgram extends Program {
+  /** The client of the first cluster. After a rejoin, `cache` uses `client.current` instead. */
   readonly source: ClusterClient;
+  readonly client: RejoiningClient;
   readonly address: Address;
 }
 
@@ -40,7 +43,7 @@ const memberPrograms = new WeakMap<FleetLife, Program>();
 export function memberProgram(life: FleetLife): Program {
   const program = memberPrograms.get(life) ?? {
     name: life.name,
-    cache: new SimulatedCache(life.node),
+    cache: new SimulatedCache(() => life.node),
     source: life.node,
     process: life.process,
   };
@@ -58,9 +61,10 @@ export function clientProgram(
   const address = { host: `10.200.${process.number >> 8}.${process.number & 255}`, port: CLIENT_PORT };
   const streams = fleet.network.streams(address, process);
   fleet.resolveNamesFor(streams, process);
-  const source = new ClusterClient(
+  const client = new RejoiningClient(
     { clock: process, random: fleet.random.fork(), streams, keyHash: fleet.keyHash },
     { nodes, requestTimeoutMs: REQUEST_TIMEOUT_MS, defaultTtlMs: 0 },
   );
-  return { name: `c${process.number}`, cache: new SimulatedCache(source), source, process, address };
+  const cache = new SimulatedCache(() => client.current);
+  return { name: `c${process.number}`, cache, source: client.current, client, process, address };
 }

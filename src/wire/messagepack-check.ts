@@ -42,6 +42,20 @@ export function checkMessagePack(bytes: Uint8Array): void {
   if (at !== bytes.length) throw new WireError("bytes after the value", at);
 }
 
+/** Calls `visit` for each string in `bytes`, which must have passed the check, with the offsets of its head, its text and its end. */
+export function forEachString(
+  bytes: Uint8Array,
+  visit: (headAt: number, start: number, end: number) => void,
+): void {
+  for (let at = 0; at < bytes.length; ) {
+    const code = bytes[at] as number;
+    const end = at + headAt(bytes, at).bytes;
+    if (code >= 0xa0 && code < 0xc0) visit(at, at + 1, end);
+    else if (code >= 0xd9 && code <= 0xdb) visit(at, at + 1 + 2 ** (code - 0xd9), end);
+    at = end;
+  }
+}
+
 /** One value without its elements: its size, and how many elements follow. */
 interface Head {
   readonly bytes: number;

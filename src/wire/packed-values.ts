@@ -4,7 +4,8 @@
  */
 import { Buffer } from "node:buffer";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
-import { tagCollections, untagCollections } from "./tagged-collections.ts";
+import { checkedText, storable } from "./storable-values.ts";
+import { untagCollections } from "./tagged-collections.ts";
 import { decodeValue, encodeValue } from "./value-codec.ts";
 import { WireError } from "./wire-error.ts";
 
@@ -15,12 +16,12 @@ const HEADER_BYTES = 2;
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Throws `TypeError` for what cannot be stored: functions, symbols, circles, and objects that only their own program understands. */
+/** Throws `TypeError` for a value that {@link unpackValue} would not return as it is. */
 export function packValue(value: unknown): string | Uint8Array {
-  if (typeof value === "string") return value;
-  const tagged = tagCollections(value);
-  const body = encodeValue(tagged, VALUE_BYTES_MAX - HEADER_BYTES);
-  return Buffer.concat([Uint8Array.of(PACKED, tagged === value ? PLAIN : TAGGED), body]);
+  if (typeof value === "string") return checkedText(value);
+  const { data, isTagged } = storable(value);
+  const body = encodeValue(data, VALUE_BYTES_MAX - HEADER_BYTES);
+  return Buffer.concat([Uint8Array.of(PACKED, isTagged ? TAGGED : PLAIN), body]);
 }
 
 /** Whether `bytes` begin as {@link packValue} lets all begin that is no text. */

@@ -7,6 +7,7 @@
 import { Packr } from "msgpackr/pack";
 import type { ByteWriter } from "./byte-writer.ts";
 import { checkMessagePack } from "./messagepack-check.ts";
+import { keepingByteOrderMarks } from "./messagepack-exact.ts";
 import { WireError } from "./wire-error.ts";
 
 /** Largest encoded value. Larger data travels as bulk streams. */
@@ -55,7 +56,7 @@ export function decodeValue(bytes: Uint8Array, bytesMax = STRUCTURED_VALUE_BYTES
   if (bytes.length > bytesMax) throw new WireError("value too large", 0);
   checkMessagePack(bytes);
   try {
-    return packr.unpack(bytes);
+    return packr.unpack(keepingByteOrderMarks(bytes));
   } catch (cause) {
     throw new WireError(`malformed value: ${reasonOf(cause)}`, 0);
   }

@@ -48,7 +48,7 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
   // Of `node:zlib` the checksum, which is a pure function.
   wire: {
     rooms: PURE,
-    node: ["node:buffer", "node:module", "node:zlib"],
+    node: ["node:buffer", "node:module", "node:util", "node:zlib"],
     packages: ["msgpackr", "lz4-wasm-nodejs"],
   },
   // Who may do what. Of the cache the patterns that keys are matched with, of Node.js the hashes of passwords.

@@ -26,8 +26,9 @@ const PORTED_ROOMS = [
   "client",
   "data",
 ];
+/** A `Date` that is made from a given time reads no clock. */
 const WORLDLY =
-  /\b(Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|crypto|Math\.random|console)\b(?!\s*\??:)/;
+  /\b((?!(?<=new )Date\(\w)Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|crypto|Math\.random|console)\b(?!\s*\??:)/;
 
 /** The simulator speaks of processes of its own; the linter sees to it that none of them is the real one. */
 const WORLDLY_BUT_PROCESS =

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { ShardId } from "../../src/base/ids.ts";
 import { CATCH_UP_MS, ChangeTap } from "../../src/node/change-tap.ts";
+import { UNPROVEN_MS_MAX } from "../../src/node/flow-proof.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 async function openCluster(
@@ -99,4 +100,34 @@ describe("who catches up with a shard", () => {
     expect(await cluster.settle(catchUp(tap, elsewhere), CATCH_UP_MS + 100)).toBe(false);
     tap.close();
   });
+});
+
+describe("a listener that needs proof", () => {
+  test.each([3, 1])(
+    "with %i copies hears of a partition in time, and of nothing while all is well",
+    async (copies) => {
+      const { cluster, members } = await openCluster(copies, 3);
+      const [cut, ...others] = members as [VirtualMember, VirtualMember];
+      const tap = new ChangeTap(() => cut.node, cut.clock);
+      const { told } = listen(tap);
+      let missed = 0;
+      const listener = { needsProof: true, changed: () => {}, missed: () => void missed++ };
+      await cluster.settle(new Promise<void>((resolve) => tap.follow(listener, resolve)));
+      for (let n = 0; n < 100; n++) {
+        await cluster.settle(others[0].node.cache.put(`key:${n}`, "v"));
+        await cluster.run(120);
+      }
+      expect(missed).toBe(0);
+      for (const other of others) cluster.network.partition(cut.address, other.address);
+      await cluster.run(UNPROVEN_MS_MAX);
+      expect(missed).toBe(1);
+      expect(told).not.toContain("missed");
+      for (const other of others) cluster.network.heal(cut.address, other.address);
+      await cluster.run(15_000);
+      const healed = missed;
+      await cluster.run(2 * UNPROVEN_MS_MAX);
+      expect(missed).toBe(healed);
+      tap.close();
+    },
+  );
 });

@@ -26,6 +26,7 @@ export interface KeepingClient {
 export type FindClient = (id: number) => KeepingClient | null;
 
 export class TrackingTable implements ChangeListener {
+  readonly needsProof = true;
   readonly #changes: ChangeDoor;
   readonly #find: FindClient;
   /** Clients by the keys that they have read since these last changed. Some may be gone. */

@@ -92,7 +92,7 @@ async function runClient(
     disturbLater(tools, client);
     await run(client);
   }
-  await client.source.close();
+  await client.client.close();
   client.process.halt();
 }
 

@@ -2,6 +2,7 @@
  * Every scenario there is. A new one is added here and nowhere else.
  */
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
+import { clientOutlivesCluster } from "./client-outlives.ts";
 import { clonedDisk } from "./cloned-disk.ts";
 import { downtime } from "./downtime.ts";
 import { emptySeed } from "./empty-seed.ts";
@@ -39,6 +40,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   foreignDisk,
   wholeFleetMoves,
   wholeFleetForgets,
+  clientOutlivesCluster,
   rollingReplacement,
   safeToStop,
   scaleOutAndIn,

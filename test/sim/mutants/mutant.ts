@@ -16,6 +16,7 @@ export type Room =
   | "base"
   | "eventual"
   | "node"
+  | "client"
   | "data";
 
 /** One replacement in one file. */

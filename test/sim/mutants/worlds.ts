@@ -252,6 +252,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** Clients read large values through one machine, over slow ways. */
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },
   "eventual-keyspaces": { patience: 1, scenario: "eventual-keyspaces", options: {} },
+  /** An in-memory cluster is founded anew under a busy client. */
+  "client-outlives-cluster": { patience: 1, scenario: "client-outlives-cluster", options: {} },
   /** A command fails on every replica, and an operator skips it. */
   "failing-entry": { patience: 1, scenario: "failing-entry", options: {} },
   /** What `crema sim run` does by default, shorter: for bugs that need a little of everything. They are rare. */

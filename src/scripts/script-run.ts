@@ -2,6 +2,7 @@
 
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { detached } from "../cache/flat-string.ts";
+import { copySteps, STEPS_PER_LOOKUP } from "../cache/metering/prices.ts";
 import type { Reply } from "../cache/reply.ts";
 import type { ScriptOrder } from "../cache/scripts/script-runner.ts";
 import { bytesOf } from "../cache/value-table.ts";
@@ -89,12 +90,20 @@ export class ScriptRun {
 
   /** Carries out a command, and answers a value or an error. */
   call(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+    const { entryMeter } = this.#door.shard;
+    entryMeter.beginScriptCommand(COMMAND_STEPS);
+    entryMeter.charge(argumentSteps(args));
     const name = args[0] as string;
     const command = scriptCommand(name);
     const result =
       command === undefined
         ? this.#carryOutOther(name.toLowerCase(), args, interpreter)
         : this.#carryOut(command, args, interpreter);
+    if (result instanceof ScriptFailure && result.outcome === "rejected") {
+      // A rejected command has not paid its base price.
+      entryMeter.beginScriptCommand(0);
+      entryMeter.charge(COMMAND_STEPS);
+    }
     if (this.report !== null) {
       const known = command?.spec.name ?? (isCommand(name.toLowerCase()) ? name.toLowerCase() : null);
       if (result instanceof ScriptFailure) this.report.note(known, args, result.outcome, result.text);
@@ -118,7 +127,7 @@ export class ScriptRun {
     for (const arg of args) interpreter.allocate(arg.length);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
     interpreter.spend(searched);
-    this.#door.shard.entryMeter.beginScriptCommand(COMMAND_STEPS + searched);
+    this.#door.shard.entryMeter.prepay(searched);
     const call = new ScriptCall(spec, command.writes ? named.map(storable) : named, this.#door, database);
     call.run(FURTHER_STEPS);
     if (call.errorText !== null) return new ScriptFailure(call.errorText, "failed");
@@ -269,6 +278,13 @@ export class ScriptRun {
     const missing = missingPermission(this.#rights, spec, args);
     return missing === null ? null : DENIED[missing.reason];
   }
+}
+
+/** The price of checking, hashing and copying the arguments of a command. */
+function argumentSteps(args: readonly string[]): number {
+  let bytes = 0;
+  for (const { length } of args) bytes += length;
+  return args.length * STEPS_PER_LOOKUP + copySteps(4 * bytes);
 }
 
 /** V8 shares the characters of a longer string with its slices and concatenations. */

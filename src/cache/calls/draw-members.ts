@@ -1,10 +1,13 @@
 /** Random members of a table, as HRANDFIELD, SRANDMEMBER and SPOP choose them. */
+
 import type { Random } from "../../base/random.ts";
 import { NamePlaces } from "../collections/name-places.ts";
 import type { TextTable } from "../collections/text-table.ts";
+import { scanSteps } from "../metering/prices.ts";
 import type { Fault } from "../reply.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "./arguments.ts";
+import type { ShardCall } from "./shard-call.ts";
 
 /** Where more than this part of all members is wanted, it is quicker to look at all than to draw from the table. */
 const DRAWN_PART_MAX = 1 / 3;
@@ -13,10 +16,11 @@ const DRAWN_PART_MAX = 1 / 3;
  * `count` members with their values, flat. Of a positive count none comes twice, and there are no more than the table
  * has. Of a negative one each is drawn from all.
  */
-export function* drawMembers(table: TextTable, count: number, random: Random): Work<string[] | Fault> {
+export function* drawMembers(call: ShardCall, table: TextTable, count: number): Work<string[] | Fault> {
+  const { random } = call;
   if (Math.min(count, table.size) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const looksAtAll = Math.abs(count) > table.size * DRAWN_PART_MAX && table.size <= MEMBERS_AT_ONCE_MAX;
-  if (!looksAtAll) return yield* drawn(table, count, random);
+  if (!looksAtAll) return yield* drawn(call, table, count);
   const members = yield* table.collecting("both");
   if (count >= table.size) return members;
   const { width } = table.shape;
@@ -30,12 +34,16 @@ export function* drawMembers(table: TextTable, count: number, random: Random): W
   return chosen;
 }
 
-function* drawn(table: TextTable, count: number, random: Random): Work<string[]> {
+function* drawn(call: ShardCall, table: TextTable, count: number): Work<string[] | Fault> {
+  const { random } = call;
   const members: string[] = [];
   const names = new NamePlaces();
   for (let done = 0, tries = 0; done < Math.abs(count); tries++) {
     const member = table.draw(random);
     if (tries % (PIECE_MEMBERS / 4) === 0) yield;
+    // Finding out whether a member was drawn before hashes it.
+    const refused = count > 0 ? call.spend(scanSteps((member[0] as string).length)) : null;
+    if (refused !== null) return refused;
     if (count > 0 && names.placeOf(member[0] as string, tries) !== tries) continue;
     members.push(...member);
     done++;

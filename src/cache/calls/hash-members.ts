@@ -70,7 +70,7 @@ export const HRANDFIELD = singleKeyCall({
     const hash = call.find(call.arg(1), hashKind);
     if (hash instanceof Fault) return hash;
     if (count === null) return hash?.draw(call.random)[0] ?? null;
-    const drawn = hash === undefined ? [] : yield* drawMembers(hash, count, call.random);
+    const drawn = hash === undefined ? [] : yield* drawMembers(call, hash, count);
     if (drawn instanceof Fault) return drawn;
     return withValues ? drawn : drawn.filter((_, at) => at % 2 === 0);
   }),

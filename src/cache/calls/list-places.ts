@@ -16,7 +16,7 @@ import {
 import { singleKeyCall } from "./call-spec.ts";
 import { EFFORT_AT_ONCE_MAX, inSteps } from "./in-steps.ts";
 import { mayRead } from "./list-ends.ts";
-import { rewriteSteps, seekSteps, unpackSteps } from "./list-prices.ts";
+import { repackSteps, rewriteSteps, seekSteps, unpackSteps } from "./list-prices.ts";
 import type { ShardCall } from "./shard-call.ts";
 
 const TOLD_PER_PIECE = 8 * PIECE_MEMBERS;
@@ -165,7 +165,9 @@ export const LTRIM = singleKeyCall({
     if (list === undefined) return "OK";
     if (list instanceof Fault) return list;
     const [first, last] = within(range, list.value.size);
-    const refused = call.spend(seekSteps(list.value, first) + seekSteps(list.value, last));
+    const refused = call.spend(
+      seekSteps(list.value, first) + seekSteps(list.value, last) + 2 * repackSteps(list.value),
+    );
     if (refused !== null) return refused;
     list.value.keep(first, last);
     list.save();
@@ -240,7 +242,9 @@ export const LPOS = singleKeyCall({
 function searchPrice(call: ShardCall): number {
   const list = call.find(call.arg(1), listKind);
   if (list === undefined || list instanceof Fault) return 0;
-  return affordableOnce(list.size + Math.floor(list.savedBytes / 2) + copySteps(list.packedBytes / 4));
+  return affordableOnce(
+    repackSteps(list) + list.size + Math.floor(list.savedBytes / 2) + copySteps(list.packedBytes / 4),
+  );
 }
 
 /** To unpack a byte takes as long as to look at a text. */

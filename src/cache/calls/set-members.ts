@@ -1,4 +1,5 @@
 /** Sets one by one: who belongs to them, and random members. */
+import { removalSteps } from "../metering/prices.ts";
 import { FAULTS, Fault, type Reply } from "../reply.ts";
 import { noteAdded, setKind } from "../values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../work.ts";
@@ -148,9 +149,11 @@ export const SPOP = singleKeyCall({
     if (set instanceof Fault) return set;
     if (set === undefined) return count === null ? null : [];
     if (count === 0) return [];
-    const members = finish(drawMembers(set.value, count ?? 1, call.random));
+    const members = finish(drawMembers(call, set.value, count ?? 1));
     if (members instanceof Fault) return members;
     if (!fitsAnswer(members)) return FAULTS["value-too-large"];
+    const refused = call.spend(removalSteps(members));
+    if (refused !== null) return refused;
     for (const member of members) set.value.delete(member);
     set.save();
     return count === null ? (members[0] ?? null) : members;
@@ -171,7 +174,7 @@ export const SRANDMEMBER = singleKeyCall({
     const set = call.find(call.arg(1), setKind);
     if (set instanceof Fault) return set;
     if (set === undefined) return count === null ? null : [];
-    const members = yield* drawMembers(set, count ?? 1, call.random);
+    const members = yield* drawMembers(call, set, count ?? 1);
     if (members instanceof Fault) return members;
     return count === null ? (members[0] ?? null) : members;
   }),
@@ -209,9 +212,11 @@ function drawnCount(call: ShardCall): number {
 function* popMany(call: ShardCall): Work<Reply> {
   const set = call.find(call.arg(1), setKind);
   if (set === undefined || set instanceof Fault) return set ?? [];
-  const members = yield* drawMembers(set, poppedCount(call), call.random);
+  const members = yield* drawMembers(call, set, poppedCount(call));
   if (members instanceof Fault) return members;
   if (!fitsAnswer(members)) return FAULTS["value-too-large"];
+  const refused = call.spend(removalSteps(members));
+  if (refused !== null) return refused;
   const left = members.length === set.size ? call.create(setKind) : setKind.freeze(set);
   for (const [at, member] of left.size === 0 ? [] : members.entries()) {
     left.delete(member);

@@ -1,7 +1,7 @@
 /** Members of sorted sets that are removed by their place: ranges, and the first or last ones. */
 
 import type { SortedSet } from "../collections/sorted-set.ts";
-import { STEPS_PER_CHANGED } from "../metering/prices.ts";
+import { removalSteps, STEPS_PER_CHANGED, scanSteps } from "../metering/prices.ts";
 import { FAULTS, Fault, type Reply } from "../reply.ts";
 import { sortedSetKind } from "../values/sorted-set.ts";
 import type { Work } from "../work.ts";
@@ -69,7 +69,7 @@ export function popOfFirst(
     if (set === undefined) continue;
     const members =
       call.spend(Math.min(count, set.value.size, MEMBERS_AT_ONCE_MAX) * STEPS_PER_CHANGED) ??
-      pop(set, count, isLast);
+      pop(call, set, count, isLast);
     return members instanceof Fault ? members : [key, members];
   }
   return null;
@@ -106,6 +106,8 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
         } else {
           const members = membersOf(set.value, { from, end });
           if (members instanceof Fault) return members;
+          const refused = call.spend(removalSteps(members.map(([name]) => name)));
+          if (refused !== null) return refused;
           for (const [name] of members) set.value.delete(name);
         }
         set.save();
@@ -141,7 +143,7 @@ function popping(name: string, isLast: boolean, which: string): CallSpec {
         if (count instanceof Fault) return count;
         const set = call.open(call.arg(1), sortedSetKind);
         if (set === undefined || set instanceof Fault) return set ?? [];
-        const members = pop(set, count, isLast);
+        const members = pop(call, set, count, isLast);
         return members instanceof Fault ? members : toldMembers(members, true);
       },
     ),
@@ -149,11 +151,19 @@ function popping(name: string, isLast: boolean, which: string): CallSpec {
 }
 
 /** Takes up to `count` members from an end; or none and a fault, if they are too large for an answer. */
-function pop(set: OpenCollection<SortedSet>, count: number, isLast: boolean): readonly Member[] | Fault {
+function pop(
+  call: ShardCall,
+  set: OpenCollection<SortedSet>,
+  count: number,
+  isLast: boolean,
+): readonly Member[] | Fault {
   const members = membersOf(set.value, endOf(set.value, count, isLast), isLast);
   if (members instanceof Fault || members.length === 0) return members;
-  if (!fitsAnswer(members.map(([name]) => name))) return FAULTS["value-too-large"];
-  for (const [name] of members) set.value.delete(name);
+  const names = members.map(([name]) => name);
+  if (!fitsAnswer(names)) return FAULTS["value-too-large"];
+  const refused = call.spend(removalSteps(names));
+  if (refused !== null) return refused;
+  for (const name of names) set.value.delete(name);
   set.save(isLast ? "zpopmax" : "zpopmin");
   return members;
 }
@@ -176,6 +186,8 @@ function* removeMany(call: ShardCall, kind: RangeKind): Work<Reply> {
   if (set === undefined || set instanceof Fault) return set ?? 0;
   const { from, end } = find(set);
   if (end - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  const refused = call.spend(Math.floor((scanSteps(set.bytes) * (end - from)) / set.size));
+  if (refused !== null) return refused;
   call.replace(call.arg(1), sortedSetKind, yield* set.without(from, end));
   return end - from;
 }
@@ -190,6 +202,8 @@ function* popMany(call: ShardCall, isLast: boolean): Work<Reply> {
   if (end - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const members = yield* set.range(from, end);
   if (!fitsAnswer(members.names)) return FAULTS["value-too-large"];
+  const refused = call.spend(removalSteps(members.names));
+  if (refused !== null) return refused;
   call.replace(call.arg(1), sortedSetKind, yield* set.without(from, end));
   return yield* toldMany(members, true, isLast);
 }

@@ -21,7 +21,7 @@ import { singleKeyCall } from "./call-spec.ts";
 import { inSteps } from "./in-steps.ts";
 import type { ShardCall } from "./shard-call.ts";
 import { endArgument, idArgument, idArguments, startArgument, trimOptions } from "./stream-arguments.ts";
-import { STEPS_PER_FIELD, STEPS_PER_RECORD } from "./stream-prices.ts";
+import { LAST_ENTRY_STEPS, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./stream-prices.ts";
 
 const FIELDS_PER_PIECE = 32 * PIECE_MEMBERS;
 
@@ -224,6 +224,10 @@ function* range(call: ShardCall, from: string, to: string, isReversed: boolean):
   const found: Reply[] = [];
   if (stream === undefined) return found;
   if (count === 0) return null;
+  const tooMuch = isReversed
+    ? call.spend(Math.min(LAST_ENTRY_STEPS, stream.length * STEPS_PER_RECORD))
+    : null;
+  if (tooMuch !== null) return tooMuch;
   // The next piece begins at the entry that was told last, which is passed over.
   let last: StreamId | null = null;
   let isDone = false;
@@ -280,6 +284,8 @@ function setId(call: ShardCall): Reply {
   const { value } = stream;
   if (id < value.maxDeletedId)
     return refusal("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+  const refused = call.spend(Math.min(LAST_ENTRY_STEPS, value.length * STEPS_PER_RECORD));
+  if (refused !== null) return refused;
   if (value.length > 0) {
     if (id < (value.entries.lastUpTo(LAST_ID)?.key ?? FIRST_ID))
       return refusal("ERR The ID specified in XSETID is smaller than the target stream top item");

@@ -12,7 +12,7 @@ import { familyCall, unknownMember } from "./call-family.ts";
 import type { CallMembers } from "./call-spec.ts";
 import type { ShardCall } from "./shard-call.ts";
 import { entryReply } from "./stream-entries.ts";
-import { entrySteps, groupRecordSteps, summarySteps } from "./stream-prices.ts";
+import { entrySteps, groupRecordSteps, LAST_ENTRY_STEPS, summarySteps } from "./stream-prices.ts";
 
 /** Entries and pending entries that FULL tells if nothing else is said. */
 const COUNT_DEFAULT = 10;
@@ -86,7 +86,7 @@ const XINFO_MEMBERS: CallMembers = {
       if (stream instanceof Fault) return stream;
       if (call.args.length === 3)
         return (
-          call.spend(entrySteps(stream, 2) + stream.groups.table.pages.length) ?? [
+          call.spend(LAST_ENTRY_STEPS + entrySteps(stream, 2) + stream.groups.table.pages.length) ?? [
             ...factsOf(stream),
             ...edgesOf(stream),
           ]

@@ -7,6 +7,8 @@ import type { ShardCall } from "./shard-call.ts";
 /** Decoding one entry, or one record of a group, for a reply. */
 export const STEPS_PER_RECORD = 100;
 export const STEPS_PER_FIELD = 3;
+/** Finding the last entry, which decodes its whole page. */
+export const LAST_ENTRY_STEPS = 2_500;
 /** Adding, moving or removing one pending entry. */
 const STEPS_PER_PENDING = 600;
 /** With names up to this length, pending entries take little more memory than the ids that they stand for. */

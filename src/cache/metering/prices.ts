@@ -35,3 +35,8 @@ export function nameSteps(names: readonly string[]): number {
   for (const { length } of names) bytes += length;
   return scanSteps(bytes);
 }
+
+/** Removing members that a command has found itself, beyond the price per member: each name is hashed and compared. */
+export function removalSteps(names: readonly string[]): number {
+  return 2 * nameSteps(names);
+}

@@ -11,6 +11,8 @@ import { bulkForm, integerForm, mapForm } from "../reply-forms.ts";
 /** Cells of the table that are filled in one turn of the event loop: a millisecond or two. */
 const CELLS_PER_TURN = 500_000;
 
+const CELLS_PER_STEP = 2;
+
 const NO_STRINGS = refusal("ERR The specified keys must contain string values");
 
 export const LCS: CommandSpec = {
@@ -23,7 +25,7 @@ export const LCS: CommandSpec = {
   family: "read",
   order: "keys",
   group: "string",
-  syntax: "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
+  syntax: "key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
   summary: "Finds the longest common substring.",
   run(call) {
     const { door, consistency, timeoutMs } = call;
@@ -81,6 +83,7 @@ function compare(call: Call, left: string, right: string): void {
     call.refuse(`ERR the product of both lengths is too large: at most ${CELLS_MAX} bytes are allowed`);
     return;
   }
+  call.charge?.(Math.ceil(((left.length + 1) * (right.length + 1)) / CELLS_PER_STEP));
   const common = new LongestCommon(left, right);
   const goOn = (): void => {
     if (common.goOn(CELLS_PER_TURN)) call.later(goOn);

@@ -53,14 +53,14 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
   },
   // Who may do what. Of the cache the patterns that keys are matched with, of Node.js the hashes of passwords.
   access: {
-    rooms: ["base", "cache/glob.ts", "wire/credential-lines.ts"],
+    rooms: ["base", "wire/credential-lines.ts"],
     node: ["node:crypto"],
     packages: [],
   },
   host: { rooms: UP_TO_WIRE, node: [], packages: [] },
   cluster: { rooms: UP_TO_HOST, node: [], packages: [] },
   // Of the cache the patterns that channels are matched with.
-  messages: { rooms: ["base", "wire", "host", "cache/glob.ts"], node: [], packages: [] },
+  messages: { rooms: ["base", "wire", "host"], node: [], packages: [] },
   // Of the cache what a value takes of the memory, of placement how members are ranked.
   eventual: {
     rooms: ["base", "wire", "host", "crdt", "placement", "cache/memory-cost.ts"],

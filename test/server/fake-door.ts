@@ -24,6 +24,7 @@ import type { KeyHashName } from "../../src/base/slots.ts";
 import { CacheMachine, ExpiredFirst } from "../../src/cache/cache-machine.ts";
 import type { CallArguments } from "../../src/cache/calls/shard-call.ts";
 import type { Command } from "../../src/cache/command.ts";
+import { NO_GROWTH_LIMIT } from "../../src/cache/metering/entry-meter.ts";
 import type { Query } from "../../src/cache/query.ts";
 import type { Reply } from "../../src/cache/reply.ts";
 import type { ChangeDoor, ChangeListener } from "../../src/node/change-tap.ts";
@@ -50,7 +51,14 @@ import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 
 const SELF = nodeId("00000000000000aa");
 
-class FakeShard {
+/** What the fake needs of a shard. */
+export interface ShardUnderTest {
+  readonly machine: CacheMachine;
+  write(command: Command, nowMs: number): Reply;
+  read(query: Query, nowMs: number): Reply;
+}
+
+class FakeShard implements ShardUnderTest {
   readonly machine: CacheMachine;
   readonly #session: number;
   #index = 0;
@@ -84,7 +92,7 @@ class FakeShard {
   }
 
   #apply(nowMs: number, command: Parameters<CacheMachine["apply"]>[2][number]): Reply[] {
-    return this.machine.apply(logIndex(++this.#index), nowMs, [command]).map((reply) => {
+    return this.machine.apply(logIndex(++this.#index), nowMs, [command], NO_GROWTH_LIMIT).map((reply) => {
       if (reply instanceof LateResult) throw new Error("nothing waits here");
       return reply;
     });
@@ -106,6 +114,7 @@ export interface FakeDoorOptions {
    */
   readonly answers?: "at-once" | "later" | "shuffled" | "held";
   readonly seed?: number;
+  readonly createShard?: () => ShardUnderTest;
 }
 
 export class FakeDoor implements RequestDoor, ChangeDoor {
@@ -121,7 +130,7 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
   tellsChanges = true;
   /** Added to the wall clock. */
   skewMs = 0;
-  readonly #shards: FakeShard[];
+  readonly #shards: ShardUnderTest[];
   readonly #random: Random;
   #failures: ((what: Command | Query, shard: ShardId) => CremaError | null) | null = null;
   #waiting: (() => void)[] = [];
@@ -133,7 +142,10 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
     this.answers = options.answers ?? "at-once";
     this.#random = new Random(0, options.seed ?? 1);
     const scripts = new LuaScripts((key) => this.shardOf(key));
-    this.#shards = Array.from({ length: this.shardCount }, () => new FakeShard(this.wallMs(), scripts));
+    this.#shards = Array.from(
+      { length: this.shardCount },
+      () => options.createShard?.() ?? new FakeShard(this.wallMs(), scripts),
+    );
     for (const { machine } of this.#shards) {
       machine.onChange = (change) => {
         for (const follower of this.followers) follower.changed(change);
@@ -214,7 +226,7 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
     }
     const holds = parts.every(({ shard, what }) => this.#decide(shard, { ...what, steps: [] }) !== null);
     const replies = new Map(
-      holds ? parts.map(({ shard, what }) => [shard, this.#decide(shard, what) as Reply[]]) : [],
+      holds ? parts.map(({ shard, what }) => [shard, [...(this.#decide(shard, what) as Reply[])]]) : [],
     );
     const inOrder = holds ? steps.map(({ shard }) => replies.get(shard)?.shift() ?? null) : null;
     this.#answer(() => sink.reply(inOrder));
@@ -278,8 +290,8 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
     for (const answer of order(waiting)) answer();
   }
 
-  #shard(shard: ShardId): FakeShard {
-    return this.#shards[shard] as FakeShard;
+  #shard(shard: ShardId): ShardUnderTest {
+    return this.#shards[shard] as ShardUnderTest;
   }
 
   #answer(answer: () => void): void {

@@ -1,0 +1,86 @@
+/**
+ * Generated commands on data with ordinary arguments. Replies and the final keys must equal those of a redis-server of version 7.2, if one is
+ * on the PATH. Without one, only the two replicas are compared.
+ */
+
+import { deepStrictEqual } from "node:assert/strict";
+import { Random } from "../../../src/base/random.ts";
+import { NO_GROWTH_LIMIT } from "../../../src/cache/metering/entry-meter.ts";
+import { arityAllows, forEachKey } from "../../../src/redis/command-facts.ts";
+import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
+import type { RespTestClient, Value } from "../../server/resp-client.ts";
+import { openRespDoor } from "../../server/resp-fixture.ts";
+import { describe, generate, mutate, pick, TEMPLATES } from "../commands/generator.ts";
+import { comparable, isComparable } from "../commands/redis-differences.ts";
+import { IS_TRACED, ReplicaPair } from "../commands/replica-pair.ts";
+import { fillCommands, OrdinaryValues } from "../commands/values.ts";
+import { RedisServer } from "../redis-process.ts";
+import type { Target } from "../target.ts";
+
+const REQUESTS = 300;
+const READERS: Record<string, readonly string[]> = {
+  string: ["GET"],
+  hash: ["HGETALL"],
+  list: ["LRANGE", "0", "-1"],
+  set: ["SMEMBERS"],
+  zset: ["ZRANGE", "0", "-1", "WITHSCORES"],
+  stream: ["XRANGE", "-", "+"],
+};
+
+const ofData = TEMPLATES.filter(
+  ({ family, group }) =>
+    ["read", "write", "keyspace"].includes(family) && group !== "scripting" && group !== "transactions",
+);
+const hasEmptyKey = (args: readonly string[]): boolean => {
+  const spec = COMMAND_SPECS.find(({ name }) => name === args[0]);
+  let isEmpty = false;
+  if (spec !== undefined && arityAllows(spec.arity, args.length))
+    forEachKey(spec, args, (key) => {
+      isEmpty ||= key === "";
+    });
+  return isEmpty;
+};
+const redis = new RedisServer();
+
+export const target: Target = {
+  name: "redis-server",
+  weight: 3,
+  quickSeeds: 5,
+  async run(seed) {
+    const random = new Random(42, seed);
+    const pair = new ReplicaPair(random.nextBelow(4) > 0 ? NO_GROWTH_LIMIT : null);
+    const server = await openRespDoor({ shards: 1, createShard: () => pair });
+    const reference: RespTestClient | null = await redis.client();
+    const ask = async (args: readonly string[]): Promise<Value> => {
+      if (IS_TRACED) console.log(describe(args));
+      const [ours, theirs] = await Promise.all([server.ask(...args), reference?.ask(...args)]);
+      if (pair.failure !== null) throw new Error(describe(args), { cause: pair.failure });
+      if (theirs === undefined) return ours;
+      const shown = `${describe(args)}: ${JSON.stringify(ours)?.slice(0, 300)}, but Redis: ${JSON.stringify(theirs)?.slice(0, 300)}`;
+      deepStrictEqual(comparable(args, ours), comparable(args, theirs), shown);
+      return ours;
+    };
+    try {
+      await ask(["FLUSHALL"]);
+      const values = new OrdinaryValues(random);
+      for (const command of fillCommands(random, pick(random, [3, 10, 200]), 2)) await ask(command);
+      for (let done = 0; done < REQUESTS; done++) {
+        const valid = generate(pick(random, ofData), values, random);
+        const args = random.nextBelow(10) === 0 ? mutate(valid, values, random) : valid;
+        if (isComparable(args) && !hasEmptyKey(args)) await ask(args);
+      }
+      for (const key of (await ask(["KEYS", "*"])) as string[]) {
+        if (key.startsWith("hyperloglog:")) {
+          await ask(["PFCOUNT", key]);
+          continue;
+        }
+        const [name = "", ...rest] = READERS[((await ask(["TYPE", key])) as { text: string }).text] ?? [];
+        await ask([name, key, ...rest]);
+      }
+      pair.compareAndRestore();
+    } finally {
+      await server.close();
+    }
+  },
+  close: () => redis.close(),
+};

@@ -52,7 +52,6 @@ export interface Call extends ReplySink {
   /** Goes on with `step` when others had their turn; a read only if somebody still waits for it. */
   later(step: () => void): void;
   /** In a script: pays for work that is about to be done and that the size of the arguments does not bound. May end the script. */
-  /** Inside a script: charges work that the command is about to do itself, outside of the shard. May end the script. */
   charge?(steps: number): void;
   /**
    * The moment, in milliseconds since 1970, at which `key` ends, of which its shard has said since `askedMs` that it has `remainingMs` left.

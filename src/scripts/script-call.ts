@@ -80,10 +80,6 @@ export class ScriptCall implements Call {
     this.#steps.push(step);
   }
 
-  charge(steps: number): void {
-    this.door.shard.entryMeter.charge(steps);
-  }
-
   momentOf(_key: string, remainingMs: number): number {
     return Math.floor(this.door.wallMs()) + remainingMs;
   }

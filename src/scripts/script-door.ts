@@ -73,7 +73,7 @@ export class ScriptDoor implements ShardDoor {
     this.#interpreter.spend(steps);
   }
 
-  /** Pays for unpacking an argument, which had no price in release 0.2.0. */
+  /** Pays for work of a command outside of the shard, which had no price in release 0.2.0. */
   chargeExpansion(steps: number): void {
     this.#interpreter.charge(steps);
   }

@@ -37,3 +37,34 @@ it("a node that is filled without a limit refuses writes, and still answers read
   expect(node.lines.join("\n")).toMatch(/"event":"capacity-near".*"event":"capacity-reached"/s);
   expect(node.exit).toBe(null);
 });
+
+it("bitmaps fill the heap like any other value", async () => {
+  const cluster = new TestCluster();
+  const node = cluster.launch({}, [], ["env", "NODE_OPTIONS=--max-old-space-size=256"]);
+  await node.untilReady();
+  const client = await RespClient.open(node.respPort);
+  const replies = await Promise.all(
+    Array.from({ length: 100 }, (_, at) => client.send("SETBIT", `bits:${at}`, "32000000", "1")),
+  );
+  expect(replies.filter((reply) => reply === 0).length).toBeGreaterThan(20);
+  expect(replies).toContainEqual(expect.objectContaining({ message: expect.stringContaining("OOM") }));
+  expect(await client.ask("BITCOUNT", "bits:0")).toBe(1);
+  expect(
+    Number(/^crema_capacity_used_ratio\S* (\S+)/m.exec(await node.httpText("/metrics"))?.[1]),
+  ).toBeGreaterThan(0.5);
+});
+
+it("scripts that grow all shards at the same time do not fill the heap", async () => {
+  const cluster = new TestCluster();
+  const node = cluster.launch(
+    { shards: "16", "max-memory": "64mb" },
+    [],
+    ["env", "NODE_OPTIONS=--max-old-space-size=256"],
+  );
+  await node.untilReady();
+  const source = "for i = 1, 6000 do redis.call('SETBIT', KEYS[1] .. i, 1600000, 1) end";
+  const clients = await Promise.all(Array.from({ length: 64 }, () => RespClient.open(node.respPort)));
+  const replies = await Promise.all(clients.map((client, at) => client.send("EVAL", source, "1", `{${at}}`)));
+  for (const reply of replies) expect(reply).toHaveProperty("message", expect.stringMatching(/OOM|TIMEOUT/));
+  expect(await clients[0]?.ask("FLUSHALL")).toBe("OK");
+});

@@ -63,6 +63,11 @@ export class RespClient {
 
   /** Sends one command; all commands of one turn travel in one write. Rejects with {@link ConnectionLost}. */
   send(...parts: readonly string[]): Promise<RespValue> {
+    return this.sendAll(parts);
+  }
+
+  /** The same, for more arguments than a call can take. */
+  sendAll(parts: readonly string[]): Promise<RespValue> {
     if (this.#closed) return Promise.reject(new ConnectionLost(`${this.door} is closed`));
     if (this.#outgoing === "") queueMicrotask(() => this.#flush());
     this.#outgoing += `*${parts.length}\r\n${parts.map((part) => `$${Buffer.byteLength(part)}\r\n${part}\r\n`).join("")}`;

@@ -38,14 +38,16 @@ export class ReplicaPair implements ShardUnderTest {
   readonly #first = newMachine();
   #second = newMachine();
   readonly #limits: EntryLimits | null;
+  readonly #onEntry: (index: number, data: Uint8Array) => void;
   readonly #session: number;
   #index = 0;
   #sequence = 0;
   /** The first exception. The server answers it as an error, so it has to be kept. */
   failure: unknown = null;
 
-  /** `limits`: null for entries of cluster version 2. */
-  constructor(limits: EntryLimits | null) {
+  /** `limits`: null for entries of cluster version 2. `onEntry` receives each entry too. */
+  constructor(limits: EntryLimits | null, onEntry: (index: number, data: Uint8Array) => void = () => {}) {
+    this.#onEntry = onEntry;
     this.#limits = limits;
     const open = {
       type: "open-session",
@@ -115,6 +117,7 @@ export class ReplicaPair implements ShardUnderTest {
   #apply(command: Command, nowMs: number, session: number): Reply {
     const data = this.#entry(command, nowMs, session);
     const index = logIndex(++this.#index);
+    this.#onEntry(index, data);
     const bytesBefore = this.machine.accountedBytes;
     this.#first.prepare(index, data, () => false);
     const [reply] = this.#first.apply(index, data);

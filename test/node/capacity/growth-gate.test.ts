@@ -17,7 +17,7 @@ const SINK: AttemptSink = { answered: () => {}, dropped: () => {} };
 /** A gate before a shard that holds "known", on a node that holds `held`. */
 class World {
   nowMs = 0;
-  readonly held = { bytes: 0, entries: 0, heapBytes: 0 };
+  readonly held = { bytes: 0, entries: 0, heapBytes: 0, shardCount: 1 };
   readonly gate: GrowthGate;
   readonly machine = new ShardMachine();
 
@@ -113,5 +113,29 @@ describe("the gate", () => {
     expect(world.admit(setCommand("d", "1"))).toBeNull();
     world.held.entries = 2;
     expect(world.admit(setCommand("d", "1"))).not.toBeNull();
+  });
+});
+
+describe("the limits of an entry", () => {
+  const MIB = 2 ** 20;
+  const size = { accountedBytes: 1_000, entryCount: 10 };
+
+  it("allow a shard what the node has left, and nothing while another node is full", () => {
+    const world = new World({ maxMemoryBytes: 10 * MIB, maxEntries: 100, evictionPolicy: "none" });
+    Object.assign(world.held, { bytes: 4 * MIB, entries: 30 });
+    expect(world.gate.limitsOf(SHARD, size, 0)).toEqual({ bytesMax: 1_000 + 6 * MIB, keysMax: 80 });
+    world.gate.hold(SHARD, NODE, 2_000);
+    expect(world.gate.limitsOf(SHARD, size, 0)).toEqual({ bytesMax: 1_000, keysMax: 10 });
+  });
+
+  it("divide the memory of the process among the shards, and add what is expected until it is decided", () => {
+    const world = new World({}, 160 * MIB);
+    world.held.shardCount = 16;
+    const allowed = () => world.gate.limitsOf(SHARD, size, 0).bytesMax - size.accountedBytes;
+    expect(allowed()).toBe(10 * MIB);
+    const sink = world.gate.expect(SHARD, 50 * MIB, SINK);
+    expect(allowed()).toBe(60 * MIB);
+    sink.dropped("not-leader");
+    expect(allowed()).toBe(10 * MIB);
   });
 });

@@ -1,0 +1,80 @@
+/**
+ * Until the cluster version is raised, replicas of 0.2.0 and of this release apply the same log. Generated commands, alone and in scripts, must
+ * give both the same replies and the same state.
+ */
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { expect, it } from "vitest";
+import { logIndex, shardId } from "../../src/base/ids.ts";
+import { Random } from "../../src/base/random.ts";
+import { generate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
+import { ReplicaPair } from "../fuzz/commands/replica-pair.ts";
+import { fillCommands, OrdinaryValues } from "../fuzz/commands/values.ts";
+import { openRespDoor } from "../server/resp-fixture.ts";
+import { amount } from "../support/amount.ts";
+import { oldRelease } from "./old-release.ts";
+
+const LOOP = "for i = 1, 3 do redis.pcall(unpack(ARGV)) end return redis.pcall(unpack(ARGV))";
+const ofData = TEMPLATES.filter(
+  ({ family, group }) => ["read", "write", "keyspace"].includes(family) && group !== "transactions",
+);
+
+/** Sends `requests` to this release, whose entries 0.2.0 applies too. The digest includes the last reply. */
+async function compare(folder: string, requests: Iterable<readonly string[]>): Promise<void> {
+  const load = (file: string) =>
+    import(/* @vite-ignore */ pathToFileURL(join(folder, "dist/src", file)).href);
+  const [{ ShardMachine }, { LuaScripts }] = await Promise.all([
+    load("node/shard-machine.js"),
+    load("scripts/lua-scripts.js"),
+  ]);
+  const old = new ShardMachine(null, null, new LuaScripts(() => shardId(0)));
+  const pair = new ReplicaPair(null, (index, data) => old.apply(logIndex(index), data));
+  const server = await openRespDoor({ shards: 1, createShard: () => pair });
+  server.door.clusterVersion = 2;
+  try {
+    for (const args of requests) {
+      await server.ask(...args);
+      expect(pair.failure).toBe(null);
+      expect(pair.machine.digest(), args.slice(0, 12).join(" ")).toBe(old.cache.digest());
+    }
+  } finally {
+    await server.close();
+  }
+}
+
+it("generated commands have the results of 0.2.0 in entries of cluster version 2", async (context) => {
+  const folder = oldRelease(context, "0.2.0");
+  for (let seed = 1; seed <= amount(4, 100); seed++) {
+    const random = new Random(43, seed);
+    const values = new OrdinaryValues(random);
+    const requests = [...fillCommands(random, pick(random, [5, 200]), 2)];
+    while (requests.length < 400) {
+      const args = generate(pick(random, ofData), values, random);
+      requests.push(random.nextBelow(2) === 0 ? args : ["EVAL", LOOP, "0", ...args]);
+    }
+    await compare(folder, requests);
+  }
+});
+
+it("a HyperLogLog has the bytes of 0.2.0 on its way from sparse to dense", async (context) => {
+  const requests = Array.from({ length: 2_600 }, (_, at) => [
+    "PFADD",
+    "counter",
+    ...Array.from({ length: at % 100 === 99 ? 12 : 1 }, (_, more) => `${"m".repeat(at % 19)}${at}:${more}`),
+  ]);
+  // The forms that Redis writes: dense although sparse would fit, and sparse with runs that could be joined.
+  const header = (encoding: string) => `HYLL${encoding}${"\0".repeat(11)}`;
+  requests.push(["SET", "dense", header("\0") + "\0".repeat(12_288)], ["PFADD", "dense", "a"]);
+  requests.push(
+    ["SET", "sparse", `${header("\x01")}\x80\x80\x00\x7f\xfc`],
+    ["PFADD", "sparse", "a"],
+    ["PFMERGE", "all", "sparse", "dense", "counter"],
+  );
+  requests.push(
+    ["SET", "damaged", `${header("\x01")}\x7f`],
+    ["PFADD", "damaged", "a"],
+    ["PFADD", "damaged"],
+    ["PFMERGE", "all", "damaged"],
+  );
+  await compare(oldRelease(context, "0.2.0"), requests);
+});

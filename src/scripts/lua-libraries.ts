@@ -40,6 +40,8 @@ const KEPT_TOO_LARGE = refusal(
 );
 
 export class LuaLibraries {
+  /** Steps that all runs of libraries have taken so far. */
+  steps = 0;
   readonly #engine: LuaEngine;
   /** What a library finds while it is read. */
   readonly #globals: LuaTable;
@@ -106,6 +108,7 @@ export class LuaLibraries {
         return use([...registered.values()]);
       });
     } finally {
+      this.steps += limits.steps - Math.max(0, this.#engine.interpreter.steps);
       this.#registered = null;
     }
   }

@@ -4,6 +4,8 @@
 
 import { keyOf } from "../base/databases.ts";
 import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "../base/limits.ts";
+import type { EntryMeter } from "../cache/metering/entry-meter.ts";
+import { compileSteps } from "../cache/metering/prices.ts";
 import { Fault, type Reply, refusal } from "../cache/reply.ts";
 import type { Library, ScriptOrder, ScriptRunner } from "../cache/scripts/script-runner.ts";
 import type { ShardState } from "../cache/shard-state.ts";
@@ -79,9 +81,16 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     );
   }
 
-  readLibrary(source: string, isMetered = false): Library | Fault {
-    const tooLarge = isMetered ? this.#sizes.refusalOf(source, source) : null;
-    return tooLarge ?? this.#readyTools().libraries.read(source, isMetered);
+  readLibrary(source: string, meter: EntryMeter | null = null): Library | Fault {
+    const isMetered = meter?.limits != null;
+    const refused =
+      meter?.charge(compileSteps(source)) ?? (isMetered ? this.#sizes.refusalOf(source, source) : null);
+    if (refused !== null) return refused;
+    const { libraries } = this.#readyTools();
+    const stepsBefore = libraries.steps;
+    const library = libraries.read(source, isMetered);
+    // One library is limited by its own steps. The charge limits how many a command may load.
+    return meter?.charge(libraries.steps - stepsBefore) ?? library;
   }
 
   call(shard: ShardState, order: ScriptOrder, library: Library, index: number): Reply {

@@ -26,7 +26,7 @@ it.for([
   ],
 ] as const)("%s", async ([, request], context) => {
   const cluster = new TestCluster();
-  const flags = { shards: "1", "data-dir": await testFolder(), "max-memory": "32mb", eviction: "none" };
+  const flags = { shards: "1", "data-dir": await testFolder() };
   const old = cluster.launch(flags, [], SMALL_HEAP, oldRelease(context, "0.2.0"));
   await old.untilReady();
   const client = await RespClient.open(old.respPort);

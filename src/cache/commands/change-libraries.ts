@@ -1,7 +1,7 @@
-import { LIBRARY_STEPS_MAX, SCRIPT_BYTES_MAX } from "../../base/limits.ts";
+import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { neverGrows } from "../growth.ts";
-import { affordableOnce } from "../metering/prices.ts";
+import { STEPS_PER_LOOKUP } from "../metering/prices.ts";
 import { Fault } from "../reply.ts";
 import { LibraryStore } from "../scripts/library-store.ts";
 
@@ -48,7 +48,11 @@ export const changeLibrariesCommand: CommandSpec<ChangeLibrariesCommand> = {
     for (const source of added) payload.value(source);
   },
   growth: neverGrows,
-  price: (_, { added }) => affordableOnce(added.length * LIBRARY_STEPS_MAX),
+  /** Each change copies the list of libraries. Reading a library is charged when it is read. */
+  price: ({ libraries }, { removed, added }) => {
+    const changes = (removed?.length ?? 0) + added.length;
+    return changes * (libraries.all().length + added.length) * STEPS_PER_LOOKUP;
+  },
   apply(shard, { removed, added, replaces }) {
     let libraries: LibraryStore | Fault = removed === null ? new LibraryStore() : shard.libraries;
     for (const name of removed ?? []) {
@@ -57,7 +61,7 @@ export const changeLibrariesCommand: CommandSpec<ChangeLibrariesCommand> = {
     }
     const names: string[] = [];
     for (const source of added) {
-      const library = shard.runner.readLibrary(source, shard.entryMeter.limits !== null);
+      const library = shard.runner.readLibrary(source, shard.entryMeter);
       if (library instanceof Fault) return library;
       libraries = libraries.with(library, replaces);
       if (libraries instanceof Fault) return libraries;

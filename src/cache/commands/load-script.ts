@@ -1,6 +1,7 @@
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { neverGrows } from "../growth.ts";
+import { compileSteps } from "../metering/prices.ts";
 
 /** Makes a script known without running it. Reply: null, or a fault when it is none. Needs `SINCE.scripts`. */
 export interface LoadScriptCommand {
@@ -24,6 +25,7 @@ export const loadScriptCommand: CommandSpec<LoadScriptCommand> = {
   read: (reader) => ({ type: "load-script", name: reader.latin1(), source: reader.latin1(SCRIPT_BYTES_MAX) }),
   carry: ({ source }, payload) => payload.value(source),
   growth: neverGrows,
+  price: ({ scripts }, { name, source }) => (scripts.has(name) ? 0 : compileSteps(source)),
   apply({ scripts, runner, entryMeter }, { name, source }) {
     const fault = runner.check(name, source, entryMeter.limits !== null);
     if (fault === null) scripts.add(name, source);

@@ -1,5 +1,6 @@
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../command-spec.ts";
+import { compileSteps } from "../metering/prices.ts";
 import { refusal } from "../reply.ts";
 import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/order-codec.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
@@ -41,6 +42,8 @@ export const runScriptCommand: CommandSpec<RunScriptCommand> = {
   },
   growth: (shard, { order }) => growthOfOrder(shard, order),
   mayGrow: ({ order }) => !order.isReadOnly,
+  price: ({ scripts }, { source, order }) =>
+    source === null || scripts.has(order.name) ? 0 : compileSteps(source),
   apply(shard, { source: sent, order }, index) {
     const { name } = order;
     const { scripts, runner } = shard;

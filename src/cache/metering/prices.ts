@@ -40,3 +40,8 @@ export function nameSteps(names: readonly string[]): number {
 export function removalSteps(names: readonly string[]): number {
   return 2 * nameSteps(names);
 }
+
+/** Parsing and compiling Lua source. */
+export function compileSteps(source: string): number {
+  return 10 * source.length;
+}

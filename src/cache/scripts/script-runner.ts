@@ -1,5 +1,7 @@
 /** What runs scripts. It is given to the state machine, which knows no language. */
+
 import { InvariantError } from "../../base/assert.ts";
+import type { EntryMeter } from "../metering/entry-meter.ts";
 import type { Fault, Reply } from "../reply.ts";
 
 /** One run of a script. */
@@ -50,8 +52,8 @@ export interface ScriptRunner<Shard> {
   check(name: string, source: string, isMetered?: boolean): Fault | null;
   /** Runs a script that was checked, in the same way on every replica. `index`: of the log entry. */
   run(shard: Shard, order: ScriptOrder, source: string, index: number): Reply;
-  /** The library that `source` describes, or why it is none. `isMetered` only refuses more: a snapshot is read without it. */
-  readLibrary(source: string, isMetered?: boolean): Library | Fault;
+  /** The library that `source` describes, or why it is none. `meter`: of the entry that loads it; a snapshot has none. */
+  readLibrary(source: string, meter?: EntryMeter): Library | Fault;
   /** Runs the function of `library` that `order` names, as `run` does with a script. */
   call(shard: Shard, order: ScriptOrder, library: Library, index: number): Reply;
 }

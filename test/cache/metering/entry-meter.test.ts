@@ -276,3 +276,17 @@ it("OBJECT ENCODING in a script does not depend on whether the replica has loade
   const encoding = script("return redis.call('object', 'encoding', 'key')");
   expect(written.run(encoding)).toEqual(loaded.run(encoding));
 });
+
+it("one command cannot load any number of libraries that each use all their steps", () => {
+  const library = (at) =>
+    `#!lua name=l${at}\nfor i = 1, 200000 do end redis.register_function('f${at}', function() end)`;
+  const load = (count) =>
+    new MeteredShard().run({
+      type: "change-libraries",
+      removed: [],
+      added: times(count, library),
+      replaces: false,
+    });
+  expect(load(20)).toHaveLength(20);
+  expect(load(1_000)).toEqual(TOO_LONG);
+});

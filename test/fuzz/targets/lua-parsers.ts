@@ -1,7 +1,9 @@
 /** Damaged Lua source, library headers, JSON and MessagePack, and round trips of both codecs. */
+
 import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
 import { pack, unpack } from "msgpackr";
+import { EntryMeter, NO_GROWTH_LIMIT } from "../../../src/cache/metering/entry-meter.ts";
 import { LuaEngine } from "../../../src/lua/engine.ts";
 import { LimitError, LuaError } from "../../../src/lua/runtime/lua-error.ts";
 import { LuaSyntaxError } from "../../../src/lua/syntax/syntax-error.ts";
@@ -51,6 +53,14 @@ function trip(name: string, code: typeof JSON_TRIP, input: string, isMetered: bo
   });
 }
 
+/** The meter of an entry of cluster version 3 that has just begun. */
+function meteredEntry(): EntryMeter {
+  const meter = new EntryMeter({ keyspace: { accountedBytes: 0, size: 0 } });
+  meter.beginEntry(NO_GROWTH_LIMIT);
+  meter.beginCommand();
+  return meter;
+}
+
 export const target: Target = {
   name: "lua-parsers",
   weight: 1,
@@ -67,7 +77,7 @@ export const target: Target = {
       const source = dice.mutate(dice.pick(sources), LUA_WORDS);
       survives("compile", source, LuaSyntaxError, () => script(source));
       const library = `${dice.mutate("#!lua name=a", HEADER_WORDS)}\nredis.register_function('f', function() end)`;
-      survives("library", library, null, () => runner.readLibrary(library, true));
+      survives("library", library, null, () => runner.readLibrary(library, meteredEntry()));
       const flagged = dice.mutate("#!lua flags=no-writes,allow-oom\nreturn 1", HEADER_WORDS);
       survives("script header", flagged, null, () => runner.check(flagged, flagged, true));
       const damagedJson = dice.mutate(json, JSON_WORDS);

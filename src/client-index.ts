@@ -15,7 +15,13 @@ export type { AddOptions, ReadOptions, Stream } from "./data/collections/stream.
 export type { StreamEntry } from "./data/collections/stream-entry.ts";
 export type { GroupEntry, GroupOptions, StreamGroup } from "./data/collections/stream-group.ts";
 export type { ValueSet } from "./data/collections/value-set.ts";
-export type { GetOrSetOptions } from "./data/computed-options.ts";
+export type {
+  GetOrSetOptions,
+  LoadContext,
+  LoadedValues,
+  LoadMany,
+  LoadManyContext,
+} from "./data/computed-options.ts";
 export type { Load } from "./data/computed-values.ts";
 export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./data/election.ts";
 export type { Lock, LockOptions, TryLockOptions } from "./data/lock.ts";

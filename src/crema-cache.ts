@@ -8,8 +8,8 @@ import { List } from "./data/collections/list.ts";
 import { SortedSet } from "./data/collections/sorted-set.ts";
 import { Stream } from "./data/collections/stream.ts";
 import { ValueSet } from "./data/collections/value-set.ts";
-import type { GetOrSetOptions } from "./data/computed-options.ts";
-import { ComputedValues, type Load } from "./data/computed-values.ts";
+import type { GetOrSetOptions, LoadMany } from "./data/computed-options.ts";
+import { ComputedValues, type Load, type Place } from "./data/computed-values.ts";
 import type { DataSource } from "./data/data-source.ts";
 import { Election, type ElectionOptions } from "./data/election.ts";
 import { Lock, type LockOptions, type TryLockOptions } from "./data/lock.ts";
@@ -191,13 +191,30 @@ export abstract class CremaCache {
 
   /**
    * The value at `key`, computed by `load` if there is none: once for all who ask at the same time, in the whole cluster. Stored as in a
-   * {@link namespace} without options. null and undefined are answered, and not stored. Rejects with what `load` fails with, CREMA_TIMEOUT, CREMA_ABORTED.
+   * {@link namespace} without options. null and undefined are answered, and not stored. A write, deletion or invalidation of the key wins over a load in
+   * flight. Rejects with what `load` fails with, CREMA_TIMEOUT, CREMA_ABORTED, and with `TypeError` inside the loader of the same key.
    */
   getOrSet<Value>(key: string, load: Load<Value>, options?: GetOrSetOptions): Promise<Value> {
+    return this.#computed.getOrSet(this.#placeOf<Value>(key), load, options);
+  }
+
+  /**
+   * As {@link getOrSet} for each of `keys`, with one call of `load` for those that have no value and that no other caller is loading. Returns
+   * the values in the order of `keys`, null where there is none.
+   */
+  getOrSetMany<Value>(
+    keys: readonly string[],
+    load: LoadMany<Value>,
+    options?: GetOrSetOptions,
+  ): Promise<(Value | null)[]> {
+    return this.#computed.getOrSetMany(keys, (key) => this.#placeOf<Value>(key), load, options);
+  }
+
+  #placeOf<Value>(key: string): Place<Value> {
     const { packed } = this.#source().cache;
     const encode = (value: Value): CacheValue => packed.encode(value);
     const decode = (_key: string, bytes: Uint8Array): Value => packed.decode(bytes) as Value;
-    return this.#computed.getOrSet({ key, encode, decode }, load, options);
+    return { name: key, key, encode, decode };
   }
 
   /** Removes every value that `getOrSet` has stored with this one among its `tags`; answers how many there were. */

@@ -13,5 +13,6 @@ export function applyCommand<Some extends { readonly type: string }>(
   if (refused !== null) return refused;
   const reply = spec.apply(shard, command, index);
   if (shard.effects !== null) shard.effects.applied(command, reply);
+  shard.removeDroppedGuards();
   return reply;
 }

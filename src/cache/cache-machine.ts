@@ -18,6 +18,7 @@ import type { ClockMarks } from "./clock-marks.ts";
 import type { Command, SessionCommand } from "./command.ts";
 import { type AnyCommandSpec, commandSpec } from "./command-table.ts";
 import type { EvictItem } from "./commands/evict.ts";
+import type { ComputedIndex } from "./computed-index.ts";
 import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
 import { EntrySteps, SKIPPED } from "./entry-steps.ts";
 import type { ExpiredFirst } from "./expired-first.ts";
@@ -146,6 +147,7 @@ export class CacheMachine {
       if (shard.revision !== revision) this.#commandsChanging++;
       if (shard.effects !== null) shard.effects.ended();
       if (this.waits.count !== 0) this.waits.serve();
+      shard.removeDroppedGuards();
     }
     this.steps.end(shard.revision);
     shard.entryMeter.endEntry();
@@ -327,6 +329,10 @@ export class CacheMachine {
 
   get entryCount(): number {
     return this.#shard.keyspace.size;
+  }
+
+  get computed(): ComputedIndex {
+    return this.#shard.keyspace.computed;
   }
 
   get keyBytes(): number {

@@ -88,6 +88,7 @@ export class ChunkSink {
     shard.clockMarks = this.#marks;
     shard.appliedIndex = header.appliedIndex;
     shard.widelyChangedIndex = header.appliedIndex;
+    shard.marksCompleteSinceMs = header.machineTimeMs;
     shard.waits.restore(this.#waits);
     const { changeHistoryMax, changeHistoryBytesMax } = this.#options;
     shard.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, header.revision);

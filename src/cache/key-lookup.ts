@@ -53,8 +53,8 @@ export function lookUp(
   return found;
 }
 
-/** Looks several keys up and counts. */
-export function lookUpMany(
+/** Looks several keys up without counting. */
+export function peekMany(
   shard: ShardState,
   keys: readonly string[],
   nowMs: number | null,
@@ -70,6 +70,17 @@ export function lookUpMany(
   }
   if (expired.size > 0)
     return new ExpiredFirst([...expired].map(([key, expiresAtMs]) => ({ key, expiresAtMs })));
+  return found;
+}
+
+/** Looks several keys up and counts. */
+export function lookUpMany(
+  shard: ShardState,
+  keys: readonly string[],
+  nowMs: number | null,
+): (CacheEntry | undefined)[] | ExpiredFirst {
+  const found = peekMany(shard, keys, nowMs);
+  if (found instanceof ExpiredFirst) return found;
   for (const entry of found) {
     if (entry === undefined) shard.misses++;
     else used(shard, entry);

@@ -5,6 +5,7 @@
 import { databaseOf } from "../base/databases.ts";
 import { CacheEntry, NO_EXPIRY_SLOT, NOT_SHORT } from "./cache-entry.ts";
 import { NO_MOMENT } from "./clock-marks.ts";
+import { ComputedIndex } from "./computed-index.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
 import {
   DATABASE_OVERHEAD_BYTES,
@@ -22,6 +23,7 @@ export class Keyspace {
   /** In order of creation: `createdRevision` ascends along it. */
   readonly entries = new Map<string, CacheEntry>();
   readonly expiries = new ExpiryIndex();
+  readonly computed = new ComputedIndex();
   /** Those of {@link Keyspace.entries} that are in a database above 0, by database. One that was made stays: a scan may rest in it. */
   readonly #others: (Map<string, CacheEntry> | undefined)[] = [];
   /** How many these are. */
@@ -60,6 +62,7 @@ export class Keyspace {
   ): CacheEntry {
     const entry = new CacheEntry(value, version, createdRevision, heat);
     this.entries.set(key, entry);
+    this.computed.added(key, entry);
     const database = databaseOf(key);
     if (database !== 0) {
       this.#madeFor(database).set(key, entry);
@@ -88,18 +91,21 @@ export class Keyspace {
     this.#discount(entry);
     this.#count(value, bytesOf(value), 1);
     entry.value = value;
+    this.computed.changed(entry);
     entry.version = version;
   }
 
   /** The collection of an existing key was changed in place. It took `bytesBefore`. */
   changed(entry: CacheEntry, bytesBefore: number, version: number): void {
     this.#count(entry.value, bytesOf(entry.value) - bytesBefore, 1);
+    this.computed.changed(entry);
     entry.version = version;
   }
 
   remove(key: string, entry: CacheEntry): void {
     if (entry.expirySlot !== NO_EXPIRY_SLOT) this.expiries.remove(entry.expirySlot);
     this.entries.delete(key);
+    this.computed.removed(key, entry);
     const database = databaseOf(key);
     if (database !== 0) {
       this.#others[database]?.delete(key);

@@ -4,6 +4,7 @@
  * Commands change a shard only through these methods.
  */
 
+import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
 import { type CacheEntry, NO_EXPIRY_SLOT } from "./cache-entry.ts";
 import type { CacheOptions } from "./cache-options.ts";
@@ -56,6 +57,8 @@ export class ShardState {
   appliedIndex = 0;
   /** Since this entry, or an earlier one, no transaction over several shards has changed this one. A replica's own. */
   widelyChangedIndex = 0;
+  /** No tag mark that was set after this machine time has been evicted. Each replica has its own value. */
+  marksCompleteSinceMs = Number.NEGATIVE_INFINITY;
   /** Keys removed because their time was over, on this replica since it started. */
   expirations = 0;
   /** Keys removed because memory was short, and because nobody used them, likewise. */
@@ -78,6 +81,7 @@ export class ShardState {
   /** Set by whoever goes through long calls before their entry is applied. */
   rehearsed: RehearsedCalls = NOTHING_REHEARSED;
   readonly #chance = new Chance();
+  readonly #droppedGuards: string[] = [];
   /** Strings of which a part was written last. This replica's own: as in Redis, who reads a snapshot looks at them anew. */
   readonly #writtenInPlace = new WeakSet<CacheEntry>();
   #hasWrittenInPlace = false;
@@ -232,7 +236,31 @@ export class ShardState {
   evict(key: string, entry: CacheEntry, reason: EvictionReason): void {
     if (reason === "memory") this.evictions++;
     else this.idleExpirations++;
+    if (key.startsWith(TAG_MARK_PREFIX)) {
+      const setAtMs = Math.min(this.machineTimeMs, this.keyspace.expiryOf(entry) - TAG_MARK_MS);
+      this.marksCompleteSinceMs = Math.max(this.marksCompleteSinceMs, setAtMs);
+    }
     this.#remove(key, entry, "evict");
+  }
+
+  /**
+   * Ends the load guard of `key`, which cancels a load in flight or forgets a remembered miss. Every write does this by itself; a command calls
+   * it when it deletes an absent key. Entries without limits are of cluster version 1 or 2, whose replicas do not know guards.
+   */
+  dropGuard(key: string): void {
+    const { guards } = this.keyspace.computed;
+    const guard = guards.size === 0 || this.entryMeter.limits === null ? undefined : guards.get(key);
+    if (guard !== undefined) this.#droppedGuards.push(guard);
+  }
+
+  /** Removes the guards that a command has dropped. Called after the command, which may itself have been working on them. */
+  removeDroppedGuards(): void {
+    if (this.#droppedGuards.length === 0) return;
+    for (const guard of this.#droppedGuards.splice(0)) {
+      const entry = this.keyspace.entries.get(guard);
+      // As an expiry, so that replicas of Redis are told although the command does not name the guard.
+      if (entry !== undefined) this.#remove(guard, entry, "expire", UNTOLD);
+    }
   }
 
   /** Removes every key of every database, in O(1): running snapshots keep the old keyspace. */
@@ -306,6 +334,7 @@ export class ShardState {
   }
 
   #record(type: Change["type"], key: string, value: string | null, event?: string): number {
+    if (type === "put" || type === "update" || type === "delete") this.dropGuard(key);
     const revision = this.history.record(type, key, value, event);
     if (this.waits.count !== 0) this.waits.changed(type === "clear" ? null : key);
     if (this.effects !== null) this.effects.changed(key, type);

@@ -9,18 +9,22 @@
  * @see docs/decisions/0012-eviction.md for the measurements
  */
 
-import { NO_EXPIRY_SLOT } from "./cache-entry.ts";
+import { type CacheEntry, NO_EXPIRY_SLOT } from "./cache-entry.ts";
 import type { EvictItem } from "./commands/evict.ts";
 import { cooled, type HeatMeter, usesOf } from "./heat.ts";
 import { KeyspaceWalk } from "./keyspace-walk.ts";
-import { isKeyLease } from "./locks/key-leases.ts";
 import { entryBytes } from "./memory-cost.ts";
+import { retentionOf } from "./retention.ts";
 import type { ShardState } from "./shard-state.ts";
 
 /** Keys looked at for one victim. If all were used, the least used one is taken. */
 const STEPS_PER_VICTIM_MAX = 32;
 /** What a hand walks for one victim on average, rounded up. */
 const STEPS_PER_VICTIM = 2;
+/** Pinned and spared keys that the hand passes for one proposal. */
+const SKIPS_MAX = 20_000;
+/** Spared keys are evicted like others when they hold more than this many times the bytes of those. */
+const SPARED_RATIO_MAX = 8;
 /** Bytes of keys in one proposal: keys can be long. */
 const ITEM_BYTES_MAX = 256 * 1024;
 
@@ -36,6 +40,10 @@ export class Victims {
   readonly #idleHand: KeyspaceWalk;
   /** Victims that were chosen here and are not known to be removed yet. */
   #chosenHere = 0;
+  #skipsLeft = 0;
+  /** What the hand has passed since it last decided on `#evictsSpared`, which it does once per lap. */
+  #passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };
+  #evictsSpared = false;
 
   constructor(shard: ShardState) {
     this.#shard = shard;
@@ -46,6 +54,7 @@ export class Victims {
   /** Keys whose removal frees what is `wanted`, up to `keysMax` of them. Costs O(answer). */
   coldest(wanted: Wanted, keysMax: number): EvictItem[] {
     const chosen = new Map<string, number>();
+    this.#skipsLeft = Math.min(SKIPS_MAX, this.#shard.keyspace.size * STEPS_PER_VICTIM_MAX);
     let bytes = 0;
     let itemBytes = 0;
     while (bytes < wanted.bytes || chosen.size < wanted.entries) {
@@ -72,7 +81,8 @@ export class Victims {
     for (let step = 0; step < steps && items.length < keysMax && itemBytes < ITEM_BYTES_MAX; step++) {
       const hand = this.#idleHand;
       if (!hand.next() || hand.entry === undefined) break;
-      if (meter.idleMs(hand.entry.heat) < idleMs || isKeyLease(hand.key, hand.entry)) continue;
+      if (meter.idleMs(hand.entry.heat) < idleMs) continue;
+      if (retentionOf(hand.key, hand.entry) !== "evictable") continue;
       items.push({ key: hand.key, version: hand.entry.version });
       itemBytes += hand.key.length;
     }
@@ -107,7 +117,11 @@ export class Victims {
     let coldestUses = Number.POSITIVE_INFINITY;
     for (let step = 0; step < STEPS_PER_VICTIM_MAX && hand.next(); step++) {
       const { key, entry } = hand;
-      if (entry === undefined || chosen.has(key) || isKeyLease(key, entry)) continue;
+      if (entry === undefined || chosen.has(key)) continue;
+      if (!this.#mayEvict(key, entry)) {
+        if (this.#skipsLeft-- > 0) step--;
+        continue;
+      }
       const uses = usesOf(entry.heat);
       if (uses === 0) return key;
       entry.heat = cooled(entry.heat);
@@ -116,5 +130,18 @@ export class Victims {
       coldestUses = uses;
     }
     return coldest;
+  }
+
+  /** Counts a key that the hand passes, and returns whether it can be a victim. */
+  #mayEvict(key: string, entry: CacheEntry): boolean {
+    const retention = retentionOf(key, entry);
+    const passed = this.#passed;
+    if (retention === "evictable") passed.evictableBytes += entryBytes(key, entry.value, false);
+    else if (retention === "spared") passed.sparedBytes += entryBytes(key, entry.value, false);
+    if (++passed.keys >= this.#shard.keyspace.size) {
+      this.#evictsSpared = passed.sparedBytes > passed.evictableBytes * SPARED_RATIO_MAX;
+      this.#passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };
+    }
+    return retention === "evictable" || (retention === "spared" && this.#evictsSpared);
   }
 }

@@ -1,219 +1,172 @@
 /**
- * Values that are computed when somebody needs them: once for all who ask at the same time, in the whole cluster. Who computes holds a lease on the
- * key; the others wait until the value is there, or until the lease is free because its holder failed or died.
+ * `getOrSet` and `getOrSetMany`: values that are loaded once for all callers in the cluster. Callers in one process share a flight. A call is
+ * never given a value that was invalidated before it began: if the flight cannot vouch for that, the call starts over.
+ * @see docs/decisions/0046-computed-values.md
  */
-import type { AbortSignalLike } from "../base/abort-signal.ts";
-import { CremaError } from "../base/errors.ts";
-import type { Consistency } from "../node/door.ts";
-import { type GetOrSetOptions, type Terms, termsOf } from "./computed-options.ts";
-import { type DataSource, sleep } from "./data-source.ts";
-import { Lease } from "./lease.ts";
-import type { NearCache } from "./near-cache.ts";
-import { Renewal } from "./renewal.ts";
-import { type Marks, marksOf, putTagged } from "./tags.ts";
+import { ComputedCall, gaveUp, isOutage } from "./computed-call.ts";
+import { type Look, look, lookNear, type Place } from "./computed-look.ts";
+import { type GetOrSetOptions, type Load, type LoadMany, termsOf } from "./computed-options.ts";
+import type { DataSource } from "./data-source.ts";
+import { LoadBatch } from "./load-batch.ts";
+import { LoadFlight, type Outcome } from "./load-flight.ts";
+import { LoadRequests } from "./load-requests.ts";
+import { LoadScope } from "./load-scope.ts";
 
-/** Computes a value. Its `signal` aborts when time is over, or when nobody waits any more. */
-export type Load<Value> = (context: { readonly signal: AbortSignal }) => Value | Promise<Value>;
+export type { Load, Place };
 
-/** Where a value is and what it is made of. */
-export interface Place<Value> {
-  readonly key: string;
-  readonly decode: (key: string, bytes: Uint8Array) => Value;
-  readonly encode: (value: Value) => string | Uint8Array;
-  /** Where it is kept in this program, by the name `nearKey`. */
-  readonly near?: { readonly cache: NearCache<Value>; readonly key: string };
-}
-
-/** Whoever computes renews its lease; if it dies, somebody else computes after so long. */
-const LEASE_MS = 4_000;
-/** Who waits for another program looks again after so long, and then less and less often. */
-const LOOK_MS_MIN = 10;
-const LOOK_MS_MAX = 250;
-
-interface Found<Value> {
-  readonly value: Value;
-  /** A new one should be computed. */
-  readonly isStale: boolean;
-}
-
-/** One computation in this process, and who waits for it. */
-interface Flight {
-  readonly promise: Promise<unknown>;
-  readonly abandon: AbortController;
-  waiting: number;
-}
+type Flights = Map<string, LoadFlight<unknown>>;
 
 export class ComputedValues {
   readonly #source: () => DataSource;
-  readonly #flights = new Map<string, Flight>();
+  readonly #flights: Flights = new Map();
+  /** Loads that run without the cluster, because it is unreachable. */
+  readonly #fallbacks: Flights = new Map();
+  #ticks = 0;
+  readonly #tick = (): number => ++this.#ticks;
 
   constructor(source: () => DataSource) {
     this.#source = source;
   }
 
-  /** The value at `place`, computed by `load` if there is none. null and undefined are answered and not stored. */
+  /** The value at `place`, computed by `load` if there is none. */
   async getOrSet<Value>(
     place: Place<Value>,
     load: Load<Value>,
     options: GetOrSetOptions = {},
   ): Promise<Value> {
+    const { name } = place;
+    const loadOne: LoadMany<Value> = async (_, { signal, setTtl, addTags }) => [
+      await load({ signal, setTtl: (ttlMs) => setTtl(name, ttlMs), addTags: (tags) => addTags(name, tags) }),
+    ];
+    const what = `'${place.key}'`;
+    const call = this.#begin([place], loadOne, options, what);
+    return call.bounded(this.#valueAt(call, place), what);
+  }
+
+  /** The values of `names` in their order, null where there is none. `load` is called with the names that have no value. */
+  async getOrSetMany<Value>(
+    names: readonly string[],
+    placeOf: (name: string) => Place<Value>,
+    load: LoadMany<Value>,
+    options: GetOrSetOptions = {},
+  ): Promise<(Value | null)[]> {
+    if (!Array.isArray(names) || !names.every((name) => typeof name === "string"))
+      throw new TypeError("keys must be an array of strings");
+    if (typeof load !== "function") throw new TypeError("load must be a function");
+    const asked: readonly string[] = [...names];
+    const places = [...new Set(asked)].map(placeOf);
+    const what = `${places.length} keys`;
+    const call = this.#begin(places, load, options, what);
+    const entries = places.map(async (place) => [place.name, await this.#valueAt(call, place)] as const);
+    try {
+      const values = new Map(await call.bounded(Promise.all(entries), what));
+      return asked.map((name) => values.get(name) ?? null);
+    } catch (error) {
+      call.end(error);
+      throw error;
+    }
+  }
+
+  #begin<Value>(
+    places: readonly Place<Value>[],
+    load: LoadMany<Value>,
+    options: GetOrSetOptions,
+    what: string,
+  ): ComputedCall<Value> {
     const terms = termsOf(options);
-    const { signal, onRefreshError } = options;
-    if (signal?.aborted) throw gaveUp(place.key);
-    const found = (await this.#findNear(place, terms)) ?? (await this.#find(place, terms, lookOf(terms)));
-    if (found?.isStale === false) return found.value;
-    const flight = this.#flights.get(place.key) ?? this.#begin(place, load, terms);
-    if (found === null) return (await this.#join(flight, place.key, signal)) as Value;
-    flight.waiting++;
-    flight.promise.catch(onRefreshError ?? (() => {}));
-    return found.value;
+    if (terms.signal?.aborted) throw gaveUp(what);
+    const scope = LoadScope.current;
+    const nested = scope && places.find(({ key }) => scope.loads(this, key));
+    if (nested !== undefined)
+      throw new TypeError(
+        `getOrSet of '${nested.key}' was called inside the loader of the same key, and would wait for itself`,
+      );
+    const source = this.#source();
+    const names = places.map(({ name }) => name);
+    const batch = new LoadBatch(this, source.clock, names, load, scope);
+    return new ComputedCall(terms, new LoadRequests(source, terms.unreachableAfterMs), batch, this.#tick());
   }
 
-  /** null: it is not known, or there is none. */
-  async #findNear<Value>({ near }: Place<Value>, terms: Terms): Promise<Found<Value> | null> {
-    if (near === undefined) return null;
-    const { value, expiresMs } = near.cache.look(near.key) ?? (await near.cache.read(near.key));
-    if (value === null) return null;
-    return { value, isStale: isStale(expiresMs - this.#source().clock.nowMs(), terms) };
+  async #valueAt<Value>(call: ComputedCall<Value>, place: Place<Value>): Promise<Value> {
+    const { terms, batch } = call;
+    for (let isReachable = true; ; ) {
+      let seen: Look<Value> | null = null;
+      try {
+        if (isReachable) seen = await this.#look(call, place);
+      } catch (error) {
+        isReachable = !fallsBack(call, error);
+        if (isReachable) {
+          batch.skip(place.name);
+          throw error;
+        }
+      }
+      if (seen?.found?.isStale === false) {
+        batch.skip(place.name);
+        return seen.found.value;
+      }
+      if (call.ended !== null) batch.skip(place.name);
+      call.throwIfEnded();
+      const flight = this.#flightFor(call, place, seen);
+      if (seen?.found) {
+        flight.keep(terms.onRefreshError);
+        return seen.found.value;
+      }
+      const { result, failure } = await flight.join(call);
+      call.throwIfEnded();
+      if (failure !== null && !failure.byLoader && fallsBack(call, failure.error)) isReachable = false;
+      else if (failure !== null && !isOwnersFailure(flight.owner, call, failure)) throw failure.error;
+      if (result !== null && call.begunAt < result.validAt) return result.value;
+    }
   }
 
-  async #find<Value>(
+  async #look<Value>(call: ComputedCall<Value>, place: Place<Value>): Promise<Look<Value>> {
+    const near = place.near ? await lookNear(call, place.near, place.name) : null;
+    if (near !== null) return near;
+    const flight = this.#flights.get(place.key);
+    const held = flight?.guardVersion ?? 0;
+    const seen = await look(call, place, call.terms.consistency, held !== 0);
+    // A load that has lost its guard will not be stored, so waiting for it is of no use.
+    const isOvertaken = held !== 0 && seen.found === null && seen.guardVersion !== held;
+    if (isOvertaken && this.#flights.get(place.key) === flight) this.#flights.delete(place.key);
+    return seen;
+  }
+
+  /** The flight under way for `place`, or a new one that `call` owns. `seen` is null when the cluster is unreachable. */
+  #flightFor<Value>(
+    call: ComputedCall<Value>,
     place: Place<Value>,
-    terms: Terms,
-    consistency: Consistency,
-  ): Promise<Found<Value> | null> {
-    const { cache } = this.#source();
-    const stored = await cache.lookUp(place.key, consistency);
-    if (stored !== null)
-      return { value: place.decode(place.key, stored.bytes), isStale: isStale(stored.ttlMs, terms) };
-    if (terms.nullTtlMs === 0 || (await cache.lookUp(nothingKey(place.key), consistency)) === null)
-      return null;
-    return { value: null as Value, isStale: false };
-  }
-
-  #begin<Value>(place: Place<Value>, load: Load<Value>, terms: Terms): Flight {
-    const abandon = new AbortController();
-    const promise = this.#compute(place, load, terms, abandon).finally(() => this.#flights.delete(place.key));
-    const flight: Flight = { promise, abandon, waiting: 0 };
-    this.#flights.set(place.key, flight);
+    seen: Look<Value> | null,
+  ): LoadFlight<Value> {
+    const flights = (seen === null ? this.#fallbacks : this.#flights) as Map<string, LoadFlight<Value>>;
+    const current = flights.get(place.key);
+    if (current !== undefined) {
+      call.batch.skip(place.name);
+      return current;
+    }
+    const flight: LoadFlight<Value> = new LoadFlight(call, place, seen, this.#tick, () => {
+      if (flights.get(place.key) === flight) flights.delete(place.key);
+    });
+    flights.set(place.key, flight);
     return flight;
   }
-
-  /** Waits for `flight`, which is given up when the last one has stopped waiting. */
-  #join(flight: Flight, key: string, signal: AbortSignalLike | undefined): Promise<unknown> {
-    flight.waiting++;
-    if (signal === undefined) return flight.promise;
-    return new Promise((resolve, reject) => {
-      const onAbort = (): void => {
-        reject(gaveUp(key));
-        if (--flight.waiting === 0) flight.abandon.abort(gaveUp(key));
-      };
-      signal.addEventListener("abort", onAbort);
-      flight.promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
-    });
-  }
-
-  async #compute<Value>(
-    place: Place<Value>,
-    load: Load<Value>,
-    terms: Terms,
-    abandon: AbortController,
-  ): Promise<Value> {
-    const source = this.#source();
-    const leaseKey = `lease:${place.key}`;
-    for (let lookMs = LOOK_MS_MIN; ; lookMs = Math.min(LOOK_MS_MAX, lookMs * 2)) {
-      abandon.signal.throwIfAborted();
-      const lease = await Lease.take(source, leaseKey, LEASE_MS);
-      if (lease !== null) return this.#loadUnder(lease, place, load, terms, abandon);
-      do {
-        await sleep(source.clock, lookMs);
-        abandon.signal.throwIfAborted();
-        const found = await this.#find(place, terms, "linearizable");
-        if (found?.isStale === false) return found.value;
-      } while (await source.cache.contains(leaseKey));
-    }
-  }
-
-  async #loadUnder<Value>(
-    lease: Lease,
-    place: Place<Value>,
-    load: Load<Value>,
-    terms: Terms,
-    abandon: AbortController,
-  ): Promise<Value> {
-    const source = this.#source();
-    const { clock } = source;
-    const { loadTimeoutMs, tags } = terms;
-    const late = new CremaError(
-      "CREMA_TIMEOUT",
-      `'${place.key}' was not computed within ${loadTimeoutMs} ms`,
-    );
-    const timer = clock.setTimer(loadTimeoutMs, () => abandon.abort(late));
-    // Who has lost it computes all the same, for those who wait, and does not store the value.
-    const renewal = new Renewal(clock, lease, LEASE_MS, () => {});
-    try {
-      // Somebody may have stored it between our look and our lease.
-      const found = await this.#find(place, terms, "linearizable");
-      if (found?.isStale === false) return found.value;
-      const marks = await marksOf(source, tags);
-      const value = await untilAborted(abandon.signal, load({ signal: abandon.signal }));
-      timer.cancel();
-      if (clock.nowMs() < lease.untilMs) await this.#store(place, value, terms, marks);
-      return value;
-    } finally {
-      timer.cancel();
-      renewal.end();
-      await letGo(lease);
-    }
-  }
-
-  async #store<Value>(place: Place<Value>, value: Value, terms: Terms, marks: Marks): Promise<void> {
-    const source = this.#source();
-    const { ttlMs, staleMs, jitter, nullTtlMs, tags } = terms;
-    const isNothing = value === null || value === undefined;
-    if (isNothing && nullTtlMs === 0) return;
-    const share = 1 - (jitter * source.router.randomU32()) / 2 ** 32;
-    const lastsMs = isNothing ? nullTtlMs : ttlMs && Math.max(1, ttlMs * share) + staleMs;
-    const key = isNothing ? nothingKey(place.key) : place.key;
-    const stored = isNothing ? "" : place.encode(value);
-    if (tags.length > 0) await putTagged(source, key, stored, lastsMs, tags, marks);
-    else await source.cache.put(key, stored, lastsMs === undefined ? {} : { ttlMs: lastsMs });
-  }
 }
 
-/** Only the leader knows how old a value is now: a replica's own time stands still while nothing is written. */
-function lookOf({ staleMs, earlyMs }: Terms): Consistency {
-  return staleMs + earlyMs > 0 ? "linearizable" : "local";
+/** Whether `call` goes on without the cluster after `error`. Reports the error if so. */
+function fallsBack<Value>({ terms }: ComputedCall<Value>, error: unknown): boolean {
+  if (terms.unreachableAfterMs === undefined || !isOutage(error)) return false;
+  terms.onUnreachable?.(error);
+  return true;
 }
 
-function isStale(leftMs: number | null, { staleMs, earlyMs }: Terms): boolean {
-  return staleMs + earlyMs > 0 && leftMs !== null && leftMs <= staleMs + earlyMs;
-}
-
-/** It is there while it is known that there is nothing at `key`. */
-function nothingKey(key: string): string {
-  return `nothing:${key}`;
-}
-
-/** Without a leader nobody can be told: then the lease ends by itself, and the value is there all the same. */
-async function letGo(lease: Lease): Promise<void> {
-  try {
-    await lease.release();
-  } catch (error) {
-    if (!(error instanceof CremaError)) throw error;
-  }
-}
-
-function untilAborted<Value>(signal: AbortSignal, work: Value | Promise<Value>): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason);
-    signal.addEventListener("abort", onAbort, { once: true });
-    Promise.resolve(work)
-      .then(resolve, reject)
-      .finally(() => signal.removeEventListener("abort", onAbort));
-  });
-}
-
-function gaveUp(key: string): CremaError {
-  return new CremaError("CREMA_ABORTED", `gave up waiting for '${key}'`);
+/**
+ * Whether a flight may have failed for a reason that concerns only the call that began it: its loader obeyed that caller's signal, or its
+ * requests had that caller's short timeout. Other calls then try for themselves.
+ */
+function isOwnersFailure<Value>(
+  owner: ComputedCall<Value>,
+  call: ComputedCall<Value>,
+  { error, byLoader }: NonNullable<Outcome<Value>["failure"]>,
+): boolean {
+  if (owner === call) return false;
+  return byLoader ? owner.ended !== null : owner.terms.unreachableAfterMs !== undefined && isOutage(error);
 }

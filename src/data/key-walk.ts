@@ -1,6 +1,7 @@
 /**
  * Walks over the keys of the whole cluster, some thousand at a time, so that nobody has to wait for it.
  */
+import { GUARD_GLOB, guardedKeyOf } from "../base/computed-keys.ts";
 import { shardId } from "../base/ids.ts";
 import { promisedReply } from "../node/promised-reply.ts";
 import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
@@ -11,8 +12,23 @@ const LOOKED_AT_ONCE = 5_000;
 const TIMEOUT_MS = 30_000;
 
 /** Every key that begins with `prefix`, shard by shard. Those that are stored or removed meanwhile may be left out, and some may come twice. */
-export async function* keysUnder({ router }: DataSource, prefix: string): AsyncGenerator<string, void> {
-  const pattern = `${binaryFromText(prefix).replaceAll(/[\\*?[\]]/g, "\\$&")}*`;
+export function keysUnder(source: DataSource, prefix: string): AsyncGenerator<string, void> {
+  return keysMatching(source, globOf(prefix));
+}
+
+/** As {@link keysUnder}, for the keys that have a load in flight or a remembered miss. */
+export async function* guardedKeysUnder(source: DataSource, prefix: string): AsyncGenerator<string, void> {
+  for await (const guard of keysMatching(source, GUARD_GLOB + globOf(prefix))) {
+    const key = guardedKeyOf(guard);
+    if (key?.startsWith(prefix)) yield key;
+  }
+}
+
+function globOf(prefix: string): string {
+  return `${binaryFromText(prefix).replaceAll(/[\\*?[\]]/g, "\\$&")}*`;
+}
+
+async function* keysMatching({ router }: DataSource, pattern: string): AsyncGenerator<string, void> {
   for (let shard = 0; shard < router.shardCount; shard++) {
     let position = 0;
     do {

@@ -4,10 +4,10 @@
 import { afterWrites, allWrites } from "../base/partial-writes.ts";
 import type { StoredValue } from "../node/cache-values.ts";
 import { type CallOptions, checkOptions, type PutOptions } from "../node/call-options.ts";
-import type { GetOrSetOptions } from "./computed-options.ts";
+import type { GetOrSetOptions, LoadMany } from "./computed-options.ts";
 import type { ComputedValues, Load, Place } from "./computed-values.ts";
 import type { DataSource } from "./data-source.ts";
-import { keysUnder } from "./key-walk.ts";
+import { guardedKeysUnder, keysUnder } from "./key-walk.ts";
 import type { NearCache, NearOptions, NearStats } from "./near-cache.ts";
 import type { NearCaches } from "./near-caches.ts";
 import { type CodecChoice, ValueCodec } from "./value-codec.ts";
@@ -167,16 +167,22 @@ export class Namespace<Value> {
     for await (const key of keysUnder(this.#source(), prefix)) yield key.slice(prefix.length);
   }
 
-  /** Removes all keys of this namespace that there are when it begins, one after the other. Answers how many there were. */
+  /** Removes all keys of this namespace that there are when it begins, one after the other, and its remembered misses. Loads in flight are not stored. Answers how many keys there were. */
   async clear(): Promise<number> {
     let removed = 0;
     const batch: string[] = [];
+    const source = this.#source();
     const settle = async (): Promise<void> => {
-      removed += (await allWrites(batch.splice(0).map((key) => this.delete(key)))).filter(Boolean).length;
+      removed += (await allWrites(batch.splice(0).map((key) => source.cache.delete(key)))).filter(
+        Boolean,
+      ).length;
     };
     try {
-      for await (const key of this.keys()) if (batch.push(key) === AT_ONCE) await settle();
-      await settle();
+      // A load that ends during the first walk leaves a value for the second one, or a remembered miss for the third.
+      for (const walk of [guardedKeysUnder, keysUnder, guardedKeysUnder]) {
+        for await (const key of walk(source, this.keyOf(""))) if (batch.push(key) === AT_ONCE) await settle();
+        await settle();
+      }
     } catch (error) {
       throw removed > 0 ? afterWrites(error) : error;
     }
@@ -185,12 +191,25 @@ export class Namespace<Value> {
 
   /** @see CremaCache.getOrSet */
   getOrSet(key: string, load: Load<Value>, options: GetOrSetOptions = {}): Promise<Value> {
-    const place: Place<Value> = {
+    return this.#computed.getOrSet(this.#placeOf(key), load, { ...this.#ttl, ...options });
+  }
+
+  /** @see CremaCache.getOrSetMany */
+  getOrSetMany(
+    keys: readonly string[],
+    load: LoadMany<Value>,
+    options: GetOrSetOptions = {},
+  ): Promise<(Value | null)[]> {
+    return this.#computed.getOrSetMany(keys, (key) => this.#placeOf(key), load, { ...this.#ttl, ...options });
+  }
+
+  #placeOf(key: string): Place<Value> {
+    return {
+      name: key,
       key: this.keyOf(key),
       encode: (value) => this.#codec.encode(value),
       decode: (at, bytes) => this.#codec.decode(at, bytes),
-      ...(this.#near === null ? {} : { near: { cache: this.#near, key } }),
+      near: this.#near,
     };
-    return this.#computed.getOrSet(place, load, { ...this.#ttl, ...options });
   }
 }

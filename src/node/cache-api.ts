@@ -40,6 +40,7 @@ import {
 } from "./call-options.ts";
 import { CollectionCalls } from "./collection-calls.ts";
 import type { Consistency, EmbeddedDoor, RequestDoor, TransactionStep } from "./door.ts";
+import { guardRemovals, removesGuards, writeWithGuard } from "./guard-removal.ts";
 import { faultError, promisedReply, promisedResult } from "./promised-reply.ts";
 import { keyError } from "./request-limits.ts";
 import {
@@ -85,7 +86,7 @@ export class CacheApi {
   readonly #door: EmbeddedDoor;
   /** Of a call that names none. */
   readonly requestTimeoutMs: number;
-  readonly #defaultTtlMs: number;
+  readonly defaultTtlMs: number;
 
   constructor(
     door: EmbeddedDoor,
@@ -94,7 +95,7 @@ export class CacheApi {
     this.#door = door;
     this.collections = new CollectionCalls(door, defaults.requestTimeoutMs);
     this.requestTimeoutMs = defaults.requestTimeoutMs;
-    this.#defaultTtlMs = defaults.defaultTtlMs;
+    this.defaultTtlMs = defaults.defaultTtlMs;
   }
 
   /** Stores `value`. Linearizable, exactly once. Answers the new version, or null when a condition failed. */
@@ -108,7 +109,7 @@ export class CacheApi {
 
   #put(key: string, value: CacheValue, options: PutOptions): Promise<{ version: number } | null> {
     const binaryKey = binaryFromText(key);
-    const command = putCommand(binaryKey, value, options, this.#defaultTtlMs);
+    const command = putCommand(binaryKey, value, options, this.defaultTtlMs);
     return this.#write(binaryKey, command, options, versionOrNull, PUT_OPTIONS);
   }
 
@@ -266,11 +267,12 @@ export class CacheApi {
   ): Promise<ResultsOf<Operations> | null> {
     const timeoutMs = this.#timeoutMs(options, TRANSACTION_OPTIONS);
     const steps = operations.map((operation) =>
-      stepOf(operation, this.#defaultTtlMs, (key) => this.#shardOf(key)),
+      stepOf(operation, this.defaultTtlMs, (key) => this.#shardOf(key)),
     );
+    const guards = removesGuards(this.#door) ? guardRemovals(steps) : [];
     const conditions = conditionsOf(options.ifVersions ?? {}, (key) => this.#shardOf(key));
     const reply = await promisedReply(
-      (sink) => this.#door.transact([...steps, ...further], conditions, timeoutMs, sink),
+      (sink) => this.#door.transact([...steps, ...further, ...guards], conditions, timeoutMs, sink),
       options.signal,
     );
     if (reply === null) return null;
@@ -369,7 +371,7 @@ export class CacheApi {
     const timeoutMs = this.#timeoutMs(options, known);
     const isHeard = this.writeListeners.size > 0;
     return promisedResult(
-      (sink) => this.#door.write(shard, command, timeoutMs, sink),
+      (sink) => writeWithGuard(this.#door, shard, command, timeoutMs, sink),
       isHeard ? (reply) => this.#written(key, reply, resultOf) : resultOf,
       options.signal,
     );

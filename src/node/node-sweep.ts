@@ -17,6 +17,7 @@ import { notReadyReason, ReadinessWatch } from "./readiness.ts";
 import type { Router } from "./router.ts";
 import type { ShardMoves } from "./shard-moves.ts";
 import type { ShardService } from "./shard-service.ts";
+import { TagSweep } from "./tag-sweep.ts";
 import { LeftTransactions } from "./transactions/left-transactions.ts";
 import { WaitSweep } from "./waits/wait-sweep.ts";
 
@@ -42,6 +43,7 @@ export class NodeSweep {
   readonly #left: LeftTransactions;
   readonly #waits: WaitSweep;
   readonly #locks: LockSweep;
+  readonly #tags: TagSweep;
   #timer: Timer | null = null;
 
   constructor(node: SweepingNode, expiry: ExpirySweep, known: KnownLeaders) {
@@ -54,6 +56,7 @@ export class NodeSweep {
     });
     this.#waits = new WaitSweep(node.groups, node.shards);
     this.#locks = new LockSweep(node.groups, node.shards);
+    this.#tags = new TagSweep(node.groups, node.router, node.clock);
     this.#readiness = new ReadinessWatch(node);
     this.outages = new OutageWatch(node);
   }
@@ -89,6 +92,7 @@ export class NodeSweep {
     this.#left.look();
     this.#waits.look();
     this.#locks.look();
+    this.#tags.look();
     moves.look();
     this.checkReadiness();
     this.outages.look();

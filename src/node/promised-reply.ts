@@ -41,6 +41,12 @@ export function promisedResult<Result>(
   });
 }
 
+/** Returns the replies of a transaction's steps, or throws for the first step that was refused. */
+export function throwFaults(replies: readonly Reply[]): readonly Reply[] {
+  for (const reply of replies) if (reply instanceof Fault) throw faultError(reply);
+  return replies;
+}
+
 function asItIs(reply: Reply): Reply {
   return reply;
 }

@@ -115,7 +115,7 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
       "cache/command.ts",
       "cache/reply.ts",
     ],
-    node: [],
+    node: ["node:async_hooks"],
     packages: ["lru-cache"],
   },
   "crema-cache": { rooms: [...UP_TO_NODE, "data"], node: [], packages: [] },

@@ -26,6 +26,7 @@ export const deleteCommand: CommandSpec<DeleteCommand> = {
   apply(shard, { keys }) {
     let removed = 0;
     for (const key of keys) {
+      shard.dropGuard(key);
       const entry = shard.live(key);
       if (entry === undefined) continue;
       shard.remove(key, entry);

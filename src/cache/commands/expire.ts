@@ -46,6 +46,7 @@ export const expireCommand: CommandSpec<ExpireCommand> = withMoment<ExpireComman
   carry: ({ key }, payload) => payload.key(key),
   growth: neverGrows,
   apply(shard, { key, ttlMs, condition, momentMs }) {
+    if (ttlMs <= 0) shard.dropGuard(key);
     const entry = shard.live(key);
     if (entry === undefined) return 0;
     const expiresAtMs = shard.machineTimeMs + ttlMs;

@@ -23,6 +23,7 @@ export const getDeleteCommand: CommandSpec<GetDeleteCommand> = {
   carry: ({ key }, payload) => payload.key(key),
   growth: neverGrows,
   apply(shard, { key }) {
+    shard.dropGuard(key);
     const entry = shard.live(key);
     if (entry === undefined) return null;
     const { value } = entry;

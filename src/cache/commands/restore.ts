@@ -74,6 +74,7 @@ export const restoreCommand: CommandSpec<RestoreCommand> = withMoment<RestoreCom
       const restored = shard.rehearsed.restored(value) ?? copyOf(value, shard.nextSeed());
       const stored = store(shard, key, entry, restored, "restore");
       shard.setExpiry(key, stored, ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + ttlMs, momentMs);
+      shard.keyspace.computed.restored(stored, shard.machineTimeMs);
       return stored.version;
     }
     if (entry === undefined || !kind.is(entry.value) || kind.sizeOf(entry.value) !== from) return null;

@@ -19,6 +19,7 @@ export { ofDatabaseQuery } from "./of-database.ts";
 export { randomKeyQuery } from "./random-key.ts";
 export { scanQuery } from "./scan.ts";
 export { statsQuery } from "./stats.ts";
+export { tagAgeQuery } from "./tag-age.ts";
 export { ttlQuery } from "./ttl.ts";
 export { typeOfQuery } from "./type-of.ts";
 export { versionsQuery } from "./versions.ts";

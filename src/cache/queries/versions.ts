@@ -1,6 +1,6 @@
 import { ExpiredFirst } from "../expired-first.ts";
 import { readKeys, writeKeys } from "../fields.ts";
-import { lookUpMany } from "../key-lookup.ts";
+import { peekMany } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import { watchedExpiryOf } from "../watched-expiry.ts";
 
@@ -30,7 +30,7 @@ export const versionsQuery: QuerySpec<VersionsQuery> = {
     for (const key of keys) payload.key(key);
   },
   answer({ shard }, { keys, withExpiry }, nowMs) {
-    const entries = lookUpMany(shard, keys, nowMs);
+    const entries = peekMany(shard, keys, nowMs);
     if (entries instanceof ExpiredFirst) return entries;
     if (withExpiry)
       return entries.flatMap((entry) => [entry?.version ?? 0, watchedExpiryOf(shard.keyspace, entry)]);

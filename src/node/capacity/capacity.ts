@@ -297,25 +297,22 @@ export class Capacity {
   *#tooLarge(): Generator<readonly [ShardId, Holding]> {
     const { held } = this;
     const { limit, target } = this.limits;
-    const all = [...held.all()];
-    const level = (amounts: readonly number[], isOver: boolean, total: number): number =>
-      isOver ? waterLevel(amounts, total) : Number.POSITIVE_INFINITY;
-    const allowed: Holding = {
-      bytes: level(
-        all.map(([, { bytes }]) => bytes),
-        held.bytes > limit.bytes,
-        target.bytes,
-      ),
-      entries: Math.floor(
-        level(
-          all.map(([, { entries }]) => entries),
-          held.entries > limit.entries,
-          target.entries,
-        ),
-      ),
+    // Tag records cannot be evicted, so the shards share what these leave of the limit.
+    const all = [...held.all()].map(([shard, size]) => {
+      const pinned = this.#node.shards.machine(shard)?.cache.computed.pinned ?? { bytes: 0, entries: 0 };
+      return { shard, size, pinned };
+    });
+    const level = (unit: keyof Holding): number => {
+      if (held[unit] <= limit[unit]) return Number.POSITIVE_INFINITY;
+      const shared = all.reduce((left, { pinned }) => left - pinned[unit], target[unit]);
+      const amounts = all.map(({ size, pinned }) => Math.max(0, size[unit] - pinned[unit]));
+      return waterLevel(amounts, Math.max(0, shared));
     };
-    for (const [shard, { bytes, entries }] of all)
-      if (bytes > allowed.bytes || entries > allowed.entries) yield [shard, allowed];
+    const [bytes, entries] = [level("bytes"), Math.floor(level("entries"))];
+    for (const { shard, size, pinned } of all) {
+      const allowed: Holding = { bytes: bytes + pinned.bytes, entries: entries + pinned.entries };
+      if (size.bytes > allowed.bytes || size.entries > allowed.entries) yield [shard, allowed];
+    }
   }
 
   /** Another node is short of room. A leader that removes nothing at least stops growing. */

@@ -1,0 +1,54 @@
+/**
+ * The keys that `getOrSet` keeps beside its values. Programs write them, and shards recognize them: a change of a key removes its guard, and
+ * eviction spares tag records. Keys are binary strings. The names of tag records and marks are those of release 0.2.0.
+ * @see docs/decisions/0046-computed-values.md
+ */
+
+const GUARD_PREFIX = "crema:load:";
+const GUARD_START = GUARD_PREFIX.charCodeAt(0);
+
+/** The value of a guard while a load is in flight. */
+export const LOADING = "loading";
+/** The value of a guard that remembers a miss. */
+export const MISSING = "missing";
+
+/** By how much a guard's name is longer than its key, at most. */
+export const GUARD_NAME_BYTES = GUARD_PREFIX.length + 2;
+
+/** A glob that matches the part of a guard's name in front of its key. */
+export const GUARD_GLOB = `${GUARD_PREFIX}[{:]`;
+
+/**
+ * The name of the guard of `key`. A guard is always addressed to the shard of its key. The name also hashes to that shard, unless `key`
+ * contains `}` without having a hash tag.
+ */
+export function guardKeyOf(key: string): string {
+  return key.includes("}") ? `${GUARD_PREFIX}:${key}` : `${GUARD_PREFIX}{${key}}`;
+}
+
+/** The key that `name` guards; null if `name` is not a guard. */
+export function guardedKeyOf(name: string): string | null {
+  if (name.charCodeAt(0) !== GUARD_START || !name.startsWith(GUARD_PREFIX)) return null;
+  const key = name.slice(GUARD_PREFIX.length + 1, name[GUARD_PREFIX.length] === "{" ? -1 : undefined);
+  return key !== "" && guardKeyOf(key) === name ? key : null;
+}
+
+/** A tag record is a sorted set of the keys that have the tag. */
+export const TAG_RECORD_PREFIX = "tag:";
+/** A tag mark is rewritten by each invalidation of the tag. */
+export const TAG_MARK_PREFIX = "tag-mark:";
+/** The time-to-live of a tag mark. Its remainder gives the age of the last invalidation. */
+export const TAG_MARK_MS = 24 * 3_600_000;
+
+/**
+ * Members of a tag record have a random score in this range. The range distinguishes a record from a user's sorted set with the same prefix, and
+ * the score identifies one registration of a member.
+ */
+export const TAG_SCORE_MIN = 1e270;
+export const TAG_SCORE_MAX = 1e290;
+
+/** A score for a member of a tag record, from two random 32-bit numbers. */
+export function tagScoreOf(high: number, low: number): string {
+  const digits = (high >>> 12) * 2 ** 32 + low;
+  return `1.${String(digits).padStart(16, "0")}e${270 + ((high & 0xfff) % 20)}`;
+}

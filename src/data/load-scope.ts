@@ -1,0 +1,42 @@
+/** Tracks which keys the running code is loading, so that a loader that asks for its own key fails instead of waiting for itself. */
+import { AsyncLocalStorage } from "node:async_hooks";
+
+const storage = new AsyncLocalStorage<LoadScope>();
+let openScopes = 0;
+
+/** One call of a loader. */
+export class LoadScope {
+  readonly #cache: object;
+  readonly #parent: LoadScope | undefined;
+  #keys: ReadonlySet<string> | null;
+
+  /** `cache` identifies the node or client. `parent` is the load that waits for this one. */
+  constructor(cache: object, keys: Iterable<string>, parent: LoadScope | undefined) {
+    this.#cache = cache;
+    this.#keys = new Set(keys);
+    this.#parent = parent;
+    openScopes++;
+  }
+
+  static get current(): LoadScope | undefined {
+    return openScopes === 0 ? undefined : storage.getStore();
+  }
+
+  /** Whether this load, or one that waits for it, is loading `key`. */
+  loads(cache: object, key: string): boolean {
+    if (this.#keys === null) return false;
+    return (this.#cache === cache && this.#keys.has(key)) || this.#parent?.loads(cache, key) === true;
+  }
+
+  run<Result>(load: () => Result): Result {
+    return storage.run(this, load);
+  }
+
+  /** Idempotent. */
+  close(): void {
+    if (this.#keys === null) return;
+    this.#keys = null;
+    // Before Node.js 24, an enabled storage slows down every promise of the process.
+    if (--openScopes === 0) storage.disable();
+  }
+}

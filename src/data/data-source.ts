@@ -8,7 +8,10 @@ import type { Watches } from "../node/watches.ts";
 export interface DataSource {
   readonly cache: CacheApi;
   readonly clock: Clock;
-  readonly router: Pick<RequestDoor, "allows" | "randomU32" | "read" | "shardCount" | "shardOf" | "transact" | "write"> & {
+  readonly router: Pick<
+    RequestDoor,
+    "allows" | "randomU32" | "read" | "shardCount" | "shardOf" | "transact" | "write"
+  > & {
     readonly locks: ProcessLocks;
   };
 }

@@ -1,8 +1,8 @@
 /** The requests of one `getOrSet` or `getOrSetMany` call. Keys are binary, and each request names its shard. */
 import { SINCE } from "../base/cluster-version.ts";
 import type { ShardId } from "../base/ids.ts";
-import { type StoredValue, storedOrNull } from "../node/cache-values.ts";
 import type { Reply } from "../cache/reply.ts";
+import { type StoredValue, storedOrNull } from "../node/cache-values.ts";
 import type { Consistency, ReplySink, TransactionCondition, TransactionStep } from "../node/door.ts";
 import { promisedReply, throwFaults } from "../node/promised-reply.ts";
 import { keyError } from "../node/request-limits.ts";

@@ -63,6 +63,8 @@ export const FAULT_KINDS = [
   "groups",
   "scripts",
   "impatient-calls",
+  // Programs that cache rows with getOrSet, and invalidate them.
+  "computed-values",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -13,6 +13,7 @@ import { ADDRESS_FAULTS } from "./faults/address-faults.ts";
 import type { CheckedWorkload } from "./faults/checked-workload.ts";
 import { CLOCK_DRIFT_MAX, CLOCK_FAULTS } from "./faults/clock-faults.ts";
 import { CollectionBooks, collectionFaults } from "./faults/collection-faults.ts";
+import { ComputedWorkload } from "./faults/computed-workload.ts";
 import { diskFaults } from "./faults/disk-faults.ts";
 import type { Fault } from "./faults/fault.ts";
 import { FeedBooks, feedFaults } from "./faults/feed-faults.ts";
@@ -72,6 +73,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "queues",
   "groups",
   "scripts",
+  "computed-values",
   "impatient-calls",
   "feeds",
 ]);
@@ -110,6 +112,7 @@ class Run {
     new GroupWorkload(() => this.#fleet.clock),
     new ScriptWorkload(() => this.#fleet.lives.filter((life) => !this.#fleet.isStray(life))),
     new RefusalWorkload(),
+    new ComputedWorkload(),
   ];
   /** null: nodes hold whatever comes. */
   readonly #limits: LimitOptions | null;

@@ -4,6 +4,7 @@
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
 import { COLLECTION_MUTANTS } from "./collection-mutants.ts";
+import { COMPUTED_MUTANTS } from "./computed-mutants.ts";
 import { DATA_MUTANTS } from "./data-mutants.ts";
 import { EVENTUAL_MUTANTS } from "./eventual-mutants.ts";
 import { EXPIRY_MUTANTS } from "./expiry-mutants.ts";
@@ -27,5 +28,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...EVENTUAL_MUTANTS,
   ...NODE_MUTANTS,
   ...DATA_MUTANTS,
+  ...COMPUTED_MUTANTS,
   ...FOUND_BUGS,
 ]);

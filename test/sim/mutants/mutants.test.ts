@@ -26,6 +26,7 @@ const OTHER_FINDERS = [
   "queues",
   "groups",
   "scripts",
+  "computed-values",
   "impatient-calls",
   "feeds",
   "eventual-copies",

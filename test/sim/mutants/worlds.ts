@@ -194,6 +194,19 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["join", "leave", "drain", "partition", "heavy-tail"],
     },
   },
+  /** Programs cache and invalidate rows on nodes that evict, while clocks are wrong and machines fail. */
+  "computed-values": {
+    patience: 2,
+    options: {
+      ...SMALL,
+      nodes: 4,
+      shards: 3,
+      clients: 1,
+      chaosMs: 20_000,
+      limits: "small",
+      faults: ["computed-values", "clock-step", "clock-drift", "isolation", "crash", "pause", "heavy-tail"],
+    },
+  },
   /** Clocks are wrong, and leadership moves. */
   clocks: {
     patience: 1,

@@ -10,7 +10,7 @@ import { runSeed } from "../../src/sim/run-seed.ts";
 import { amount, LONG_TESTS } from "../support/amount.ts";
 
 const CHAOS_MS = 12_000;
-const RARE_MAX = 14;
+const RARE_MAX = 22;
 const EITHER = ["memory", "disk"] as const;
 const SEEDS = Array.from({ length: amount(9, 24) }, (_, at) => 1 + at);
 

@@ -136,6 +136,10 @@ class Books {
 
   #judge(index: number, { session: id, sequence, lowWater, command }: SessionCommand): keyof Outcome {
     if (LEADERS_OWN.has(command.type)) return "applied";
+    if (command.type === "close-session") {
+      this.#sessions.delete(command.id);
+      return "applied";
+    }
     if (command.type === "open-session") {
       this.#lastId = Math.max(index, this.#lastId + 1);
       this.#sessions.set(this.#lastId, { lowWater: 1, applied: new Set() });

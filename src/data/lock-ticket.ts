@@ -38,8 +38,10 @@ export class LockTicket implements Grant, TicketListener {
   readonly #channel: LockNews;
   readonly #id: number;
   #place = 0;
-  /** False while the shard certainly knows nothing of the ticket. */
-  #mayExist = false;
+  /** The latest `acquire-lock`. */
+  #requested: Promise<unknown> = Promise.resolve();
+  /** An `acquire-lock` has failed that the shard may still apply. */
+  #isUncertain = false;
   #news: News | null = null;
   #onNews: (() => void) | null = null;
 
@@ -65,10 +67,7 @@ export class LockTicket implements Grant, TicketListener {
       return null;
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
-      if (!this.#mayExist) this.#channel.delete(this.#id);
-      else if (error.ambiguous) void this.#releaseEventually();
-      else await this.release().catch(() => Promise.reject(unconfirmed(error)));
-      throw error;
+      throw (await this.#withdraw()) ? error : unconfirmed(error);
     }
   }
 
@@ -104,10 +103,11 @@ export class LockTicket implements Grant, TicketListener {
   async #acquire(wait: LockWait): Promise<boolean> {
     for (;;) {
       try {
-        const status = await wait.race(this.#request(wait.waits));
+        const requested = this.#request(wait.waits);
+        this.#requested = requested;
+        const status = await wait.race(requested);
         if (status === null) return false;
-        const [place, token, isOffer] = status;
-        this.#place = place;
+        const [, token, isOffer] = status;
         if (token === 0) wait.foundTaken();
         const news = token === 0 ? await wait.race(this.#nextNews()) : { token, isOffer: isOffer === 1 };
         if (news.token !== 0 && (await this.#claim(news, wait))) return true;
@@ -122,16 +122,30 @@ export class LockTicket implements Grant, TicketListener {
   async #request(waits: boolean): Promise<Status | null> {
     const { permits } = this.#terms;
     const ticket = { owner: this.#channel.owner, id: this.#id, name: this.#name, place: this.#place };
-    const existed = this.#mayExist;
-    this.#mayExist = true;
     this.#news = null;
     try {
       const command = { type: "acquire-lock", ...ticket, permits, ttlMs: this.#ttlMs, waits } as const;
-      return (await this.#send(command)) as Status | null;
+      const status = (await this.#send(command)) as Status | null;
+      if (status !== null) this.#place = status[0];
+      return status;
     } catch (error) {
-      if (error instanceof CremaError && !error.ambiguous) this.#mayExist = existed;
+      if (error instanceof CremaError && error.ambiguous) this.#isUncertain = true;
       throw error;
     }
+  }
+
+  /** Resolves with whether the shard certainly has no trace of the ticket. */
+  async #withdraw(): Promise<boolean> {
+    this.#channel.delete(this.#id);
+    // During a change of leaders, a release could overtake a request that is still in flight.
+    await Promise.allSettled([this.#requested]);
+    if (this.#isUncertain) {
+      void this.#releaseEventually();
+      return false;
+    }
+    if (this.#place === 0) return true;
+    const [released] = await Promise.allSettled([this.release()]);
+    return released.status === "fulfilled";
   }
 
   #nextNews(): Promise<News> {

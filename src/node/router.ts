@@ -194,7 +194,7 @@ export class Router implements EmbeddedDoor {
     }
     const isLocal = consistency === "local" && !this.#promised.concerns(query);
     if (isLocal) {
-      const reply = this.#node.shards.readIfHere(shard, query, this.#floorOf(shard));
+      const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
       if (reply !== undefined) {
         this.counters.localReads++;
         if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
@@ -263,7 +263,7 @@ export class Router implements EmbeddedDoor {
       throw refused;
     }
     if (this.#promised.concerns(query)) return undefined;
-    const reply = this.#node.shards.readIfHere(shard, query, this.#floorOf(shard));
+    const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
     if (reply === undefined) return undefined;
     this.counters.reads++;
     this.counters.localReads++;
@@ -322,8 +322,8 @@ export class Router implements EmbeddedDoor {
     for (const lane of this.#lanes.values()) lane.close(closedError);
   }
 
-  /** What callers of this node know of `shard`. */
-  #floorOf(shard: ShardId): number {
+  /** The newest log index of `shard` that was acknowledged to callers of this node. */
+  floorOf(shard: ShardId): number {
     const lane = this.#lanes.get(shard);
     return lane === undefined ? 0 : lane.localReads.floor.index;
   }

@@ -6,6 +6,7 @@ import type { Address } from "../base/address.ts";
 import type { ClusterClient } from "../client/cluster-client.ts";
 import { RejoiningClient } from "../client/rejoining-client.ts";
 import { type CacheSource, CremaCache } from "../crema-cache.ts";
+import type { ClusterNode } from "../node/cluster-node.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
 import type { ProcessClockOptions, VirtualProcess } from "./virtual-process.ts";
@@ -25,7 +26,7 @@ export interface Program {
   /** The API of `CremaNode` and `CremaClient`. */
   readonly cache: CremaCache;
   /** The node or client behind `cache`. */
-  readonly source: CacheSource;
+  readonly source: ClusterNode | ClusterClient;
   /** The program's clock. Its timers stand still during a pause and never fire after a kill. */
   readonly process: VirtualProcess;
 }

@@ -21,7 +21,8 @@ import { FLEET_FAULTS } from "./faults/fleet-faults.ts";
 import { founderFaults } from "./faults/founder-faults.ts";
 import { GroupWorkload } from "./faults/group-workload.ts";
 import { LoadBooks, loadFaults } from "./faults/load-faults.ts";
-import { LockBooks, lockFaults } from "./faults/lock-faults.ts";
+import { LOCK_RULES } from "./faults/lock-books.ts";
+import { LockWorkload } from "./faults/lock-faults.ts";
 import { MESSAGE_FAULTS } from "./faults/message-faults.ts";
 import { processFaults } from "./faults/process-faults.ts";
 import { programsFault } from "./faults/program-faults.ts";
@@ -103,7 +104,7 @@ class Run {
   readonly #books = new LoadBooks();
   readonly #transactions = new TransactionBooks(() => this.#fleet.nowMs);
   readonly #collections = new CollectionBooks();
-  readonly #locks = new LockBooks();
+  readonly #locks = new LockWorkload(() => this.#fleet);
   readonly #feeds = new FeedBooks();
   readonly #waiting = new WaitingBooks();
   readonly #streams = new StreamBooks(() => this.#fleet.nowMs);
@@ -285,8 +286,9 @@ class Run {
     const reckoning = this.#books.reckon(life);
     const ended = await this.#fleet.settle(reckoning, RECKONING_LIMIT_MS);
     const wrong = ended ? await reckoning : "the reading back does not end";
-    if (this.#locks.wrong !== null)
-      this.#judge.fail("locks", "a lock has one holder at a time", this.#locks.wrong, []);
+    await this.#locks.drain();
+    const { wrong: ofLocks } = this.#locks.books;
+    if (ofLocks !== null) this.#judge.fail(ofLocks.rule, LOCK_RULES[ofLocks.rule], ofLocks.details, []);
     if (this.#feeds.wrong !== null)
       this.#judge.fail("feeds", "a replica of Redis is told each write once", this.#feeds.wrong, []);
     if (wrong !== null)
@@ -357,7 +359,7 @@ class Run {
       ...loadFaults(this.#books),
       ...transactionFaults(this.#transactions),
       ...collectionFaults(this.#collections),
-      ...lockFaults(this.#locks),
+      this.#locks.fault,
       ...waitingFaults(this.#waiting),
       ...streamFaults(this.#streams),
       ...this.#checked.map((workload) => programsFault(workload, workload.options)),
@@ -414,7 +416,6 @@ class Run {
     this.#books.evicted(eviction.key);
     this.#transactions.evicted(eviction.key);
     this.#collections.evicted(eviction.key);
-    this.#locks.evicted(eviction.key);
     this.#waiting.evicted(eviction.key);
     this.#streams.evicted(eviction.key);
     for (const workload of this.#checked) workload.evicted(eviction.key);

@@ -1,87 +1,197 @@
 /**
- * Programs that want the same locks, each with the clock of its machine, and a book of who believed to hold what. Whoever looks at its lock while a
- * later holder has it already is one holder too many.
+ * Programs that contend for a read/write lock, a semaphore and an election. Calls wait, try, time out or are aborted. Some programs take
+ * their locks as release 0.2.0 does, by keys. `lock-books.ts` judges what they observe.
  */
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
+import { lockName, semaphoreName } from "../../cache/locks/key-leases.ts";
+import { type DataSource, sleep } from "../../data/data-source.ts";
+import { Lock, type LockOptions } from "../../data/lock.ts";
+import type { Fleet } from "../fleet.ts";
 import type { Program } from "../program.ts";
 import { drawDurationMs, type Fault } from "./fault.ts";
-import { type ProgramStep, programsFault } from "./program-faults.ts";
+import { type Holding, LockBooks, type LockCall } from "./lock-books.ts";
+import {
+  type ProgramOptions,
+  type ProgramStep,
+  type ProgramWorkload,
+  programsFault,
+} from "./program-faults.ts";
 
-const NAMES = ["one", "two"];
-const PROGRAMS_MAX = 8;
-const LOCKS_MAX = 20;
-const TTL_MS = { min: 150, max: 1_000 };
-const TIMEOUT_MS = 4_000;
-const HOLD_MS = 600;
-const THINK_MS = 100;
-const LOOK_MS = 15;
+const OPTIONS: ProgramOptions = { kind: "locks", does: "lock", tasksMax: 3, stepsMax: 30, thinkMs: 100 };
+const PROGRAMS = 3;
+const NAME = "one";
+const PERMITS = 2;
+const TTL_MS = { min: 150, max: 2_500 };
+const PATIENCE_MS = 1_500;
+/** Most holders are quick, so that the queue moves. Some hold across several renewals. */
+const HOLD_MS = { quick: 20, slow: 1_200 };
+const LOOK_MS = 25;
+/** For all queues to drain after the faults. */
+const DRAIN_MS = 40_000;
+const KINDS = ["write", "write", "write", "read", "read", "permit", "permit"] as const;
+const MANNERS = ["wait", "wait", "wait", "time-out", "abort", "try", "by-key"] as const;
 
-export class LockBooks {
-  /** By name: the highest token that anybody was given. */
-  readonly #tokens = new Map<string, number>();
-  readonly #void = new Set<string>();
-  /** What was wrong first; null: nothing. */
-  wrong: string | null = null;
-
-  /** A leader has chosen `key` for removal: a lock that is gone can be had again. */
-  evicted(key: string): void {
-    this.#void.add(key);
-  }
-
-  newest(name: string): number {
-    return this.#tokens.get(name) ?? 0;
-  }
-
-  /** `before`: the newest token when it was asked for. */
-  acquired(name: string, token: number, before: number): void {
-    if (token <= before) this.#tell(name, `was given the token ${token} after ${before}`);
-    this.#tokens.set(name, Math.max(token, this.newest(name)));
-  }
-
-  /** Its holder has just looked, and believes that it has the lock. */
-  believed(name: string, token: number): void {
-    const newest = this.newest(name);
-    if (newest > token) this.#tell(name, `was held by ${token} and ${newest} at once`);
-  }
-
-  #tell(name: string, what: string): void {
-    if (!this.#void.has(`lock:${name}`)) this.wrong ??= `the lock ${name} ${what}`;
-  }
+interface Plan {
+  readonly kind: (typeof KINDS)[number];
+  readonly manner: (typeof MANNERS)[number];
+  readonly ttlMs: number;
+  readonly patienceMs: number;
+  readonly holdMs: number;
 }
 
-export function lockFaults(books: LockBooks): readonly Fault[] {
-  const draw = (random: Random): ProgramStep => {
-    const name = NAMES[random.nextBelow(NAMES.length)] as string;
-    const ttlMs = random.nextBetween(TTL_MS.min, TTL_MS.max);
-    const holdMs = drawDurationMs(random, HOLD_MS, HOLD_MS * 8);
-    return (program) => hold(program, books, name, ttlMs, holdMs);
-  };
-  const options = { does: "lock", tasksMax: PROGRAMS_MAX, stepsMax: LOCKS_MAX, thinkMs: THINK_MS };
-  return [programsFault({ draw }, { kind: "locks", ...options })];
-}
+export class LockWorkload implements ProgramWorkload {
+  readonly books: LockBooks;
+  readonly #fleet: () => Fleet;
+  readonly #waiting = new Set<LockCall>();
+  #isDraining = false;
 
-async function hold(
-  { cache, process }: Program,
-  books: LockBooks,
-  name: string,
-  ttlMs: number,
-  holdMs: number,
-): Promise<void> {
-  const before = books.newest(name);
-  try {
-    const lock = await cache.lock(name, { ttlMs, timeoutMs: TIMEOUT_MS });
-    books.acquired(name, lock.token, before);
-    const untilMs = process.nowMs() + holdMs;
-    // It looks once more when its time is over: it may have slept until then.
-    while (lock.isHeld) {
-      books.believed(name, lock.token);
-      if (process.nowMs() >= untilMs) break;
-      await new Promise<void>((resolve) => process.setTimer(LOOK_MS, resolve));
+  constructor(fleet: () => Fleet) {
+    this.#fleet = fleet;
+    this.books = new LockBooks(() => fleet().lives);
+  }
+
+  /** Each injection starts several programs, so that they contend. */
+  get fault(): Fault {
+    const one = programsFault(this, OPTIONS);
+    return {
+      kind: OPTIONS.kind,
+      inject: (tools) =>
+        Array.from({ length: PROGRAMS }, () => one.inject?.(tools) ?? [])
+          .flat()
+          .join(", ") || null,
+    };
+  }
+
+  draw(random: Random): ProgramStep {
+    const typicalMs = random.nextBelow(8) === 0 ? HOLD_MS.slow : HOLD_MS.quick;
+    const plan: Plan = {
+      kind: KINDS[random.nextBelow(KINDS.length)] ?? "write",
+      manner: MANNERS[random.nextBelow(MANNERS.length)] ?? "wait",
+      ttlMs: random.nextBetween(TTL_MS.min, TTL_MS.max),
+      patienceMs: 1 + drawDurationMs(random, PATIENCE_MS, PATIENCE_MS * 4),
+      holdMs: drawDurationMs(random, typicalMs, typicalMs * 4),
+    };
+    if (random.nextBelow(8) === 0) return (program) => this.#stand(program, plan);
+    return (program) => this.#use(program, plan);
+  }
+
+  /** After the faults: every program that can reach its cluster must get what it waits for. */
+  async drain(): Promise<void> {
+    const fleet = this.#fleet();
+    const waiting = (): LockCall[] => [...this.#waiting].filter(({ program }) => program.process.running);
+    this.#isDraining = true;
+    if (await fleet.clock.runUntil(() => waiting().length === 0, DRAIN_MS)) return;
+    for (const call of waiting()) {
+      const reaches = call.program.cache.contains(call.tableName).then(
+        () => true,
+        () => false,
+      );
+      if ((await fleet.settle(reaches, DRAIN_MS)) && (await reaches) && this.#waiting.has(call))
+        this.books.fail("lock-liveness", call, "still waits");
     }
-    await lock.release();
-  } catch (error) {
-    // It was not given, or nobody can say so.
-    if (!(error instanceof CremaError)) throw error;
   }
+
+  async #use(program: Program, plan: Plan): Promise<void> {
+    const { kind } = plan;
+    const tableName = kind === "permit" ? semaphoreName(NAME) : lockName(NAME);
+    const permits = { write: 1, read: Number.POSITIVE_INFINITY, permit: PERMITS }[kind];
+    const isByKey = plan.manner === "by-key" && kind !== "read";
+    const { router } = program.source;
+    const call = this.books.begin(program, tableName, permits);
+    const { owner } = router.locks.newsOf(router.shardOf(tableName));
+    const ticket = { owner, id: router.locks.nextTicketId() + 1 };
+    let lock: Lock | null = null;
+    let isAmbiguous = false;
+    this.#waiting.add(call);
+    const asked = isByKey ? askByKey(program, plan) : ask(program, plan);
+    // Keeps another call from getting this id, if this one has failed before it drew one.
+    router.locks.nextTicketId();
+    try {
+      lock = await asked;
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      isAmbiguous = error.ambiguous;
+    }
+    this.#waiting.delete(call);
+    if (lock === null) {
+      if (!isAmbiguous && !isByKey) this.books.refused(call, ticket);
+      return;
+    }
+    const held = lock;
+    await this.#hold(
+      { call, token: lock.token, signal: lock.signal, isHeld: () => held.isHeld },
+      plan,
+      !isByKey,
+    );
+    await lock.release().catch((error: unknown) => {
+      if (!(error instanceof CremaError)) throw error;
+    });
+  }
+
+  /** Stands for one term, or until its patience ends. */
+  async #stand(program: Program, plan: Plan): Promise<void> {
+    const call = this.books.begin(program, lockName(`election:${NAME}`), 1);
+    const election = program.cache.elect(NAME, { ttlMs: plan.ttlMs });
+    await new Promise<void>((resolve) => {
+      const timer = program.process.setTimer(plan.patienceMs, resolve);
+      const stop = election.on("elected", (term) => {
+        stop();
+        timer.cancel();
+        resolve(this.#hold({ call, ...term, isHeld: () => election.leadership === term }, plan, true));
+      });
+    });
+    await election.resign();
+  }
+
+  async #hold(grant: Omit<Holding, "isAwake">, { holdMs }: Plan, isQueued: boolean): Promise<void> {
+    const { process } = grant.call.program;
+    let lookedMs = process.nowMs();
+    let wokeMs = Number.NEGATIVE_INFINITY;
+    const isAwake = (): boolean =>
+      process.running && process.nowMs() - lookedMs <= LOOK_MS + 1 && process.nowMs() > wokeMs;
+    const holding = { ...grant, isAwake };
+    this.books.granted(holding, isQueued);
+    const untilMs = lookedMs + holdMs;
+    while (!grant.signal.aborted && !this.#isDraining && lookedMs < untilMs) {
+      const delayMs = Math.min(LOOK_MS, untilMs - lookedMs + 1);
+      await sleep(process, delayMs);
+      if (process.nowMs() - lookedMs > delayMs + 1) wokeMs = process.nowMs();
+      lookedMs = process.nowMs();
+      this.books.look(holding);
+    }
+    this.books.ended(holding);
+  }
+}
+
+function ask({ cache, process }: Program, { kind, manner, ttlMs, patienceMs }: Plan): Promise<Lock | null> {
+  if (manner === "try") {
+    if (kind === "permit") return cache.trySemaphore(NAME, PERMITS, { ttlMs });
+    return kind === "read" ? cache.tryReadLock(NAME, { ttlMs }) : cache.tryLock(NAME, { ttlMs });
+  }
+  const stop = new AbortController();
+  if (manner === "abort") process.setTimer(patienceMs, () => stop.abort());
+  const timeoutMs = manner === "time-out" ? patienceMs : Number.POSITIVE_INFINITY;
+  const options: LockOptions = { ttlMs, timeoutMs, signal: stop.signal };
+  if (kind === "permit") return cache.semaphore(NAME, PERMITS, options);
+  return kind === "read" ? cache.readLock(NAME, options) : cache.lock(NAME, options);
+}
+
+/** As a client that does not know of the lock table. */
+function askByKey({ source }: Program, { kind, ttlMs, patienceMs }: Plan): Promise<Lock> {
+  const { router } = source;
+  const unaware: DataSource = {
+    cache: source.cache,
+    clock: source.clock,
+    router: new Proxy(router, {
+      get(_, name: keyof typeof router) {
+        if (name === "allows") return (needed: number) => needed < SINCE.lockTable && router.allows(needed);
+        const member = router[name];
+        return typeof member === "function" ? member.bind(router) : member;
+      },
+    }),
+  };
+  const options = { ttlMs, timeoutMs: patienceMs };
+  return Lock.acquire(unaware, NAME, kind === "permit" ? { permits: PERMITS } : "exclusive", options);
 }

@@ -1,6 +1,7 @@
 /**
  * Bugs of what programs build on keys.
  */
+import { LOCK_MUTANTS } from "./lock-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 
 export const DATA_MUTANTS: readonly Mutant[] = Object.freeze([
@@ -18,18 +19,5 @@ export const DATA_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "client-outlives-cluster",
     caughtBy: ["scenario"],
   },
-  {
-    name: "lock-without-an-end",
-    room: "data",
-    what: "A holder that was paused or cut off believes in its lock until it hears better, when others have had it for long.",
-    edits: [
-      {
-        file: "src/data/lock.ts",
-        find: "this.#source.clock.nowMs() < this.#lease.untilMs\n",
-        replace: "this.#lease.untilMs > 0\n",
-      },
-    ],
-    world: "locks",
-    caughtBy: ["locks"],
-  },
+  ...LOCK_MUTANTS,
 ] satisfies readonly Mutant[]);

@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { LOCK_RULES } from "../../../src/sim/faults/lock-books.ts";
 import { resolveRunOptions } from "../../../src/sim/run-options.ts";
 import { ALL_MUTANTS } from "./all-mutants.ts";
 import { applyEdit, type Mutant } from "./mutant.ts";
@@ -20,7 +21,7 @@ const OTHER_FINDERS = [
   "counters",
   "transactions",
   "collections",
-  "locks",
+  ...Object.keys(LOCK_RULES),
   "waiting",
   "streams",
   "queues",

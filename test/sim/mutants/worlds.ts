@@ -162,25 +162,16 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["feeds", "stream-reset", "stream-stall", "isolation", "pause", "heavy-tail"],
     },
   },
-  /** Programs share locks while clocks are wrong, ways break and processes stand still. */
+  /** Programs share locks while nodes evict, clocks are wrong, links break and processes stand still. */
   locks: {
     patience: 3,
     options: {
       ...SMALL,
-      shards: 2,
+      nodes: 3,
       clients: 1,
       chaosMs: 20_000,
-      faults: [
-        "locks",
-        "clock-skew",
-        "clock-step",
-        "clock-drift",
-        "partition",
-        "isolation",
-        "crash",
-        "pause",
-        "heavy-tail",
-      ],
+      limits: "small",
+      faults: ["locks", "clock-step", "clock-drift", "isolation", "crash", "pause", "heavy-tail"],
     },
   },
   /** Replicas move all the time, slowly, and ways break meanwhile. Nobody dies, so nothing waits for the fleet to be whole. */

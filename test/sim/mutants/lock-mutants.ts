@@ -1,0 +1,157 @@
+/**
+ * Bugs of locks, semaphores and elections.
+ */
+import type { Mutant } from "./mutant.ts";
+
+export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
+  {
+    name: "lock-without-an-end",
+    room: "data",
+    what: "A holder that was paused believes in its lock after its lease has ended.",
+    edits: [
+      {
+        file: "src/data/lock.ts",
+        find: "this.#source.clock.nowMs() < this.#grant.untilMs",
+        replace: "this.#grant.untilMs > 0",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-exclusion", "lock-tokens"],
+  },
+  {
+    name: "lock-lease-from-reply",
+    room: "data",
+    what: "A holder counts its lease from the reply to a renewal, however late that is.",
+    edits: [
+      {
+        file: "src/data/lock-ticket.ts",
+        find: "this.untilMs = sentMs +",
+        replace: "this.untilMs = Math.max(sentMs, this.#source.clock.nowMs()) +",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-exclusion", "lock-signal", "lock-tokens"],
+  },
+  {
+    name: "lock-signal-waits-for-reply",
+    room: "data",
+    what: "A holder that is cut off hears of its loss only when a renewal is answered.",
+    edits: [
+      { file: "src/data/renewal.ts", find: "leftMs - noticeMs,", replace: "leftMs - noticeMs + 5_000," },
+    ],
+    world: "locks",
+    caughtBy: ["lock-signal"],
+  },
+  {
+    name: "lock-timeout-keeps-ticket",
+    room: "data",
+    what: "A call that times out or is aborted leaves its ticket in the queue.",
+    edits: [
+      {
+        file: "src/data/lock-ticket.ts",
+        find: "if (this.#place === 0) return true;",
+        replace: "if (this.#place >= 0) return true;",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-refusal"],
+  },
+  {
+    name: "lock-drop-unnoticed",
+    room: "node",
+    what: "A waiter that the shard has dropped does not queue again.",
+    edits: [
+      {
+        file: "src/node/locks/lock-news.ts",
+        find: "this.#listeners.get(id)?.dropped();",
+        replace: "this.#listeners.get(id);",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-liveness"],
+  },
+  {
+    name: "lock-newest-first",
+    room: "cache",
+    what: "A new waiter goes to the head of the queue.",
+    edits: [
+      {
+        file: "src/cache/locks/lock-table.ts",
+        find: "request.place === 0 ? last :",
+        replace: "request.place === 0 ? Number.MAX_SAFE_INTEGER - last :",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-order"],
+  },
+  {
+    name: "lock-token-from-place",
+    room: "cache",
+    what: "The fencing token is the place in the queue, which a waiter keeps when it is passed.",
+    edits: [
+      {
+        file: "src/cache/locks/lock-table.ts",
+        find: "ticket.token = this.#nextNumber();",
+        replace: "ticket.token = ticket.place;",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-tokens", "lock-liveness"],
+  },
+  {
+    name: "lock-reader-beside-writer",
+    room: "cache",
+    what: "A reader is admitted while a writer holds the lock.",
+    edits: [
+      {
+        file: "src/cache/locks/lock-queue.ts",
+        find: "(this.firstHolder?.permits ?? SHARED) === SHARED",
+        replace: "(this.firstHolder?.permits ?? SHARED) >= SHARED",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-exclusion"],
+  },
+  {
+    name: "lock-drops-holders",
+    room: "cache",
+    what: "A process whose connection breaks loses its held locks with its waiters.",
+    edits: [
+      {
+        file: "src/cache/locks/lock-table.ts",
+        find: 'if (ticket.state === "offered") this.#remove(ticket);',
+        replace: 'if (ticket.state !== "waiting") this.#remove(ticket);',
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-exclusion"],
+  },
+  {
+    name: "lock-ignores-lease-keys",
+    room: "cache",
+    what: "The table grants a lock that a client of release 0.2.0 holds.",
+    edits: [
+      {
+        file: "src/cache/locks/key-leases.ts",
+        find: "keyspace.expiryOf(entry) > nowMs",
+        replace: "keyspace.expiryOf(entry) < nowMs",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-exclusion"],
+  },
+  {
+    name: "lock-lease-key-evicted",
+    room: "cache",
+    what: "The lease key of a 0.2.0 client is evicted like user data.",
+    edits: [
+      {
+        file: "src/cache/victims.ts",
+        find: "chosen.has(key) || isKeyLease(key, entry)",
+        replace: "chosen.has(key)",
+      },
+    ],
+    world: "locks",
+    caughtBy: ["lock-exclusion"],
+  },
+] satisfies readonly Mutant[]);

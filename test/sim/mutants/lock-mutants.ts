@@ -146,9 +146,9 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The lease key of a 0.2.0 client is evicted like user data.",
     edits: [
       {
-        file: "src/cache/victims.ts",
-        find: "chosen.has(key) || isKeyLease(key, entry)",
-        replace: "chosen.has(key)",
+        file: "src/cache/retention.ts",
+        find: 'if (isKeyLease(key, entry)) return "pinned";',
+        replace: 'if (isKeyLease(key, entry)) return "evictable";',
       },
     ],
     world: "locks",

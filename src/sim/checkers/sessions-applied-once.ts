@@ -145,10 +145,6 @@ class Books {
       this.#sessions.set(this.#lastId, { lowWater: 1, applied: new Set() });
       return "applied";
     }
-    if (command.type === "close-session") {
-      this.#sessions.delete(command.id);
-      return "applied";
-    }
     const session = this.#sessions.get(id);
     if (session === undefined) return "refused";
     if (lowWater > session.lowWater) {

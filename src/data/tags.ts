@@ -22,7 +22,7 @@ import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 /** Keys that are removed in one transaction. */
 const AT_ONCE = 100;
 /** The clock of a shard may run faster than that of a program by this factor. */
-const CLOCK_RATE_MAX = 1.01;
+const CLOCK_RATE_MAX = 1.0025;
 
 /** The tags of one load. */
 export class LoadTags {

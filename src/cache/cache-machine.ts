@@ -448,6 +448,7 @@ export class CacheMachine {
     if (session === undefined) return this.#refuse("session-expired");
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
+    shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
     const reply =
       shard.claimed.count === 0 || spec.ignoresClaims === true
         ? applyCommand(spec, shard, command, index)

@@ -6,9 +6,11 @@
 import { assert } from "../base/assert.ts";
 import type { BootNonce, NodeId } from "../base/ids.ts";
 import { LateResult } from "../base/late-result.ts";
-import type { LateReply, Reply } from "./reply.ts";
+import { type LateReply, type Reply, replyMemoryBytes } from "./reply.ts";
 
 const RING_MIN = 16;
+/** The number of smaller replies is limited by the session window. */
+const LARGE_REPLY_BYTES_MIN = 1_024;
 /** An empty ring larger than this frees its memory. */
 const RING_KEPT_MAX = 1_024;
 
@@ -28,6 +30,9 @@ export class Session {
   #head = 0;
   /** Places from the head to the highest applied sequence. All further ones are empty. */
   #span = 0;
+  /** Memory of each stored reply that is large, by sequence; null until there is one. */
+  #large: Map<number, number> | null = null;
+  #largeReplyBytes = 0;
 
   constructor(id: number, node: NodeId, boot: BootNonce, lastUsedIndex: number) {
     this.id = id;
@@ -39,6 +44,11 @@ export class Session {
   /** The caller has the answers to all sequences below this one. It only rises. */
   get lowWater(): number {
     return this.#lowWater;
+  }
+
+  /** Memory that its large replies take until they are acknowledged. Equal on all replicas. */
+  get largeReplyBytes(): number {
+    return this.#largeReplyBytes;
   }
 
   /** The stored reply, one that is still to come, or undefined when `sequence` (at or above the low water) has not arrived yet. */
@@ -55,14 +65,18 @@ export class Session {
     if (offset >= this.#ring.length) this.#grow(offset + 1);
     this.#ring[(this.#head + offset) & (this.#ring.length - 1)] = reply;
     if (offset >= this.#span) this.#span = offset + 1;
+    if (typeof reply === "string" || Array.isArray(reply))
+      this.#countIfLarge(sequence, replyMemoryBytes(reply));
   }
 
   /** Raises the low water and forgets the replies below it. A value below the current one changes nothing. */
   acknowledge(lowWater: number): void {
     const distance = lowWater - this.#lowWater;
     if (distance <= 0) return;
-    this.#lowWater = lowWater;
     const dropped = Math.min(distance, this.#span);
+    if (this.#large !== null)
+      for (let count = 0; count < dropped; count++) this.#discount(this.#lowWater + count);
+    this.#lowWater = lowWater;
     const mask = this.#ring.length - 1;
     for (let count = 0; count < dropped; count++) {
       this.#ring[this.#head] = undefined;
@@ -81,6 +95,19 @@ export class Session {
       const reply = this.#ring[(this.#head + offset) & (this.#ring.length - 1)];
       if (reply !== undefined && !(reply instanceof LateResult)) yield [this.#lowWater + offset, reply];
     }
+  }
+
+  #countIfLarge(sequence: number, bytes: number): void {
+    if (bytes < LARGE_REPLY_BYTES_MIN) return;
+    this.#discount(sequence);
+    this.#large ??= new Map();
+    this.#large.set(sequence, bytes);
+    this.#largeReplyBytes += bytes;
+  }
+
+  #discount(sequence: number): void {
+    this.#largeReplyBytes -= this.#large?.get(sequence) ?? 0;
+    if (this.#large?.delete(sequence) === true && this.#large.size === 0) this.#large = null;
   }
 
   #grow(needed: number): void {

@@ -7,6 +7,7 @@ import { CremaError } from "../base/errors.ts";
 import {
   ENTRY_EXHAUSTED,
   OUT_OF_MEMORY,
+  REPLIES_PENDING,
   TOO_MUCH_MEMORY,
   TOO_MUCH_WORK,
 } from "../cache/metering/entry-meter.ts";
@@ -124,8 +125,8 @@ export function faultError(fault: Fault): CremaError {
           "CREMA_CAPACITY",
           "the result does not fit into the memory of the shard's nodes",
         );
-      if (fault.text === ENTRY_EXHAUSTED.text)
-        return new CremaError("CREMA_BUSY", "earlier commands took too long: nothing was changed", {
+      if (fault.text === ENTRY_EXHAUSTED.text || fault.text === REPLIES_PENDING.text)
+        return new CremaError("CREMA_BUSY", fault.text.slice("BUSY ".length), {
           retryable: true,
         });
       if (fault.text === TOO_MUCH_WORK.text || fault.text === TOO_MUCH_MEMORY.text)

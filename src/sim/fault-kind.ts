@@ -65,6 +65,8 @@ export const FAULT_KINDS = [
   "impatient-calls",
   // Programs that cache rows with getOrSet, and invalidate them.
   "computed-values",
+  // Clients that multiply data with short commands.
+  "amplifying-writes",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -2,6 +2,7 @@
  * One seed, one history: founds a fleet, lets it suffer under load, heals it, and tells what came of it. Everything that
  * is not in the options is drawn from the seed, in one order, so that equal options give equal histories.
  */
+
 import type { Address } from "../base/address.ts";
 import { Random } from "../base/random.ts";
 import type { DataBounds } from "../host/ports.ts";
@@ -10,6 +11,7 @@ import type { Eviction } from "./checkers/evictions.ts";
 import { drawHost, drawWays } from "./drawn-surroundings.ts";
 import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";
 import { ADDRESS_FAULTS } from "./faults/address-faults.ts";
+import { AMPLIFYING_WRITES } from "./faults/amplifying-writes.ts";
 import type { CheckedWorkload } from "./faults/checked-workload.ts";
 import { CLOCK_DRIFT_MAX, CLOCK_FAULTS } from "./faults/clock-faults.ts";
 import { CollectionBooks, collectionFaults } from "./faults/collection-faults.ts";
@@ -77,6 +79,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "computed-values",
   "impatient-calls",
   "feeds",
+  "amplifying-writes",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
@@ -364,6 +367,7 @@ class Run {
       ...streamFaults(this.#streams),
       ...this.#checked.map((workload) => programsFault(workload, workload.options)),
       ...feedFaults(this.#feeds),
+      AMPLIFYING_WRITES,
     ];
     return all.filter(({ kind }) => this.#enabled.includes(kind));
   }

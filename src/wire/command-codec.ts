@@ -57,10 +57,11 @@ export function decodeBatch(bytes: Uint8Array): Batch {
 }
 
 /** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
-export function encodeLimits(writer: ByteWriter, { bytesMax, keysMax }: EntryLimits): void {
+export function encodeLimits(writer: ByteWriter, { bytesMax, keysMax, replyBytesMax }: EntryLimits): void {
   writer.u8(PRICES_VERSION);
   // 0 stands for no limit.
-  for (const limit of [bytesMax, keysMax]) writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
+  for (const limit of [bytesMax, keysMax, replyBytesMax])
+    writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
 }
 
 function decodeLimits(reader: ByteReader): EntryLimits {
@@ -70,7 +71,7 @@ function decodeLimits(reader: ByteReader): EntryLimits {
     const encoded = reader.varint();
     return encoded === 0 ? Number.POSITIVE_INFINITY : encoded - 1;
   };
-  return { bytesMax: readLimit(), keysMax: readLimit() };
+  return { bytesMax: readLimit(), keysMax: readLimit(), replyBytesMax: readLimit() };
 }
 
 export function encodeSessionCommand(writer: ByteWriter, command: SessionCommand): void {

@@ -15,11 +15,14 @@ export interface EntryLimits {
   readonly bytesMax: number;
   /** May be infinite. */
   readonly keysMax: number;
+  /** Memory that the unacknowledged replies of one session may take before its next command is refused; may be infinite. */
+  readonly replyBytesMax: number;
 }
 
 export const NO_GROWTH_LIMIT: EntryLimits = Object.freeze({
   bytesMax: Number.POSITIVE_INFINITY,
   keysMax: Number.POSITIVE_INFINITY,
+  replyBytesMax: Number.POSITIVE_INFINITY,
 });
 
 /** The size of the shard, which is the same on all replicas. */
@@ -53,6 +56,9 @@ export const TOO_MUCH_MEMORY = refusal(
 export const ENTRY_EXHAUSTED = refusal(
   "BUSY earlier commands have used all steps of this log entry: nothing was changed, retry",
 );
+export const REPLIES_PENDING = refusal(
+  "BUSY too many large replies are under way: nothing was changed, retry",
+);
 export const OUT_OF_MEMORY = refusal("OOM command not allowed when used memory > 'maxmemory'.");
 
 export class EntryMeter {
@@ -62,8 +68,8 @@ export class EntryMeter {
   /** Weighted steps of the entry so far, and their value when the current command began. */
   #steps = 0;
   #stepsBeforeCommand = 0;
-  /** The entry had no steps left when the current command began. */
-  #isStarved = false;
+  /** Why the current command may not begin any work that has a price; null if it may. */
+  #busy: Fault | null = null;
   /** The replies of the current command were promised to its client, so nothing may be refused. */
   #isWaived = false;
   /** Memory of the replies that the steps of the current command have returned. */
@@ -99,9 +105,9 @@ export class EntryMeter {
     return this.#steps;
   }
 
-  /** Whether earlier commands have used all steps of the entry. */
-  get isStarved(): boolean {
-    return this.#isStarved;
+  /** Why the current command has to be retried later, if it needs any steps; null if it can run. */
+  get busy(): Fault | null {
+    return this.#busy;
   }
 
   /** Memory that one command may use while it runs. */
@@ -126,7 +132,7 @@ export class EntryMeter {
   beginCommand(): void {
     const limits = this.#limits;
     this.#stepsBeforeCommand = this.#steps;
-    this.#isStarved = limits !== null && this.#steps >= ENTRY_STEPS_MAX;
+    this.#busy = limits !== null && this.#steps >= ENTRY_STEPS_MAX ? ENTRY_EXHAUSTED : null;
     this.#isWaived = false;
     this.#replyBytes = 0;
     this.#bytesMax = (limits ?? NO_GROWTH_LIMIT).bytesMax;
@@ -136,8 +142,13 @@ export class EntryMeter {
   /** Begins work that an earlier entry has accepted, such as a committed transaction. It gets the full allowance in any entry. */
   beginAccepted(isWaived = false): void {
     this.beginCommand();
-    this.#isStarved = false;
+    this.#busy = null;
     this.#isWaived = isWaived;
+  }
+
+  /** The session of the current command stores `bytes` of replies, which every replica keeps until the sender has acknowledged them. */
+  noteStoredReplies(bytes: number): void {
+    if (this.#limits !== null && bytes > this.#limits.replyBytesMax) this.#busy = REPLIES_PENDING;
   }
 
   /** Lets the current command grow by this much, whatever the entry allows. */
@@ -159,7 +170,7 @@ export class EntryMeter {
     }
     if (used + weighted > ENTRY_STEPS_MAX) return TOO_MUCH_WORK;
     if (this.#replyBytes > COMMAND_MEMORY_BYTES_MAX) return TOO_MUCH_MEMORY;
-    return this.#isStarved ? ENTRY_EXHAUSTED : null;
+    return this.#busy;
   }
 
   /** Charges work that is about to be done; a step is about 20 ns. Returns the refusal, or ends the running script. */

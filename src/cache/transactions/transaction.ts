@@ -3,7 +3,6 @@ import type { FieldReader, FieldWriter } from "../fields.ts";
 import { readKey, readList, writeKey } from "../fields.ts";
 import { type Growth, NO_GROWTH } from "../growth.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
-import { ENTRY_EXHAUSTED } from "../metering/entry-meter.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { watchedExpiryOf } from "../watched-expiry.ts";
@@ -61,7 +60,7 @@ export const transactionCommand: CommandSpec<TransactionCommand> = {
   apply(shard, part, index) {
     if (!conditionsHold(shard, part)) return null;
     const meter = shard.entryMeter;
-    if (meter.isStarved) return ENTRY_EXHAUSTED;
+    if (meter.busy !== null) return meter.busy;
     // A transaction that is known not to fit is refused as a whole, instead of step by step.
     const { bytes, entries } = meter.limits === null ? NO_GROWTH : certainGrowthOf(shard, part.steps);
     return meter.refusalOfGrowth(bytes, entries) ?? runSteps(shard, part.steps, index);

@@ -109,16 +109,19 @@ export class GrowthGate {
    * them. `pendingBytes`: of its commands that are not applied yet.
    */
   limitsOf(shard: ShardId, size: ShardSize, pendingBytes: number): EntryLimits {
-    if (this.#isOnHold(shard)) return { bytesMax: size.accountedBytes, keysMax: size.entryCount };
     const { ceiling } = this.limits;
     // Entries of other shards grow at the same time, under other leaders too. Together they must not end the process.
     const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.shardCount));
     const share = Math.max(SHARE_BYTES_MIN, this.#processMemory.freeBytes / sharers);
+    const replyBytesMax = Math.max(SHARE_BYTES_MIN, share / 2);
+    if (this.#isOnHold(shard))
+      return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax };
     const foreseen = (this.#expected.get(shard) ?? 0) + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
     const bytes = Math.min(ceiling.bytes - this.#held.bytes, this.#memory.freeBytes, share + foreseen);
     return {
       bytesMax: size.accountedBytes + Math.max(0, bytes),
       keysMax: size.entryCount + Math.max(0, ceiling.entries - this.#held.entries),
+      replyBytesMax,
     };
   }
 

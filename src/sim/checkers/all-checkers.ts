@@ -1,9 +1,11 @@
 /**
  * Every checker there is, one instance each, for one world. A new one is added here and nowhere else.
  */
+
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { ElectionSafety } from "./election-safety.ts";
+import { EntryLimitsKept } from "./entry-limits.ts";
 import { Evictions, type EvictionsOptions } from "./evictions.ts";
 import { ExpiryNeverEarly } from "./expiry-never-early.ts";
 import { FreshReads } from "./fresh-reads.ts";
@@ -71,6 +73,7 @@ export function allCheckers(
           new ExpiryNeverEarly(of("expiry-never-early"), { clockDriftMax }),
         ]),
     new Evictions(of("evictions"), { ...evictions, clockDriftMax }),
+    new EntryLimitsKept(of("entry-limits")),
     new ReplicasEqual(of("replicas-equal"), { everyIndexes: digestEveryIndexes }),
     new FreshReads(of("fresh-reads")),
     new GroupAlive(of("group-alive")),

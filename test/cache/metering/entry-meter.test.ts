@@ -290,3 +290,14 @@ it("one command cannot load any number of libraries that each use all their step
   expect(load(20)).toHaveLength(20);
   expect(load(1_000)).toEqual(TOO_LONG);
 });
+
+it("replies that are not acknowledged yet cannot fill the memory", () => {
+  const shard = new MeteredShard({ ...NO_GROWTH_LIMIT, replyBytesMax: 2.5 * MIB });
+  const large = script("redis.call('incr', 'runs') return string.rep('y', 2 ^ 20)");
+  const replies = shard.entry([...times(5, () => large), call("sadd", "set", "a")]);
+  const busy = expect.stringMatching(/^BUSY /);
+  expect(replies.slice(3)).toEqual([busy, busy, 1]);
+  // The next entry acknowledges them.
+  shard.run(large);
+  expect(shard.machine.query({ type: "get", key: "runs" }, null)).toBe("4");
+});

@@ -123,9 +123,9 @@ describe("the limits of an entry", () => {
   it("allow a shard what the node has left, and nothing while another node is full", () => {
     const world = new World({ maxMemoryBytes: 10 * MIB, maxEntries: 100, evictionPolicy: "none" });
     Object.assign(world.held, { bytes: 4 * MIB, entries: 30 });
-    expect(world.gate.limitsOf(SHARD, size, 0)).toEqual({ bytesMax: 1_000 + 6 * MIB, keysMax: 80 });
+    expect(world.gate.limitsOf(SHARD, size, 0)).toMatchObject({ bytesMax: 1_000 + 6 * MIB, keysMax: 80 });
     world.gate.hold(SHARD, NODE, 2_000);
-    expect(world.gate.limitsOf(SHARD, size, 0)).toEqual({ bytesMax: 1_000, keysMax: 10 });
+    expect(world.gate.limitsOf(SHARD, size, 0)).toMatchObject({ bytesMax: 1_000, keysMax: 10 });
   });
 
   it("divide the memory of the process among the shards, and add what is expected until it is decided", () => {

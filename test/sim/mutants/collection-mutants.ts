@@ -5,6 +5,20 @@ import type { Mutant } from "./mutant.ts";
 
 export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
   {
+    name: "growth-trusts-the-estimate",
+    room: "cache",
+    what: "A command that computes a new value does not check the limit of its entry: the leader's estimate was made before its source existed.",
+    edits: [
+      {
+        file: "src/cache/store-value.ts",
+        find: "return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(key), 1);",
+        replace: "return shard.entryMeter.refusalOfGrowth(0 * overheadOf(key), 1);",
+      },
+    ],
+    world: "amplifying",
+    caughtBy: ["entry-limits"],
+  },
+  {
     name: "snapshot-shares-pages",
     room: "cache",
     what: "A snapshot reads the list of pages that the collection goes on to change: a new replica has members of another moment.",

@@ -94,6 +94,18 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["collections", "partition", "isolation", "crash", "pause", "join", "leave"],
     },
   },
+  /** Clients multiply data on nodes that have little memory. */
+  amplifying: {
+    patience: 3,
+    options: {
+      ...SMALL,
+      nodes: 3,
+      clients: 1,
+      chaosMs: 10_000,
+      limits: "small",
+      faults: ["amplifying-writes", "crash"],
+    },
+  },
   /** Clients wait for elements of lists, and read a stream as a group, while machines fail. */
   queues: {
     patience: 2,

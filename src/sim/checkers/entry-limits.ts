@@ -1,0 +1,45 @@
+/**
+ * An entry of commands that compute their values does not grow its shard beyond the limit that it carries.
+ * @see docs/decisions/0041-metered-entries.md
+ */
+import { isSingle } from "../../cache/command.ts";
+import { amplifies } from "../../cache/metering/amplifiers.ts";
+import type { RaftGroup } from "../../host/raft-group.ts";
+import { ShardMachine } from "../../node/shard-machine.ts";
+import type { Entry } from "../../raft/entry.ts";
+import { decodeBatch } from "../../wire/command-codec.ts";
+import type { Life } from "../life.ts";
+import type { Checker, CheckerContext } from "./checker.ts";
+import { PerReplica } from "./per-replica.ts";
+
+/** Smaller growth is not looked at: it includes what the meter does not count, such as an expiry. */
+const GROWTH_BYTES_MIN = 512;
+
+export class EntryLimitsKept implements Checker {
+  readonly name = "entry-limits";
+  readonly #context: CheckerContext;
+  /** The size of each replica after the entry that it applied last. */
+  readonly #sizes = new PerReplica<{ readonly index: number; readonly bytes: number }>();
+
+  constructor(context: CheckerContext) {
+    this.#context = context;
+  }
+
+  applied(life: Life, { id, machine }: RaftGroup<unknown>, entry: Entry): void {
+    if (!(machine instanceof ShardMachine)) return;
+    const before = this.#sizes.get(life, id);
+    const { accountedBytes: bytes } = machine.cache;
+    this.#sizes.set(life, id, { index: entry.index, bytes });
+    if (entry.kind !== "data" || before?.index !== entry.index - 1 || bytes - before.bytes < GROWTH_BYTES_MIN)
+      return;
+    const { commands, limits } = decodeBatch(entry.data);
+    if (limits === null || bytes <= limits.bytesMax) return;
+    if (!commands.every(({ command }) => isSingle(command) && amplifies(command))) return;
+    const found = { group: id, index: entry.index, before: before.bytes, bytes, bytesMax: limits.bytesMax };
+    this.#context.report("computed values stay within the limit of their entry", found, [life]);
+  }
+
+  ended(life: Life): void {
+    this.#sizes.dropLife(life);
+  }
+}

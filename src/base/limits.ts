@@ -23,8 +23,10 @@ export const SLOW_REQUESTS_KEPT_MAX = 4_096;
 export const EVENTUAL_BYTES_MAX = 256 * 1024 * 1024;
 /** Arguments of one command on a collection: more would take long to read, whatever is done with them. */
 export const ARGUMENTS_MAX = 250_000;
-/** Steps of one command or transaction; a step is about 20 ns, and counts four times if the work cannot pause. A log entry starts no further work beyond it. */
-export const ENTRY_STEPS_MAX = 400_000_000;
+/** Steps of one command or transaction; a step is about 20 ns, and counts four times if the work cannot pause. */
+export const COMMAND_STEPS_MAX = 400_000_000;
+/** Steps after which a log entry starts no further work that has a price: those of two scripts. */
+export const ENTRY_STEPS_MAX = 160_000_000;
 /** Memory that one command may use for intermediate results, beyond the size of its shard; and that the replies of one transaction may take. */
 export const COMMAND_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
 /** Text of one script. */

@@ -18,6 +18,7 @@ import type { HeatMeter } from "./heat.ts";
 import { Keyspace } from "./keyspace.ts";
 import { LockTable } from "./locks/lock-table.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
+import { ScriptCosts } from "./metering/script-costs.ts";
 import { NOTHING_REHEARSED, type RehearsedCalls } from "./rehearsed-calls.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
@@ -43,6 +44,7 @@ export class ShardState {
   keyspace = new Keyspace();
   /** Limits the work and growth of the entry that is being applied. */
   readonly entryMeter: EntryMeter = new EntryMeter(this);
+  readonly scriptCosts = new ScriptCosts();
   sessions: SessionTable;
   locks: LockTable = new LockTable(this);
   scripts = new ScriptStore();

@@ -148,7 +148,9 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       return result.parts;
     } finally {
       this.#run = null;
-      meter.endScript(SCRIPT_STEPS_MAX - Math.max(0, interpreter.steps) + result.parts.length);
+      const steps = SCRIPT_STEPS_MAX - Math.max(0, interpreter.steps) + result.parts.length;
+      meter.endScript(steps);
+      shard.scriptCosts.note(name, steps);
     }
   }
 

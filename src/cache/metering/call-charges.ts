@@ -1,5 +1,5 @@
 /** The charges of one Redis command on collections. */
-import { ENTRY_STEPS_MAX } from "../../base/limits.ts";
+import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
 import type { Fault } from "../reply.ts";
 import { type EntryMeter, TOO_MUCH_MEMORY, TOO_MUCH_WORK } from "./entry-meter.ts";
 import { FREE_STEPS_PER_ARGUMENT } from "./prices.ts";
@@ -57,7 +57,7 @@ export class DeferredCharges implements Charges {
   /** Why the work had to stop; null if it did not. */
   get refusal(): Fault | null {
     if (this.bytes > this.#bytesMax) return TOO_MUCH_MEMORY;
-    return this.steps > ENTRY_STEPS_MAX ? TOO_MUCH_WORK : null;
+    return this.steps > COMMAND_STEPS_MAX ? TOO_MUCH_WORK : null;
   }
 
   spend(steps: number, bytes: number): Fault | null {

@@ -6,7 +6,12 @@
  * and replicated state, so every replica refuses the same commands.
  * @see docs/decisions/0041-metered-entries.md
  */
-import { COMMAND_MEMORY_BYTES_MAX, ENTRY_STEPS_MAX, SCRIPT_STEPS_MAX } from "../../base/limits.ts";
+import {
+  COMMAND_MEMORY_BYTES_MAX,
+  COMMAND_STEPS_MAX,
+  ENTRY_STEPS_MAX,
+  SCRIPT_STEPS_MAX,
+} from "../../base/limits.ts";
 import { type Fault, refusal } from "../reply.ts";
 
 /** What the leader allows the shard to hold after an entry. Entries carry it from cluster version 3 on. */
@@ -161,14 +166,14 @@ export class EntryMeter {
   /** Why `steps` more cannot be taken; null if they can. Charges nothing. */
   refusalOfSteps(steps: number, canPause: boolean): Fault | null {
     const weighted = canPause ? steps : steps * BLOCKING_WEIGHT;
-    if (!this.#isApplying) return weighted > ENTRY_STEPS_MAX ? TOO_MUCH_WORK : null;
+    if (!this.#isApplying) return weighted > COMMAND_STEPS_MAX ? TOO_MUCH_WORK : null;
     if (this.#isWaived) return null;
     const used = this.#steps - this.#stepsBeforeCommand;
     if (this.#limits === null) {
       if (used + steps > UNMETERED_STEPS_MAX) return TOO_MUCH_WORK;
       return this.#replyBytes > this.memoryBytesMax ? TOO_MUCH_MEMORY : null;
     }
-    if (used + weighted > ENTRY_STEPS_MAX) return TOO_MUCH_WORK;
+    if (used + weighted > COMMAND_STEPS_MAX) return TOO_MUCH_WORK;
     if (this.#replyBytes > COMMAND_MEMORY_BYTES_MAX) return TOO_MUCH_MEMORY;
     return this.#busy;
   }

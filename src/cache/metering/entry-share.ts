@@ -19,17 +19,13 @@ const ENTRY_BYTES = 4 * 1024 * 1024;
  * string.
  */
 const COMMANDS_PER_ENTRY = 128;
-/** An entry can pay for this many scripts that use all their steps, and has steps left for its other commands. */
+/** An entry can pay for this many scripts that use all their steps. Scripts that were cheap lately are batched like other commands. */
 const SCRIPTS_PER_ENTRY = 2;
 const BYTES_PER_STEP = 64;
 
 /** Whether the work of such commands depends on more than their size. */
 export function hasEntryShare({ type, price, rewrites }: AnyCommandSpec): boolean {
-  return price !== undefined || rewrites !== undefined || isScript(type) || type === "end";
-}
-
-function isScript(type: Command["type"]): boolean {
-  return type === "run-script" || type === "call-function";
+  return price !== undefined || rewrites !== undefined || type === "call-function" || type === "end";
 }
 
 /** The share of an entry that `command` takes, as the bytes that could be copied in the same time. */
@@ -45,7 +41,10 @@ export function amplifiedBytesOf(shard: ShardState, command: Command): number {
 }
 
 function workOf(shard: ShardState, command: Command): number {
-  if (isScript(command.type)) return ENTRY_BYTES / SCRIPTS_PER_ENTRY;
+  if (command.type === "run-script" || command.type === "call-function") {
+    const steps = shard.scriptCosts.stepsOf(command.order.name) ?? Number.POSITIVE_INFINITY;
+    return Math.min(ENTRY_BYTES / SCRIPTS_PER_ENTRY, steps * BYTES_PER_STEP);
+  }
   if ("steps" in command) {
     let bytes = 0;
     for (const step of command.steps) if (step.command !== null) bytes += workOf(shard, step.command);

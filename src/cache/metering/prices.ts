@@ -2,7 +2,7 @@
  * Prices of work on stored data, in steps of about 20 ns. They decide which commands are refused, so they are part of the replicated
  * behaviour: changing one needs a new cluster version. The fuzzer compares them with processor time (docs/fuzzing.md).
  */
-import { ENTRY_STEPS_MAX } from "../../base/limits.ts";
+import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
 import { BLOCKING_WEIGHT } from "./entry-meter.ts";
 
 /** One member that is returned. */
@@ -26,7 +26,7 @@ export function scanSteps(bytes: number): number {
 
 /** Limits the price of a command that must succeed on its own at any size, such as SWAPDB. Repeating it is still refused. */
 export function affordableOnce(steps: number): number {
-  return Math.min(steps, ENTRY_STEPS_MAX / BLOCKING_WEIGHT);
+  return Math.min(steps, COMMAND_STEPS_MAX / BLOCKING_WEIGHT);
 }
 
 /** Hashing the names of members, as when they are added to a collection or removed from one. */

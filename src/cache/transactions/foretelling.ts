@@ -4,7 +4,7 @@
  *
  * That is only known where nothing but the claimed keys decides: they hold texts, which cost nothing to copy, and do not expire meanwhile.
  */
-import { ENTRY_STEPS_MAX } from "../../base/limits.ts";
+import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
 import { type CacheEntry, NO_EXPIRY_SLOT } from "../cache-entry.ts";
 import { leaseTakenBy } from "../commands/set.ts";
 import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
@@ -81,7 +81,7 @@ export class Foretelling {
       const entry = tried.entries.get(key);
       if (entry !== undefined) tried.remove(key, entry);
     }
-    if (meter.steps > (isMetered ? PREDICTED_STEPS_MAX : ENTRY_STEPS_MAX)) return null;
+    if (meter.steps > (isMetered ? PREDICTED_STEPS_MAX : COMMAND_STEPS_MAX)) return null;
     return replyBytes(replies) > FORETOLD_BYTES_MAX ? null : replies;
   }
 }

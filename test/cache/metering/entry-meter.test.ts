@@ -207,20 +207,32 @@ describe("the steps of an entry", () => {
 
   it("give each command that starts its full allowance, and refuse later ones without a change", () => {
     const shard = large();
+    const endless = script("while true do end");
     const [first, second, third, run, cheap] = shard.entry([
-      expensive,
-      expensive,
+      endless,
+      endless,
       transaction([search]),
       script("redis.call('set', 'k', 1)"),
       call("sadd", "set", "a"),
     ]);
-    expect(second).toEqual(first);
+    expect([first, second]).toEqual([NO_STEPS, NO_STEPS]);
     expect([third, run, cheap]).toEqual([
       expect.stringMatching(/^BUSY /),
       expect.stringMatching(/^BUSY /),
       1,
     ]);
     expect(shard.machine.entryCount).toBe(2);
+  });
+
+  it("are shared by two scripts that are new or were expensive, and by many cheap ones", () => {
+    const shard = new MeteredShard();
+    const loop = (count: string) => script("for i = 1, ARGV[1] do end", count);
+    const perEntry = () => (4 * MIB) / shard.machine.entryShareOf(loop("1"));
+    expect(perEntry()).toBe(2);
+    shard.run(loop("1"));
+    expect(perEntry()).toBe(128);
+    shard.entry([loop("1000000"), loop("1")]);
+    expect(perEntry()).toBe(2);
   });
 
   it("are not needed by as many writes of the largest string as a leader puts into one", () => {

@@ -5,7 +5,6 @@ import type { Reply } from "../cache/reply.ts";
 import { type StoredValue, storedOrNull } from "../node/cache-values.ts";
 import type { Consistency, ReplySink, TransactionCondition, TransactionStep } from "../node/door.ts";
 import { promisedReply, throwFaults } from "../node/promised-reply.ts";
-import { keyError } from "../node/request-limits.ts";
 import type { DataSource } from "./data-source.ts";
 
 export type StepCommand = NonNullable<TransactionStep["command"]>;
@@ -35,9 +34,8 @@ export class LoadRequests {
 
   /** Throws CREMA_KEY_INVALID and CREMA_NOT_READY. */
   locate(key: string, shard?: ShardId): Located {
-    const error = keyError(key);
-    if (error !== null) throw error;
-    return { key, shard: shard ?? this.source.router.shardOf(key) };
+    const own = this.source.cache.shardOf(key);
+    return { key, shard: shard ?? own };
   }
 
   read(shard: ShardId, query: StepQuery, consistency: Consistency = "linearizable"): Promise<Reply> {

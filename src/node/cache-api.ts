@@ -98,6 +98,11 @@ export class CacheApi {
     this.defaultTtlMs = defaults.defaultTtlMs;
   }
 
+  /** The shard of a binary key. Throws CREMA_KEY_INVALID and CREMA_NOT_READY. */
+  shardOf(key: string): ShardId {
+    return this.#shardOf(key);
+  }
+
   /** Stores `value`. Linearizable, exactly once. Answers the new version, or null when a condition failed. */
   put(key: string, value: CacheValue, options: PutOptions = NO_OPTIONS): Promise<{ version: number } | null> {
     try {

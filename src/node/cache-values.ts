@@ -1,9 +1,10 @@
 /**
  * What programs give to the cache and get from it, and how shards keep it.
  */
-import { KEEP_TTL, NO_TTL } from "../cache/command.ts";
+
 import type { SetCommand } from "../cache/commands/set.ts";
 import { FAULTS, type Reply } from "../cache/reply.ts";
+import { KEEP_TTL, NO_TTL } from "../cache/time-to-live.ts";
 import { binaryFromBytes, binaryFromText, bytesFromBinary, textFromBinary } from "../wire/binary-text.ts";
 import type { PutOptions } from "./call-options.ts";
 import { faultError } from "./promised-reply.ts";

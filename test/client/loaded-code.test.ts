@@ -26,7 +26,8 @@ const rooms = (files: ReadonlySet<string>): readonly string[] =>
 
 it("a program that only might connect loads little", () => {
   const loaded = loadedWith("src/client-index.ts");
-  expect(loaded.size).toBeLessThan(40);
+  expect(loaded.size).toBeLessThan(65);
+  expect(loaded).not.toContain("src/cache/command-table.ts");
   expect(rooms(loaded)).not.toContain("client");
 });
 

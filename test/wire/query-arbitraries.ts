@@ -8,7 +8,10 @@ const key = binaryString(60);
 const integer = fc.maxSafeInteger().map((number) => number + 0 || 0);
 
 export const query: fc.Arbitrary<Query> = fc.oneof(
-  fc.record({ type: fc.constantFrom("get", "get-versioned", "length", "ttl", "type-of" as const), key }),
+  fc.record({
+    type: fc.constantFrom("get", "get-versioned", "length", "tag-age", "ttl", "type-of" as const),
+    key,
+  }),
   fc.record({ type: fc.constantFrom("get-many", "exists" as const), keys: fc.array(key, { maxLength: 5 }) }),
   fc.record({ type: fc.constant("get-range" as const), key, first: integer, last: integer }),
   fc.record({ type: fc.constant("keys" as const), pattern: key, limit: fc.maxSafeNat() }),

@@ -2,7 +2,7 @@
 
 import { SINCE } from "../base/cluster-version.ts";
 import { type ShardId, shardId } from "../base/ids.ts";
-import { SCRIPT_MEMBERS_MAX } from "../base/limits.ts";
+import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, SCRIPT_MEMBERS_MAX } from "../base/limits.ts";
 import { Random } from "../base/random.ts";
 import type { KeyHashName } from "../base/slots.ts";
 import { effortOf } from "../cache/calls/effort.ts";
@@ -20,6 +20,9 @@ import type { Interpreter } from "../lua/runtime/interpreter.ts";
 
 /** 64 bytes of a value that is written anew for a change of a part of it. */
 const REWRITTEN_PER_STEP_SHIFT = 6;
+
+/** With this much left, a command is not checked: its arguments would take at most about as much. */
+const CARRIED_GROWTH_BYTES_MAX = 3 * COMMAND_BYTES_MAX;
 
 const TOO_LONG = refusal(
   `ERR one command of a script tells up to ${SCRIPT_MEMBERS_MAX} members, and looks for or changes a quarter of that: use ranges, or call it outside of the script`,
@@ -106,7 +109,9 @@ export class ScriptDoor implements ShardDoor {
   /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
   #refusalOfGrowth(command: SingleCommand): Fault | null {
     const { entryMeter } = this.shard;
-    if (entryMeter.limits === null || amplifies(command)) return null;
+    if (entryMeter.limits === null) return null;
+    const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
+    if (isFarFromLimit || amplifies(command)) return null;
     const { bytes, entries } = commandSpec(command).growth(this.shard, command);
     return entryMeter.refusalOfGrowth(bytes, entries);
   }

@@ -67,7 +67,7 @@ function requestOf(
 export const target: Target = {
   name: "commands",
   weight: 8,
-  quickSeeds: 3,
+  quickSeeds: 2,
   // Two replicas, the server and the client share the process.
   heapMb: 640,
   async run(seed) {

@@ -17,6 +17,8 @@ import { type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-w
 
 /** A grant with less than this share of its lease left is renewed before the caller gets it. */
 const USABLE_SHARE = 2 / 3;
+/** If round trips take most of the time to live, further renewals would only keep the lock from others. */
+const CLAIMS_MAX = 3;
 const RETRY_MS = 100;
 
 type Status = readonly [place: number, token: number, isOffer: number];
@@ -162,9 +164,10 @@ export class LockTicket implements Grant, TicketListener {
   async #claim({ token, isOffer }: News, wait: LockWait): Promise<boolean> {
     this.token = token;
     if (!isOffer && this.#lasts(USABLE_SHARE)) return true;
-    do {
+    for (let left = CLAIMS_MAX; left > 0; left--) {
       if (!(await wait.race(this.renew()))) return false;
-    } while (!this.#lasts(1 - USABLE_SHARE) && wait.waits);
+      if (this.#lasts(1 - USABLE_SHARE)) break;
+    }
     return true;
   }
 

@@ -180,3 +180,16 @@ test("tokens rise across a forced recovery that loses grants", async () => {
   await settle(recovery.run((await settle(recovery.plan())).lost));
   expect(await tokenOf(new SharedCache(survivor.node))).toBeGreaterThan(highest);
 });
+
+test("a contended lock changes hands within one round of replication", async () => {
+  const { cluster, one, other, settle } = await start(3);
+  cluster.network.setConditions({ delayMs: 0.1, jitterMs: 0 });
+  const untilMs = cluster.clock.nowMs() + 200;
+  let grants = 0;
+  const loop = async (cache) => {
+    for (; cluster.clock.nowMs() < untilMs; grants++) await (await cache.lock("x")).release();
+  };
+  await settle(Promise.all(Array.from({ length: 50 }, (_, at) => loop(at % 2 === 0 ? one : other))));
+  // Four hops of 0.1 virtual ms allow 500 handovers in this time, and two rounds half as many.
+  expect(grants).toBeGreaterThan(450);
+});

@@ -23,7 +23,7 @@ const OPTIONS: ProgramOptions = { kind: "locks", does: "lock", tasksMax: 3, step
 const PROGRAMS = 3;
 const NAME = "one";
 const PERMITS = 2;
-const TTL_MS = { min: 150, max: 2_500 };
+const TTL_MS = { min: 150, max: 2_500, maxIfSlow: 500 };
 const PATIENCE_MS = 1_500;
 /** Most holders are quick, so that the queue moves. Some hold across several renewals. */
 const HOLD_MS = { quick: 20, slow: 1_200 };
@@ -65,11 +65,12 @@ export class LockWorkload implements ProgramWorkload {
   }
 
   draw(random: Random): ProgramStep {
-    const typicalMs = random.nextBelow(8) === 0 ? HOLD_MS.slow : HOLD_MS.quick;
+    const isSlow = random.nextBelow(6) === 0;
+    const typicalMs = isSlow ? HOLD_MS.slow : HOLD_MS.quick;
     const plan: Plan = {
       kind: KINDS[random.nextBelow(KINDS.length)] ?? "write",
       manner: MANNERS[random.nextBelow(MANNERS.length)] ?? "wait",
-      ttlMs: random.nextBetween(TTL_MS.min, TTL_MS.max),
+      ttlMs: random.nextBetween(TTL_MS.min, isSlow ? TTL_MS.maxIfSlow : TTL_MS.max),
       patienceMs: 1 + drawDurationMs(random, PATIENCE_MS, PATIENCE_MS * 4),
       holdMs: drawDurationMs(random, typicalMs, typicalMs * 4),
     };

@@ -67,6 +67,12 @@ const PACKAGE: BuildOptions[] = [
     },
     plugins: [earlyTimers(Object.values(LIBRARY)), inlineLz4(), declarations("lib/cjs", "commonjs")],
   },
+  // One file without modules of Node.js, for the edge runtime of Next.js.
+  {
+    platform: "neutral",
+    input: "src/adapters/edge-runtime.ts",
+    output: { file: "lib/edge-runtime.js", format: "esm", comments: false },
+  },
   // The dashboard, for browsers.
   {
     platform: "browser",

@@ -1,5 +1,9 @@
 /**
- * The entry `crema-node/keyv`: a store for Keyv on a node or client. It needs nothing of Keyv itself, so any version that knows such stores will do.
+ * The entry `crema-node/keyv`: a store for Keyv 5 and 6 on a node or client. It does not import Keyv.
+ *
+ * Keyv 5 assigns `namespace` to its store and, by default, sends keys as `namespace:key`. Keyv 6 sends `namespace::key` to a store that has
+ * no such property, which lets several Keyv share one store. So this class must not define `namespace` until somebody assigns it. Keys
+ * that arrive without their namespace get the form of Keyv 6 here.
  */
 import { EventEmitter } from "node:events";
 import type { CremaCache } from "./crema-cache.ts";
@@ -10,68 +14,124 @@ export interface KeyvCremaOptions {
   readonly prefix?: string;
 }
 
+/** A longer time-to-live, such as `Infinity`, means none. */
+const TTL_MS_MAX = 1_000 * 365 * 86_400_000;
+
 /** `new Keyv({ store: new KeyvCrema(client) })`. The node or client is closed by whoever opened it. */
 export class KeyvCrema extends EventEmitter {
-  /** Keyv looks here whether a store can list its keys, and knows some dialects only. */
+  /** Keyv 5 looks here whether a store can list its keys, and knows some dialects only. */
   readonly opts: Record<string, unknown> = { dialect: "redis", url: "" };
-  /** Set by Keyv, which puts it before each key itself. */
-  namespace?: string | undefined;
+  /** Assigned by Keyv 5. If several share this store, it is that of the last one. */
+  declare namespace?: string | undefined;
   readonly #cache: CremaCache;
   readonly #prefix: string;
   readonly #entries: Namespace<unknown>;
+  /** Every namespace that was assigned. A key that begins with one of them and a colon was prefixed by Keyv 5. */
+  readonly #namespaces = new Set<string>();
+  #isNamespaceTracked = false;
+  #hasWarned = false;
+  /** Keyv 5 has prefixed a key that begins with a colon, so `namespace::key` is not a form that this store made. */
+  #getsPrefixedKeys = false;
 
   constructor(cache: CremaCache, { prefix = "keyv" }: KeyvCremaOptions = {}) {
     super();
     this.#cache = cache;
     this.#prefix = prefix;
     this.#entries = cache.namespace(prefix);
+    // Each Keyv adds an error listener before it replaces the namespace of the previous one.
+    this.setMaxListeners(0).on("newListener", () => this.#trackNamespace());
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    return ((await this.#entries.get(key)) ?? undefined) as Value | undefined;
+    return ((await this.#entries.get(this.#placeOf(key))) ?? undefined) as Value | undefined;
   }
 
   async getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
-    return (await this.#entries.getMany(keys)).map((value) => (value ?? undefined) as Value | undefined);
+    const values = await this.#entries.getMany(keys.map((key) => this.#placeOf(key)));
+    return values.map((value) => (value ?? undefined) as Value | undefined);
   }
 
-  /** `ttl` in milliseconds. */
+  /** `ttl` in milliseconds. Without one, or with 0, the default of the node or client applies. */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
-    return (await this.#entries.put(key, value, ttl ? { ttlMs: ttl } : {})) !== null;
+    const place = this.#placeOf(key);
+    if (ttl !== undefined && ttl < 0) await this.#entries.delete(place);
+    else await this.#entries.put(place, value, ttl ? { ttlMs: ttl > TTL_MS_MAX ? 0 : ttl } : {});
+    return true;
   }
 
-  async setMany(entries: { key: string; value: unknown; ttl?: number }[]): Promise<void> {
-    await Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+  /** Resolves to a boolean for each entry. */
+  // biome-ignore lint/suspicious/noExplicitAny: Keyv 5 declares `void` here, but passes the result on as `boolean[]`.
+  async setMany(entries: { key: string; value: unknown; ttl?: number }[]): Promise<any> {
+    return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
   }
 
-  delete(key: string): Promise<boolean> {
-    return this.#entries.delete(key);
+  async delete(key: string): Promise<boolean> {
+    return this.#entries.delete(this.#placeOf(key));
   }
 
-  /** Whether any of them existed. */
+  /** Whether any of them existed. Keyv 6 gets a boolean for each key instead. */
   async deleteMany(keys: string[]): Promise<boolean> {
-    return (await Promise.all(keys.map((key) => this.delete(key)))).includes(true);
+    const existed = await Promise.all(keys.map((key) => this.delete(key)));
+    const isKeyv6 = this.listenerCount("error") > 0 && !("namespace" in this);
+    return isKeyv6 ? (existed as unknown as boolean) : existed.includes(true);
   }
 
   async has(key: string): Promise<boolean> {
     return (await this.get(key)) !== undefined;
   }
 
-  hasMany(keys: string[]): Promise<boolean[]> {
-    return Promise.all(keys.map((key) => this.has(key)));
+  async hasMany(keys: string[]): Promise<boolean[]> {
+    return (await this.getMany(keys)).map((value) => value !== undefined);
   }
 
-  /** Removes what is in the present namespace of Keyv; without one all keys of this store. */
+  /** Removes the keys of `namespace`; without one, all keys of this store. */
   async clear(): Promise<void> {
-    const part = this.namespace === undefined ? this.#prefix : `${this.#prefix}:${this.namespace}`;
-    await this.#cache.namespace(part).clear();
+    if (this.#namespaces.size > 1 && this.listenerCount("error") > 1 && !this.#hasWarned) {
+      this.#hasWarned = true;
+      process.emitWarning(
+        `Several Keyv 5 share one KeyvCrema, so clear() of each removes the namespace '${this.namespace}'. Give each its own store.`,
+      );
+    }
+    await this.#part(this.namespace).clear();
   }
 
+  /** Yields keys in the form in which they were given. */
   async *iterator<Value>(namespace?: string): AsyncGenerator<[string, Value | undefined], void> {
-    const beginning = namespace === undefined ? "" : `${namespace}:`;
-    for await (const key of this.#entries.keys()) {
-      const value = key.startsWith(beginning) ? await this.get<Value>(key) : undefined;
-      if (value !== undefined) yield [key, value];
+    const beginning = namespace ? `${namespace}:` : "";
+    const addsNamespace = namespace && namespace === this.namespace && !this.#getsPrefixedKeys;
+    for await (const rest of this.#part(namespace).keys()) {
+      const value = ((await this.#entries.get(beginning + rest)) ?? undefined) as Value | undefined;
+      if (value === undefined) continue;
+      yield [addsNamespace && rest.startsWith(":") ? rest.slice(1) : beginning + rest, value];
     }
+  }
+
+  #part(namespace: string | undefined): Namespace<unknown> {
+    return namespace ? this.#cache.namespace(`${this.#prefix}:${namespace}`) : this.#entries;
+  }
+
+  /** The key below the prefix. */
+  #placeOf(given: string): string {
+    this.#trackNamespace();
+    const key = String(given);
+    for (let end = key.indexOf(":"); end !== -1; end = key.indexOf(":", end + 1)) {
+      if (!this.#namespaces.has(key.slice(0, end))) continue;
+      this.#getsPrefixedKeys ||= key[end + 1] === ":";
+      return key;
+    }
+    return this.namespace ? `${this.namespace}::${key}` : key;
+  }
+
+  /** Once `namespace` has been assigned, records it and all later values. */
+  #trackNamespace(): void {
+    if (this.#isNamespaceTracked || !Object.hasOwn(this, "namespace")) return;
+    this.#isNamespaceTracked = true;
+    let current: string | undefined;
+    const set = (namespace: string | undefined): void => {
+      current = namespace;
+      if (namespace) this.#namespaces.add(namespace);
+    };
+    set(this.namespace);
+    Object.defineProperty(this, "namespace", { get: () => current, set });
   }
 }

@@ -24,6 +24,14 @@ export class CremaSessionStore extends Store {
     tell(this.#records.write(id, session), callback);
   }
 
+  /** express-session copies each stored session into a new object here. */
+  // biome-ignore lint/suspicious/noExplicitAny: must fit the declarations of `@types/express-session`, which programs may have.
+  override createSession(request: any, data: SessionData): any {
+    const session = super.createSession(request, data);
+    this.#records.markStored(request.sessionID, session);
+    return session;
+  }
+
   touch(id: string, session: SessionData, callback?: Callback<void>): void {
     tell(this.#records.touch(id, session), callback);
   }

@@ -12,6 +12,12 @@ import {
 
 export type { SessionStoreOptions } from "./session-records.ts";
 
+/**
+ * Marks a session that came from the store. @fastify/session copies the enumerable string keys of such a session into a new object and has
+ * no hook for that. The value is `undefined`, so JSON omits it.
+ */
+const STORED = "crema:stored";
+
 /** `app.register(session, { store: new CremaSessionStore(client), … })`. The node or client is closed by whoever opened it. */
 export class CremaSessionStore {
   readonly #records: SessionRecords<StoredSession>;
@@ -22,10 +28,12 @@ export class CremaSessionStore {
 
   // biome-ignore lint/suspicious/noExplicitAny: programs add fields of their own to the sessions of Fastify.
   get(id: string, callback: (error: any, session?: any) => void): void {
-    tell(this.#records.read(id), callback);
+    const marked = (session: StoredSession | null) => session && { ...session, [STORED]: undefined };
+    tell(this.#records.read(id).then(marked), callback);
   }
 
   set(id: string, session: StoredSession, callback: Callback<void>): void {
+    if (STORED in session) this.#records.markStored(id, session);
     tell(this.#records.write(id, session), callback);
   }
 

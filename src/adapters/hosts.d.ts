@@ -8,5 +8,7 @@ declare module "express-session" {
     cookie: { expires?: Date | null | undefined };
   }
 
-  export abstract class Store extends EventEmitter {}
+  export abstract class Store extends EventEmitter {
+    createSession(request: unknown, data: SessionData): SessionData;
+  }
 }

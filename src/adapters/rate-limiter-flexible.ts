@@ -13,6 +13,11 @@ import { type Count, CountedWindows } from "./counted-windows.ts";
 /** The package exports what all its limiters with a store extend as a type alone. */
 const Limiter: typeof RateLimiterStoreAbstract = Object.getPrototypeOf(RateLimiterRedis);
 
+/** With an empty `keyPrefix` the package passes keys on as the program gave them. */
+type Key = string | number;
+/** Points often come from environment variables or headers, and the package does not convert them. */
+type Points = number | string;
+
 export interface RateLimiterCremaOptions extends IRateLimiterStoreOptions {
   readonly storeClient: CremaCache;
 }
@@ -26,21 +31,24 @@ export class RateLimiterCrema extends Limiter {
     this.#windows = new CountedWindows(options.storeClient);
   }
 
-  _getRateLimiterRes(_key: string, changed: number, { value, leftMs }: Count): RateLimiterRes {
+  _getRateLimiterRes(_key: Key, changed: Points, { value, leftMs }: Count): RateLimiterRes {
     const left = Math.max(0, this.points - value);
-    return new RateLimiterRes(left, leftMs ?? -1, value, value === changed);
+    return new RateLimiterRes(left, leftMs ?? -1, value, value === Number(changed));
   }
 
-  _upsert(key: string, points: number, durationMs: number, isNew = false): Promise<Count> {
-    if (isNew) return this.#windows.set(key, points, durationMs);
-    return this.#windows.add(key, points, durationMs);
+  async _upsert(key: Key, given: Points, durationMs: number, isNew = false): Promise<Count> {
+    const points = Number(given);
+    if (!Number.isSafeInteger(points)) throw new RangeError(`points must be a whole number, got ${given}`);
+    const windowMs = Number.isFinite(durationMs) ? Math.max(0, durationMs) : 0;
+    if (isNew) return this.#windows.set(String(key), points, windowMs);
+    return this.#windows.add(String(key), points, windowMs);
   }
 
-  _get(key: string): Promise<Count | null> {
-    return this.#windows.find(key);
+  _get(key: Key): Promise<Count | null> {
+    return this.#windows.find(String(key));
   }
 
-  _delete(key: string): Promise<boolean> {
-    return this.#windows.remove(key);
+  _delete(key: Key): Promise<boolean> {
+    return this.#windows.remove(String(key));
   }
 }

@@ -29,6 +29,8 @@ export class SessionRecords<Session extends StoredSession> {
   readonly #cache: CremaCache;
   readonly #sessions: Namespace<Session>;
   readonly #ttlMs: number;
+  /** Session objects that were read from the store or written to it, with their ids. */
+  readonly #stored = new WeakMap<Session, string>();
 
   constructor(cache: CremaCache, options: SessionStoreOptions) {
     checkOptions(options, OPTIONS);
@@ -40,14 +42,23 @@ export class SessionRecords<Session extends StoredSession> {
   }
 
   /** Linearizable: the next request of a browser may come to another server. */
-  read(id: string): Promise<Session | null> {
-    return this.#sessions.consistentGet(id);
+  async read(id: string): Promise<Session | null> {
+    const session = await this.#sessions.consistentGet(id);
+    if (typeof session === "object" && session !== null) this.markStored(id, session);
+    return session;
   }
 
+  /** Declares that `session` was made from the stored session `id`. */
+  markStored(id: string, session: Session): void {
+    this.#stored.set(session, id);
+  }
+
+  /** A session that was stored before is only replaced, so a request that outlasts a logout cannot bring it back. */
   async write(id: string, session: Session): Promise<void> {
     const ttlMs = this.#ttlOf(session);
-    if (ttlMs > 0) await this.#sessions.put(id, session, { ttlMs });
-    else await this.remove(id);
+    if (!(ttlMs > 0)) return this.remove(id);
+    await this.#sessions.put(id, session, { ttlMs, ifPresent: this.#stored.get(session) === id });
+    this.markStored(id, session);
   }
 
   /** It was used. One that has been removed meanwhile stays away. */

@@ -16,6 +16,8 @@ interface ItemOptions {
   readonly ttl?: number;
 }
 
+type RawValue = string | ArrayBuffer | ArrayBufferView;
+
 const OPTIONS: Readonly<Record<keyof CremaDriverOptions, true>> = Object.freeze({ prefix: true, ttl: true });
 
 /** `createStorage({ driver: cremaDriver(client) })`. The node or client is closed by whoever opened it. */
@@ -24,7 +26,8 @@ export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {})
   const { prefix = "storage" } = options;
   const keyOf = (key: string): string => `${prefix}:${key}`;
   const put = async (key: string, value: string | Uint8Array, { ttl = options.ttl }: ItemOptions = {}) => {
-    await cache.put(keyOf(key), value, ttl === undefined ? {} : { ttlMs: ttl * 1_000 });
+    const ttlMs = ttl === Number.POSITIVE_INFINITY ? 0 : Number(ttl) * 1_000;
+    await cache.put(keyOf(key), value, ttl === undefined ? {} : { ttlMs });
   };
   const under = (base: string) => cache.namespace(keyOf(base).replace(/:$/, ""));
   return {
@@ -32,9 +35,13 @@ export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {})
     options,
     hasItem: (key: string) => cache.contains(keyOf(key)),
     getItem: (key: string) => cache.consistentGet(keyOf(key)),
-    getItemRaw: (key: string) => cache.consistentGetBytes(keyOf(key)),
+    getItemRaw: async (key: string): Promise<Buffer | null> => {
+      const bytes = await cache.consistentGetBytes(keyOf(key));
+      return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    },
     setItem: put,
-    setItemRaw: put,
+    setItemRaw: (key: string, value: RawValue, itemOptions?: ItemOptions) =>
+      put(key, rawOf(value), itemOptions),
     removeItem: async (key: string) => void (await cache.delete(keyOf(key))),
     /** What is left of its time-to-live, in seconds. */
     getMeta: async (key: string): Promise<{ ttl?: number } | null> => {
@@ -49,4 +56,9 @@ export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {})
     },
     clear: async (base = "") => void (await under(base).clear()),
   };
+}
+
+function rawOf(value: RawValue): string | Uint8Array {
+  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  return value instanceof ArrayBuffer ? new Uint8Array(value) : value;
 }

@@ -80,8 +80,16 @@ async function probe(calls: Calls, address: Address): Promise<Probe> {
     return { address, clusterId: remote.clusterId, isGone: true };
   } catch (error) {
     if (!(error instanceof CremaError)) throw error;
-    return { address, clusterId: null, isGone: error.message.includes("ECONNREFUSED") };
+    return { address, clusterId: null, isGone: isRefused(error) };
   }
+}
+
+/** A name with several addresses fails with an `AggregateError`, which has a code but no message. */
+function isRefused({ message, cause }: CremaError): boolean {
+  return (
+    message.includes("ECONNREFUSED") ||
+    (cause as { readonly code?: unknown } | undefined)?.code === "ECONNREFUSED"
+  );
 }
 
 /** A probe of the cluster that answered at most addresses, and at `least` of them. */

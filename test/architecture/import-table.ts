@@ -127,8 +127,16 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
   opentelemetry: { rooms: ["base", "node", "crema-cache"], node: [], packages: ["@opentelemetry/api"] },
   // Entries for packages that keep something. Who imports one has its package.
   adapters: {
-    rooms: ["data", "crema-cache", "node/call-options.ts"],
-    node: ["node:events", "node:fs", "node:path"],
+    rooms: ["base/errors.ts", "data", "crema-cache", "node/call-options.ts"],
+    node: [
+      "node:async_hooks",
+      "node:crypto",
+      "node:events",
+      "node:fs",
+      "node:module",
+      "node:path",
+      "node:stream/consumers",
+    ],
     packages: ["express-session", "rate-limiter-flexible"],
   },
   "client-index": {

@@ -166,6 +166,18 @@ export const COLLECTION_CLAIMS: readonly CollectionClaim[] = Object.freeze([
     },
   },
   {
+    title: "a sorted set adds and raises scores without lowering any",
+    async check({ one, settle }) {
+      const points = one.sortedSet("sorted:raised");
+      equal(await settle(points.addIfAbsent("ann", 3)), true);
+      equal(await settle(points.addIfAbsent("ann", 9)), false);
+      equal(await settle(points.raise(Object.entries({ ann: 1, ben: 2 }))), 1);
+      equal(await settle(points.raise([["ben", 5]])), 0);
+      deepEqual(await settle(points.scores(["ann", "none", "ben"])), [3, null, 5]);
+      deepEqual([await settle(points.scores([])), await settle(points.raise([]))], [[], 0]);
+    },
+  },
+  {
     title: "every reader of a stream sees all entries, also those that are still to come",
     async check({ one, other, settle }) {
       const stream = one.stream<Tried>("stream:all");

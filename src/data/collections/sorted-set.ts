@@ -2,7 +2,7 @@
 import type { CallOptions } from "../../node/call-options.ts";
 import type { Reply } from "../../node/collection-calls.ts";
 import type { DataSource } from "../data-source.ts";
-import { Collection, type CollectionOptions, pairsOf, type TakeOptions } from "./collection.ts";
+import { Collection, type CollectionOptions, listOf, pairsOf, type TakeOptions } from "./collection.ts";
 
 export interface Scored<Value> {
   readonly value: Value;
@@ -38,6 +38,11 @@ export class SortedSet<Value> {
     return this.#at.askWhether("zadd", [scoreText(score), this.#at.encode(value)], options);
   }
 
+  /** Adds `value` unless it is there already, whatever its score. Returns whether it is new. */
+  addIfAbsent(value: Value, score: number, options?: CallOptions): Promise<boolean> {
+    return this.#at.askWhether("zadd", ["NX", scoreText(score), this.#at.encode(value)], options);
+  }
+
   /** Answers the new score; absent: 0. */
   increment(value: Value, by = 1, options?: CallOptions): Promise<number> {
     return this.#at.askNumber("zincrby", [scoreText(by), this.#at.encode(value)], options);
@@ -45,6 +50,20 @@ export class SortedSet<Value> {
 
   async score(value: Value, options?: CallOptions): Promise<number | null> {
     return numberOrNull(await this.#at.ask("zscore", [this.#at.encode(value)], options));
+  }
+
+  /** The scores of `values` at one moment, in their order; null for those that are absent. */
+  async scores(values: readonly Value[], options?: CallOptions): Promise<(number | null)[]> {
+    if (values.length === 0) return [];
+    const members = values.map((value) => this.#at.encode(value));
+    return listOf(await this.#at.ask("zmscore", members, options)).map(numberOrNull);
+  }
+
+  /** Adds the values that are absent and raises the scores of the others, at one moment. No score is lowered. Returns how many are new. */
+  async raise(entries: readonly (readonly [Value, number])[], options?: CallOptions): Promise<number> {
+    if (entries.length === 0) return 0;
+    const pairs = entries.flatMap(([value, score]) => [scoreText(score), this.#at.encode(value)]);
+    return this.#at.askNumber("zadd", ["GT", ...pairs], options);
   }
 
   /** How many are before it; null: it is not there. */

@@ -1,5 +1,5 @@
 /** Serves with `listener` while `work` asks it as one browser does, which keeps its cookie. */
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { createServer } from "node:http";
 
 /** `work` gets a function: of a path, the status and the text of the answer. */
@@ -24,5 +24,24 @@ export function asking(origin, cookies = new Map()) {
       cookies.set(name, value);
     }
     return [response.status, await response.text()];
+  };
+}
+
+/** The route `/slow` awaits `handle()`. `around` requests it, and lets it finish after `meanwhile`. */
+export function slowRequest() {
+  const events = new EventEmitter();
+  return {
+    handle() {
+      events.emit("began");
+      return once(events, "finish");
+    },
+    async around(ask, meanwhile) {
+      const began = once(events, "began");
+      const answered = ask("/slow");
+      await began;
+      await meanwhile();
+      events.emit("finish");
+      await answered;
+    },
   };
 }

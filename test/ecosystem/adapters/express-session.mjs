@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { CremaSessionStore } from "crema-node/express-session";
 import express from "express";
 import session from "express-session";
-import { served } from "./browser.mjs";
+import { served, slowRequest } from "./browser.mjs";
 
 export async function attempt(cache) {
   const store = new CremaSessionStore(cache, { prefix: "express" });
@@ -24,6 +24,12 @@ export async function attempt(cache) {
   app.get("/sign-out", (request, response, next) =>
     request.session.destroy((error) => (error ? next(error) : response.send("gone"))),
   );
+  const slow = slowRequest();
+  app.get("/slow", async (request, response) => {
+    await slow.handle();
+    request.session.visits = 100;
+    response.end();
+  });
   await served(app, async (ask) => {
     assert.deepEqual(await ask("/visit"), [200, "1"]);
     assert.deepEqual(await ask("/visit"), [200, "2"]);
@@ -34,7 +40,7 @@ export async function attempt(cache) {
     assert.deepEqual(await ask("/sign-in"), [200, "undefined"]);
     await ask("/visit");
     assert.notDeepEqual(await keysOf(cache, "express"), [key]);
-    assert.deepEqual(await ask("/sign-out"), [200, "gone"]);
+    await slow.around(ask, async () => assert.deepEqual(await ask("/sign-out"), [200, "gone"]));
     assert.deepEqual(await keysOf(cache, "express"), []);
   });
 }

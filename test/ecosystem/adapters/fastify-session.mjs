@@ -3,7 +3,9 @@ import cookie from "@fastify/cookie";
 import session from "@fastify/session";
 import { CremaSessionStore } from "crema-node/fastify-session";
 import fastify from "fastify";
-import { asking } from "./browser.mjs";
+import { asking, slowRequest } from "./browser.mjs";
+
+const slow = slowRequest();
 
 export async function attempt(cache) {
   const cookies = new Map();
@@ -11,7 +13,10 @@ export async function attempt(cache) {
   const [askFirst, askSecond] = [first, second].map((app) => asking(app.listeningOrigin, cookies));
   assert.deepEqual(await askFirst("/visit"), [200, "1"]);
   assert.deepEqual(await askSecond("/visit"), [200, "2"]);
-  assert.deepEqual(await askFirst("/sign-out"), [200, "gone"]);
+  const [id] = await keysOf(cache);
+  assert.deepEqual(Object.keys(JSON.parse(await cache.get(`fastify:${id}`))), ["cookie", "visits"]);
+  await slow.around(askSecond, async () => assert.deepEqual(await askFirst("/sign-out"), [200, "gone"]));
+  assert.deepEqual(await keysOf(cache), []);
   assert.deepEqual(await askSecond("/visit"), [200, "1"]);
   await Promise.all([first.close(), second.close()]);
 }
@@ -30,10 +35,21 @@ async function openedApp(cache) {
     request.session.set("visits", visits);
     return String(visits);
   });
+  app.get("/slow", async (request) => {
+    await slow.handle();
+    request.session.set("visits", 100);
+    return "slow";
+  });
   app.get("/sign-out", async (request) => {
     await request.session.destroy();
     return "gone";
   });
   await app.listen({ host: "127.0.0.1", port: 0 });
   return app;
+}
+
+async function keysOf(cache) {
+  const keys = [];
+  for await (const key of cache.namespace("fastify").keys()) keys.push(key);
+  return keys;
 }

@@ -20,6 +20,17 @@ export async function attempt(cache) {
   await assert.rejects(first.consume("ada"), ({ msBeforeNext }) => msBeforeNext > 500_000);
   assert.equal(await first.delete("ada"), true);
   assert.equal(await second.get("ada"), null);
+  // Keys and points as they come from databases and the environment.
+  const loose = open({ keyPrefix: "" });
+  assert.equal((await loose.consume(17, "2")).isFirstInDuration, true);
+  assert.equal((await loose.penalty(17, "1")).consumedPoints, 3);
+  assert.equal((await loose.reward(17, "1")).consumedPoints, 2);
+  assert.equal((await loose.get(17)).remainingPoints, 1);
+  assert.equal((await loose.block(17, 5)).consumedPoints, 4);
+  await loose.set(17, "1", 5);
+  assert.equal((await loose.get(17)).consumedPoints, 1);
+  await assert.rejects(loose.consume(17, "many"), /points must be a whole number/);
+  assert.equal(await loose.delete(17), true);
   // Without an end.
   assert.equal((await open({ duration: 0, keyPrefix: "for-ever" }).consume("ada")).msBeforeNext, -1);
 }

@@ -17,7 +17,10 @@ export async function attempt(cache) {
 
   const bytes = Uint8Array.of(0, 193, 255);
   await storage.setItemRaw("bytes", bytes);
-  assert.deepEqual(new Uint8Array(await storage.getItemRaw("bytes")), bytes);
+  assert.deepEqual(await storage.getItemRaw("bytes"), Buffer.from(bytes));
+  await storage.setItemRaw("bytes", bytes.buffer, { ttl: Number.POSITIVE_INFINITY });
+  assert.deepEqual(await storage.getItemRaw("bytes"), Buffer.from(bytes));
+  assert.equal(await storage.getItemRaw("nobody"), null);
 
   const kept = await snapshot(storage, "users");
   await storage.removeItem("users:1");

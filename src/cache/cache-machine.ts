@@ -10,6 +10,7 @@ import type { LogIndex, NodeId } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
 import { applyCommand } from "./apply-command.ts";
 import { type CacheOptions, resolveCacheOptions } from "./cache-options.ts";
+import type { CacheStatistics } from "./cache-statistics.ts";
 import { isLong } from "./calls/effort.ts";
 import type { Change, KeyNote } from "./change.ts";
 import { ChunkSink } from "./chunk-sink.ts";
@@ -47,27 +48,8 @@ import type { DecisionRecord } from "./transactions/transaction-records.ts";
 import { Victims, type Wanted } from "./victims.ts";
 import { Waits } from "./waits/waits.ts";
 
+export type { CacheStatistics } from "./cache-statistics.ts";
 export { ExpiredFirst } from "./expired-first.ts";
-
-/** What happened on this replica since it started: counters that only rise. Replicas differ in them. */
-export interface CacheStatistics {
-  /** Keys named by queries that were found, and that were not. */
-  readonly hits: number;
-  readonly misses: number;
-  readonly expirations: number;
-  /** Keys removed because some node was at its memory limit. */
-  readonly evictions: number;
-  /** Keys removed because they were not used. */
-  readonly idleExpirations: number;
-  readonly commandsApplied: number;
-  /** Those of them that changed a key, and calls that had waited to. */
-  readonly commandsChanging: number;
-  /** Repeated commands that were answered from their session. */
-  readonly commandsReplayed: number;
-  /** Commands refused because of their session: unknown, overrun or acknowledged. */
-  readonly commandsRefused: number;
-  readonly sessionsOpened: number;
-}
 
 export class CacheMachine {
   readonly #shard: ShardState;
@@ -216,6 +198,11 @@ export class CacheMachine {
   /** Parts of transactions that hold their keys since `machineMs` or longer. */
   preparedSince(machineMs: number): readonly PrepareCommand[] {
     return this.#transactions.heldSince(machineMs);
+  }
+
+  /** Parts of transactions that wait for their keys and came from the same process as `part`. */
+  queuedWith(part: PrepareCommand): readonly PrepareCommand[] {
+    return this.#transactions.queuedWith(part);
   }
 
   /** Parts of transactions whose process has ended, whether they hold their keys or wait for them. */

@@ -8,6 +8,7 @@ import type { Reply } from "../../src/cache/reply.ts";
 import type { TransactionCondition, TransactionStep } from "../../src/node/door.ts";
 import type { Router } from "../../src/node/router.ts";
 import { ShardMachine } from "../../src/node/shard-machine.ts";
+import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 function transact(
@@ -302,4 +303,21 @@ test("an operation that is refused or unknown is an error", async () => {
   await expect(cache.transaction([{ type: "rename", key: "a" } as never])).rejects.toThrow(TypeError);
   await expect(cache.transaction([], { ifVersions: { a: -1 } })).rejects.toThrow(RangeError);
   await expect(cache.transaction([], { versions: {} } as never)).rejects.toThrow("unknown option");
+});
+
+test("the queued transactions of a client that is gone are ended together", async () => {
+  const { cluster, members } = await fleet(97);
+  const { node } = members[0] as VirtualMember;
+  const keys = Array.from({ length: 20 }, (_, at) => `key:${at}`);
+  const [low = "", high = ""] = [0, 3].map((shard) => keys.find((key) => node.router.shardOf(key) === shard));
+  const { router } = await connected(cluster, 9);
+  const steps = [increment(router, low), increment(router, high)];
+  await cluster.settle(transact(router, steps));
+  await cluster.run(100);
+  const failures = Promise.allSettled(Array.from({ length: 10 }, () => transact(router, steps)));
+  const queued = (): number => node.shards.machine(router.shardOf(high))?.cache.waitingCommands().length ?? 0;
+  expect(await cluster.until(() => queued() >= 8, 1_000)).toBe(true);
+  for (const machine of [1, 2, 3]) cluster.network.partition(cluster.address(9), cluster.address(machine));
+  expect(await cluster.until(() => queued() === 0, 3_000)).toBe(true);
+  await cluster.settle(failures);
 });

@@ -88,6 +88,15 @@ export class ShardTransactions implements WaitingCalls {
     return held;
   }
 
+  /** The parts that wait for their keys and came in the same session as `part`. */
+  queuedWith(part: PrepareCommand): PrepareCommand[] {
+    const own = this.#prepared.get(nameOfTransaction(part.id))?.session;
+    const queued: PrepareCommand[] = [];
+    for (const { session, heldSinceMs, command } of this.#prepared.values())
+      if (session === own && heldSinceMs === null && command.type === "prepare") queued.push(command);
+    return queued;
+  }
+
   /** Transactions of processes that have ended, which hold keys here or wait for them. `isDead`: what is known of a node. */
   leftBehind(isDead: (node: NodeId) => boolean): PrepareCommand[] {
     const { sessions } = this.#shard;

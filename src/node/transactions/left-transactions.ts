@@ -42,24 +42,30 @@ export class LeftTransactions {
       const nowMs = group.machineClock.nowMs();
       const beforeMs = nowMs - LEFT_AFTER_MS;
       const shard = shardOfGroup(group.id);
-      for (const prepared of cache.preparedSince(beforeMs)) this.#ask(shard, prepared);
+      for (const prepared of cache.preparedSince(beforeMs))
+        this.#ask(shard, prepared, () => cache.queuedWith(prepared));
       if (cache.preparedSince(nowMs - SLOW_AFTER_MS).length > 0)
         for (const prepared of cache.preparedByEnded(this.#isDead)) this.#ask(shard, prepared);
       for (const decision of cache.decidedSince(beforeMs)) this.#spread(shard, decision);
     }
   }
 
-  /** What is prepared on `shard` ends as the deciding shard says. */
-  #ask(shard: ShardId, { id }: PrepareCommand): void {
+  /**
+   * What is prepared on `shard` ends as the deciding shard says. If its process has not ended it by then, the `queued` parts of that process are
+   * resolved at once: gossip knows nothing of a dead client, and each of its parts would hold the keys for the full time in turn.
+   */
+  #ask(shard: ShardId, { id }: PrepareCommand, queued: () => readonly PrepareCommand[] = () => []): void {
     const name = `${shard}<${nameOfTransaction(id)}`;
     if (!this.#begin(name)) return;
     const { session, sequence } = id;
+    const others = queued();
     this.#send(id.shard, { type: "decide", session, sequence }, name, (outcome) => {
       if (outcome === null) this.#underWay.delete(name);
       else
-        this.#send(shard, { type: "end", id, commits: outcome === 1 }, name, () =>
-          this.#underWay.delete(name),
-        );
+        this.#send(shard, { type: "end", id, commits: outcome === 1 }, name, (ended) => {
+          this.#underWay.delete(name);
+          if (Array.isArray(ended)) for (const other of others) this.#ask(shard, other);
+        });
     });
   }
 

@@ -201,7 +201,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     });
   }
 
-  /** Ends calls and brings their answers. */
+  /** Ends calls that wait, and brings their answers. */
   #fetch(tickets: readonly number[], timeoutMs: number): void {
     for (const ticket of tickets) this.#ending.add(ticket);
     const clients = tickets.flatMap((ticket) => this.#waiting.get(ticket) ?? []);
@@ -218,7 +218,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
         }
         this.#checkSilence();
         for (const [at, ticket] of tickets.entries())
-          this.#fetched(ticket, (replies as readonly Reply[])[at] ?? null);
+          this.#fetched(ticket, clients[at], (replies as readonly Reply[])[at] ?? null);
         this.#ask();
       },
       fail,
@@ -228,9 +228,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     });
   }
 
-  /** `reply`: as `end-waits` tells it. */
-  #fetched(ticket: number, reply: Reply): void {
-    const client = this.#waiting.get(ticket);
+  /** `reply`: as `end-waits` tells it. `client` may have given up since the fetch was sent: it then puts the answer back. */
+  #fetched(ticket: number, client: WaitingClient | undefined, reply: Reply): void {
     this.#ending.delete(ticket);
     this.#waiting.delete(ticket);
     if (Array.isArray(reply)) client?.answered((reply as readonly Reply[])[0] ?? null);

@@ -99,3 +99,20 @@ it("is not denied to a client whose node closes, or serves nobody any more, befo
   shard.waits.close(new CremaError("CREMA_NOT_READY", "the node waits", { retryable: true }));
   expect(told).toMatchObject([{ code: "CREMA_NOT_READY", ambiguous: true, retryable: false }]);
 });
+
+it("is put back when a fetch brings it after the call itself was overdue", async () => {
+  const clock = new VirtualClock();
+  const sent: { readonly command: Command; readonly sink: ReplySink }[] = [];
+  const writes = {
+    nowMs: 0,
+    send: (_: unknown, command: Command, _ms: number, sink: ReplySink) => sent.push({ command, sink }),
+  };
+  const waits = new ShardWaits(SHARD, {} as never, writes as unknown as ShardWrites, clock.process());
+  waits.wait({ args: ["blpop", "jobs", "0"] }, 100, 1_000, { reply: () => {}, fail: () => {} });
+  await clock.runUntil(() => sent.length === 2, 200);
+  const [call, fetch] = sent;
+  call?.sink.overdue?.(new CremaError("CREMA_TIMEOUT", "no answer", { ambiguous: true }));
+  call?.sink.reply(null);
+  fetch?.sink.reply([[TAKEN]]);
+  expect(sent.at(-1)?.command).toEqual(PUT_BACK);
+});

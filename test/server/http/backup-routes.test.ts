@@ -265,3 +265,21 @@ test("an error that is no error of the cluster is not told to the reader", async
   expect(text).toContain("CREMA_INTERNAL");
   expect(text).not.toContain("secret");
 });
+
+test("a restore raises the versions of all shards above a revision of the backup", async () => {
+  const raise = (query: string) =>
+    fixture.json(`/backup/counters?${query}`, {
+      method: "POST",
+      body: "{}",
+      headers: { "content-type": "application/json" },
+    });
+  for (const query of ["revision=-1&takenAtMs=1", "revision=5", "revision=1e99&takenAtMs=1"])
+    expect((await raise(query)).status, query).toBe(400);
+  expect(await raise("revision=5000&takenAtMs=1")).toEqual({ status: 200, body: { raised: true } });
+  const keys = ["a", "b", "c", "d", "e"];
+  await putBack(keys.map((key) => entry(key)));
+  for (const key of keys) {
+    const { headers } = await fixture.fetch(`/kv/${key}`);
+    expect(Number(headers.get("etag")?.replaceAll('"', ""))).toBeGreaterThan(5_000);
+  }
+});

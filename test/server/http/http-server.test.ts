@@ -53,6 +53,7 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "GET /backup",
       "GET /backup/shards/<shard>",
       "POST /backup/entries",
+      "POST /backup/counters",
       "GET /debug",
       "GET /",
       "GET /dashboard/<file>",

@@ -110,7 +110,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "locks",
-    caughtBy: ["lock-exclusion"],
+    caughtBy: ["lock-exclusion", "lock-tokens"],
   },
   {
     name: "lock-drops-holders",
@@ -124,7 +124,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "locks",
-    caughtBy: ["lock-exclusion"],
+    caughtBy: ["lock-exclusion", "lock-tokens"],
   },
   {
     name: "lock-ignores-lease-keys",
@@ -138,7 +138,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "locks",
-    caughtBy: ["lock-exclusion"],
+    caughtBy: ["lock-exclusion", "lock-tokens"],
   },
   {
     name: "lock-lease-key-evicted",
@@ -152,6 +152,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "locks",
-    caughtBy: ["lock-exclusion"],
+    caughtBy: ["lock-exclusion", "lock-tokens"],
   },
 ] satisfies readonly Mutant[]);

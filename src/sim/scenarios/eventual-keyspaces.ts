@@ -23,6 +23,7 @@ import { bootLater, processFaults } from "../faults/process-faults.ts";
 import { programsFault } from "../faults/program-faults.ts";
 import { Storm } from "../faults/storm.ts";
 import { WAY_FAULTS } from "../faults/way-faults.ts";
+import type { Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
 
@@ -74,7 +75,9 @@ export const eventualKeyspaces: Scenario = {
       nodes,
       replicationFactor: 3,
       durable: world.durable,
-      seedsFor: () => world.livingSeeds(),
+      // Machines that are down count too: a process without seeds would found a second cluster.
+      seedsFor: (own: Machine) =>
+        fleet.machines.filter((each) => each !== own && !each.lost).map(({ name }) => name),
     };
     // One storm starts the programs, so that they do not compete with the faults for their turn.
     const storms = [[programs], drawFaults(world, replicas, crashes)].map(

@@ -35,9 +35,8 @@ export function isComparable(args: readonly string[]): boolean {
     args.some((arg) => arg === "ALPHA" || arg.startsWith("set:"))
   )
     return false;
-  // Ranges of names are defined only where all scores are equal; Redis reads a bound up to a zero byte.
-  if (name.includes("lex") || args.includes("BYLEX") || (name.startsWith("z") && args.includes("\x00\xff")))
-    return false;
+  // Ranges of names are defined only where all scores are equal.
+  if (name.includes("lex") || args.includes("BYLEX")) return false;
   // Crema adds decimals exactly and Redis as long doubles, so huge sums differ.
   if (/incr|decr/.test(name) && args.some((arg) => /^-?\d{16,}$/.test(arg))) return false;
   // Crema accepts an option twice.

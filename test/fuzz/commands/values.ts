@@ -3,7 +3,8 @@ import type { Random } from "../../../src/base/random.ts";
 import { pick, type Values } from "./generator.ts";
 
 const GROUPS = ["string", "bitmap", "hyperloglog", "hash", "list", "set", "sorted-set", "geo", "stream"];
-const MEMBERS = ["a", "b", "c", "d", "1", "2", "-3", "10", "2.5", "", "\x00\xff", "m1", "m2"];
+/** None begins with a zero byte: Redis reads numbers as C strings, and would take it for 0. */
+const MEMBERS = ["a", "b", "c", "d", "1", "2", "-3", "10", "2.5", "", "\xff\x00", "m1", "m2"];
 const EDGES = [
   "2147483647",
   "-2147483648",

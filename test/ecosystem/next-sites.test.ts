@@ -1,7 +1,7 @@
 /** Real builds of Next.js, each served by two servers that share one node. Runs under `npm run libraries` only. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -66,7 +66,8 @@ describe.runIf(process.env.CREMA_LIBRARIES === "all").each([
     for (const part of ["common", site]) cpSync(join(HOSTS, "sites", part), folder, { recursive: true });
     for (const part of ["lib", "package.json"])
       cpSync(join(ROOT, part), join(folder, "node_modules/crema-node", part), { recursive: true });
-    cpSync(join(HOSTS, "package.json"), join(folder, "package.json"));
+    // With "type": "module", webpack builds of Next.js 16.5 fail on any edge route.
+    writeFileSync(join(folder, "package.json"), "{}");
     const env = {
       ...process.env,
       NODE_ENV: "production",

@@ -113,14 +113,14 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["lock-exclusion", "lock-tokens"],
   },
   {
-    name: "lock-drops-holders",
+    name: "lock-renewed-too-briefly",
     room: "cache",
-    what: "A process whose connection breaks loses its held locks with its waiters.",
+    what: "A renewal extends the lease on the shard by less than its holder counts on.",
     edits: [
       {
         file: "src/cache/locks/lock-table.ts",
-        find: 'if (ticket.state === "offered") this.#remove(ticket);',
-        replace: 'if (ticket.state !== "waiting") this.#remove(ticket);',
+        find: "this.#lease(ticket, ticket.ttlMs);",
+        replace: "this.#lease(ticket, ticket.ttlMs / 4);",
       },
     ],
     world: "locks",
@@ -152,6 +152,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "locks",
-    caughtBy: ["lock-exclusion", "lock-tokens"],
+    caughtBy: ["evictions", "lock-exclusion", "lock-tokens"],
   },
 ] satisfies readonly Mutant[]);

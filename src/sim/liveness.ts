@@ -2,8 +2,10 @@
  * After the storm: the network is healed, every process runs, and then things must become well within a bounded time. A
  * system that is merely safe could stop for ever; here it is shown that it goes on.
  */
+
 import { CremaError } from "../base/errors.ts";
 import { groupOfShard, shardId } from "../base/ids.ts";
+import { ShardMachine } from "../node/shard-machine.ts";
 import { whatIsMissing } from "./calm.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
@@ -30,6 +32,14 @@ export async function becomesWhole(fleet: Fleet, limitMs: number = CALM_LIMIT_MS
     if (fleet.nowMs >= endMs) return missing;
     await fleet.clock.runFor(LOOK_EVERY_MS);
   }
+}
+
+/** Whether transactions still hold keys anywhere. Each client that died with one delays the others by two seconds. */
+export function holdsKeys({ lives }: Fleet): boolean {
+  for (const { node } of lives)
+    for (const { machine } of node.groups.groups())
+      if (machine instanceof ShardMachine && machine.cache.waitingCommands().length > 0) return true;
+  return false;
 }
 
 /** What a fleet at its limits may do with a fresh write. */

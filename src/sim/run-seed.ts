@@ -38,7 +38,7 @@ import { WaitingBooks, waitingFaults } from "./faults/waiting-faults.ts";
 import { WAY_FAULTS } from "./faults/way-faults.ts";
 import { Fleet } from "./fleet.ts";
 import { describeThrown, Judge } from "./judge.ts";
-import { becomesWhole, keepsLimits, servesEverywhere } from "./liveness.ts";
+import { becomesWhole, holdsKeys, keepsLimits, servesEverywhere } from "./liveness.ts";
 import type { FleetLife, Machine } from "./machine.ts";
 import { memberProgram } from "./program.ts";
 import type { RunOptions } from "./run-options.ts";
@@ -218,7 +218,7 @@ class Run {
     await this.#becomeWhole("after the storm a fleet becomes whole again");
     if (this.#judge.failure !== null) return;
     await this.#fleet.clock.runUntil(
-      () => this.#workload.idle || this.#judge.failure !== null,
+      () => (this.#workload.idle && !holdsKeys(this.#fleet)) || this.#judge.failure !== null,
       CLIENTS_LIMIT_MS,
     );
     await this.#serve();

@@ -93,7 +93,9 @@ export class RefusalWorkload implements CheckedWorkload {
   }
 
   draw(random: Random): ProgramStep {
-    const kinds = Object.entries(CALLS);
+    // Calls of several writes have the most ways to fail in part.
+    const isSeveral = random.nextBelow(3) === 0;
+    const kinds = Object.entries(CALLS).filter(([kind]) => !isSeveral || kind.startsWith("namespace."));
     const [kind, [call, setUp]] = kinds[random.nextBelow(kinds.length)] as (typeof kinds)[number];
     const impatience = drawImpatience(random);
     return async (program) => {

@@ -39,7 +39,8 @@ export function isComparable(args: readonly string[]): boolean {
   if (name.includes("lex") || args.includes("BYLEX")) return false;
   // Crema adds decimals exactly and Redis as long doubles, so huge sums differ.
   if (/incr|decr/.test(name) && args.some((arg) => /^-?\d{16,}$/.test(arg))) return false;
-  // Crema accepts an option twice.
+  // An option that comes twice: Crema accepts it in XGROUP and refuses it in GETEX, Redis the other way round.
+  if (name === "getex" && args[2] === args[3] && args.length > 3) return false;
   if (name === "xgroup" && args.length > 8) return false;
   if (name === "xadd" && args.includes("*")) return false;
   // A key that expires during the run would do so at different moments.

@@ -113,6 +113,6 @@ describe("what the first release does not know", () => {
       encodeMapCommand({ type: "raise-cluster-version", clusterVersion: 2, mapVersion: 7 }),
       encodeMapCommand({ ...join, speaks: SINCE.provenMembers }),
     ];
-    for (const encoded of later) expect(encoded[0]).toBe(2);
+    expect(later.map((encoded) => encoded[0])).toEqual([mapOf(3).clusterVersion, 2, 2]);
   });
 });

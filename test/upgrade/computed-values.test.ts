@@ -79,15 +79,17 @@ it("programs of both releases read each other's values and obey each other's inv
 
   const member = await cluster.add({ seed, ...FLAGS });
   await cluster.untilSettled();
+  // The first client of 0.2.0 may not have heard of the new member yet.
+  const staying = await connect(released, member.ready.cluster);
   await old.terminate();
   await expect.poll(async () => (await crema(member, "upgrade")).code).toBe(0);
   const upgraded = await connect(current, member.ready.cluster);
-  expect([await older.invalidateTag("new-2"), await upgraded.invalidateTag("old-2")]).toEqual([3, 3]);
-  await share(upgraded, older, "new-3");
-  await share(older, upgraded, "old-3");
+  expect([await staying.invalidateTag("new-2"), await upgraded.invalidateTag("old-2")]).toEqual([3, 3]);
+  await share(upgraded, staying, "new-3");
+  await share(staying, upgraded, "old-3");
   await overtake(upgraded, {
-    "put-3": (key) => older.put(key, "new"),
-    "tag-3": (key) => older.invalidateTag(key),
-    "delete-3": (key) => older.delete(key),
+    "put-3": (key) => staying.put(key, "new"),
+    "tag-3": (key) => staying.invalidateTag(key),
+    "delete-3": (key) => staying.delete(key),
   });
 });

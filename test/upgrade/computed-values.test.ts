@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import * as current from "../../src/client-index.ts";
 import { crema } from "../integration/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
-import { oldRelease } from "./old-release.ts";
+import { oldReleaseWithPlainLinks } from "./old-release.ts";
 
 const FLAGS = { shards: "4" };
 type Client = current.CremaClient;
@@ -58,7 +58,7 @@ async function overtake(newer: Client, invalidations: Record<string, (key: strin
 }
 
 it("programs of both releases read each other's values and obey each other's invalidations", async (context) => {
-  const release = oldRelease(context, "0.2.0");
+  const release = oldReleaseWithPlainLinks(context, "0.2.0");
   const released = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);
   const cluster = new TestCluster();
   const old = cluster.launch(FLAGS, [], [], release);

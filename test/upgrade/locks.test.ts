@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import * as current from "../../src/client-index.ts";
 import { crema } from "../integration/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
-import { oldRelease } from "./old-release.ts";
+import { oldReleaseWithPlainLinks } from "./old-release.ts";
 
 const FLAGS = { shards: "4" };
 const AT_ONCE = { timeoutMs: 0 };
@@ -32,7 +32,7 @@ async function expectExclusion(holder, rival) {
 }
 
 it("clients of 0.2.0 and of this release exclude each other before, across and after the upgrade", async (context) => {
-  const release = oldRelease(context, "0.2.0");
+  const release = oldReleaseWithPlainLinks(context, "0.2.0");
   const released = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);
   const cluster = new TestCluster();
   const old = cluster.launch(FLAGS, [], [], release);

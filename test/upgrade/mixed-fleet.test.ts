@@ -8,7 +8,7 @@ import * as current from "../../src/client-index.ts";
 import { crema } from "../integration/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
-import { oldRelease } from "./old-release.ts";
+import { oldRelease, oldReleaseWithPlainLinks } from "./old-release.ts";
 
 const KEYS = 100;
 const FLAGS = { shards: "4" };
@@ -55,7 +55,7 @@ const WRITES = [
 
 it("replicas of 0.2.0 and of this release apply one log to the same values", async (context) => {
   const cluster = new TestCluster();
-  const old = cluster.launch(FLAGS, [], [], oldRelease(context, "0.2.0"));
+  const old = cluster.launch(FLAGS, [], [], oldReleaseWithPlainLinks(context, "0.2.0"));
   const { cluster: seed } = await old.untilReady();
   const member = await cluster.add({ seed, ...FLAGS });
   await cluster.add({ seed, ...FLAGS });
@@ -73,7 +73,7 @@ it("replicas of 0.2.0 and of this release apply one log to the same values", asy
 });
 
 it("clients of 0.2.0 and of this release work with a cluster of either, also across its upgrade", async (context) => {
-  const release = oldRelease(context, "0.2.0");
+  const release = oldReleaseWithPlainLinks(context, "0.2.0");
   const released = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);
   const cluster = new TestCluster();
   const old = cluster.launch(FLAGS, [], [], release);

@@ -21,3 +21,10 @@ export function oldRelease({ skip }: TestContext, release: Release = "0.1.0"): s
   process.stderr.write(`skipped: ${missing}\n`);
   return skip(missing);
 }
+
+/** `oldRelease` for tests whose nodes link without a secret, which 0.2.0 cannot do on Node.js 26. */
+export function oldReleaseWithPlainLinks(context: TestContext, release: Release): string {
+  if (release === "0.2.0" && Number.parseInt(process.versions.node, 10) >= 26)
+    context.skip("release 0.2.0 accepts no links without a secret on Node.js 26");
+  return oldRelease(context, release);
+}

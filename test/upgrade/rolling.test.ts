@@ -11,7 +11,7 @@ import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { amount } from "../support/amount.ts";
-import { inShortRun, oldRelease } from "./old-release.ts";
+import { inShortRun, oldReleaseWithPlainLinks } from "./old-release.ts";
 import { ReadBackLoad } from "./read-back-load.ts";
 
 const NEW = "0.3.0";
@@ -96,7 +96,7 @@ async function roll(
 it.for(inShortRun("0.2.0"))(
   "three durable machines go from %s to the new release, back, and there for good, under load",
   async (release, context) => {
-    const old = oldRelease(context, release);
+    const old = oldReleaseWithPlainLinks(context, release);
     const fleet = await DurableFleet.start(3, { ...FLAGS, "dead-grace": "60s" }, old);
     const clients = new Clients(fleet.respPorts);
     const members = [0, 1, 2];
@@ -128,7 +128,7 @@ it.for(inShortRun("0.2.0"))(
 it.for(inShortRun("0.1.0"))(
   "three machines of %s without disks are replaced one by one under load, and an old one is refused from then on",
   async (release, context) => {
-    const old = oldRelease(context, release);
+    const old = oldReleaseWithPlainLinks(context, release);
     const fleet = await DurableFleet.start(3, { ...FLAGS, "data-dir": "" }, old);
     const clients = new Clients(fleet.respPorts);
     expect(await fleet.stop(0)).toMatchObject({ code: 0 });

@@ -57,6 +57,8 @@ export function comparable(args: readonly string[], reply: Value): unknown {
   if (name.endsWith("incrbyfloat")) return Number(reply).toPrecision(15);
   if (ANY_REPLY.test(name)) return "a reply";
   if (UNORDERED.test(name) && Array.isArray(reply)) return reply.map((each) => JSON.stringify(each)).sort();
-  // Crema has no negative zero.
-  return JSON.stringify(reply).replaceAll('"-0"', '"0"');
+  // Crema has no negative zero. Stored sums and distances differ in their last digits.
+  return JSON.stringify(reply)
+    .replaceAll('"-0"', '"0"')
+    .replace(/"(-?\d+\.\d+)"/g, (_, decimal) => `"${Number(Number(decimal).toPrecision(14))}"`);
 }

@@ -11,8 +11,9 @@ export function bytesOfText(text: string): Uint8Array {
 
 /** `bytes` as one flat text. */
 export function textOfBytes(bytes: Uint8Array): string {
-  const parts: string[] = [];
   // To spread the bytes takes several times as long.
+  if (bytes.length <= CODES_AT_ONCE) return Reflect.apply(String.fromCharCode, null, bytes);
+  const parts: string[] = [];
   for (let at = 0; at < bytes.length; at += CODES_AT_ONCE)
     parts.push(Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + CODES_AT_ONCE)));
   return parts.join("");

@@ -5,6 +5,9 @@ import { DUMP_EXPANDED_BYTES_MAX } from "../../base/limits.ts";
 const MEMBER_BYTES = 16;
 const MEMBER_STEPS = 16;
 
+/** The steps for decompressing a string of any length, which allocates a buffer. */
+const DECOMPRESSION_STEPS = 128;
+
 /** Thrown when a dump exceeds its budget; caught by the function that reads the dump. */
 export class OversizedDump extends Error {}
 
@@ -20,6 +23,11 @@ export class DumpBudget {
   /** `bytes` that the dump does not hold are about to be created. */
   expand(bytes: number): void {
     this.#take(bytes, bytes >>> 2);
+  }
+
+  /** A compressed string is about to be expanded to `bytes`. */
+  decompress(bytes: number): void {
+    this.#take(bytes, DECOMPRESSION_STEPS + (bytes >>> 2));
   }
 
   /** A member is about to be read from a packed list. */

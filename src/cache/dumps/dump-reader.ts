@@ -109,7 +109,7 @@ export class DumpReader {
     const length = Number(this.whole());
     if (length > VALUE_BYTES_MAX || length > packed * LZF_RATIO_MAX)
       throw new DamagedDump("a packed string is too long");
-    this.budget.expand(length);
+    this.budget.decompress(length);
     const unpacked = unpackLzf(this.bytes(packed), length);
     if (unpacked === null) throw new DamagedDump("a packed string is none");
     return unpacked;

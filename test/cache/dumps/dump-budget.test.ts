@@ -3,8 +3,9 @@ import { expect, it } from "vitest";
 import { Stream } from "../../../src/cache/collections/stream.ts";
 import { streamId } from "../../../src/cache/collections/stream-id.ts";
 import { sealed } from "../../../src/cache/dumps/dump-seal.ts";
-import { dumpOf, restoredFrom } from "../../../src/cache/dumps/dump-text.ts";
+import { dumpOf, restoredFrom, restoringFrom } from "../../../src/cache/dumps/dump-text.ts";
 import { librariesFrom } from "../../../src/cache/dumps/libraries-dump.ts";
+import { finish } from "../../../src/cache/work.ts";
 import { compressed, repeatedList, streamWithName } from "../../fuzz/inputs/dump-payloads.ts";
 
 const MEGABYTE = "a".repeat(1_000_000);
@@ -27,4 +28,13 @@ it("a stream entry with 200,000 fields is dumped and restored", () => {
   const stream = new Stream();
   stream.add(streamId(1, 1), Array(400_000).fill("f"));
   expect(restoredFrom(dumpOf(stream)).type).toBe("value");
+});
+
+it("each compressed string costs steps, however short it is", () => {
+  let steps = 0;
+  const charge = (more: number) => {
+    steps += more;
+  };
+  expect(finish(restoringFrom(sealed(repeatedList("aaaa", 300, false)), charge)).type).toBe("value");
+  expect(steps).toBeGreaterThan(300 * 100);
 });

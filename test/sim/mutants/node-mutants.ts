@@ -57,6 +57,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "partitions",
+    options: { nodes: 3, shards: 4, chaosMs: 40_000, faults: ["isolation"] },
     caughtBy: ["linearizability", "counters"],
   },
   {

@@ -25,7 +25,8 @@ const step: Fault = {
   inject(tools) {
     // Downtime is measured by wall clocks, of which one may be wrong. A shard with a single voter has no second clock.
     const hasMajority = tools.nodes >= 5 && tools.replicationFactor >= 3;
-    const mayJump = ({ machine }: FleetLife): boolean => !tools.durable || (hasMajority && machine === tools.nodes);
+    const mayJump = ({ machine }: FleetLife): boolean =>
+      !tools.durable || (hasMajority && machine === tools.nodes);
     const life = drawLife(tools, (each) => isUp(each) && mayJump(each));
     if (life === null) return null;
     const byMs = drawHour(tools.random);

@@ -9,7 +9,7 @@
 # Fill in the image and BACKUP_UPLOAD. The image holds crema and the program that uploads: for example examples/container/Dockerfile
 # with awscli installed. A rule of the bucket removes old backups.
 #
-# When the secret of the nodes changes, make both lines of the password anew before the last of the steps in docs/security.md, the second
+# When the secret of the nodes changes, make both lines of the password anew before the last of the steps in docs/guides/security.md, the second
 # one with `--dry-run=client -o yaml | kubectl apply -f -` at its end. The next backup takes it.
 
 apiVersion: batch/v1

@@ -13,7 +13,7 @@
 #
 # The secret. Put what `crema secret` prints into cluster.key below. Whoever reads the user data has it, and so have all programs on a
 # machine that reach its metadata service: where those are too many, let a command in runcmd fetch the file from the secret store of
-# your cloud. For each step that changes the secret (docs/security.md), change it here and have the group replace its machines.
+# your cloud. For each step that changes the secret (docs/guides/security.md), change it here and have the group replace its machines.
 #
 # The package. Make it with `npm pack`, store the file where your machines can fetch it, and put its address into install-crema-node
 # below. The name crema-node on the npm registry is not ours: never install that.
@@ -51,7 +51,7 @@ write_files:
       #   install -m 644 crema-node.service /etc/systemd/system/
       #   systemctl daemon-reload && systemctl enable --now crema-node
       #
-      # Clients need the password that `crema password --secret-file /etc/crema/cluster.key` prints. docs/security.md has the steps that
+      # Clients need the password that `crema password --secret-file /etc/crema/cluster.key` prints. docs/guides/security.md has the steps that
       # change the secret. The node runs with the copy that it started with: after each step restart one machine after the other.
       #
       # A node that keeps its data on a disk: see durable.conf beside this file.

@@ -10,7 +10,7 @@
 # Each advertises its name: its address may be another after a restart. In memory a restarted node is a new one; give each a
 # volume at /var/lib/crema, and CREMA_DATA_DIR=/var/lib/crema, for nodes that come back as themselves.
 #
-# The nodes run as user 1000, and read cluster.key as such: if you are another one, `sudo chown 1000` it. docs/security.md has the
+# The nodes run as user 1000, and read cluster.key as such: if you are another one, `sudo chown 1000` it. docs/guides/security.md has the
 # steps that change it, without a restart. Write into the file (`cat next.key > cluster.key`): a new one in its place is not seen.
 
 name: crema

@@ -6,10 +6,10 @@
 #   kubectl apply -f examples/kubernetes/deployment.yaml
 #   kubectl exec deployment/crema-memory -- crema status
 #
-# Set the image and the memory to what you have. docs/deploying.md has the rest.
+# Set the image and the memory to what you have. docs/guides/deploying.md has the rest.
 #
 # Clients need the password that `crema password --secret-file cluster.key` prints; probes need none. For each step that changes the
-# secret (docs/security.md), add `--dry-run=client -o yaml | kubectl apply -f -` to the second line. Pods take it within two minutes,
+# secret (docs/guides/security.md), add `--dry-run=client -o yaml | kubectl apply -f -` to the second line. Pods take it within two minutes,
 # without a restart.
 
 # How the nodes find each other: one name for all of them. It must name pods that are not ready: before the cluster is founded

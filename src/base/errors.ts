@@ -1,6 +1,6 @@
 /**
  * The errors a user of crema can meet. Each code is stable within a major version and explained in
- * `docs/errors.md` (a test fails when one is missing there).
+ * `docs/reference/errors.md` (a test fails when one is missing there).
  */
 
 /** Every code there is, sorted. `CREMA_CROSS_SHARD` is reserved: nothing throws it, but programs may name it since 0.1.0. */

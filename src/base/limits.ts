@@ -1,5 +1,5 @@
 /**
- * Every hard limit of the product in one place, each with its unit. `docs/limits.md` explains them.
+ * Every hard limit of the product in one place, each with its unit. `docs/reference/limits.md` explains them.
  */
 
 /** A key has 1 .. 65,535 bytes. */

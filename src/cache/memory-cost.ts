@@ -1,7 +1,7 @@
 /**
  * The memory that a key needs besides its own bytes and those of its value. It depends mostly on how full the
  * maps are. These constants are the highest values that `test/bench/memory-per-entry.bench.ts` found. Limits
- * in bytes use this arithmetic, so they mean the same on every machine; docs/limits.md says what it leaves
+ * in bytes use this arithmetic, so they mean the same on every machine; docs/reference/limits.md says what it leaves
  * out.
  */
 import { databaseOf } from "../base/databases.ts";

@@ -1,6 +1,6 @@
 /**
  * Every option of a node, once. Types, defaults, limits and checks of the TypeScript API, the flags of `crema-node`, their
- * environment names, `--help` and docs/options.md all derive from this table.
+ * environment names, `--help` and docs/reference/options.md all derive from this table.
  * An option that the node does not obey must not stand here.
  */
 import { SHARDS_MAX } from "../base/ids.ts";
@@ -102,7 +102,7 @@ export const NODE_OPTIONS = Object.freeze({
   /**
    * Names by which the HTTP port may be called, beside the node's own; `*` = any. With none, only requests from this machine are held to
    * that: a page in a browser here could otherwise get in under a name that it has made lead here.
-   * @see docs/security.md
+   * @see docs/guides/security.md
    */
   httpNames: names({
     flag: "http-name",
@@ -312,7 +312,7 @@ export const NODE_OPTIONS = Object.freeze({
   /**
    * What this node may hold over all its replicas, in accounted bytes: keys, values and what they cost beside. 0 = no limit. Not given: as
    * much as the process can take, and then nothing is removed, but growth refused.
-   * @see docs/limits.md
+   * @see docs/reference/limits.md
    */
   maxMemoryBytes: bytes(0, [MEMORY_BYTES_MIN, Number.MAX_SAFE_INTEGER], {
     flag: "max-memory",
@@ -394,7 +394,7 @@ export const NODE_OPTIONS = Object.freeze({
     group: "process",
     meaning: "events of keys told as messages, such as KEA; none: nothing",
   }),
-  /** Keys of Redis clients that lie in eventual keyspaces: `prefix=keyspace`. @see docs/eventual.md */
+  /** Keys of Redis clients that lie in eventual keyspaces: `prefix=keyspace`. @see docs/guides/eventual.md */
   eventualKeys: bindings({
     flag: "eventual-keys",
     group: "process",

@@ -21,7 +21,7 @@ export {
 type OptionTable = typeof NODE_OPTIONS;
 type OptionName = keyof OptionTable;
 
-/** Units, defaults and limits: docs/options.md. */
+/** Units, defaults and limits: docs/reference/options.md. */
 export type NodeOptions = { readonly [Name in keyof OptionTable]: OptionValue<OptionTable[Name]> };
 
 /** What a program gives: any options, and seeds also as addresses, such as another node's `clusterAddress`. */

@@ -148,7 +148,7 @@ export class RaftLog {
 
   /**
    * Reading an array before its beginning would make V8 stop optimizing this line for good
-   * (docs/profiling.md).
+   * (docs/internals/profiling.md).
    */
   #at(position: number): Entry | undefined {
     return position < 0 ? undefined : this.#entries[position];

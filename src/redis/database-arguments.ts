@@ -11,7 +11,7 @@ import { parseInteger } from "./number-arguments.ts";
 
 export const DATABASE_OUT_OF_RANGE = "ERR DB index is out of range";
 const RESERVED =
-  "ERR a key must not begin with the bytes that stand in front of keys of other databases, see docs/limits.md";
+  "ERR a key must not begin with the bytes that stand in front of keys of other databases, see docs/reference/limits.md";
 
 /** Why a client must not use `key` in `database`; null when it may. */
 export function refusalOfKey(key: string, database: number): string | null {

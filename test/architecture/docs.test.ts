@@ -17,21 +17,23 @@ import { ROOT, readSource } from "./imports.ts";
 import { optionsPage } from "./options-page.ts";
 
 const readme = readSource("README.md");
-describe("docs/errors.md", () => {
+describe("docs/reference/errors.md", () => {
   it("explains every error code under a heading of its own, and no other, in order", () => {
-    const headings = [...readSource("docs/errors.md").matchAll(/^## (\S+)$/gm)].map((match) => match[1]);
+    const headings = [...readSource("docs/reference/errors.md").matchAll(/^## (\S+)$/gm)].map(
+      (match) => match[1],
+    );
     expect(headings).toEqual([...CREMA_ERROR_CODES]);
   });
 });
 
-describe("docs/events.md", () => {
+describe("docs/reference/events.md", () => {
   it("explains every event, and no other, with the level of its log line", () => {
     const [, union = ""] =
       /export type NodeEvent =([\s\S]*?);\n\n/.exec(readSource("src/node/door.ts")) ?? [];
     const types = [...union.matchAll(/readonly type: ([^;}]+)/g)].flatMap((match) =>
       quoted(match[1] ?? "", '"'),
     );
-    const rows = [...readSource("docs/events.md").matchAll(/^\| (`[^|]*) \|[^|]*\| ([^|]*) \|/gm)];
+    const rows = [...readSource("docs/reference/events.md").matchAll(/^\| (`[^|]*) \|[^|]*\| ([^|]*) \|/gm)];
     const explained = rows.flatMap((row) => quoted(row[1] ?? "", "`"));
     expect(types.length).toBeGreaterThan(20);
     expect(explained.sort()).toEqual(types.sort());
@@ -43,17 +45,17 @@ describe("docs/events.md", () => {
   });
 });
 
-describe("docs/http.md", () => {
+describe("docs/reference/http.md", () => {
   it("lists every route, and no other", () => {
-    const listed = [...readSource("docs/http.md").matchAll(/^\| `([A-Z]+ \/[^`]*)` \|/gm)].map(
+    const listed = [...readSource("docs/reference/http.md").matchAll(/^\| `([A-Z]+ \/[^`]*)` \|/gm)].map(
       ([, name]) => name,
     );
     expect(listed.sort()).toEqual([...ROUTES.names].sort());
   });
 });
 
-describe("docs/limits.md", () => {
-  const text = readSource("docs/limits.md");
+describe("docs/reference/limits.md", () => {
+  const text = readSource("docs/reference/limits.md");
 
   it.each(Object.entries(limits))("states %s with its value", (name, value) => {
     const line = text.split("\n").find((candidate) => candidate.includes(`\`${name}\``)) ?? "";
@@ -67,9 +69,9 @@ describe("docs/limits.md", () => {
   });
 });
 
-describe("docs/options.md", () => {
+describe("docs/reference/options.md", () => {
   it("is what the table of options says", async () => {
-    await expect(optionsPage()).toMatchFileSnapshot(`${ROOT}docs/options.md`);
+    await expect(optionsPage()).toMatchFileSnapshot(`${ROOT}docs/reference/options.md`);
   });
 });
 

@@ -1,5 +1,5 @@
 /**
- * docs/options.md as the table of options says it.
+ * docs/reference/options.md as the table of options says it.
  */
 import { FLAG_GROUPS, FLAGS, type FlagName, shownName } from "../../cli/daemon/flags.ts";
 import type { OptionDescription } from "../../src/node/option-kinds.ts";

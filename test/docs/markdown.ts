@@ -13,7 +13,7 @@ export const DOCUMENTS: readonly string[] = [
   .sort();
 
 export interface Snippet {
-  /** For people: `docs/http.md:40`. */
+  /** For people: `docs/reference/http.md:40`. */
   readonly place: string;
   /** What stands behind the opening fence. */
   readonly language: string;

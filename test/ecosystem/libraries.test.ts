@@ -46,8 +46,8 @@ for (const library of LIBRARIES) {
   );
 }
 
-test("docs/libraries.md names what was tried, and what each needs", () => {
-  const page = readFileSync(join(ROOT, "docs/libraries.md"), "utf8");
+test("docs/reference/libraries.md names what was tried, and what each needs", () => {
+  const page = readFileSync(join(ROOT, "docs/reference/libraries.md"), "utf8");
   const rows = [...page.matchAll(/^\| `([^`]+)` \|.*\| (.+) \|$/gm)].map(([, name, needs]) => ({
     name,
     needs,

@@ -1,5 +1,5 @@
 /**
- * Libraries that use Redis and are tried on a cluster. The page `docs/libraries.md` says the same, which a test compares. `npm run libraries` tries
+ * Libraries that use Redis and are tried on a cluster. The page `docs/reference/libraries.md` says the same, which a test compares. `npm run libraries` tries
  * all of them; the ordinary tests those that the package itself installs.
  */
 import { join } from "node:path";

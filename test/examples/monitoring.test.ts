@@ -2,14 +2,16 @@
  * What `examples/monitoring` and the documents say of figures is true of a real node: each is there, with these labels. And every
  * alert is explained.
  */
+
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { passwordOfSecret } from "../../cli/operator/secret-password.ts";
 import { METRIC_TEXTS } from "../../src/server/http/metric-texts.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
+import { DOCUMENTS } from "../docs/markdown.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { newKey } from "../support/secret-file.ts";
 import { settingsOf } from "./example-settings.ts";
@@ -103,8 +105,7 @@ describe("/metrics", () => {
 
   it("has the figures that the documents name", () => {
     const told = new Set([...page.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name));
-    const documents = readdirSync(`${ROOT}docs`).filter((file) => file.endsWith(".md"));
-    const text = ["README.md", ...documents.map((file) => `docs/${file}`)].map(readSource).join("\n");
+    const text = DOCUMENTS.map(readSource).join("\n");
     const named = [...text.matchAll(/`(crema_\w+)/g)].map(([, name]) => name);
     expect(named.length).toBeGreaterThan(alerts.length);
     expect(named.filter((name) => !told.has(name))).toEqual([]);
@@ -125,8 +126,8 @@ describe("the alerts", () => {
     }
   });
 
-  it("are explained in docs/running.md, each of them", () => {
-    const explained = [...readSource("docs/running.md").matchAll(/^\| `(Crema\w+)` \|/gm)];
+  it("are explained in docs/guides/running.md, each of them", () => {
+    const explained = [...readSource("docs/guides/running.md").matchAll(/^\| `(Crema\w+)` \|/gm)];
     expect(explained.map(([, name]) => name)).toEqual(alerts.map(({ alert }) => alert));
   });
 

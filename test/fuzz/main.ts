@@ -1,4 +1,4 @@
-/** `npm run fuzz`: the long run. See docs/fuzzing.md. */
+/** `npm run fuzz`: the long run. See docs/internals/fuzzing.md. */
 import { randomInt } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";

@@ -67,8 +67,8 @@ test("keys are found where the spec says", () => {
   expect(keysOf("eval", "return 1", "3", "a", "b")).toEqual([]);
 });
 
-describe("docs/redis-commands.md", () => {
-  const text = readFileSync(new URL("../../docs/redis-commands.md", import.meta.url), "utf8");
+describe("docs/reference/redis-commands.md", () => {
+  const text = readFileSync(new URL("../../docs/reference/redis-commands.md", import.meta.url), "utf8");
   // Further down a table names commands again, with what Redis' own tests ask of them.
   const [commands = ""] = text.split("\n### Redis' own tests\n");
   const rows = [...commands.matchAll(/^\| `([A-Z_]+)` \|(.*)\|(.*)\|$/gm)];

@@ -11,7 +11,7 @@
  * 2. `calls/KIND-*.ts` declare its commands, with a line for each file in `calls/all-calls.ts`. A call reads with
  *    `call.find`, changes what `call.open` or `call.openOrCreate` gives, and ends with `save()`. It refuses before it
  *    changes anything, with a `Fault`; `refusal(text)` is one in Redis' words.
- * 3. Its commands' group in `CallSpec`, and its name in `docs/redis-commands.md`. `test/cache/value-kinds.test.ts`
+ * 3. Its commands' group in `CallSpec`, and its name in `docs/reference/redis-commands.md`. `test/cache/value-kinds.test.ts`
  *    asks for some values.
  */
 import { assert } from "../../base/assert.ts";

@@ -1,6 +1,6 @@
 /**
  * Prices of work on stored data, in steps of about 20 ns. They decide which commands are refused, so they are part of the replicated
- * behaviour: changing one needs a new cluster version. The fuzzer compares them with processor time (docs/fuzzing.md).
+ * behaviour: changing one needs a new cluster version. The fuzzer compares them with processor time (docs/internals/fuzzing.md).
  */
 import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
 import { BLOCKING_WEIGHT } from "./entry-meter.ts";

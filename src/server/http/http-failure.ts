@@ -5,7 +5,7 @@ import { CremaError, type CremaErrorCode } from "../../base/errors.ts";
 
 /** The body of every answer that is not a success. */
 export interface FailureBody {
-  /** A `CREMA_*` code, or one of the door's own, which `docs/errors.md` lists. */
+  /** A `CREMA_*` code, or one of the door's own, which `docs/reference/errors.md` lists. */
   readonly code: string;
   readonly message: string;
   /** The same request may succeed later, unchanged. */

@@ -13,7 +13,7 @@ export const METRIC_TEXTS: Readonly<Record<string, string>> = Object.freeze({
   reads_total: "Reads that clients asked of this node, whichever node leads their shard.",
   local_reads_total: "Reads answered from a replica on this node, without asking the leader.",
   request_failures_total:
-    "Reads and writes of this node's clients that ended in an error, refused ones included. The error codes are in docs/errors.md.",
+    "Reads and writes of this node's clients that ended in an error, refused ones included. The error codes are in docs/reference/errors.md.",
   request_retries_total:
     "Attempts repeated inside the node, unseen by clients: it grows while a shard has no leader. Steady growth means that leaders change or cannot keep up.",
   requests_busy_total:

@@ -4,7 +4,7 @@
  * under a name of its own that it has made lead to this node, and then only that name gives it away.
  *
  * Requests of programs have none of these headers, and pass.
- * @see docs/security.md
+ * @see docs/guides/security.md
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";

@@ -1,4 +1,4 @@
-/** What cannot be compared with a redis-server: chance, time, unspecified order, and the differences in docs/redis-commands.md. */
+/** What cannot be compared with a redis-server: chance, time, unspecified order, and the differences in docs/reference/redis-commands.md. */
 import { ErrorReply, type Value } from "../../server/resp-client.ts";
 
 /** They wait, or change data by chance or by the clock. */
@@ -14,7 +14,7 @@ export function isComparable(args: readonly string[]): boolean {
   // Redis takes negative cursors, and wraps the largest index of a list around.
   if (name.endsWith("scan") && !/^\d{1,9}$/.test(args[name === "scan" ? 1 : 2] ?? "")) return false;
   if ((name === "lset" || name === "lindex") && (args[2]?.length ?? 0) > 9) return false;
-  // Beyond Crema's limits (docs/limits.md), where Redis would build a value or a reply of hundreds of megabytes.
+  // Beyond Crema's limits (docs/reference/limits.md), where Redis would build a value or a reply of hundreds of megabytes.
   if (/^(?:setbit|setrange|bitfield|.*rand.*)$/.test(name) && args.some((arg) => /^[#-]?\d{9,}$/.test(arg)))
     return false;
   // The bytes of a HyperLogLog differ in the cached count.

@@ -7,7 +7,7 @@ import { CremaError } from "./base/errors.ts";
 import { type ClusterId, groupId, type NodeId } from "./base/ids.ts";
 import { CremaCache } from "./crema-cache.ts";
 import type { EventualStorage } from "./eventual/storage.ts";
-import type { CacheValue } from "./node/cache-values.ts";
+import type { CacheValue } from "./api/cache-values.ts";
 import type {
   ClusterStatus,
   JoinOptions,
@@ -21,13 +21,13 @@ import type {
   SkipOrder,
   SkipPlan,
   UpgradePlan,
-} from "./node/door.ts";
+} from "./contracts/admin-api.ts";
 import { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
 import { Keyspaces } from "./node/keyspaces/keyspaces.ts";
-import { type GivenNodeOptions, parseSeed } from "./node/options.ts";
+import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
 import { Service } from "./node/services/service.ts";
 import type { ServiceHandlers, UnknownHandlers } from "./node/services/service-types.ts";
-import type { SubscribeOptions, Subscription } from "./node/subscription.ts";
+import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { RunningNode } from "./run/running-node.ts";
 
 export interface OpenHooks {

@@ -12,36 +12,36 @@ export type {
   MoveState,
   NodeShare,
   RebalanceProgress,
-} from "./cluster/rebalance-progress.ts";
+} from "./cluster/rebalancing/rebalance-progress.ts";
 export type { CremaCache } from "./crema-cache.ts";
 export { CremaNode, type OpenHooks } from "./crema-node.ts";
-export type { CollectionOptions, TakeOptions } from "./data/collections/collection.ts";
-export type { Hash } from "./data/collections/hash.ts";
-export type { List } from "./data/collections/list.ts";
-export type { RangeOptions, Scored, ScoreRange, SortedSet } from "./data/collections/sorted-set.ts";
-export type { AddOptions, ReadOptions, Stream } from "./data/collections/stream.ts";
-export type { StreamEntry } from "./data/collections/stream-entry.ts";
-export type { GroupEntry, GroupOptions, StreamGroup } from "./data/collections/stream-group.ts";
-export type { ValueSet } from "./data/collections/value-set.ts";
+export type { CollectionOptions, TakeOptions } from "./api/collections/collection.ts";
+export type { Hash } from "./api/collections/hash.ts";
+export type { List } from "./api/collections/list.ts";
+export type { RangeOptions, Scored, ScoreRange, SortedSet } from "./api/collections/sorted-set.ts";
+export type { AddOptions, ReadOptions, Stream } from "./api/collections/stream.ts";
+export type { StreamEntry } from "./api/collections/stream-entry.ts";
+export type { GroupEntry, GroupOptions, StreamGroup } from "./api/collections/stream-group.ts";
+export type { ValueSet } from "./api/collections/value-set.ts";
 export type {
   GetOrSetOptions,
   LoadContext,
   LoadedValues,
   LoadMany,
   LoadManyContext,
-} from "./data/computed-options.ts";
-export type { Load } from "./data/computed-values.ts";
-export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./data/election.ts";
-export type { Lock, LockOptions, TryLockOptions } from "./data/lock.ts";
-export type { Namespace, NamespaceOptions, TypedValue } from "./data/namespace.ts";
-export type { NearOptions, NearStats } from "./data/near-cache.ts";
-export type { RateLimit, RateLimitOptions, RateLimitResult } from "./data/rate-limit.ts";
+} from "./api/computed/computed-options.ts";
+export type { Load } from "./api/computed/computed-values.ts";
+export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./api/locks/election.ts";
+export type { Lock, LockOptions, TryLockOptions } from "./api/locks/lock.ts";
+export type { Namespace, NamespaceOptions, TypedValue } from "./api/namespace.ts";
+export type { NearOptions, NearStats } from "./api/near/near-cache.ts";
+export type { RateLimit, RateLimitOptions, RateLimitResult } from "./api/rate-limit.ts";
 export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";
 export type { KeyspaceSettings } from "./eventual/settings.ts";
 export type { EventualStorage, StoredChange } from "./eventual/storage.ts";
-export type { CacheStats, Codec } from "./node/cache-api.ts";
-export type { CacheValue, Versioned } from "./node/cache-values.ts";
-export type { CallOptions, PutOptions, TransactionOptions } from "./node/call-options.ts";
+export type { CacheStats, Codec } from "./api/cache-api.ts";
+export type { CacheValue, Versioned } from "./api/cache-values.ts";
+export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
 export type {
   ClusterStatus,
   EntryCommand,
@@ -63,8 +63,8 @@ export type {
   SkipOrder,
   SkipPlan,
   UpgradePlan,
-} from "./node/door.ts";
-export { describeEvent } from "./node/event-text.ts";
+} from "./contracts/admin-api.ts";
+export { describeEvent } from "./node/logging/event-text.ts";
 export type { EventualCounter } from "./node/keyspaces/eventual-counter.ts";
 export type {
   EventualChange,
@@ -73,7 +73,7 @@ export type {
 } from "./node/keyspaces/eventual-keyspace.ts";
 export type { EventualOptions } from "./node/keyspaces/eventual-options.ts";
 export type { EventualSet } from "./node/keyspaces/eventual-set.ts";
-export type { KeyspaceStatus } from "./node/keyspaces/keyspace-door.ts";
+export type { KeyspaceStatus } from "./node/keyspaces/keyspace-api.ts";
 export type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
 export {
   DEFAULT_CLUSTER_PORT,
@@ -85,7 +85,7 @@ export {
   IDLE_TTL_MS_MIN,
   MEMORY_BYTES_MIN,
   type NodeOptions,
-} from "./node/options.ts";
+} from "./config/options.ts";
 export type { Service } from "./node/services/service.ts";
 export {
   type MemberAnswer,
@@ -95,7 +95,7 @@ export {
   type ServiceOptions,
   type ServiceTarget,
 } from "./node/services/service-types.ts";
-export type { ReceivedMessage, SubscribeOptions, Subscription } from "./node/subscription.ts";
-export type { Operation, ResultOf, ResultsOf } from "./node/transactions/operations.ts";
-export type { WatchChange } from "./node/watch-feed.ts";
-export type { Watch, WatchOptions } from "./node/watch-reader.ts";
+export type { ReceivedMessage, SubscribeOptions, Subscription } from "./api/subscription.ts";
+export type { Operation, ResultOf, ResultsOf } from "./api/transaction-operations.ts";
+export type { WatchChange } from "./changes/watch-feed.ts";
+export type { Watch, WatchOptions } from "./changes/watch-reader.ts";

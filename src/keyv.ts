@@ -7,7 +7,7 @@
  */
 import { EventEmitter } from "node:events";
 import type { CremaCache } from "./crema-cache.ts";
-import type { Namespace } from "./data/namespace.ts";
+import type { Namespace } from "./api/namespace.ts";
 
 export interface KeyvCremaOptions {
   /** What all keys of this store begin with, before a colon: `clear()` removes these only. Default `keyv`. */

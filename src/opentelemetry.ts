@@ -16,7 +16,7 @@ import {
 import type { CremaError } from "./base/errors.ts";
 import type { NodeId, ShardId } from "./base/ids.ts";
 import type { CremaCache } from "./crema-cache.ts";
-import type { RequestSpan, ServedSpan, Tracer } from "./node/tracing.ts";
+import type { RequestSpan, ServedSpan, Tracer } from "./contracts/tracing.ts";
 
 export interface TracingOptions {
   /** Default: the one that is registered for the process. */

@@ -2,8 +2,8 @@
  * What the page knows, and who is told when that changes.
  */
 import type { ClusterStatus, RebalanceStatus } from "../src/index.ts";
-import type { HistoryAnswer } from "../src/server/http/history-answer.ts";
-import type { KeyList, KeyValue } from "../src/server/http/key-answers.ts";
+import type { HistoryAnswer } from "../src/http/history-answer.ts";
+import type { KeyList, KeyValue } from "../src/http/key-answers.ts";
 
 export type View = "cluster" | "load" | "keys";
 

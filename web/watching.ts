@@ -2,7 +2,7 @@
  * Keeps the picture true: asks again when something has happened and every few seconds, and finds another node when this one is lost.
  */
 import type { ClusterStatus } from "../src/index.ts";
-import { describeEvent } from "../src/node/event-text.ts";
+import { describeEvent } from "../src/node/logging/event-text.ts";
 import { followEvents, node, Refused, untilAnswered } from "./ask.ts";
 import { change, picture } from "./picture.ts";
 

@@ -11,8 +11,8 @@ import {
   checkedBackupFormat,
   ENCRYPTED_BACKUP_FORMAT,
   HEADER_START_BYTES,
-} from "../../src/wire/backup-codec.ts";
-import { BackupFault } from "../../src/wire/backup-reader.ts";
+} from "../../src/wire/backup/backup-codec.ts";
+import { BackupFault } from "../../src/wire/backup/backup-reader.ts";
 import { WireError } from "../../src/wire/wire-error.ts";
 import { CommandFailed } from "../command-failed.ts";
 import {

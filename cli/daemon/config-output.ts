@@ -1,8 +1,8 @@
 /**
  * `--print-config`: what this start comes to, from all sources and defaults, as a file for `--config`.
  */
-import { NODE_OPTIONS } from "../../src/node/option-table.ts";
-import { DEFAULT_NODE_OPTIONS } from "../../src/node/options.ts";
+import { NODE_OPTIONS } from "../../src/config/option-table.ts";
+import { DEFAULT_NODE_OPTIONS } from "../../src/config/options.ts";
 import { formatByteSize } from "../byte-size.ts";
 import { formatDuration } from "../duration.ts";
 import { SECRET_FLAGS } from "./flags.ts";

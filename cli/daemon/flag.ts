@@ -6,7 +6,7 @@
 import { parseAddress } from "../../src/base/address.ts";
 import { unreachable } from "../../src/base/assert.ts";
 import { parseFsync } from "../../src/base/fsync-policy.ts";
-import { isBinding, isNameOrAny, type OptionDescription } from "../../src/node/option-kinds.ts";
+import { isBinding, isNameOrAny, type OptionDescription } from "../../src/config/option-kinds.ts";
 import { formatByteSize, parseByteSize } from "../byte-size.ts";
 import { formatDuration, parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";

@@ -3,9 +3,9 @@
  * The command line, the environment and the configuration file all read this table: setting `resp-port` is `--resp-port`,
  * `CREMA_RESP_PORT` and the field "resp-port".
  */
-import type { OptionDescription, OptionGroup, OptionValue } from "../../src/node/option-kinds.ts";
-import { NODE_OPTIONS } from "../../src/node/option-table.ts";
-import { DEFAULT_HTTP_PORT, DEFAULT_RESP_PORT } from "../../src/node/options.ts";
+import type { OptionDescription, OptionGroup, OptionValue } from "../../src/config/option-kinds.ts";
+import { NODE_OPTIONS } from "../../src/config/option-table.ts";
+import { DEFAULT_HTTP_PORT, DEFAULT_RESP_PORT } from "../../src/config/options.ts";
 import { choiceFlag, type Flag, flagOfOption, switchFlag, textFlag } from "./flag.ts";
 
 const PROCESS_FLAGS = Object.freeze({

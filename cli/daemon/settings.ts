@@ -2,13 +2,13 @@
  * Puts the three sources of settings together and hands the node what it understands.
  * The command line wins over the environment, the environment over the file, the file over the defaults.
  */
-import { NODE_OPTIONS } from "../../src/node/option-table.ts";
+import { NODE_OPTIONS } from "../../src/config/option-table.ts";
 import {
   DEFAULT_HTTP_PORT,
   DEFAULT_NODE_OPTIONS,
   DEFAULT_RESP_PORT,
   type NodeOptions,
-} from "../../src/node/options.ts";
+} from "../../src/config/options.ts";
 import { UsageError } from "../usage-error.ts";
 import { readCommandLine } from "./command-line.ts";
 import { readConfigFile } from "./config-file.ts";

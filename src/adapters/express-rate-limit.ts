@@ -2,7 +2,7 @@
  * The entry `crema-node/express-rate-limit`: a store for express-rate-limit on a node or client. It needs nothing of that package itself.
  */
 import type { CremaCache } from "../crema-cache.ts";
-import { checkOptions } from "../node/call-options.ts";
+import { checkOptions } from "../contracts/call-options.ts";
 import { type Count, CountedWindows } from "./counted-windows.ts";
 
 export interface RateLimitStoreOptions {

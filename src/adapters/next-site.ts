@@ -3,7 +3,7 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { CremaCache } from "../crema-cache.ts";
-import { checkOptions } from "../node/call-options.ts";
+import { checkOptions } from "../contracts/call-options.ts";
 import { type Durations, NextTags } from "./next-tags.ts";
 
 export interface NextCacheOptions {

@@ -8,7 +8,7 @@
  */
 import { createHash, randomInt } from "node:crypto";
 import type { CremaCache } from "../crema-cache.ts";
-import type { SortedSet } from "../data/collections/sorted-set.ts";
+import type { SortedSet } from "../api/collections/sorted-set.ts";
 
 /** `stale`: an entry may be served while a new one is rendered. `expired`: it may not be served. */
 export type TagState = "fresh" | "stale" | "expired";

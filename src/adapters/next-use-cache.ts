@@ -3,7 +3,7 @@
  */
 import { buffer } from "node:stream/consumers";
 import type { CremaCache } from "../crema-cache.ts";
-import type { Namespace } from "../data/namespace.ts";
+import type { Namespace } from "../api/namespace.ts";
 import { type Connect, type NextCacheOptions, NextSite } from "./next-site.ts";
 import { type Durations, type Stamp, WALL_MARGIN_MS } from "./next-tags.ts";
 

@@ -2,8 +2,8 @@
  * Sessions of web servers as keys: JSON, so that programs in other languages read them, too, and for as long as their cookies last.
  */
 import type { CremaCache } from "../crema-cache.ts";
-import type { Namespace } from "../data/namespace.ts";
-import { checkOptions } from "../node/call-options.ts";
+import type { Namespace } from "../api/namespace.ts";
+import { checkOptions } from "../contracts/call-options.ts";
 
 export interface SessionStoreOptions {
   /** What the keys begin with, before a colon. Default `session`. */

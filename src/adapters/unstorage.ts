@@ -2,7 +2,7 @@
  * The entry `crema-node/unstorage`: a driver for unstorage on a node or client. It needs nothing of unstorage itself.
  */
 import type { CremaCache } from "../crema-cache.ts";
-import { checkOptions } from "../node/call-options.ts";
+import { checkOptions } from "../contracts/call-options.ts";
 
 export interface CremaDriverOptions {
   /** What the keys begin with, before a colon. Default `storage`. */

@@ -3,7 +3,7 @@
  */
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import type { Address } from "../base/address.ts";
-import { type NodeOptions, parseSeed, resolveNodeOptions } from "../node/options.ts";
+import { type NodeOptions, parseSeed, resolveNodeOptions } from "../config/options.ts";
 
 /** Options that are those of nodes. */
 const SHARED = [

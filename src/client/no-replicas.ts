@@ -1,5 +1,5 @@
 /** A client is a router without replicas: whatever it asks, it asks others. */
-import type { Replicas } from "../node/shard-service.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 
 export const NO_REPLICAS: Replicas = Object.freeze({
   answerHere: (_shard, _query, _floor, sink) => sink.dropped("not-leader"),

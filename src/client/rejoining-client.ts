@@ -7,7 +7,7 @@ import { CremaError } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { EventualKeyspace } from "../node/keyspaces/eventual-keyspace.ts";
-import type { KeyspaceDoor } from "../node/keyspaces/keyspace-door.ts";
+import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
 import { Keyspaces } from "../node/keyspaces/keyspaces.ts";
 import { type ClientPorts, type ClientSettings, ClusterClient } from "./cluster-client.ts";
 

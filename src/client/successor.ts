@@ -11,7 +11,7 @@ import type { Random } from "../base/random.ts";
 import { decodeMap } from "../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
-import type { Calls } from "../host/links/calls.ts";
+import type { Calls } from "../transport/rpc.ts";
 
 /** How long a silent cluster is waited for when the new one has at least as many members as a majority of the old one. */
 export const SILENCE_MS = 10_000;

@@ -3,7 +3,7 @@ import { isWantedAnywhere } from "./cluster-map.ts";
 import type { ControlOptions, ControlSituation } from "./control-situation.ts";
 import type { MapCommand, RemoveMember } from "./map-command.ts";
 import { memberVerdicts } from "./member-verdicts.ts";
-import { planPlacement } from "./placement-moves.ts";
+import { planPlacement } from "./rebalancing/placement-moves.ts";
 
 /**
  * The commands to propose, in order; empty when content. Ask again when the map, gossip or a report changed, and now

@@ -6,11 +6,11 @@
  */
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
 import { FORMER_BOOTS_MAX } from "../base/limits.ts";
-import type { LogStore, NodeRecord } from "../host/ports.ts";
+import type { LogStore, NodeRecord } from "../ports/ports.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember } from "./cluster-map.ts";
-import type { AcceptorState } from "./founding-acceptor.ts";
-import { encodeAcceptorState } from "./founding-codec.ts";
+import type { AcceptorState } from "./founding/acceptor.ts";
+import { encodeAcceptorState } from "./founding/codec.ts";
 import type { StoreVersion } from "./store-version.ts";
 
 export class NodeMemory {

@@ -4,7 +4,7 @@
 import { CremaError } from "../base/errors.ts";
 import { type GroupId, groupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
-import type { Clock, DamagedGroup, StoredGroup } from "../host/ports.ts";
+import type { Clock, DamagedGroup, StoredGroup } from "../ports/ports.ts";
 import type { StateMachine } from "../host/state-machine.ts";
 import type { RaftMessage } from "../raft/messages.ts";
 import type { ClusterMap } from "./cluster-map.ts";

@@ -3,7 +3,7 @@
  * that knows most of each group is kept.
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
-import type { Calls } from "../host/links/calls.ts";
+import type { Calls } from "../transport/rpc.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import { decodeReport, encodeReport, type GroupReport, reportOf } from "./group-report.ts";
 

@@ -8,10 +8,10 @@
  */
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
 import { type ClusterMap, findMember } from "./cluster-map.ts";
-import { isPair, withoutLost } from "./electorate.ts";
-import { replicasInPlace } from "./group-movement.ts";
+import { isPair, withoutLost } from "./rebalancing/electorate.ts";
+import { replicasInPlace } from "./rebalancing/group-movement.ts";
 import { type GroupReport, standbysOf } from "./group-report.ts";
-import { sameSet } from "./replica-lists.ts";
+import { sameSet } from "./rebalancing/replica-lists.ts";
 
 const NOBODY: ReadonlySet<NodeId> = new Set();
 

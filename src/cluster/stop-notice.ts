@@ -4,7 +4,7 @@
  * @see raft/standby.ts
  */
 import type { NodeId } from "../base/ids.ts";
-import type { Calls } from "../host/links/calls.ts";
+import type { Calls } from "../transport/rpc.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 
 const METHOD_STOPS = "cluster.stops";

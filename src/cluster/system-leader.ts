@@ -3,8 +3,8 @@
  * `controller.ts` answers. On every other node this sleeps.
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
-import type { Clock } from "../host/ports.ts";
-import { SoonestTimer } from "../host/soonest-timer.ts";
+import type { Clock } from "../ports/ports.ts";
+import { SoonestTimer } from "../scheduler/soonest-timer.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { ControlOptions, GossipView } from "./control-situation.ts";
 import { planControl } from "./controller.ts";

@@ -2,7 +2,7 @@
  * Syncs a log whose records are confirmed before they are synced: after an interval, or when somebody has to be sure of what is written.
  * Each sync ends with a mark of how far it reached, so that what a loss of power may cost is known afterwards. @see sync-mark.ts
  */
-import type { Votes } from "../wire/lasting-changes.ts";
+import type { Votes } from "../wire/log-store/lasting-changes.ts";
 import type { RecordDatabase } from "./level-database.ts";
 import { isNoSpace, isShortage } from "./store-error.ts";
 import type { Marked, SyncMark } from "./sync-mark.ts";

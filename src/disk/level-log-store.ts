@@ -17,11 +17,11 @@ import type {
   StoreDone,
   StoredPast,
   StoredReplica,
-} from "../host/ports.ts";
+} from "../ports/ports.ts";
 import type { Entry } from "../raft/entry.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
-import { mustLast, NewVotes } from "../wire/lasting-changes.ts";
-import { type Holder, StoreIndex } from "../wire/store-index.ts";
+import { mustLast, NewVotes } from "../wire/log-store/lasting-changes.ts";
+import { type Holder, StoreIndex } from "../wire/log-store/store-index.ts";
 import {
   type CheckpointChange,
   type CheckpointFile,
@@ -31,8 +31,8 @@ import {
   type StoreChange,
   type StoredMachine,
   StoreRecordEncoder,
-} from "../wire/store-record.ts";
-import { EVERY_RECORD, type Replayed } from "../wire/store-replay.ts";
+} from "../wire/log-store/store-record.ts";
+import { EVERY_RECORD, type Replayed } from "../wire/log-store/store-replay.ts";
 import { voteCells } from "../wire/vote-codec.ts";
 import { CheckpointFiles, KeptFile } from "./checkpoint-files.ts";
 import type { DiskOptions } from "./disk-options.ts";

@@ -5,8 +5,8 @@
 
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
 import { errorCode } from "../base/system-error.ts";
-import { decodeStoreRecord } from "../wire/store-record.ts";
-import { EVERY_RECORD, StoreReplay } from "../wire/store-replay.ts";
+import { decodeStoreRecord } from "../wire/log-store/store-record.ts";
+import { EVERY_RECORD, StoreReplay } from "../wire/log-store/store-replay.ts";
 import { votesIn } from "../wire/vote-codec.ts";
 import type { RecordDatabase } from "./level-database.ts";
 import type { SyncMark } from "./sync-mark.ts";

@@ -7,7 +7,7 @@
  * are written again under the same keys. Nothing is confirmed meanwhile. So is a system that is short of descriptors or memory. Any other
  * failure is final.
  */
-import type { Votes } from "../wire/lasting-changes.ts";
+import type { Votes } from "../wire/log-store/lasting-changes.ts";
 import { type LateSync, mayPass } from "./late-sync.ts";
 import type { RecordDatabase, StoredRecord } from "./level-database.ts";
 import { isNoSpace } from "./store-error.ts";

@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
-import type { Synced } from "../wire/store-replay.ts";
+import type { Synced } from "../wire/log-store/store-replay.ts";
 import { CELL_CONTENT_BYTES_MAX, type SlotFile } from "./slot-file.ts";
 
 export interface Marked extends Synced {

@@ -5,7 +5,7 @@
 import type { NodeId } from "../base/ids.ts";
 import { isNewer, type LwwRecord } from "../crdt/lww-map.ts";
 import { branchOf } from "../crdt/range-digests.ts";
-import type { Channel } from "../host/links/channel.ts";
+import type { Channel } from "../transport/channel.ts";
 import { Answering } from "./answering.ts";
 import type { Collection } from "./collection.ts";
 import { CommonPast } from "./common-past.ts";

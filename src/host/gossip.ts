@@ -12,8 +12,8 @@ import type { SwimEvent } from "../swim/output.ts";
 import { Swim } from "../swim/swim.ts";
 import { decodePacket, decodeStateExchange, encodePacket, encodeStateExchange } from "../wire/swim-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Calls } from "./links/calls.ts";
-import type { Clock, Datagrams, Timer } from "./ports.ts";
+import type { Calls } from "../transport/rpc.ts";
+import type { Clock, Datagrams, Timer } from "../ports/ports.ts";
 
 /** A state exchange or stream ping that takes longer has failed. */
 const CALL_TIMEOUT_MS = 3_000;

@@ -6,11 +6,11 @@ import type { GroupId, NodeId } from "../base/ids.ts";
 import type { Entry } from "../raft/entry.ts";
 import { entryBytes } from "../raft/log.ts";
 import type { HostOptions } from "./options.ts";
-import type { Clock, GroupWrite, LogStore } from "./ports.ts";
+import type { Clock, GroupWrite, LogStore } from "../ports/ports.ts";
 import type { HostProbe } from "./probe.ts";
 import type { RaftGroup } from "./raft-group.ts";
 import { type RaftFrames, RaftOutbox } from "./raft-outbox.ts";
-import type { TurnNotes } from "./turn-watch.ts";
+import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { WriteWatch } from "./write-watch.ts";
 
 /** Groups that became dirty again within one turn are served again at most this often before the event loop goes on. */

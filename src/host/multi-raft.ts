@@ -19,8 +19,8 @@ import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteSlab } from "../wire/byte-slab.ts";
 import { readGroupId } from "../wire/id-codec.ts";
 import { readRaftMessage } from "../wire/raft-codec.ts";
-import type { Background } from "./background.ts";
-import { CheckpointLine } from "./checkpoint-line.ts";
+import type { Background } from "../scheduler/background.ts";
+import { CheckpointLine } from "./checkpoint-queue.ts";
 import {
   type Beginning,
   beginningOf,
@@ -43,13 +43,13 @@ import type {
   StoredGroup,
   StoredTombstone,
   Timer,
-} from "./ports.ts";
+} from "../ports/ports.ts";
 import type { HostProbe } from "./probe.ts";
 import type { ApplyJournal } from "./quarantine/apply-journal.ts";
 import { type GroupObserver, RaftGroup } from "./raft-group.ts";
 import type { Standing } from "./standing.ts";
 import type { SnapshotSink, StateMachine } from "./state-machine.ts";
-import { NO_TURN_NOTES, type TurnNotes } from "./turn-watch.ts";
+import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { WriteWatch } from "./write-watch.ts";
 
 /** How raft frames leave this node, and what the links know of who is there. */

@@ -21,7 +21,7 @@ import { LateSinks } from "./late-sinks.ts";
 import { cutOfLog } from "./log-tail.ts";
 import { MachineClock } from "./machine-clock.ts";
 import type { HostOptions } from "./options.ts";
-import type { Clock, KeptCheckpoint } from "./ports.ts";
+import type { Clock, KeptCheckpoint } from "../ports/ports.ts";
 import { EntryGuard, type Halt } from "./quarantine/entry-guard.ts";
 import { isSkipRecord, NO_COMMANDS } from "./quarantine/skip-record.ts";
 import { isShortOfSpace, type Standing } from "./standing.ts";

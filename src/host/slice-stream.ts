@@ -5,7 +5,7 @@
  */
 import { FRAME_BYTES_MAX } from "../base/limits.ts";
 import { WireError } from "../wire/wire-error.ts";
-import { BULK_CHUNK_BYTES_MAX, type BulkSource } from "./links/bulk-stream.ts";
+import { BULK_CHUNK_BYTES_MAX, type BulkSource } from "../transport/bulk-stream.ts";
 import { SliceSizes } from "./slice-sizes.ts";
 import type { SnapshotSource } from "./state-machine.ts";
 

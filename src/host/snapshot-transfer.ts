@@ -12,11 +12,11 @@ import { type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../b
 import type { Configuration } from "../raft/configuration.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Background } from "./background.ts";
-import type { Bulk } from "./links/bulk.ts";
-import type { BulkSink } from "./links/bulk-stream.ts";
+import type { Background } from "../scheduler/background.ts";
+import type { Bulk } from "../transport/bulk.ts";
+import type { BulkSink } from "../transport/bulk-stream.ts";
 import type { MultiRaft } from "./multi-raft.ts";
-import type { CheckpointWriter, KeptCheckpoint } from "./ports.ts";
+import type { CheckpointWriter, KeptCheckpoint } from "../ports/ports.ts";
 import type { RaftGroup } from "./raft-group.ts";
 import { SliceCutter, SliceJoiner } from "./slice-stream.ts";
 import type { SnapshotSink } from "./state-machine.ts";

@@ -51,7 +51,7 @@ export interface StateMachine<Result> {
 
 /** What a machine offers so that its replica can survive an entry that fails. @see quarantine/entry-guard.ts */
 export interface MachineRecovery<Result> {
-  /** The step of the entry that began last. @see cache/entry-steps.ts */
+  /** The step of the entry that began last. @see shard/entry-steps.ts */
   step(): number;
   /** Applies an entry in one go, calling `guard` before each step. A step for which it returns false is skipped. */
   applyGuarded(

@@ -13,7 +13,7 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
-} from "./ports.ts";
+} from "../ports/ports.ts";
 
 export class VolatileLogStore implements LogStore {
   readonly durable = false;

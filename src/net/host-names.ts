@@ -2,7 +2,7 @@
  * Known names in the forms in which the sockets of Node.js ask for addresses.
  */
 import { isIP, isIPv4, isIPv6, type LookupFunction } from "node:net";
-import { KnownNames, type KnownNamesOptions } from "../host/known-names.ts";
+import { KnownNames, type KnownNamesOptions } from "../transport/name-cache.ts";
 import { SYSTEM_LOOKUPS } from "./name-lookups.ts";
 
 type SendCallback = (error: Error | null, address: string, family: number) => void;

@@ -3,7 +3,7 @@
  * that do not answer, as many questions as there are names would stop the store of this node for as long.
  */
 import { lookup } from "node:dns";
-import type { NameDone } from "../host/known-names.ts";
+import type { NameDone } from "../transport/name-cache.ts";
 
 /** Of the four threads that Node.js has by default. */
 const AT_ONCE_MAX = 2;

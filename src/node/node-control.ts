@@ -8,11 +8,11 @@ import type { MemberIdentity } from "../cluster/cluster-map.ts";
 import { ControlPlane } from "../cluster/control-plane.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../cluster/control-situation.ts";
 import type { StoreVersion } from "../cluster/store-version.ts";
-import type { Calls } from "../host/links/calls.ts";
-import type { Messages } from "../messages/messages.ts";
-import type { Membership } from "./membership.ts";
+import type { Calls } from "../transport/rpc.ts";
+import type { Messages } from "../pubsub/pubsub.ts";
+import type { Membership } from "./membership/membership.ts";
 import { type DataNode, openShardMachine } from "./node-data.ts";
-import type { OtherClusters } from "./other-clusters.ts";
+import type { OtherClusters } from "./membership/other-clusters.ts";
 
 /** It may still be in the making: nothing is decided before it starts. */
 export interface ControlledNode extends DataNode {

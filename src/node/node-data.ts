@@ -3,23 +3,23 @@
  */
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { groupOfShard, type ShardId } from "../base/ids.ts";
-import type { ScriptRunner } from "../cache/scripts/script-runner.ts";
-import type { ShardState } from "../cache/shard-state.ts";
+import type { ScriptRunner } from "../shard/scripts/script-runner.ts";
+import type { ShardState } from "../shard/shard-state.ts";
 import type { Eventual } from "../eventual/eventual.ts";
-import type { Background } from "../host/background.ts";
-import type { Bulk } from "../host/links/bulk.ts";
-import type { Calls } from "../host/links/calls.ts";
+import type { Background } from "../scheduler/background.ts";
+import type { Bulk } from "../transport/bulk.ts";
+import type { Calls } from "../transport/rpc.ts";
 import { SnapshotTransfer } from "../host/snapshot-transfer.ts";
-import type { TurnWatch } from "../host/turn-watch.ts";
-import { Backups } from "./backups.ts";
-import { Capacity } from "./capacity/capacity.ts";
-import type { ShardClocks } from "./clocks/shard-clocks.ts";
-import type { Member } from "./member.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import { Backups } from "../replica/backups.ts";
+import { Capacity } from "../replica/capacity/capacity.ts";
+import type { ShardClocks } from "../replica/clocks/shard-clocks.ts";
+import type { Member } from "../contracts/member.ts";
 import type { NodePorts } from "./node-ports.ts";
-import type { Router } from "./router.ts";
-import { ShardMachine } from "./shard-machine.ts";
-import type { ShardService } from "./shard-service.ts";
-import type { Watches } from "./watches.ts";
+import type { Router } from "../routing/router.ts";
+import { ShardMachine } from "../replica/shard-machine.ts";
+import type { ShardService } from "../replica/shard-service.ts";
+import type { Watches } from "../changes/watches.ts";
 
 /** It may still be in the making: what these parts ask of it they ask later. */
 export interface DataNode extends Member {

@@ -5,7 +5,7 @@ import type { MapMember } from "../cluster/cluster-map.ts";
 import { Eventual } from "../eventual/eventual.ts";
 import type { EventualMember } from "../eventual/owners.ts";
 import type { Replica } from "../eventual/replica.ts";
-import type { Member } from "./member.ts";
+import type { Member } from "../contracts/member.ts";
 
 /** It may still be in the making. */
 export interface EventualNode extends Member {

@@ -5,10 +5,10 @@ import type { ClusterVersion } from "../base/cluster-version.ts";
 import type { Random } from "../base/random.ts";
 import type { MemberIdentity } from "../cluster/cluster-map.ts";
 import { Gossip } from "../host/gossip.ts";
-import type { Calls } from "../host/links/calls.ts";
+import type { Calls } from "../transport/rpc.ts";
 import { resolveSwimOptions } from "../swim/options.ts";
-import { hearGossip, type ListeningMember } from "./gossip-ear.ts";
-import type { LeaderGossip } from "./leader-gossip.ts";
+import { hearGossip, type ListeningMember } from "./membership/gossip-listener.ts";
+import type { LeaderGossip } from "../routing/leader-gossip.ts";
 import type { NodePorts } from "./node-ports.ts";
 
 /** It may still be in the making: nothing is heard before it starts. */

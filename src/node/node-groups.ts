@@ -3,20 +3,20 @@
  */
 import type { GroupId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import type { Background } from "../host/background.ts";
+import type { Background } from "../scheduler/background.ts";
 import { MultiRaft } from "../host/multi-raft.ts";
 import { DEFAULT_HOST_OPTIONS } from "../host/options.ts";
 import { ApplyJournal } from "../host/quarantine/apply-journal.ts";
 import type { SnapshotTransfer } from "../host/snapshot-transfer.ts";
-import type { TurnWatch } from "../host/turn-watch.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { resolveRaftOptions } from "../raft/options.ts";
 import type { Leadership } from "../raft/ready.ts";
 import { FRAME_RAFT } from "../wire/frame-types.ts";
-import type { Member } from "./member.ts";
+import type { Member } from "../contracts/member.ts";
 import type { NodePorts } from "./node-ports.ts";
-import type { Quarantines } from "./quarantine/quarantines.ts";
-import type { ShardMoves } from "./shard-moves.ts";
-import type { NodeStanding } from "./standing.ts";
+import type { Quarantines } from "../replica/quarantine/quarantines.ts";
+import type { ShardMoves } from "./status/shard-moves.ts";
+import type { NodeStanding } from "./lifecycle/standing.ts";
 
 /** Who hears of the groups. It may still be in the making: nothing is heard before the groups start. */
 export interface GroupsOwner extends Omit<Member, "groups"> {

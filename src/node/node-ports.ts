@@ -17,12 +17,12 @@ import type {
   StoreFormat,
   Streams,
   Whereabouts,
-} from "../host/ports.ts";
+} from "../ports/ports.ts";
 import type { HostProbe } from "../host/probe.ts";
-import type { TurnWatch } from "../host/turn-watch.ts";
-import type { Listeners } from "../messages/listeners.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import type { Listeners } from "../pubsub/listeners.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
-import type { NodeEvents } from "./node-events.ts";
+import type { NodeEvents } from "../contracts/node-events.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
 
 export interface NodePorts {

@@ -4,19 +4,19 @@
 import { type ClusterVersion, SINCE } from "../base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import type { LinkWaiter } from "../host/links/peer-link.ts";
-import type { Listeners } from "../messages/listeners.ts";
-import { Messages } from "../messages/messages.ts";
+import type { LinkWaiter } from "../transport/peer-link.ts";
+import type { Listeners } from "../pubsub/listeners.ts";
+import { Messages } from "../pubsub/pubsub.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
-import type { Forwarding } from "./forwarding.ts";
-import { quorumLoss } from "./group-quorum.ts";
-import type { KnownLeaders } from "./known-leaders.ts";
-import type { Member } from "./member.ts";
+import type { Forwarding } from "../routing/forwarding.ts";
+import { quorumLoss } from "../routing/group-quorum.ts";
+import type { KnownLeaders } from "../routing/known-leaders.ts";
+import type { Member } from "../contracts/member.ts";
 import { otherMembers } from "./other-members.ts";
-import type { OutageWatch } from "./outage-watch.ts";
-import { Router } from "./router.ts";
-import type { ShardService } from "./shard-service.ts";
-import { Watches } from "./watches.ts";
+import type { OutageWatch } from "./status/outage-watch.ts";
+import { Router } from "../routing/router.ts";
+import type { ShardService } from "../replica/shard-service.ts";
+import { Watches } from "../changes/watches.ts";
 
 /** It may still be in the making: what these parts ask of it they ask later. */
 export interface AskedNode extends Member {

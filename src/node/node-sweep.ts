@@ -3,23 +3,23 @@
  * have leaders, and whether another cluster has taken its place.
  */
 import type { Address } from "../base/address.ts";
-import type { Timer } from "../host/ports.ts";
-import type { TurnWatch } from "../host/turn-watch.ts";
+import type { Timer } from "../ports/ports.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { isLiving } from "../swim/member.ts";
-import type { Capacity } from "./capacity/capacity.ts";
-import type { ShardClocks } from "./clocks/shard-clocks.ts";
-import type { ExpirySweep } from "./expiry-sweep.ts";
-import type { KnownLeaders } from "./known-leaders.ts";
-import { LockSweep } from "./locks/lock-sweep.ts";
-import type { ServingMember } from "./member-trouble.ts";
-import { OutageWatch } from "./outage-watch.ts";
-import { notReadyReason, ReadinessWatch } from "./readiness.ts";
-import type { Router } from "./router.ts";
-import type { ShardMoves } from "./shard-moves.ts";
-import type { ShardService } from "./shard-service.ts";
-import { TagSweep } from "./tag-sweep.ts";
-import { LeftTransactions } from "./transactions/left-transactions.ts";
-import { WaitSweep } from "./waits/wait-sweep.ts";
+import type { Capacity } from "../replica/capacity/capacity.ts";
+import type { ShardClocks } from "../replica/clocks/shard-clocks.ts";
+import type { ExpirySweep } from "../replica/expiry-sweep.ts";
+import type { KnownLeaders } from "../routing/known-leaders.ts";
+import { LockSweep } from "../replica/lock-sweep.ts";
+import type { ServingMember } from "./status/member-health.ts";
+import { OutageWatch } from "./status/outage-watch.ts";
+import { notReadyReason, ReadinessWatch } from "./status/readiness.ts";
+import type { Router } from "../routing/router.ts";
+import type { ShardMoves } from "./status/shard-moves.ts";
+import type { ShardService } from "../replica/shard-service.ts";
+import { TagSweep } from "../replica/tag-sweep.ts";
+import { LeftTransactions } from "../routing/transactions/orphaned-transactions.ts";
+import { WaitSweep } from "../replica/blocked-client-sweep.ts";
 
 const SWEEP_MS = 100;
 

@@ -1,6 +1,6 @@
 import type { NodeId } from "../base/ids.ts";
 import type { MapMember } from "../cluster/cluster-map.ts";
-import type { Member } from "./member.ts";
+import type { Member } from "../contracts/member.ts";
 
 /** The members of the cluster but this node, as its map tells: all, or those that are `wanted`. */
 export function otherMembers(

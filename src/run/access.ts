@@ -7,7 +7,7 @@ import type { UserStore } from "../access/user-store.ts";
 import { Users } from "../access/users.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ClusterSecret } from "../net/secret/cluster-secret.ts";
-import type { NodeOptions } from "../node/options.ts";
+import type { NodeOptions } from "../config/options.ts";
 import { rightsOf } from "../server/command-rights.ts";
 import { COMMAND_SPECS } from "../server/command-specs.ts";
 import { binaryFromText } from "../wire/binary-text.ts";

@@ -6,7 +6,7 @@ import { CremaError } from "../base/errors.ts";
 import type { LinkCertificate } from "../net/secret/certified-links.ts";
 import { ClusterSecurity } from "../net/secret/cluster-security.ts";
 import { requirePreSharedKeys } from "../net/secret/psk-support.ts";
-import type { NodeOptions } from "../node/options.ts";
+import type { NodeOptions } from "../config/options.ts";
 import { CertificateFiles } from "./certificate-files.ts";
 import { FollowedFiles, warnIfOthersRead } from "./followed-files.ts";
 import type { NodeLog } from "./node-log.ts";

@@ -3,9 +3,9 @@
  */
 import { availableParallelism, release, totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import type { OptionDescription } from "../node/option-kinds.ts";
-import { NODE_OPTIONS } from "../node/option-table.ts";
-import type { NodeOptions } from "../node/options.ts";
+import type { OptionDescription } from "../config/option-kinds.ts";
+import { NODE_OPTIONS } from "../config/option-table.ts";
+import type { NodeOptions } from "../config/options.ts";
 import type { RecentPast } from "./recent-past.ts";
 import { VERSION } from "./version.ts";
 

@@ -11,30 +11,30 @@ import {
   SHARDS_MAX,
   shardId,
 } from "../base/ids.ts";
-import { CurrentMessages } from "../messages/current-messages.ts";
+import { CurrentMessages } from "../pubsub/current-pubsub.ts";
 import { refuseLoopbackHost } from "../net/loopback-host.ts";
-import { ChangeTap } from "../node/change-tap.ts";
+import { ChangeTap } from "../changes/change-tap.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
-import { CurrentDoor } from "../node/current-door.ts";
-import { reloadReplicas } from "../node/debugging.ts";
-import type { AdminDoor, JoinOptions, LeaveOptions, RecoveryPlan, UpgradePlan } from "../node/door.ts";
-import { drainOther, Endings } from "../node/endings.ts";
-import { switchExpiry } from "../node/expiry-switch.ts";
-import { refuseGivingUp } from "../node/giving-up.ts";
-import { KeyspaceEvents } from "../node/keyspace-events.ts";
-import { keyspaceFlags } from "../node/keyspace-flags.ts";
-import type { KeyspaceDoor } from "../node/keyspaces/keyspace-door.ts";
-import { OwnKeyspaces } from "../node/keyspaces/own-keyspaces.ts";
-import type { NodeEvents } from "../node/node-events.ts";
-import { type GivenNodeOptions, resolveNodeOptions } from "../node/options.ts";
-import type { SkipOrder, SkipPlan } from "../node/quarantine/quarantine-types.ts";
+import { CurrentDoor } from "../routing/current-request-api.ts";
+import { reloadReplicas } from "../replica/reload.ts";
+import type { AdminDoor, JoinOptions, LeaveOptions, RecoveryPlan, UpgradePlan } from "../contracts/admin-api.ts";
+import { drainOther, Endings } from "../node/lifecycle/shutdown.ts";
+import { switchExpiry } from "../replica/expiry-switch.ts";
+import { refuseGivingUp } from "../node/membership/cluster-switch.ts";
+import { KeyspaceEvents } from "../changes/keyspace-events.ts";
+import { keyspaceFlags } from "../config/keyspace-flags.ts";
+import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
+import { OwnKeyspaces } from "../node/keyspaces/local-keyspaces.ts";
+import type { NodeEvents } from "../contracts/node-events.ts";
+import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts";
+import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
-import { SuccessiveLives } from "../node/successive-lives.ts";
-import { isWholeStop } from "../node/whole-stop.ts";
-import { Doors } from "./doors.ts";
+import { SuccessiveLives } from "../node/lifecycle/node-supervisor.ts";
+import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
+import { Doors } from "./servers.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { BY_PROGRAM, ORDERS, OrderLog } from "./order-log.ts";
-import { Tuning } from "./tuning.ts";
+import { Tuning } from "./runtime-config.ts";
 import { openWorld, type World, type WorldHooks } from "./world.ts";
 
 /** `leave` by command waits this long. */

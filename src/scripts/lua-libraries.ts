@@ -10,9 +10,9 @@ import {
   SCRIPT_MEMORY_BYTES_MAX,
   SCRIPT_STEPS_MAX,
 } from "../base/limits.ts";
-import { detached } from "../cache/flat-string.ts";
-import { type Fault, refusal } from "../cache/reply.ts";
-import type { Library, ScriptOrder } from "../cache/scripts/script-runner.ts";
+import { detached } from "../store/flat-string.ts";
+import { type Fault, refusal } from "../shard/reply.ts";
+import type { Library, ScriptOrder } from "../shard/scripts/script-runner.ts";
 import type { LuaEngine, RunLimits, Script } from "../lua/engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";

@@ -1,6 +1,6 @@
 /** What the text of a library can do while it is read: register functions, and nothing else. */
 
-import type { LibraryFunction } from "../cache/scripts/script-runner.ts";
+import type { LibraryFunction } from "../shard/scripts/script-runner.ts";
 import type { Arguments, Native } from "../lua/libraries/library.ts";
 import { toText } from "../lua/runtime/arithmetic.ts";
 import { isLongKey } from "../lua/runtime/linked-fields.ts";

@@ -1,16 +1,16 @@
 /** One command of a script. It is answered before its `run` returns. */
 import type { CremaError } from "../base/errors.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
-import type { CallArguments } from "../cache/calls/shard-call.ts";
-import type { Command } from "../cache/command.ts";
-import type { Query } from "../cache/query.ts";
-import { Fault, type Reply } from "../cache/reply.ts";
-import type { Consistency } from "../cache/shard-door.ts";
-import type { Call } from "../redis/call.ts";
-import type { CommandSpec } from "../redis/command-spec.ts";
-import { failureText, faultText, valueTooLarge, wrongArguments } from "../redis/error-text.ts";
-import { okForm, plainForm, type ReplyForm } from "../redis/reply-forms.ts";
-import type { ScriptDoor } from "./script-door.ts";
+import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { Command } from "../shard/log-op.ts";
+import type { Query } from "../shard/query.ts";
+import { Fault, type Reply } from "../shard/reply.ts";
+import type { Consistency } from "../shard/shard-api.ts";
+import type { Call } from "../commands/command-context.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
+import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
+import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
+import type { ScriptDoor } from "./script-shard-api.ts";
 
 export class ScriptCall implements Call {
   readonly args: readonly string[];

@@ -1,9 +1,9 @@
 /** The commands that scripts can use: those about data. */
 import { REDIS_COMMANDS } from "../access/redis-commands.ts";
-import { CALL_COMMANDS } from "../redis/call-commands.ts";
-import { type CommandFacts, hasOneKey } from "../redis/command-facts.ts";
-import type { CommandSpec } from "../redis/command-spec.ts";
-import * as ofData from "../redis/commands/all-commands.ts";
+import { CALL_COMMANDS } from "../commands/shard-commands.ts";
+import { type CommandFacts, hasOneKey } from "../commands/command-facts.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
+import * as ofData from "../commands/all-commands.ts";
 
 /** A command, and what has to be known of it for every call: worked out once, because a script calls again and again. */
 export interface ScriptCommand {

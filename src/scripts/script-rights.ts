@@ -8,7 +8,7 @@
 import { ChannelRules } from "../access/channel-rules.ts";
 import { KeyRules } from "../access/key-rules.ts";
 import type { KeyAccess } from "../base/categories.ts";
-import type { Permissions } from "../redis/permission-check.ts";
+import type { Permissions } from "../commands/permission-check.ts";
 
 /** In front of the rights of a caller whose scripts may use DEBUG. */
 const DEBUGGING = "debug\n";

@@ -1,27 +1,27 @@
 /** One run of a script: what its commands may do, and how they are carried out. */
 
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
-import { detached } from "../cache/flat-string.ts";
-import { copySteps, STEPS_PER_LOOKUP } from "../cache/metering/prices.ts";
-import type { Reply } from "../cache/reply.ts";
-import type { ScriptOrder } from "../cache/scripts/script-runner.ts";
-import { bytesOf } from "../cache/value-table.ts";
+import { detached } from "../store/flat-string.ts";
+import { copySteps, STEPS_PER_LOOKUP } from "../shard/metering/prices.ts";
+import type { Reply } from "../shard/reply.ts";
+import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
+import { bytesOf } from "../store/value-table.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
 import type { LuaValue } from "../lua/runtime/value.ts";
-import { arityAllows, forEachKey } from "../redis/command-facts.ts";
-import type { CommandSpec } from "../redis/command-spec.ts";
-import { argumentsIn, refusalOfKey } from "../redis/database-arguments.ts";
-import { SLEEP_SECONDS_MAX, sleepMsOf } from "../redis/debug-sleep.ts";
-import { channelTooLong, NOT_AN_INTEGER, SHORT_OF_MEMORY, valueTooLarge } from "../redis/error-text.ts";
-import { parseInteger } from "../redis/number-arguments.ts";
-import { type CheckedCommand, missingPermission } from "../redis/permission-check.ts";
-import { exampleOf } from "../redis/protocol-examples.ts";
-import { integerForm, type ReplyForm } from "../redis/reply-forms.ts";
+import { arityAllows, forEachKey } from "../commands/command-facts.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
+import { argumentsIn, refusalOfKey } from "../commands/database-arguments.ts";
+import { SLEEP_SECONDS_MAX, sleepMsOf } from "../commands/server/debug-sleep.ts";
+import { channelTooLong, NOT_AN_INTEGER, SHORT_OF_MEMORY, valueTooLarge } from "../commands/replies/error-text.ts";
+import { parseInteger } from "../commands/shared/number-arguments.ts";
+import { type CheckedCommand, missingPermission } from "../commands/permission-check.ts";
+import { exampleOf } from "../commands/server/debug-protocol.ts";
+import { integerForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
 import { type CallCounts, CallReport } from "./call-report.ts";
 import { LuaReplyWriter, tableWith, VALUE_BYTES } from "./lua-reply-writer.ts";
 import { ScriptCall } from "./script-call.ts";
 import { BUILT_IN_COMMANDS, isCommand, type ScriptCommand, scriptCommand } from "./script-commands.ts";
-import type { ScriptDoor } from "./script-door.ts";
+import type { ScriptDoor } from "./script-shard-api.ts";
 import type { ScriptRights } from "./script-rights.ts";
 
 /** Steps of the script that a command takes, beside those for what it is told and answers. */

@@ -1,6 +1,6 @@
 /** Refuses a text whose compiled form would take too much memory, without compiling it. */
 import { SCRIPT_TOKENS_MAX } from "../base/limits.ts";
-import { type Fault, refusal } from "../cache/reply.ts";
+import { type Fault, refusal } from "../shard/reply.ts";
 import { Lexer } from "../lua/syntax/lexer.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { CompiledCache } from "./compiled-cache.ts";

@@ -1,11 +1,11 @@
 /**
  * What becomes of a request when its turn has come: it is refused, waits for EXEC, or runs. Nothing has to be looked up for nearly all.
  */
-import type { AdminDoor } from "../node/door.ts";
-import { arityAllows, type CommandFacts, forEachKey, hasKeys, hasOneKey } from "../redis/command-facts.ts";
-import { refusalOfKey } from "../redis/database-arguments.ts";
-import { needsRelease, SHORT_OF_MEMORY, wrongArguments } from "../redis/error-text.ts";
-import { findSubcommand } from "../redis/subcommands.ts";
+import type { AdminDoor } from "../contracts/admin-api.ts";
+import { arityAllows, type CommandFacts, forEachKey, hasKeys, hasOneKey } from "../commands/command-facts.ts";
+import { refusalOfKey } from "../commands/database-arguments.ts";
+import { needsRelease, SHORT_OF_MEMORY, wrongArguments } from "../commands/replies/error-text.ts";
+import { findSubcommand } from "../commands/subcommands.ts";
 import { refusalOfAccess } from "./access-check.ts";
 import type { DoorCommand } from "./command-table.ts";
 import type { Request } from "./request.ts";

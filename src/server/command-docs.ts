@@ -1,6 +1,6 @@
 /** COMMAND DOCS: what commands do and how they are called, in Redis' form. redis-cli makes its help and its hints of it. */
 
-import type { ReplyWriter } from "../redis/reply-writer.ts";
+import type { ReplyWriter } from "../commands/replies/reply-writer.ts";
 import type { DoorCommand } from "./command-table.ts";
 import { type Argument, parseSyntax } from "./syntax.ts";
 

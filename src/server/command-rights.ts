@@ -2,7 +2,7 @@
 
 import type { Right } from "../access/rights.ts";
 import type { Category } from "../base/categories.ts";
-import type { Subcommand } from "../redis/command-spec.ts";
+import type { Subcommand } from "../commands/command-spec.ts";
 import type { DoorCommand } from "./command-table.ts";
 import type { Request } from "./request.ts";
 

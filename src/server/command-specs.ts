@@ -1,7 +1,7 @@
 /** The commands of the RESP door, as one list. */
 
-import { CALL_COMMANDS } from "../redis/call-commands.ts";
-import * as ofData from "../redis/commands/all-commands.ts";
+import { CALL_COMMANDS } from "../commands/shard-commands.ts";
+import * as ofData from "../commands/all-commands.ts";
 import type { DoorCommand } from "./command-table.ts";
 import * as ofConnections from "./commands/all-commands.ts";
 

@@ -2,7 +2,7 @@
  * All commands of the RESP door by name. Looking one up allocates nothing for names in lower or upper case, which is
  * what clients send.
  */
-import type { CommandSpec } from "../redis/command-spec.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
 import type { Request } from "./request.ts";
 
 /** A command as this door runs it. */

@@ -1,7 +1,7 @@
 /** How long requests of each command took, for LATENCY HISTOGRAM: counts by powers of two. */
-import type { Call } from "../redis/call.ts";
-import type { CommandSpec } from "../redis/command-spec.ts";
-import { fullName } from "../redis/subcommands.ts";
+import type { Call } from "../commands/command-context.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
+import { fullName } from "../commands/subcommands.ts";
 
 /** The last one, of 18 minutes, holds what took longer, too. */
 const BUCKETS = 31;

@@ -5,7 +5,7 @@
 import process from "node:process";
 import { unreachable } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
-import { forEachKey } from "../redis/command-facts.ts";
+import { forEachKey } from "../commands/command-facts.ts";
 import { processMemory } from "./process-memory.ts";
 import { REDIS_VERSION, type RespServices } from "./resp-services.ts";
 

@@ -6,7 +6,7 @@
 import type { ShardId } from "../base/ids.ts";
 import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../base/limits.ts";
 import { sha1 } from "../base/sha1.ts";
-import { type CommandCount, countsOf } from "../redis/script-reply.ts";
+import { type CommandCount, countsOf } from "../commands/replies/script-reply.ts";
 
 interface KnownScript {
   readonly name: string;

@@ -3,7 +3,7 @@
  * turn, and nothing else before the last one.
  */
 
-import { LIST_FORMS, type ListForm, plainForm } from "../redis/reply-forms.ts";
+import { LIST_FORMS, type ListForm, plainForm } from "../commands/replies/reply-forms.ts";
 import type { RespWriter } from "../wire/resp/resp-writer.ts";
 import type { Request } from "./request.ts";
 import type { Reply } from "./vocabulary.ts";

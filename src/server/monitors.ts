@@ -1,5 +1,5 @@
 /** The clients that watch with MONITOR what others ask of this node. A watcher that does not read is closed, like any who listens. */
-import type { CommandFacts } from "../redis/command-facts.ts";
+import type { CommandFacts } from "../commands/command-facts.ts";
 import type { PushLine } from "./messages/push-line.ts";
 
 export interface Watcher {

@@ -8,7 +8,7 @@
  * Others may see writes to different shards in another order, unless the connection asked for more. @see start-rule.ts
  */
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
-import { forEachKey, hasOneKey } from "../redis/command-facts.ts";
+import { forEachKey, hasOneKey } from "../commands/command-facts.ts";
 import type { Request, RequestOwner } from "./request.ts";
 import type { StartRule } from "./start-rule.ts";
 import { requestSteps, TurnAllowance } from "./turn-allowance.ts";

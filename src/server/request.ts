@@ -4,12 +4,12 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
-import type { Call } from "../redis/call.ts";
-import { type CommandOrder, KEYS_AT_ONCE_MAX } from "../redis/command-facts.ts";
-import { argumentsIn } from "../redis/database-arguments.ts";
-import { failureText, faultText, valueTooLarge, wrongArguments } from "../redis/error-text.ts";
-import { shardOfCall } from "../redis/gather.ts";
-import { okForm, plainForm, type ReplyForm } from "../redis/reply-forms.ts";
+import type { Call } from "../commands/command-context.ts";
+import { type CommandOrder, KEYS_AT_ONCE_MAX } from "../commands/command-facts.ts";
+import { argumentsIn } from "../commands/database-arguments.ts";
+import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
+import { shardOfCall } from "../commands/shared/scatter-gather.ts";
+import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
 import type { Client } from "./client.ts";
 import type { CommandEntry, DoorCommand } from "./command-table.ts";
 import {

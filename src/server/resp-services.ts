@@ -3,8 +3,8 @@
  */
 import type { UserStore } from "../access/user-store.ts";
 import type { Users } from "../access/users.ts";
-import type { MessageDoor } from "../messages/message-door.ts";
-import type { ToldMoments } from "../redis/told-moments.ts";
+import type { MessageDoor } from "../pubsub/pubsub-api.ts";
+import type { ToldMoments } from "../commands/keys/absolute-expiries.ts";
 import type { AccessLog } from "./access-log.ts";
 import type { Client, PipelineOrder } from "./client.ts";
 import type { CommandTable } from "./command-table.ts";

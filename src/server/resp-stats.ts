@@ -2,8 +2,8 @@
  * What the RESP door counts. Plain numbers, added to on the hot path; INFO and the Prometheus page read them.
  */
 import { assert } from "../base/assert.ts";
-import type { CommandFamily } from "../redis/command-facts.ts";
-import type { CommandCount } from "../redis/script-reply.ts";
+import type { CommandFamily } from "../commands/command-facts.ts";
+import type { CommandCount } from "../commands/replies/script-reply.ts";
 import type { DenialReason } from "./access-log.ts";
 import type { CommandEntry } from "./command-table.ts";
 import { LatencyBuckets } from "./latency-buckets.ts";

@@ -2,10 +2,10 @@
 
 import { type ShardId, shardId } from "../base/ids.ts";
 import { shardOfSlot, slotOf } from "../base/slots.ts";
-import type { CommandSpec } from "../redis/command-spec.ts";
-import { commonShard } from "../redis/gather.ts";
-import { parseInteger } from "../redis/number-arguments.ts";
-import { newsOf, type ScriptNews, scriptForm } from "../redis/script-reply.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
+import { commonShard } from "../commands/shared/scatter-gather.ts";
+import { parseInteger } from "../commands/shared/number-arguments.ts";
+import { newsOf, type ScriptNews, scriptForm } from "../commands/replies/script-reply.ts";
 import { withDebug } from "../scripts/script-rights.ts";
 import type { Request } from "./request.ts";
 import { rightsInScripts } from "./script-rights.ts";

@@ -6,8 +6,8 @@
 import { DATABASES } from "../base/databases.ts";
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
 import { SLOW_REQUESTS_KEPT_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
-import { keyspaceFlags } from "../node/keyspace-flags.ts";
-import { REDACTED } from "../redis/command-facts.ts";
+import { keyspaceFlags } from "../config/keyspace-flags.ts";
+import { REDACTED } from "../commands/command-facts.ts";
 import { EncodingSettings } from "./encoding-settings.ts";
 import { isNamePattern, namePattern } from "./name-pattern.ts";
 import { ReplicaSettings } from "./replicas/replica-settings.ts";

@@ -2,7 +2,7 @@
  * What stands in the line of requests where no command does: a name that is none, and input that is no request. COMMAND
  * knows neither of them.
  */
-import { keylessSpec } from "../redis/command-spec.ts";
+import { keylessSpec } from "../commands/command-spec.ts";
 import type { CommandEntry } from "./command-table.ts";
 import type { Request } from "./request.ts";
 

@@ -3,10 +3,10 @@
  * and what comes back. The rest of this room imports them from here, so that what it depends on is plain to see.
  */
 
-export { type Command, clearing, isSingle, KEEP_TTL, NO_TTL } from "../cache/command.ts";
-export { ENCODING_LIMITS, type EncodingLimits, type Query } from "../cache/query.ts";
-export { Fault, type FaultCode, type Reply } from "../cache/reply.ts";
-export type { CallArguments, ShardDoor } from "../cache/shard-door.ts";
+export { type Command, clearing, isSingle, KEEP_TTL, NO_TTL } from "../shard/log-op.ts";
+export { ENCODING_LIMITS, type EncodingLimits, type Query } from "../shard/query.ts";
+export { Fault, type FaultCode, type Reply } from "../shard/reply.ts";
+export type { CallArguments, ShardDoor } from "../shard/shard-api.ts";
 export type {
   AdminDoor,
   BackupSink,
@@ -22,7 +22,7 @@ export type {
   TransactionStep,
   TuningDoor,
   WaitingCall,
-} from "../node/door.ts";
-export { NO_TURN_NOTES, type TurnNotes } from "../node/door.ts";
-export type { Feed } from "../node/feeds/feed.ts";
-export { NO_REQUEST_NOTES, type RequestNotes } from "../node/request-log.ts";
+} from "../contracts/admin-api.ts";
+export { NO_TURN_NOTES, type TurnNotes } from "../contracts/admin-api.ts";
+export type { Feed } from "../contracts/feed.ts";
+export { NO_REQUEST_NOTES, type RequestNotes } from "../node/logging/request-log.ts";

@@ -2,7 +2,7 @@
  * The bug that has not been found yet: a script that writes a key, and then makes the replica that runs it fail.
  */
 import type { ShardId } from "../base/ids.ts";
-import type { Command } from "../cache/command.ts";
+import type { Command } from "../shard/log-op.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
 
 /** The value that the script writes before it fails. No replica may ever show it. */

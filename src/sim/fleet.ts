@@ -1,7 +1,7 @@
 /**
  * Machines that run nodes, in virtual time. What runs in them is the production code of every room above the adapters;
  * this file does what an operating system, a supervisor and `src/run` do around it: it binds addresses, starts
- * and kills processes. How a node lives on under a new id is production code, too (`node/successive-lives.ts`).
+ * and kills processes. How a node lives on under a new id is production code, too (`node/lifecycle/node-supervisor.ts`).
  *
  * Nothing here injects faults or checks anything: `faults/` and `checkers/` do, through what is offered here.
  */
@@ -12,18 +12,18 @@ import { parseFsync } from "../base/fsync-policy.ts";
 import type { ClusterId } from "../base/ids.ts";
 import { Random } from "../base/random.ts";
 import type { Replica } from "../eventual/replica.ts";
-import { KnownNames, type NameDone } from "../host/known-names.ts";
+import { KnownNames, type NameDone } from "../transport/name-cache.ts";
 import type { HostOptions } from "../host/options.ts";
-import type { DataBounds, Resolver } from "../host/ports.ts";
+import type { DataBounds, Resolver } from "../ports/ports.ts";
 import type { HostProbe } from "../host/probe.ts";
 import { VolatileLogStore } from "../host/volatile-log-store.ts";
 import { ClusterNode } from "../node/cluster-node.ts";
-import type { LeaveManner } from "../node/departure.ts";
-import type { LogLevel, NodeEvent } from "../node/door.ts";
-import { describeEvent } from "../node/event-text.ts";
+import type { LeaveManner } from "../node/lifecycle/drain.ts";
+import type { LogLevel, NodeEvent } from "../contracts/admin-api.ts";
+import { describeEvent } from "../node/logging/event-text.ts";
 import type { NodePorts } from "../node/node-ports.ts";
-import { type NodeOptions, resolveNodeOptions } from "../node/options.ts";
-import { type LifeSupport, optionsAfterDamage, SuccessiveLives } from "../node/successive-lives.ts";
+import { type NodeOptions, resolveNodeOptions } from "../config/options.ts";
+import { type LifeSupport, optionsAfterDamage, SuccessiveLives } from "../node/lifecycle/node-supervisor.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { Life } from "./life.ts";
 import { type FleetLife, type Machine, releaseOn, whereaboutsOf } from "./machine.ts";

@@ -5,7 +5,7 @@
 
 import { CremaError } from "../base/errors.ts";
 import { groupOfShard, shardId } from "../base/ids.ts";
-import { ShardMachine } from "../node/shard-machine.ts";
+import { ShardMachine } from "../replica/shard-machine.ts";
 import { whatIsMissing } from "./calm.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";

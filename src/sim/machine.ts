@@ -3,7 +3,7 @@
  */
 import type { Address } from "../base/address.ts";
 import type { VersionRange } from "../base/cluster-version.ts";
-import type { StoreFormat, Whereabouts } from "../host/ports.ts";
+import type { StoreFormat, Whereabouts } from "../ports/ports.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { Life } from "./life.ts";
 import type { VirtualDisk } from "./virtual-disk.ts";

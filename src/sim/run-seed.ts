@@ -5,7 +5,7 @@
 
 import type { Address } from "../base/address.ts";
 import { Random } from "../base/random.ts";
-import type { DataBounds } from "../host/ports.ts";
+import type { DataBounds } from "../ports/ports.ts";
 import { loadKeyHash } from "../placement/key-hash.ts";
 import type { Eviction } from "./checkers/evictions.ts";
 import { drawHost, drawWays } from "./drawn-surroundings.ts";

@@ -13,7 +13,7 @@ import { ENTRY } from "./virtual-process.ts";
 
 const LOOK_EVERY_MS = 50;
 const TIMEOUT_MS = 200;
-/** Members look at an address where they miss somebody five times in this. @see LISTEN_MS in node/lookout.ts */
+/** Members look at an address where they miss somebody five times in this. @see LISTEN_MS in node/membership/cluster-probe.ts */
 const MOMENT_MS = 1_000;
 /** What was asked in time may be answered late, and some looks are lost. */
 const GRACE_MS = 1_000;

@@ -17,11 +17,11 @@ import type {
   StoreDone,
   StoredPast,
   StoredReplica,
-} from "../host/ports.ts";
+} from "../ports/ports.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
-import { mustLast, NewVotes } from "../wire/lasting-changes.ts";
-import { type StoreChange, type StoredMachine, StoreRecordEncoder } from "../wire/store-record.ts";
-import { type Replayed, StoreReplay } from "../wire/store-replay.ts";
+import { mustLast, NewVotes } from "../wire/log-store/lasting-changes.ts";
+import { type StoreChange, type StoredMachine, StoreRecordEncoder } from "../wire/log-store/store-record.ts";
+import { type Replayed, StoreReplay } from "../wire/log-store/store-replay.ts";
 import { voteCells, votesIn } from "../wire/vote-codec.ts";
 import type { DiskDone, VirtualDisk } from "./virtual-disk.ts";
 import { ENTRY, type VirtualProcess } from "./virtual-process.ts";

@@ -2,8 +2,8 @@
  * Connections on a virtual network: the Streams port of one address, and the two ends of each connection.
  */
 import { type Address, formatAddress } from "../base/address.ts";
-import type { KnownNames } from "../host/known-names.ts";
-import type { Connection, Streams, Timer } from "../host/ports.ts";
+import type { KnownNames } from "../transport/name-cache.ts";
+import type { Connection, Streams, Timer } from "../ports/ports.ts";
 import { checksum } from "./checksum.ts";
 import { type PipeSink, StreamPipe } from "./stream-pipe.ts";
 import { type BreakManner, type CrashManner, isAddress, type VirtualNetwork } from "./virtual-network.ts";

@@ -1,5 +1,5 @@
 /** The encoding of clock marks, in log entries and in snapshots. Needs `SINCE.wallClockExpiry`. */
-import { CLOCK_MARKS_MAX, type ClockMark, type ClockMarks } from "../cache/clock-marks.ts";
+import { CLOCK_MARKS_MAX, type ClockMark, type ClockMarks } from "../store/clock-marks.ts";
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 

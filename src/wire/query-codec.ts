@@ -2,8 +2,8 @@
  * The encoding of queries, for reads that are forwarded to another node: a tag, and the fields that the query
  * declares in `cache/queries/`.
  */
-import type { Query } from "../cache/query.ts";
-import { querySpec, querySpecOfTag } from "../cache/query-table.ts";
+import type { Query } from "../shard/query.ts";
+import { querySpec, querySpecOfTag } from "../shard/query-table.ts";
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 

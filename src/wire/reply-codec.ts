@@ -3,7 +3,7 @@
  * remember them), so existing tags never change.
  */
 import { listFor } from "../base/short-list.ts";
-import { FAULT_CODES, FAULTS, Fault, type Reply, refusal } from "../cache/reply.ts";
+import { FAULT_CODES, FAULTS, Fault, type Reply, refusal } from "../shard/reply.ts";
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { WireError } from "./wire-error.ts";

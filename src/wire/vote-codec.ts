@@ -5,7 +5,7 @@
 import { groupId, term } from "../base/ids.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
-import type { Vote, Votes } from "./lasting-changes.ts";
+import type { Vote, Votes } from "./log-store/lasting-changes.ts";
 
 /** The cell of group 0. Those before it are the store's. */
 const FIRST_CELL = 1;

@@ -6,7 +6,7 @@ import { importedModules } from "./imports.ts";
 
 /** What the files of one room may import. */
 export interface Allowance {
-  /** Other rooms, or single files of them ("host/ports.ts"). A room may always import itself. */
+  /** Other rooms, or single files of them ("ports/ports.ts"). A room may always import itself. */
   readonly rooms: readonly string[];
   /** `all`, `none`, or the modules of Node.js that are allowed. */
   readonly node: "all" | readonly string[];
@@ -63,7 +63,7 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
   messages: { rooms: ["base", "wire", "host"], node: [], packages: [] },
   // Of the cache what a value takes of the memory, of placement how members are ranked.
   eventual: {
-    rooms: ["base", "wire", "host", "crdt", "placement", "cache/memory-cost.ts"],
+    rooms: ["base", "wire", "host", "crdt", "placement", "store/memory-cost.ts"],
     node: [],
     packages: [],
   },
@@ -72,9 +72,9 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
     node: [],
     packages: [],
   },
-  net: { rooms: ["base", "wire", "host/ports.ts", "host/known-names.ts"], node: "all", packages: [] },
+  net: { rooms: ["base", "wire", "ports/ports.ts", "transport/name-cache.ts"], node: "all", packages: [] },
   disk: {
-    rooms: ["base", "wire", "raft/entry.ts", "raft/tombstone.ts", "host/ports.ts", "eventual/storage.ts"],
+    rooms: ["base", "wire", "raft/entry.ts", "raft/tombstone.ts", "ports/ports.ts", "eventual/storage.ts"],
     node: "all",
     packages: ["level"],
   },
@@ -91,10 +91,10 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
       "node",
       "net/accepting.ts",
       "net/shared-input.ts",
-      "cache/command.ts",
-      "cache/query.ts",
-      "cache/reply.ts",
-      "cache/shard-door.ts",
+      "shard/log-op.ts",
+      "shard/query.ts",
+      "shard/reply.ts",
+      "shard/shard-api.ts",
     ],
     node: "all",
     packages: ["prom-client"],
@@ -108,12 +108,12 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
     rooms: [
       "base",
       "wire",
-      "host/ports.ts",
+      "ports/ports.ts",
       "node",
-      "cache/locks/key-leases.ts",
-      "cache/locks/lock-records.ts",
-      "cache/command.ts",
-      "cache/reply.ts",
+      "shard/locks/key-leases.ts",
+      "shard/locks/lock-records.ts",
+      "shard/log-op.ts",
+      "shard/reply.ts",
     ],
     node: ["node:async_hooks"],
     packages: ["lru-cache"],
@@ -127,7 +127,7 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
   opentelemetry: { rooms: ["base", "node", "crema-cache"], node: [], packages: ["@opentelemetry/api"] },
   // Entries for packages that keep something. Who imports one has its package.
   adapters: {
-    rooms: ["base/errors.ts", "data", "crema-cache", "node/call-options.ts"],
+    rooms: ["base/errors.ts", "data", "crema-cache", "contracts/call-options.ts"],
     node: [
       "node:async_hooks",
       "node:crypto",
@@ -151,13 +151,13 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
       "index",
       "sim",
       "base",
-      "node/option-kinds.ts",
-      "node/option-table.ts",
-      "node/options.ts",
+      "config/option-kinds.ts",
+      "config/option-table.ts",
+      "config/options.ts",
       "net/secret/key-ring.ts",
       "run/followed-files.ts",
-      "wire/backup-codec.ts",
-      "wire/backup-reader.ts",
+      "wire/backup/backup-codec.ts",
+      "wire/backup/backup-reader.ts",
       "wire/binary-text.ts",
       "wire/credential-lines.ts",
       "wire/wire-error.ts",
@@ -169,9 +169,9 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
   web: {
     rooms: [
       "index",
-      "node/event-text.ts",
-      "server/http/history-answer.ts",
-      "server/http/key-answers.ts",
+      "node/logging/event-text.ts",
+      "http/history-answer.ts",
+      "http/key-answers.ts",
       "cli/operator/move-text.ts",
       "cli/operator/node-labels.ts",
       "cli/operator/status-trouble.ts",

@@ -12,7 +12,7 @@ import { encodeMap } from "../../src/cluster/cluster-codec.ts";
 import type { ClusterMap } from "../../src/cluster/cluster-map.ts";
 import { DEFAULT_CONTROL_OPTIONS, type GossipView } from "../../src/cluster/control-situation.ts";
 import { planControl } from "../../src/cluster/controller.ts";
-import { foundingMap } from "../../src/cluster/founding-map.ts";
+import { foundingMap } from "../../src/cluster/founding/initial-map.ts";
 import type { GroupReport } from "../../src/cluster/group-report.ts";
 import { applyMapCommand } from "../../src/cluster/map-machine.ts";
 import { loadKeyHash } from "../../src/placement/key-hash.ts";

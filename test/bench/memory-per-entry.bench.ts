@@ -3,19 +3,19 @@
  *
  *     npx vitest bench --run test/bench/memory-per-entry.bench.ts
  *
- * prints the table of docs/reference/benchmarks.md. The constants of `src/cache/memory-cost.ts` come from it. When a
+ * prints the table of docs/reference/benchmarks.md. The constants of `src/store/memory-cost.ts` come from it. When a
  * `redis-server` is found (on the PATH, or where `REDIS_SERVER` says), it holds the same data for comparison.
  */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { bench, describe } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
-import { CacheMachine } from "../../src/cache/cache-machine.ts";
-import type { SessionCommand } from "../../src/cache/command.ts";
-import { HeatMeter, USES_MAX } from "../../src/cache/heat.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import type { SessionCommand } from "../../src/shard/log-op.ts";
+import { HeatMeter, USES_MAX } from "../../src/store/heat.ts";
 import { BatchBuilder } from "../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeBatch, encodeSessionCommand } from "../../src/wire/command-codec.ts";
+import { decodeBatch, encodeSessionCommand } from "../../src/wire/log-op-codec.ts";
 import { redisMemory } from "./redis-memory.ts";
 
 const SHARDS = 16;

@@ -10,7 +10,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { bench, describe } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
-import { CacheMachine } from "../../src/cache/cache-machine.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import { redisMemory } from "./redis-memory.ts";
 
 const MEMBERS = 1_000_000;

@@ -4,7 +4,7 @@
  */
 import { Buffer } from "node:buffer";
 import { bench, describe } from "vitest";
-import { bulkForm, okForm } from "../../src/redis/reply-forms.ts";
+import { bulkForm, okForm } from "../../src/commands/replies/reply-forms.ts";
 import type { Client } from "../../src/server/client.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { CommandTable } from "../../src/server/command-table.ts";

@@ -3,7 +3,7 @@
  * the machines return everything is there.
  */
 import { expect, it } from "vitest";
-import { DurableFleet } from "../integration/durable-fleet.ts";
+import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";
 import { askEveryShard, refusals, untilRead, untilWritten } from "./shard-witness.ts";
 

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { DurableFleet } from "../integration/durable-fleet.ts";
+import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { expectWithin, LONG, Stopwatch, tell } from "./figures.ts";

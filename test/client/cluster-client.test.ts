@@ -5,12 +5,12 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
 import { bootNonce, groupOfShard, nodeId, type ShardId, shardId } from "../../src/base/ids.ts";
 import type { ClusterClient } from "../../src/client/cluster-client.ts";
-import { Calls } from "../../src/host/links/calls.ts";
-import type { Channel } from "../../src/host/links/channel.ts";
-import { PeerLinks } from "../../src/host/links/peer-links.ts";
+import { Calls } from "../../src/transport/rpc.ts";
+import type { Channel } from "../../src/transport/channel.ts";
+import { PeerLinks } from "../../src/transport/peer-links.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import { FRAME_RAFT } from "../../src/wire/frame-types.ts";
-import { testCacheCalls } from "../node/cache-calls.ts";
+import { testCacheCalls } from "../api/cache-calls.ts";
 import { connected, newClient } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

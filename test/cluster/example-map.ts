@@ -2,7 +2,7 @@
 import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
 import { bootNonce, clusterId, type NodeId, nodeId } from "../../src/base/ids.ts";
 import type { ClusterMap, MemberIdentity } from "../../src/cluster/cluster-map.ts";
-import { foundingMap } from "../../src/cluster/founding-map.ts";
+import { foundingMap } from "../../src/cluster/founding/initial-map.ts";
 
 export const CLUSTER = clusterId("c1c1c1c1c1c1c1c1");
 

@@ -19,7 +19,7 @@ import {
   type FoundingMessage,
   type FoundingOptions,
   type FoundingValue,
-} from "../../src/cluster/founding.ts";
+} from "../../src/cluster/founding/founding.ts";
 import { EventQueue } from "../../src/sim/event-queue.ts";
 
 const CALL_TIMEOUT_MS = 2_000;

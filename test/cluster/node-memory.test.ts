@@ -2,7 +2,7 @@ import { expect, it, vi } from "vitest";
 import { bootNonce } from "../../src/base/ids.ts";
 import { FORMER_BOOTS_MAX } from "../../src/base/limits.ts";
 import { Random } from "../../src/base/random.ts";
-import { decodeAcceptorState } from "../../src/cluster/founding-codec.ts";
+import { decodeAcceptorState } from "../../src/cluster/founding/codec.ts";
 import { NodeMemory } from "../../src/cluster/node-memory.ts";
 import { StoreVersion } from "../../src/cluster/store-version.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";

@@ -21,12 +21,12 @@ import {
   type GossipView,
 } from "../../src/cluster/control-situation.ts";
 import { planControl } from "../../src/cluster/controller.ts";
-import { withoutLost } from "../../src/cluster/electorate.ts";
-import { foundingMap } from "../../src/cluster/founding-map.ts";
+import { withoutLost } from "../../src/cluster/rebalancing/electorate.ts";
+import { foundingMap } from "../../src/cluster/founding/initial-map.ts";
 import type { GroupReport } from "../../src/cluster/group-report.ts";
 import type { MapCommand } from "../../src/cluster/map-command.ts";
 import { MapMachine } from "../../src/cluster/map-machine.ts";
-import type { ShardMemberState } from "../../src/cluster/shard-situation.ts";
+import type { ShardMemberState } from "../../src/cluster/rebalancing/shard-situation.ts";
 import { node, VirtualGroup, type World } from "./virtual-group.ts";
 
 export const TICK_MS = 100;

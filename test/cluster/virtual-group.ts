@@ -4,10 +4,10 @@
  */
 import { expect } from "vitest";
 import { groupId, logIndex, type NodeId, nodeId } from "../../src/base/ids.ts";
-import { isPair } from "../../src/cluster/electorate.ts";
+import { isPair } from "../../src/cluster/rebalancing/electorate.ts";
 import type { GroupReport } from "../../src/cluster/group-report.ts";
-import type { ShardMemberState, ShardSituation } from "../../src/cluster/shard-situation.ts";
-import { nextShardStep, type ShardStep } from "../../src/cluster/shard-steps.ts";
+import type { ShardMemberState, ShardSituation } from "../../src/cluster/rebalancing/shard-situation.ts";
+import { nextShardStep, type ShardStep } from "../../src/cluster/rebalancing/shard-steps.ts";
 import { type Configuration, configurationOf, isJoint } from "../../src/raft/configuration.ts";
 import { changeConfiguration, type MembershipChange } from "../../src/raft/configuration-change.ts";
 import type { MemberProgress } from "../../src/raft/status.ts";

@@ -10,7 +10,7 @@ import type {
   StoreDone,
   StoredGroup,
   StoredPast,
-} from "../../src/host/ports.ts";
+} from "../../src/ports/ports.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore, type VirtualStoreOptions } from "../../src/sim/virtual-log-store.ts";

@@ -14,10 +14,10 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
-} from "../../src/host/ports.ts";
+} from "../../src/ports/ports.ts";
 import type { Tombstone } from "../../src/raft/tombstone.ts";
-import { type StoreChange, StoreRecordEncoder } from "../../src/wire/store-record.ts";
-import { StoreReplay } from "../../src/wire/store-replay.ts";
+import { type StoreChange, StoreRecordEncoder } from "../../src/wire/log-store/store-record.ts";
+import { StoreReplay } from "../../src/wire/log-store/store-replay.ts";
 
 /** What outlives the lives of a node. */
 export class MemoryMedium {

@@ -24,7 +24,7 @@ import { readShell, type ShellCommand } from "./shell.ts";
 /** What is not run here, and why. `snippets.test.ts` checks that it is understood. */
 const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npx crema-node .*(10\.0\.0|\.example)/, "needs several machines"],
-  [/^npx crema-node .*--password-file/, "test/integration/users.test.ts and redis-tls.test.ts run it"],
+  [/^npx crema-node .*--password-file/, "test/integration/security/users.test.ts and redis-tls.test.ts run it"],
   [/^npx crema-node --eventual-keys/, "test/integration/eventual.test.ts runs it"],
   [/^npx crema local/, "test/integration/local-command.test.ts runs it"],
   [/^npx crema sim/, "test/cli/sim-*.test.ts run it, with fewer seeds"],

@@ -6,7 +6,7 @@ import { Replica, TOMBSTONES_KEPT_MS } from "../../src/eventual/replica.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import { EventualKeyspace } from "../../src/node/keyspaces/eventual-keyspace.ts";
 import { Keyspaces } from "../../src/node/keyspaces/keyspaces.ts";
-import { OwnKeyspaces } from "../../src/node/keyspaces/own-keyspaces.ts";
+import { OwnKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
 import { VirtualEventualDisk } from "../../src/sim/eventual-fleet/virtual-eventual-disk.ts";
 import { writer } from "../crdt/stamps.ts";
 import { connected } from "../support/virtual-client.ts";

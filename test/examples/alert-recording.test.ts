@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parseDocument } from "yaml";
 import { ROOT, readSource } from "../architecture/imports.ts";
-import { testFolder } from "../integration/backup-process.ts";
+import { testFolder } from "../integration/durability/backup-process.ts";
 import { freePorts, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 

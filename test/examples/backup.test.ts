@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { describe, expect, it } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
-import { crema, testFolder } from "../integration/backup-process.ts";
+import { crema, testFolder } from "../integration/durability/backup-process.ts";
 import { freePorts, TestCluster } from "../integration/harness.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
 import { readYaml } from "./read-yaml.ts";

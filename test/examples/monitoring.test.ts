@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { passwordOfSecret } from "../../cli/operator/secret-password.ts";
-import { METRIC_TEXTS } from "../../src/server/http/metric-texts.ts";
+import { METRIC_TEXTS } from "../../src/http/metric-texts.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { DOCUMENTS } from "../docs/markdown.ts";
 import { NodeProcess } from "../integration/node-process.ts";

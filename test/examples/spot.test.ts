@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
-import { testFolder } from "../integration/backup-process.ts";
+import { testFolder } from "../integration/durability/backup-process.ts";
 import { settingsOf } from "./example-settings.ts";
 
 describe("what stops a node when the cloud takes its machine back", () => {

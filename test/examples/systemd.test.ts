@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
-import { cremaWith } from "../integration/backup-process.ts";
+import { cremaWith } from "../integration/durability/backup-process.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
 import { flagsInUnit, heapBytesOf, readEnvironmentFile, settingsOf } from "./example-settings.ts";

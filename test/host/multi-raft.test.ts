@@ -5,10 +5,10 @@
 import { expect, test } from "vitest";
 import { groupId, logIndex, type NodeId, nodeId, term } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import { Background } from "../../src/host/background.ts";
+import { Background } from "../../src/scheduler/background.ts";
 import { MultiRaft } from "../../src/host/multi-raft.ts";
 import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
-import type { LogStore } from "../../src/host/ports.ts";
+import type { LogStore } from "../../src/ports/ports.ts";
 import type { SnapshotSink, StateMachine } from "../../src/host/state-machine.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import { configurationOf } from "../../src/raft/configuration.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { groupId, logIndex, nodeId, term } from "../../src/base/ids.ts";
-import type { FrameManner } from "../../src/host/links/frame-stream.ts";
+import type { FrameManner } from "../../src/transport/frame-stream.ts";
 import { RaftOutbox } from "../../src/host/raft-outbox.ts";
 import type { RaftMessage } from "../../src/raft/messages.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";

@@ -4,10 +4,10 @@
 import { expect, test } from "vitest";
 import { type GroupId, groupId, nodeId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import { Background } from "../../src/host/background.ts";
+import { Background } from "../../src/scheduler/background.ts";
 import { MultiRaft, type MultiRaftEvents } from "../../src/host/multi-raft.ts";
 import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
-import type { Clock } from "../../src/host/ports.ts";
+import type { Clock } from "../../src/ports/ports.ts";
 import type { StateMachine } from "../../src/host/state-machine.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import { resolveRaftOptions } from "../../src/raft/options.ts";

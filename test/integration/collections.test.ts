@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import type { Redis } from "ioredis";
 import { expect, it } from "vitest";
-import { crema, redisAt, testFolder } from "./backup-process.ts";
-import { DurableFleet } from "./durable-fleet.ts";
+import { crema, redisAt, testFolder } from "./durability/backup-process.ts";
+import { DurableFleet } from "./durability/durable-fleet.ts";
 import { TestCluster } from "./harness.ts";
 
 /** Of each large one: enough for many parts of a snapshot and blocks of a backup. */

@@ -1,8 +1,8 @@
 /** Redis databases on three nodes with disks: keys stay apart for every client, through restarts, and in a backup. */
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { crema, redisAt, testFolder } from "./backup-process.ts";
-import { DurableFleet } from "./durable-fleet.ts";
+import { crema, redisAt, testFolder } from "./durability/backup-process.ts";
+import { DurableFleet } from "./durability/durable-fleet.ts";
 import { TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { waitUntil } from "./wait-until.ts";

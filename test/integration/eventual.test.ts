@@ -1,7 +1,7 @@
 /** Eventual keyspaces of real nodes, by all the ways in: Redis clients, HTTP and the `crema` program, and over a restart. */
 import { expect, test } from "vitest";
-import { crema } from "./backup-process.ts";
-import { DurableFleet } from "./durable-fleet.ts";
+import { crema } from "./durability/backup-process.ts";
+import { DurableFleet } from "./durability/durable-fleet.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { RespClient, RespError } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";

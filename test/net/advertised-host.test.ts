@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../src/index.ts";
 import { hostToAdvertise } from "../../src/net/advertised-host.ts";
 import type { Interfaces } from "../../src/net/own-interfaces.ts";
-import { resolveNodeOptions } from "../../src/node/options.ts";
+import { resolveNodeOptions } from "../../src/config/options.ts";
 
 const LOOPBACK = addressed("127.0.0.1", "::1");
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { NameDone } from "../../src/host/known-names.ts";
+import type { NameDone } from "../../src/transport/name-cache.ts";
 import { HostNames } from "../../src/net/host-names.ts";
 
 const FAILED = Object.assign(new Error("getaddrinfo EAI_AGAIN"), { code: "EAI_AGAIN" });

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { NameDone } from "../../src/host/known-names.ts";
+import type { NameDone } from "../../src/transport/name-cache.ts";
 import { NameLookups } from "../../src/net/name-lookups.ts";
 
 it("names are looked up two at a time, each once for all who ask", () => {

@@ -2,11 +2,11 @@ import { connect as netConnect } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import { bootNonce, clusterId, nodeId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import { Background } from "../../src/host/background.ts";
-import { Bulk } from "../../src/host/links/bulk.ts";
-import { Calls } from "../../src/host/links/calls.ts";
-import { PeerLinks } from "../../src/host/links/peer-links.ts";
-import type { Clock, Connection, Streams } from "../../src/host/ports.ts";
+import { Background } from "../../src/scheduler/background.ts";
+import { Bulk } from "../../src/transport/bulk.ts";
+import { Calls } from "../../src/transport/rpc.ts";
+import { PeerLinks } from "../../src/transport/peer-links.ts";
+import type { Clock, Connection, Streams } from "../../src/ports/ports.ts";
 import { openStreams, type StreamsOptions } from "../../src/net/streams.ts";
 
 const opened: Streams[] = [];

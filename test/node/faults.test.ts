@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../src/base/errors.ts";
 import { groupId, groupOfShard } from "../../src/base/ids.ts";
-import type { NodeOptions } from "../../src/node/options.ts";
+import type { NodeOptions } from "../../src/config/options.ts";
 import type { VirtualMember } from "../support/virtual-cluster.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

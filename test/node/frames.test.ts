@@ -4,7 +4,7 @@
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
-import type { Channel } from "../../src/host/links/channel.ts";
+import type { Channel } from "../../src/transport/channel.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { WireError } from "../../src/wire/wire-error.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";

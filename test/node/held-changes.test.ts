@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { HeldChanges } from "../../src/node/quarantine/held-changes.ts";
+import { HeldChanges } from "../../src/replica/quarantine/held-changes.ts";
 
 const put = (revision, key, value = "v") => ({ revision, type: "put", key, value });
 

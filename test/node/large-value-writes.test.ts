@@ -1,7 +1,7 @@
 /** Short commands that write a large value anew: a pipeline of them is applied in parts, and others are served in between. */
 import { expect, test, vi } from "vitest";
-import { promisedReply } from "../../src/node/promised-reply.ts";
-import { decodeBatch } from "../../src/wire/command-codec.ts";
+import { promisedReply } from "../../src/contracts/promised-reply.ts";
+import { decodeBatch } from "../../src/wire/log-op-codec.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const MIB = 1024 * 1024;

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../src/base/errors.ts";
-import { memberSilent } from "../../src/node/group-quorum.ts";
+import { memberSilent } from "../../src/routing/group-quorum.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 /** Clients would wait for so long. */

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { shardId } from "../../src/base/ids.ts";
-import { SKIPPED } from "../../src/cache/entry-steps.ts";
+import { SKIPPED } from "../../src/shard/entry-steps.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import { FAILING_KEY, failingCommand, plantFailure } from "../../src/sim/failing-script.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";

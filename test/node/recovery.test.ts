@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../src/base/errors.ts";
 import { SYSTEM_GROUP } from "../../src/base/ids.ts";
-import type { RecoveryPlan } from "../../src/cluster/recovery-plan.ts";
+import type { RecoveryPlan } from "../../src/cluster/recovery/recovery-plan.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const KEYS = 60;

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { groupId, shardId } from "../../src/base/ids.ts";
 import type { RaftGroup } from "../../src/host/raft-group.ts";
-import { ShardMachine } from "../../src/node/shard-machine.ts";
+import { ShardMachine } from "../../src/replica/shard-machine.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const SHARD = groupId(1);

@@ -8,7 +8,7 @@ import { CremaError } from "../../src/base/errors.ts";
 import { groupId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
 import type { RaftGroup } from "../../src/host/raft-group.ts";
-import { ShardMachine } from "../../src/node/shard-machine.ts";
+import { ShardMachine } from "../../src/replica/shard-machine.ts";
 import { LONG_TESTS } from "../support/amount.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

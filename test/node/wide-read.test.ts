@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { shardId } from "../../src/base/ids.ts";
-import type { Query } from "../../src/cache/query.ts";
-import type { Reply } from "../../src/cache/reply.ts";
-import { type KnownEntries, WideRead } from "../../src/node/transactions/wide-read.ts";
+import type { Query } from "../../src/shard/query.ts";
+import type { Reply } from "../../src/shard/reply.ts";
+import { type KnownEntries, WideRead } from "../../src/routing/transactions/cross-shard-read.ts";
 
 const QUESTIONS = [0, 1].map((shard) => ({
   shard: shardId(shard),

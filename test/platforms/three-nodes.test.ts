@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
-import { testFolder } from "../integration/backup-process.ts";
+import { testFolder } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../src/index.ts";
 import { KeyRing } from "../../src/net/secret/key-ring.ts";
-import { resolveNodeOptions } from "../../src/node/options.ts";
+import { resolveNodeOptions } from "../../src/config/options.ts";
 import { Access } from "../../src/run/access.ts";
 import { openWorld } from "../../src/run/world.ts";
-import { testFolder } from "../integration/backup-process.ts";
+import { testFolder } from "../integration/durability/backup-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { newKey } from "../support/secret-file.ts";
 

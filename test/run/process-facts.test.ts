@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DEFAULT_NODE_OPTIONS } from "../../src/node/options.ts";
+import { DEFAULT_NODE_OPTIONS } from "../../src/config/options.ts";
 import { plainFlags, withoutSecrets } from "../../src/run/process-facts.ts";
 
 test("an option that is secret, or that nobody knows, is named without its value", () => {

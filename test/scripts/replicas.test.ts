@@ -4,8 +4,8 @@
 import { describe, expect, it } from "vitest";
 import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
 import { sha1 } from "../../src/base/sha1.ts";
-import { CacheMachine } from "../../src/cache/cache-machine.ts";
-import type { Command } from "../../src/cache/command.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import type { Command } from "../../src/shard/log-op.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
 

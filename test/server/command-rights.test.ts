@@ -1,7 +1,7 @@
 /** What the commands say about the rights they need, against what Redis says. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { keyAccessOf } from "../../src/redis/command-facts.ts";
+import { keyAccessOf } from "../../src/commands/command-facts.ts";
 import { rightsOf } from "../../src/server/command-rights.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 

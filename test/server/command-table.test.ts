@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { forEachKey } from "../../src/redis/command-facts.ts";
+import { forEachKey } from "../../src/commands/command-facts.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { CommandTable } from "../../src/server/command-table.ts";
 

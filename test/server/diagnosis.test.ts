@@ -1,6 +1,6 @@
 /** What tells people how a node is: MONITOR, LATENCY, MEMORY and DEBUG. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { type LongTurn, TurnWatch } from "../../src/host/turn-watch.ts";
+import { type LongTurn, TurnWatch } from "../../src/scheduler/turn-watch.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 let fixture: RespDoorFixture;

@@ -21,13 +21,13 @@ import {
 import { LateResult } from "../../src/base/late-result.ts";
 import { Random } from "../../src/base/random.ts";
 import type { KeyHashName } from "../../src/base/slots.ts";
-import { CacheMachine, ExpiredFirst } from "../../src/cache/cache-machine.ts";
-import type { CallArguments } from "../../src/cache/calls/shard-call.ts";
-import type { Command } from "../../src/cache/command.ts";
-import { NO_GROWTH_LIMIT } from "../../src/cache/metering/entry-meter.ts";
-import type { Query } from "../../src/cache/query.ts";
-import type { Reply } from "../../src/cache/reply.ts";
-import type { ChangeDoor, ChangeListener } from "../../src/node/change-tap.ts";
+import { CacheMachine, ExpiredFirst } from "../../src/shard/cache-machine.ts";
+import type { CallArguments } from "../../src/shard/execution/shard-call.ts";
+import type { Command } from "../../src/shard/log-op.ts";
+import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
+import type { Query } from "../../src/shard/query.ts";
+import type { Reply } from "../../src/shard/reply.ts";
+import type { ChangeDoor, ChangeListener } from "../../src/changes/change-tap.ts";
 import type {
   AdminDoor,
   BackupSink,
@@ -46,7 +46,7 @@ import type {
   TuningDoor,
   UpgradePlan,
   WaitingCall,
-} from "../../src/node/door.ts";
+} from "../../src/contracts/admin-api.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 
 const SELF = nodeId("00000000000000aa");

@@ -1,9 +1,9 @@
 /** What the Redis door hears of messages and changes on a node that is alone. */
-import { Listeners } from "../../src/messages/listeners.ts";
-import { Messages } from "../../src/messages/messages.ts";
+import { Listeners } from "../../src/pubsub/listeners.ts";
+import { Messages } from "../../src/pubsub/pubsub.ts";
 import { SystemClock } from "../../src/net/system-clock.ts";
-import type { ChangeDoor } from "../../src/node/change-tap.ts";
-import { KeyspaceEvents } from "../../src/node/keyspace-events.ts";
+import type { ChangeDoor } from "../../src/changes/change-tap.ts";
+import { KeyspaceEvents } from "../../src/changes/keyspace-events.ts";
 
 export interface LoneMessages {
   readonly messages: Messages;

@@ -7,7 +7,7 @@ import {
   type ReplyForm,
   scoresForm,
   setForm,
-} from "../../src/redis/reply-forms.ts";
+} from "../../src/commands/replies/reply-forms.ts";
 import { LongAnswer } from "../../src/server/long-answer.ts";
 import type { Request } from "../../src/server/request.ts";
 import { RespWriter } from "../../src/wire/resp/resp-writer.ts";

@@ -1,7 +1,7 @@
 /** Every path to a command gives the same access decision. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
-import { missingPermission } from "../../src/redis/permission-check.ts";
+import { missingPermission } from "../../src/commands/permission-check.ts";
 import { scriptCommand, scriptCommandNames } from "../../src/scripts/script-commands.ts";
 import { ScriptRights } from "../../src/scripts/script-rights.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";

@@ -4,7 +4,7 @@ import { SINCE } from "../../src/base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../src/base/limits.ts";
 import { sha1 } from "../../src/base/sha1.ts";
 import { BoundKeys } from "../../src/node/keyspaces/bound-keys.ts";
-import { OwnKeyspaces } from "../../src/node/keyspaces/own-keyspaces.ts";
+import { OwnKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
 import { encodeRequest } from "./resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 import { printable, readTranscript } from "./transcript.ts";

@@ -1,10 +1,10 @@
 /** A shard that runs scripts and functions, with or without the meter of cluster version 3. */
 import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
 import { sha1 } from "../../src/base/sha1.ts";
-import { CacheMachine } from "../../src/cache/cache-machine.ts";
-import type { Command } from "../../src/cache/command.ts";
-import { NO_GROWTH_LIMIT } from "../../src/cache/metering/entry-meter.ts";
-import { Fault, type Reply } from "../../src/cache/reply.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import type { Command } from "../../src/shard/log-op.ts";
+import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
+import { Fault, type Reply } from "../../src/shard/reply.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { SCRIPT_ORDER } from "./script-order.ts";
 

@@ -14,7 +14,7 @@ import {
   type Stored,
   storeAll,
   testFolder,
-} from "../integration/backup-process.ts";
+} from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { OLD_RELEASES, oldRelease } from "./old-release.ts";
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import * as current from "../../src/client-index.ts";
-import { crema } from "../integration/backup-process.ts";
+import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { oldReleaseWithPlainLinks } from "./old-release.ts";
 

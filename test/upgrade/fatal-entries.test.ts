@@ -1,6 +1,6 @@
 /** A data directory whose log has an entry that ended release 0.2.0, or stopped its shard, opens with this release. */
 import { expect, it } from "vitest";
-import { testFolder } from "../integration/backup-process.ts";
+import { testFolder } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import * as current from "../../src/client-index.ts";
-import { crema } from "../integration/backup-process.ts";
+import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
 import { oldRelease, oldReleaseWithPlainLinks } from "./old-release.ts";

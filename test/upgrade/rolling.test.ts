@@ -3,8 +3,8 @@
  * and then the old release is refused in words that say what to do.
  */
 import { expect, it } from "vitest";
-import { crema } from "../integration/backup-process.ts";
-import { DurableFleet } from "../integration/durable-fleet.ts";
+import { crema } from "../integration/durability/backup-process.ts";
+import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import type { TestCluster } from "../integration/harness.ts";
 import { WriteLoad } from "../integration/load.ts";
 import type { NodeProcess } from "../integration/node-process.ts";

@@ -3,7 +3,7 @@ import { pathToFileURL } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
 import { ROOT } from "../architecture/imports.ts";
-import { testFolder } from "../integration/backup-process.ts";
+import { testFolder } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { Authority } from "../support/certificates.ts";

@@ -3,7 +3,7 @@
  * keys that are gone open nothing.
  */
 import { expect, it } from "vitest";
-import { DurableFleet } from "../integration/durable-fleet.ts";
+import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import { WriteLoad } from "../integration/load.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";

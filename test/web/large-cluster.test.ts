@@ -3,7 +3,7 @@
  */
 import { expect, it, onTestFinished } from "vitest";
 import { waitUntil } from "../integration/wait-until.ts";
-import { openHttpDoor } from "../server/http/http-fixture.ts";
+import { openHttpDoor } from "../http/http-fixture.ts";
 import { HAS_CHROMIUM } from "../support/chromium.ts";
 import { DrivenPage } from "../support/driven-page.ts";
 import { faintTexts } from "./contrast.ts";

@@ -2,7 +2,7 @@
  * Machines raise alarms by their names; the page has the words for them.
  */
 import { expect, test } from "vitest";
-import { ALARM_RULES } from "../../src/server/http/alarms.ts";
+import { ALARM_RULES } from "../../src/http/alarms.ts";
 import { ALARMS } from "../../web/remedies.ts";
 import { readSource } from "../architecture/imports.ts";
 

@@ -1,12 +1,12 @@
 /** Commands of every kind, for tests of their codec. */
 import * as fc from "fast-check";
 import { bootNonce, nodeId } from "../../src/base/ids.ts";
-import type { Command, SessionCommand } from "../../src/cache/command.ts";
-import { commandSpec } from "../../src/cache/command-table.ts";
-import type { SingleCommand, Step } from "../../src/cache/transactions/step.ts";
-import type { Collection } from "../../src/cache/value-table.ts";
-import { CallDriver } from "../cache/calls/call-driver.ts";
-import { drained } from "../cache/shard-driver.ts";
+import type { Command, SessionCommand } from "../../src/shard/log-op.ts";
+import { commandSpec } from "../../src/shard/log-op-table.ts";
+import type { SingleCommand, Step } from "../../src/shard/transactions/step.ts";
+import type { Collection } from "../../src/store/value-table.ts";
+import { CallDriver } from "../commands/call-driver.ts";
+import { drained } from "../shard/shard-driver.ts";
 import { binaryString } from "./arbitrary-bytes.ts";
 
 const key = binaryString(40);

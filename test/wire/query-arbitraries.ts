@@ -1,7 +1,7 @@
 /** Queries of every kind, for tests of their codec. */
 import * as fc from "fast-check";
-import { ENCODING_LIMITS } from "../../src/cache/encodings.ts";
-import type { Query } from "../../src/cache/query.ts";
+import { ENCODING_LIMITS } from "../../src/store/encodings.ts";
+import type { Query } from "../../src/shard/query.ts";
 import { binaryString } from "./arbitrary-bytes.ts";
 
 const key = binaryString(60);

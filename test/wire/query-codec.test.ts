@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Query } from "../../src/cache/query.ts";
+import type { Query } from "../../src/shard/query.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { decodeQuery, encodeQuery } from "../../src/wire/query-codec.ts";
 import { WireError } from "../../src/wire/wire-error.ts";

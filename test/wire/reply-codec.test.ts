@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FAULT_CODES, FAULTS, type Reply } from "../../src/cache/reply.ts";
+import { FAULT_CODES, FAULTS, type Reply } from "../../src/shard/reply.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { decodeReply, encodeReply } from "../../src/wire/reply-codec.ts";

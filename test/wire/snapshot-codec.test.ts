@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
-import { CacheMachine } from "../../src/cache/cache-machine.ts";
-import type { SnapshotChunk } from "../../src/cache/snapshot-record.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import type { SnapshotChunk } from "../../src/shard/snapshot/snapshot-record.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { crc32 } from "../../src/wire/crc32.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../src/wire/snapshot-codec.ts";

@@ -1,7 +1,7 @@
 /**
  * Curves over the last hour, now at the right edge.
  */
-import type { Series } from "../../src/server/http/history-answer.ts";
+import type { Series } from "../../src/http/history-answer.ts";
 import { type ElementData, html, svg } from "../dom/element.ts";
 
 export interface Curve {

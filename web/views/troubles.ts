@@ -2,7 +2,7 @@
  * What is wrong, in the words of `crema status`, and what to do about it.
  */
 import type { Trouble } from "../../cli/operator/status-trouble.ts";
-import type { HistoryAnswer } from "../../src/server/http/history-answer.ts";
+import type { HistoryAnswer } from "../../src/http/history-answer.ts";
 import { type Content, html } from "../dom/element.ts";
 import type { Picture } from "../picture.ts";
 import { meaningOf, remedyFor } from "../remedies.ts";

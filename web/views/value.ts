@@ -1,7 +1,7 @@
 /**
  * What one key holds: text as it is or in the lines of its JSON, and the members of a collection by what they are.
  */
-import type { KeyValue } from "../../src/server/http/key-answers.ts";
+import type { KeyValue } from "../../src/http/key-answers.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change } from "../picture.ts";
 import { bytes, duration, plain } from "./numbers.ts";

@@ -13,7 +13,7 @@ import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { crc32 } from "../../wire/crc32.ts";
 import { WireError } from "../../wire/wire-error.ts";
-import type { JournalFile } from "../ports.ts";
+import type { JournalFile } from "../../ports/ports.ts";
 
 const MARK_BYTES = 64;
 const NO_MARK = new Uint8Array(MARK_BYTES);

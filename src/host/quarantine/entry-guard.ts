@@ -10,7 +10,7 @@
  */
 import type { GroupId, LogIndex } from "../../base/ids.ts";
 import type { LateResult } from "../../base/late-result.ts";
-import { WHOLE_ENTRY } from "../../cache/entry-steps.ts";
+import { WHOLE_ENTRY } from "../../shard/entry-steps.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import type { Raft } from "../../raft/raft.ts";
 import type { MachineRecovery, StateMachine } from "../state-machine.ts";

@@ -17,7 +17,7 @@ export const NO_COMMANDS = new Uint8Array(0);
 export interface Skip {
   /** Of the entry that cannot be applied. */
   readonly index: number;
-  /** @see cache/entry-steps.ts */
+  /** @see shard/entry-steps.ts */
   readonly step: number;
   /** The replica that salvages its state, which all others copy. null: each replica computes the state itself. */
   readonly source: NodeId | null;

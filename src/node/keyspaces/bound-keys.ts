@@ -5,10 +5,10 @@
 import { CremaError } from "../../base/errors.ts";
 import { NO_SHARD, type ShardId } from "../../base/ids.ts";
 import type { KeyHashName } from "../../base/slots.ts";
-import type { CallArguments } from "../../cache/calls/shard-call.ts";
-import { type Command, NO_TTL } from "../../cache/command.ts";
-import type { Query } from "../../cache/query.ts";
-import { type Reply, refusal } from "../../cache/reply.ts";
+import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import { type Command, NO_TTL } from "../../shard/log-op.ts";
+import type { Query } from "../../shard/query.ts";
+import { type Reply, refusal } from "../../shard/reply.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import type {
   Consistency,
@@ -18,8 +18,8 @@ import type {
   TransactionCondition,
   TransactionStep,
   WaitingCall,
-} from "../door.ts";
-import type { KeyspaceDoor, Wait } from "./keyspace-door.ts";
+} from "../../contracts/admin-api.ts";
+import type { KeyspaceDoor, Wait } from "./keyspace-api.ts";
 import { allWrites } from "./write-outcome.ts";
 
 const REFUSED = refusal(

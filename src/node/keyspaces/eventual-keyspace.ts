@@ -2,13 +2,13 @@
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { checkConsistency } from "../../eventual/consistency.ts";
 import { binaryFromText, bytesFromBinary, textFromBinary } from "../../wire/binary-text.ts";
-import { binaryOf, type CacheValue, checkedTtl } from "../cache-values.ts";
-import { checkOptions } from "../call-options.ts";
-import { keyError, valueError } from "../request-limits.ts";
+import { binaryOf, type CacheValue, checkedTtl } from "../../api/cache-values.ts";
+import { checkOptions } from "../../contracts/call-options.ts";
+import { keyError, valueError } from "../../replica/request-limits.ts";
 import { EventualCounter } from "./eventual-counter.ts";
 import type { EventualOptions } from "./eventual-options.ts";
 import { EventualSet } from "./eventual-set.ts";
-import type { KeyspaceDoor } from "./keyspace-door.ts";
+import type { KeyspaceDoor } from "./keyspace-api.ts";
 
 export interface EventualPutOptions extends EventualOptions {
   /** The value ends so many milliseconds from now; 0, the default: when the keyspace says so. */

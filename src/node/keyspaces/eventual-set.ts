@@ -2,7 +2,7 @@
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import type { EventualOptions } from "./eventual-options.ts";
-import type { KeyspaceDoor } from "./keyspace-door.ts";
+import type { KeyspaceDoor } from "./keyspace-api.ts";
 
 const NO_OPTIONS: EventualOptions = Object.freeze({});
 

@@ -3,11 +3,11 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Stamp } from "../../crdt/stamp.ts";
 import { TooFewAnswersError } from "../../eventual/consistency.ts";
-import type { Calls } from "../../host/links/calls.ts";
+import type { Calls } from "../../transport/rpc.ts";
 import { encodeValue, STRUCTURED_VALUE_BYTES_MAX, UnsendableValueError } from "../../wire/value-codec.ts";
 import { ServedStreams } from "../services/served-streams.ts";
-import type { KeyspaceDoor } from "./keyspace-door.ts";
-import { type EventualSource, OwnKeyspaces } from "./own-keyspaces.ts";
+import type { KeyspaceDoor } from "./keyspace-api.ts";
+import { type EventualSource, OwnKeyspaces } from "./local-keyspaces.ts";
 
 export const METHOD_KEYSPACES = "keyspaces";
 export const METHOD_WATCH = "watch-keyspace";

@@ -2,8 +2,8 @@
 import type { KeyspaceSettings } from "../../eventual/settings.ts";
 import { resolveSettings } from "../../eventual/settings.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
-import { keyError } from "../request-limits.ts";
-import type { KeyspaceDoor, KeyspaceStatus } from "./keyspace-door.ts";
+import { keyError } from "../../replica/request-limits.ts";
+import type { KeyspaceDoor, KeyspaceStatus } from "./keyspace-api.ts";
 
 /** A keyspace needs no setting up: without it, every member holds all of it in memory. */
 export class Keyspaces {

@@ -4,7 +4,7 @@ import { CremaError } from "../../base/errors.ts";
 import { type NodeId, nodeId } from "../../base/ids.ts";
 import { compareStamps, type Stamp } from "../../crdt/stamp.ts";
 import { TooFewAnswersError } from "../../eventual/consistency.ts";
-import type { Calls } from "../../host/links/calls.ts";
+import type { Calls } from "../../transport/rpc.ts";
 import { UnsendableValueError } from "../../wire/value-codec.ts";
 import { type KeyspaceAnswer, METHOD_KEYSPACES, METHODS, type Method, tooLarge } from "./keyspace-calls.ts";
 import { asAmbiguous } from "./write-outcome.ts";

@@ -1,6 +1,6 @@
 /** What services of a program look like: functions by name, each of which takes one value and answers one, or many one after the other. */
 import type { NodeId } from "../../base/ids.ts";
-import type { RemoteCallOptions } from "../../host/links/calls.ts";
+import type { RemoteCallOptions } from "../../transport/rpc.ts";
 
 /** Who calls, and what it says beside the value. */
 export interface ServiceCall {

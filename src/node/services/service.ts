@@ -3,10 +3,10 @@ import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
-import type { Calls } from "../../host/links/calls.ts";
+import type { Calls } from "../../transport/rpc.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import { decodeValue, encodeValue } from "../../wire/value-codec.ts";
-import type { Member } from "../member.ts";
+import type { Member } from "../../contracts/member.ts";
 import type { ServiceAnswer, ServiceRegistry, ServiceRequest } from "./service-registry.ts";
 import {
   type GivenTo,

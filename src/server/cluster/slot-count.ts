@@ -2,7 +2,7 @@
 import type { CremaError } from "../../base/errors.ts";
 import { shardId } from "../../base/ids.ts";
 import { slotOf } from "../../base/slots.ts";
-import { integerForm, replyArray, replyNumber } from "../../redis/reply-forms.ts";
+import { integerForm, replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 import { Fault, type Reply, type ReplySink } from "../vocabulary.ts";
 

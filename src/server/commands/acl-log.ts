@@ -1,8 +1,8 @@
 /** ACL LOG: what was lately refused to whom. */
 
-import { NOT_AN_INTEGER } from "../../redis/error-text.ts";
-import { clamped, parseInteger } from "../../redis/number-arguments.ts";
-import { mapForm } from "../../redis/reply-forms.ts";
+import { NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
+import { clamped, parseInteger } from "../../commands/shared/number-arguments.ts";
+import { mapForm } from "../../commands/replies/reply-forms.ts";
 import type { AccessLogEntry } from "../access-log.ts";
 import type { Request } from "../request.ts";
 

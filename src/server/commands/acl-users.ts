@@ -1,6 +1,6 @@
 /** What ACL tells and changes about single users, and about all in the file. Only this node hears of it. */
 import type { User } from "../../access/user.ts";
-import { bulkForm, integerForm, plainForm } from "../../redis/reply-forms.ts";
+import { bulkForm, integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 
 const NO_FILE =

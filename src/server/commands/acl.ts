@@ -1,13 +1,13 @@
 /** ACL: the users of this node, and what each may do. */
 import { randomBytes } from "node:crypto";
 import { CATEGORIES, findCategory } from "../../base/categories.ts";
-import { REDACTED } from "../../redis/command-facts.ts";
-import type { Subcommands } from "../../redis/command-spec.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { NOT_AN_INTEGER, wrongArguments } from "../../redis/error-text.ts";
-import { parseInteger } from "../../redis/number-arguments.ts";
-import { bulkForm, plainForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import { REDACTED } from "../../commands/command-facts.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { NOT_AN_INTEGER, wrongArguments } from "../../commands/replies/error-text.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { bulkForm, plainForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import { denialOf, isWellFormed } from "../access-check.ts";
 import type { Request } from "../request.ts";
 import { answerLog } from "./acl-log.ts";

@@ -1,9 +1,9 @@
 /** AUTH: who the client is, by name and password, or by the password of the default user. */
 
 import { DEFAULT_USER } from "../../access/user.ts";
-import { REDACTED } from "../../redis/command-facts.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { SYNTAX_ERROR } from "../../redis/error-text.ts";
+import { REDACTED } from "../../commands/command-facts.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import type { Request } from "../request.ts";
 import { needsNoPassword, signIn } from "../sign-in.ts";
 

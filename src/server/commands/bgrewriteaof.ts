@@ -1,6 +1,6 @@
 /** BGREWRITEAOF: the log on the disk becomes short, because a checkpoint takes its place. */
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { statusForm } from "../../redis/reply-forms.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { statusForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 
 export const BGREWRITEAOF = keylessSpec<Request>({

@@ -1,8 +1,8 @@
 /** CLIENT KILL: closes connections, by address or by what they have in common. */
-import type { Subcommand } from "../../redis/command-spec.ts";
-import { SYNTAX_ERROR } from "../../redis/error-text.ts";
-import { parseInteger } from "../../redis/number-arguments.ts";
-import { integerForm } from "../../redis/reply-forms.ts";
+import type { Subcommand } from "../../commands/command-spec.ts";
+import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { integerForm } from "../../commands/replies/reply-forms.ts";
 import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
 

@@ -1,9 +1,9 @@
 /** CLIENT TRACKING and what belongs to it: clients that keep what they read are told when it changes. */
 import { SINCE } from "../../base/cluster-version.ts";
-import type { Subcommand } from "../../redis/command-spec.ts";
-import { needsRelease, SYNTAX_ERROR } from "../../redis/error-text.ts";
-import { parseInteger } from "../../redis/number-arguments.ts";
-import { integerForm, type ReplyForm } from "../../redis/reply-forms.ts";
+import type { Subcommand } from "../../commands/command-spec.ts";
+import { needsRelease, SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { integerForm, type ReplyForm } from "../../commands/replies/reply-forms.ts";
 import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
 import { ClientTracking, type TrackingWishes } from "../tracking/client-tracking.ts";

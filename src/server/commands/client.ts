@@ -1,11 +1,11 @@
 /** CLIENT: what a connection says about itself, and who else is connected. */
 
-import type { Subcommands } from "../../redis/command-spec.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { SYNTAX_ERROR } from "../../redis/error-text.ts";
-import { parseInteger } from "../../redis/number-arguments.ts";
-import { bulkForm, integerForm, verbatimForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { bulkForm, integerForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 import { KILL } from "./client-kill.ts";
 import { CACHING, GETREDIR, TRACKING, TRACKINGINFO } from "./client-tracking.ts";

@@ -1,10 +1,10 @@
 /** CLUSTER: the members as Redis' cluster clients want to see them. No node ever sends a client on to another one. */
 import { parseAddress } from "../../base/address.ts";
 import { SLOTS, slotOf } from "../../base/slots.ts";
-import { keylessSpec, type Subcommands } from "../../redis/command-spec.ts";
-import { parseInteger } from "../../redis/number-arguments.ts";
-import { bulkForm, integerForm, plainForm, verbatimForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { bulkForm, integerForm, plainForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import { SlotCount } from "../cluster/slot-count.ts";
 import { rangesOfShards, type SlotRange, spreadSlots } from "../cluster/slots.ts";
 import type { Request } from "../request.ts";

@@ -1,14 +1,14 @@
 /** COMMAND: the command table, told from the specs themselves. */
 
 import { findCategory } from "../../base/categories.ts";
-import { arityAllows, forEachKey, hasKeys } from "../../redis/command-facts.ts";
-import type { Subcommands } from "../../redis/command-spec.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { SYNTAX_ERROR } from "../../redis/error-text.ts";
-import { keyFlagsOf } from "../../redis/key-flags.ts";
-import { integerForm, plainForm, type ReplyForm } from "../../redis/reply-forms.ts";
-import type { ReplyWriter } from "../../redis/reply-writer.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import { arityAllows, forEachKey, hasKeys } from "../../commands/command-facts.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
+import { keyFlagsOf } from "../../commands/key-flags.ts";
+import { integerForm, plainForm, type ReplyForm } from "../../commands/replies/reply-forms.ts";
+import type { ReplyWriter } from "../../commands/replies/reply-writer.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import { writeCommandDocs } from "../command-docs.ts";
 import { categoriesOf, rightsOf } from "../command-rights.ts";
 import type { CommandTable, DoorCommand } from "../command-table.ts";

@@ -1,10 +1,10 @@
 /** CONFIG: the settings of this door under the names Redis gives them. */
-import { REDACTED } from "../../redis/command-facts.ts";
-import type { Subcommands } from "../../redis/command-spec.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { SYNTAX_ERROR } from "../../redis/error-text.ts";
-import { mapForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import { REDACTED } from "../../commands/command-facts.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
+import { mapForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 
 const SECRETS = /^(?:requirepass|masterauth)$/i;

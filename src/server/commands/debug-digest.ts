@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { SINCE } from "../../base/cluster-version.ts";
 import { nameIn } from "../../base/databases.ts";
-import { listForm, replyArray } from "../../redis/reply-forms.ts";
+import { listForm, replyArray } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 import { Fault, type Reply } from "../vocabulary.ts";
 

@@ -1,11 +1,11 @@
 /** DEBUG: the parts that lose nothing. What would stop the node is not there. */
 import { SINCE } from "../../base/cluster-version.ts";
 import { nameIn } from "../../base/databases.ts";
-import { keylessSpec, type Subcommands } from "../../redis/command-spec.ts";
-import { SLEEP_SECONDS_MAX, sleepMsOf } from "../../redis/debug-sleep.ts";
-import { exampleOf } from "../../redis/protocol-examples.ts";
-import { replyArray, statusForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
+import { SLEEP_SECONDS_MAX, sleepMsOf } from "../../commands/server/debug-sleep.ts";
+import { exampleOf } from "../../commands/server/debug-protocol.ts";
+import { replyArray, statusForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 import { Fault } from "../vocabulary.ts";
 import { digestValues } from "./debug-digest.ts";

@@ -3,8 +3,8 @@
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
-import type { CommandSpec } from "../../redis/command-spec.ts";
-import { CROSS_SLOT, NOT_AN_INTEGER } from "../../redis/error-text.ts";
+import type { CommandSpec } from "../../commands/command-spec.ts";
+import { CROSS_SLOT, NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
 import type { Request } from "../request.ts";
 import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../script-orders.ts";
 import { Fault } from "../vocabulary.ts";

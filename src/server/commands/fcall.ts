@@ -1,7 +1,7 @@
 /** FCALL and FCALL_RO: a function of a library runs as a script does. */
 import { SINCE } from "../../base/cluster-version.ts";
-import type { CommandSpec } from "../../redis/command-spec.ts";
-import { CROSS_SLOT } from "../../redis/error-text.ts";
+import type { CommandSpec } from "../../commands/command-spec.ts";
+import { CROSS_SLOT } from "../../commands/replies/error-text.ts";
 import type { Request } from "../request.ts";
 import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../script-orders.ts";
 

@@ -1,8 +1,8 @@
 /** HELLO: chooses RESP2 or RESP3 and tells the client who it talks to. */
-import { REDACTED } from "../../redis/command-facts.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { parseInteger } from "../../redis/number-arguments.ts";
-import { mapForm } from "../../redis/reply-forms.ts";
+import { REDACTED } from "../../commands/command-facts.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { mapForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 import { REDIS_VERSION } from "../resp-services.ts";
 import { signIn } from "../sign-in.ts";

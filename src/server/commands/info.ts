@@ -2,9 +2,9 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { DATABASES } from "../../base/databases.ts";
 import type { CremaError } from "../../base/errors.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { allShards } from "../../redis/gather.ts";
-import { replyArray, replyNumber, verbatimForm } from "../../redis/reply-forms.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { allShards } from "../../commands/shared/scatter-gather.ts";
+import { replyArray, replyNumber, verbatimForm } from "../../commands/replies/reply-forms.ts";
 import {
   INFO_DEFAULT_SECTIONS,
   INFO_SECTIONS,

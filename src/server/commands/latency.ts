@@ -1,7 +1,7 @@
 /** LATENCY: when this node was slow, and how long its requests take. */
-import { keylessSpec, type Subcommands } from "../../redis/command-spec.ts";
-import { bulkForm, integerForm, plainForm, verbatimForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
+import { bulkForm, integerForm, plainForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import type { LatencyEvents } from "../latency-events.ts";
 import type { Request } from "../request.ts";
 

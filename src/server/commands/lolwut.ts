@@ -1,6 +1,6 @@
 /** LOLWUT: a cup for whoever asks, and the version. */
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { verbatimForm } from "../../redis/reply-forms.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { verbatimForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 
 const STEAM = ["(", ")", " ", "~", " "];

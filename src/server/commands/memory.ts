@@ -1,9 +1,9 @@
 /** MEMORY: what this node and single keys take. */
 import v8 from "node:v8";
 import { SINCE } from "../../base/cluster-version.ts";
-import type { CommandSpec, Subcommands } from "../../redis/command-spec.ts";
-import { bulkForm, integerForm, replyArray, verbatimForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import type { CommandSpec, Subcommands } from "../../commands/command-spec.ts";
+import { bulkForm, integerForm, replyArray, verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import { processMemory } from "../process-memory.ts";
 import type { Request } from "../request.ts";
 import type { RespServices } from "../resp-services.ts";

@@ -1,5 +1,5 @@
 /** MONITOR: what the clients of this node ask, as it comes. */
-import { keylessSpec } from "../../redis/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
 import type { Request } from "../request.ts";
 
 export const MONITOR = keylessSpec<Request>({

@@ -1,7 +1,7 @@
 /** MULTI, EXEC and DISCARD: commands that are carried out together, at one moment, or not at all. */
 import { SINCE } from "../../base/cluster-version.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { needsRelease } from "../../redis/error-text.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { needsRelease } from "../../commands/replies/error-text.ts";
 import type { Request } from "../request.ts";
 import { Execution } from "../transactions/execution.ts";
 import { Transaction } from "../transactions/transaction.ts";

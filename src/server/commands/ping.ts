@@ -1,6 +1,6 @@
 /** PING on a connection that may listen to channels: among messages, which are arrays, a status would be taken for the end of them. */
-import { PING as ANYWHERE } from "../../redis/commands/ping.ts";
-import { plainForm } from "../../redis/reply-forms.ts";
+import { PING as ANYWHERE } from "../../commands/server/ping.ts";
+import { plainForm } from "../../commands/replies/reply-forms.ts";
 import type { DoorCommand } from "../command-table.ts";
 
 export const PING: DoorCommand = {

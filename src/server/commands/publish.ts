@@ -1,10 +1,10 @@
 /** PUBLISH and SPUBLISH: a message to everybody in the cluster who listens. */
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
-import type { ChannelKind } from "../../messages/topic-table.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { channelTooLong } from "../../redis/error-text.ts";
-import { integerForm } from "../../redis/reply-forms.ts";
+import type { ChannelKind } from "../../pubsub/topic-table.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { channelTooLong } from "../../commands/replies/error-text.ts";
+import { integerForm } from "../../commands/replies/reply-forms.ts";
 import type { DoorCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 import { QueuedRequest } from "../transactions/queued-request.ts";

@@ -1,9 +1,9 @@
 /** PUBSUB: who listens to what, in the whole cluster. */
 import { SINCE } from "../../base/cluster-version.ts";
-import type { TopicKind } from "../../messages/topic-table.ts";
-import { keylessSpec, type Subcommands } from "../../redis/command-spec.ts";
-import { integerForm, plainForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import type { TopicKind } from "../../pubsub/topic-table.ts";
+import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
+import { integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 
 export const PUBSUB = keylessSpec<Request>({

@@ -1,6 +1,6 @@
 /** QUIT: OK, then the connection closes; requests sent after it are not looked at. */
 
-import { keylessSpec } from "../../redis/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
 import type { Request } from "../request.ts";
 
 export const QUIT = keylessSpec<Request>({

@@ -1,6 +1,6 @@
 /** READONLY and READWRITE: whether the reads of this connection may be answered by a local, possibly stale replica. */
 
-import { keylessSpec } from "../../redis/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
 import type { Request } from "../request.ts";
 
 const CONNECTION_SWITCH = {

@@ -1,7 +1,7 @@
 /** RESET: the connection as it was when it opened. */
 
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { statusForm } from "../../redis/reply-forms.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { statusForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 
 export const RESET = keylessSpec<Request>({

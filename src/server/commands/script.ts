@@ -1,11 +1,11 @@
 /** SCRIPT: makes scripts known to all shards, tells which ones are, and forgets them. */
 import { SINCE } from "../../base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
-import type { Subcommands } from "../../redis/command-spec.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { allShards, gather } from "../../redis/gather.ts";
-import { bulkForm, plainForm, replyArray } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { allShards, gather } from "../../commands/shared/scatter-gather.ts";
+import { bulkForm, plainForm, replyArray } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 
 export const SCRIPT = keylessSpec<Request>({

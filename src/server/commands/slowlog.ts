@@ -1,10 +1,10 @@
 /** SLOWLOG: the latest requests that took long on their way through this node. */
 
-import type { Subcommands } from "../../redis/command-spec.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { clamped, parseInteger } from "../../redis/number-arguments.ts";
-import { integerForm, plainForm } from "../../redis/reply-forms.ts";
-import { runSubcommand } from "../../redis/subcommands.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { clamped, parseInteger } from "../../commands/shared/number-arguments.ts";
+import { integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
+import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 
 const COUNT_DEFAULT = 10;

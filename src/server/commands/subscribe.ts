@@ -5,11 +5,11 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
-import type { TopicKind } from "../../messages/topic-table.ts";
-import { KEYS_AT_ONCE_MAX } from "../../redis/command-facts.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { channelTooLong } from "../../redis/error-text.ts";
-import { type ReplyForm, replyArray } from "../../redis/reply-forms.ts";
+import type { TopicKind } from "../../pubsub/topic-table.ts";
+import { KEYS_AT_ONCE_MAX } from "../../commands/command-facts.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { channelTooLong } from "../../commands/replies/error-text.ts";
+import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.ts";
 import type { DoorCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 import { QueuedRequest } from "../transactions/queued-request.ts";

@@ -1,8 +1,8 @@
 /** SYNC, PSYNC and REPLCONF: how a redis-server becomes a replica of the cluster, and `redis-cli --rdb` gets a file. */
 import { SINCE } from "../../base/cluster-version.ts";
-import { type CommandSpec, keylessSpec } from "../../redis/command-spec.ts";
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../redis/error-text.ts";
-import { parseInteger } from "../../redis/number-arguments.ts";
+import { type CommandSpec, keylessSpec } from "../../commands/command-spec.ts";
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { RedisReplica, type ReplicaWishes } from "../replicas/redis-replica.ts";
 import type { Request } from "../request.ts";
 

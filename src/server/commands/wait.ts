@@ -3,10 +3,10 @@
  * of its shard's voters, so there is nothing to wait for but the acknowledgements themselves.
  */
 import { CremaError } from "../../base/errors.ts";
-import { keylessSpec } from "../../redis/command-spec.ts";
-import { NOT_AN_INTEGER } from "../../redis/error-text.ts";
-import { parseInteger } from "../../redis/number-arguments.ts";
-import { integerForm } from "../../redis/reply-forms.ts";
+import { keylessSpec } from "../../commands/command-spec.ts";
+import { NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { integerForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 import type { ClusterStatus } from "../vocabulary.ts";
 

@@ -1,9 +1,9 @@
 /** WATCH and UNWATCH: keys that must not change before EXEC, or it carries out nothing. */
 import { SINCE } from "../../base/cluster-version.ts";
-import { KEYS_AT_ONCE_MAX, keysOf } from "../../redis/command-facts.ts";
-import { type CommandSpec, keylessSpec } from "../../redis/command-spec.ts";
-import { gatherByKey } from "../../redis/gather.ts";
-import { replyArray, replyNumber } from "../../redis/reply-forms.ts";
+import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
+import { type CommandSpec, keylessSpec } from "../../commands/command-spec.ts";
+import { gatherByKey } from "../../commands/shared/scatter-gather.ts";
+import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 
 /** No key has it. */

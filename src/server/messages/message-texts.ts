@@ -1,7 +1,7 @@
 /**
  * Messages as Redis clients read them. One that ten thousand clients hear is encoded once for each protocol, and all of them share the text.
  */
-import type { Message } from "../../messages/listeners.ts";
+import type { Message } from "../../pubsub/listeners.ts";
 import { type RespVersion, RespWriter } from "../../wire/resp/resp-writer.ts";
 
 interface Encoded {

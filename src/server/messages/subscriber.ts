@@ -1,7 +1,7 @@
 /** What one Redis client listens to, and how it hears of it. */
-import type { Listener, Message } from "../../messages/listeners.ts";
-import type { MessageDoor } from "../../messages/message-door.ts";
-import { TOPIC_KINDS, type Topic, type TopicKind } from "../../messages/topic-table.ts";
+import type { Listener, Message } from "../../pubsub/listeners.ts";
+import type { MessageDoor } from "../../pubsub/pubsub-api.ts";
+import { TOPIC_KINDS, type Topic, type TopicKind } from "../../pubsub/topic-table.ts";
 import { type MessageTexts, pushText } from "./message-texts.ts";
 import { type PushedConnection, type PushLimits, PushLine } from "./push-line.ts";
 

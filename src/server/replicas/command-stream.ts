@@ -1,6 +1,6 @@
 /** The one stream of commands that a replica of Redis reads, made of the effects that come from several nodes. */
 import { assert } from "../../base/assert.ts";
-import { TOGETHER, TOGETHER_END } from "../../node/feeds/feed-backlog.ts";
+import { TOGETHER, TOGETHER_END } from "../../changes/redis-feed/feed-backlog.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 import { DEFAULT_RESP_PARSER_LIMITS } from "../../wire/resp/resp-limits.ts";
 import { RespRequestParser } from "../../wire/resp/resp-request-parser.ts";

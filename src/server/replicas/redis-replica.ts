@@ -4,7 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { CremaError } from "../../base/errors.ts";
-import { failureText } from "../../redis/error-text.ts";
+import { failureText } from "../../commands/replies/error-text.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 import type { Logger } from "../logger.ts";
 import type { AdminDoor, Feed } from "../vocabulary.ts";

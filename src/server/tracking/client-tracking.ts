@@ -3,7 +3,7 @@
  * may keep: the answer may come from a leader elsewhere, later than the news of the next change. Nor is it told of its own write before the answer to that.
  */
 import { keyStart } from "../../base/databases.ts";
-import { type CommandFacts, forEachKey, hasKeys } from "../../redis/command-facts.ts";
+import { type CommandFacts, forEachKey, hasKeys } from "../../commands/command-facts.ts";
 import type { RequestDoor } from "../vocabulary.ts";
 import { HeardWrites } from "./heard-writes.ts";
 import { OwnWrites } from "./own-writes.ts";

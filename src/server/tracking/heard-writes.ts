@@ -3,8 +3,8 @@
  * the change, and the client would find the old value in its cache. So the answer waits for the news, and both go out together.
  */
 import { NO_SHARD, type ShardId } from "../../base/ids.ts";
-import type { ChangeDoor } from "../../node/change-tap.ts";
-import { CurrentDoor } from "../../node/current-door.ts";
+import type { ChangeDoor } from "../../changes/change-tap.ts";
+import { CurrentDoor } from "../../routing/current-request-api.ts";
 import type {
   Command,
   ReplySink,

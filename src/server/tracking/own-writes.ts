@@ -4,8 +4,8 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { ShardId } from "../../base/ids.ts";
-import { CurrentDoor } from "../../node/current-door.ts";
-import { replyArray, replyNumber } from "../../redis/reply-forms.ts";
+import { CurrentDoor } from "../../routing/current-request-api.ts";
+import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
 import {
   type Command,
   Fault,

@@ -1,7 +1,7 @@
 /** Which keys a script has read, by the commands that it tells with its result. */
 import { nameIn } from "../../base/databases.ts";
-import { arityAllows, forEachKey } from "../../redis/command-facts.ts";
-import { hasToldEnough, type ScriptNews } from "../../redis/script-reply.ts";
+import { arityAllows, forEachKey } from "../../commands/command-facts.ts";
+import { hasToldEnough, type ScriptNews } from "../../commands/replies/script-reply.ts";
 import { scriptCommand } from "../../scripts/script-commands.ts";
 
 /** By their names in `database`, where the script began. null: any, because it has not told all, or has gone to another database. */

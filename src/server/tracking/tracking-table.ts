@@ -4,7 +4,7 @@
  */
 import { keyStart } from "../../base/databases.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { Change, ChangeDoor, ChangeListener } from "../../node/change-tap.ts";
+import type { Change, ChangeDoor, ChangeListener } from "../../changes/change-tap.ts";
 
 const KEYS_MAX_DEFAULT = 1_000_000;
 

@@ -3,7 +3,7 @@
  * nothing may happen if a watched key has changed.
  */
 import type { CremaError } from "../../base/errors.ts";
-import { type ReplyForm, replyArray } from "../../redis/reply-forms.ts";
+import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.ts";
 import { refusalInExec } from "../access-check.ts";
 import type { Request, RequestOwner } from "../request.ts";
 import { Fault, type Reply, type ReplySink, type TransactionCondition } from "../vocabulary.ts";

@@ -1,5 +1,5 @@
 /** A command of a transaction while EXEC carries it out. Its answer is a part of that of EXEC. */
-import type { ShardDoor } from "../../cache/shard-door.ts";
+import type { ShardDoor } from "../../shard/shard-api.ts";
 import type { Client } from "../client.ts";
 import { Request, type RequestOwner } from "../request.ts";
 import type { QueuedCommand } from "./transaction.ts";

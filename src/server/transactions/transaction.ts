@@ -2,10 +2,10 @@
  * What a client has sent between MULTI and EXEC. Nothing of it is carried out before EXEC, and nothing at all once one of its commands was refused.
  */
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
-import { KEYS_AT_ONCE_MAX, keysOf } from "../../redis/command-facts.ts";
-import { SELECT } from "../../redis/commands/select.ts";
-import type { ReplyForm } from "../../redis/reply-forms.ts";
-import { refusalOfMember } from "../../redis/subcommands.ts";
+import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
+import { SELECT } from "../../commands/server/select.ts";
+import type { ReplyForm } from "../../commands/replies/reply-forms.ts";
+import { refusalOfMember } from "../../commands/subcommands.ts";
 import type { CommandEntry, DoorCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 

@@ -2,12 +2,12 @@
  * An entry of commands that compute their values does not grow its shard beyond the limit that it carries.
  * @see docs/decisions/0041-metered-entries.md
  */
-import { isSingle } from "../../cache/command.ts";
-import { amplifies } from "../../cache/metering/amplifiers.ts";
+import { isSingle } from "../../shard/log-op.ts";
+import { amplifies } from "../../shard/metering/amplifiers.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../node/shard-machine.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { Entry } from "../../raft/entry.ts";
-import { decodeBatch } from "../../wire/command-codec.ts";
+import { decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerReplica } from "./per-replica.ts";

@@ -6,13 +6,13 @@
  * Whoever judges the histories of clients is told of every removal: a key may vanish by one, and only by one.
  * @see docs/decisions/0012-eviction.md
  */
-import type { Change } from "../../cache/change.ts";
-import type { EvictCommand } from "../../cache/commands/evict.ts";
+import type { Change } from "../../shard/change.ts";
+import type { EvictCommand } from "../../shard/ops/evict.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../node/shard-machine.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Ready } from "../../raft/ready.ts";
-import { decodeBatch } from "../../wire/command-codec.ts";
+import { decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";

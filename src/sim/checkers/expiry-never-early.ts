@@ -6,13 +6,13 @@
  * Living longer than asked is allowed: the scenario `downtime` bounds that.
  * @see docs/decisions/0007; src/host/machine-clock.ts
  */
-import type { Command } from "../../cache/command.ts";
+import type { Command } from "../../shard/log-op.ts";
 import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../node/shard-machine.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import type { Ready } from "../../raft/ready.ts";
-import { type Batch, decodeBatch } from "../../wire/command-codec.ts";
+import { type Batch, decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";

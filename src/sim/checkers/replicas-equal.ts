@@ -2,12 +2,12 @@
  * Replicas that have applied the same entries hold the same state: keys, values, expiries, sessions and stored answers,
  * or, in the system group, the cluster map. A fingerprint costs a walk over all keys, so it is taken now and then while a
  * run goes on, whenever a snapshot was installed, and everywhere at the end.
- * @see Raft Figure 3, State Machine Safety; src/cache/state-digest.ts
+ * @see Raft Figure 3, State Machine Safety; src/shard/snapshot/state-digest.ts
  */
 import type { GroupId } from "../../base/ids.ts";
 import { SystemMachine } from "../../cluster/system-machine.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../node/shard-machine.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { Entry } from "../../raft/entry.ts";
 import { textChecksum } from "../checksum.ts";
 import type { Life } from "../life.ts";

@@ -5,8 +5,8 @@
  */
 import type { Halt } from "../../host/quarantine/entry-guard.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { commandsIn } from "../../node/quarantine/failed-entry.ts";
-import { ShardMachine } from "../../node/shard-machine.ts";
+import { commandsIn } from "../../replica/quarantine/failed-entry.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import { FAILING_KEY, HALF_WRITTEN, isFailing } from "../failing-script.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

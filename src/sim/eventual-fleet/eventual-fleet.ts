@@ -14,7 +14,7 @@ import { Random } from "../../base/random.ts";
 import { Eventual } from "../../eventual/eventual.ts";
 import type { EventualMember } from "../../eventual/owners.ts";
 import { Replica } from "../../eventual/replica.ts";
-import { PeerLinks } from "../../host/links/peer-links.ts";
+import { PeerLinks } from "../../transport/peer-links.ts";
 import { FRAME_EVENTUAL } from "../../wire/frame-types.ts";
 import { VirtualClock } from "../virtual-clock.ts";
 import { VirtualNetwork } from "../virtual-network.ts";

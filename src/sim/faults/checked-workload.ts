@@ -2,7 +2,7 @@
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
-import type { CallOptions } from "../../node/call-options.ts";
+import type { CallOptions } from "../../contracts/call-options.ts";
 import type { Program } from "../program.ts";
 import { drawDurationMs } from "./fault.ts";
 import type { ProgramOptions, ProgramWorkload } from "./program-faults.ts";

@@ -4,8 +4,8 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
-import { sleep } from "../../data/data-source.ts";
-import type { Namespace } from "../../data/namespace.ts";
+import { sleep } from "../../api/data-source.ts";
+import type { Namespace } from "../../api/namespace.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
 import { drawDurationMs } from "./fault.ts";

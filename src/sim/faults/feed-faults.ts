@@ -3,9 +3,9 @@
  * its file and of the effects must have each number once, and none without all that were acknowledged before it.
  */
 
-import { stringText } from "../../cache/dumps/dump-parts.ts";
-import { DumpReader } from "../../cache/dumps/dump-reader.ts";
-import type { Feed } from "../../node/feeds/feed.ts";
+import { stringText } from "../../shard/rdb/rdb-encoding.ts";
+import { DumpReader } from "../../shard/rdb/rdb-reader.ts";
+import type { Feed } from "../../contracts/feed.ts";
 import { RespRequestParser } from "../../wire/resp/resp-request-parser.ts";
 import type { FleetLife } from "../machine.ts";
 import { ENTRY } from "../virtual-process.ts";

@@ -5,9 +5,9 @@
  */
 import type { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
-import { listOf, textOf } from "../../data/collections/collection.ts";
-import { sleep } from "../../data/data-source.ts";
-import type { Clock } from "../../host/ports.ts";
+import { listOf, textOf } from "../../api/collections/collection.ts";
+import { sleep } from "../../api/data-source.ts";
+import type { Clock } from "../../ports/ports.ts";
 import type { Program } from "../program.ts";
 import { abortAfter, type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import { drawDurationMs } from "./fault.ts";

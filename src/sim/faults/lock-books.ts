@@ -3,8 +3,8 @@
  * calls also look at the lock table of the most advanced replica.
  */
 import type { ClusterId } from "../../base/ids.ts";
-import type { TicketRecord } from "../../cache/locks/lock-records.ts";
-import type { LockTable, TicketName } from "../../cache/locks/lock-table.ts";
+import type { TicketRecord } from "../../shard/locks/lock-records.ts";
+import type { LockTable, TicketName } from "../../shard/locks/lock-table.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
 

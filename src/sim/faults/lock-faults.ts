@@ -5,9 +5,9 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
-import { lockName, semaphoreName } from "../../cache/locks/key-leases.ts";
-import { type DataSource, sleep } from "../../data/data-source.ts";
-import { Lock, type LockOptions } from "../../data/lock.ts";
+import { lockName, semaphoreName } from "../../shard/locks/key-leases.ts";
+import { type DataSource, sleep } from "../../api/data-source.ts";
+import { Lock, type LockOptions } from "../../api/locks/lock.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Program } from "../program.ts";
 import { drawDurationMs, type Fault } from "./fault.ts";

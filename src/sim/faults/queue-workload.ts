@@ -4,7 +4,7 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
-import { Router } from "../../node/router.ts";
+import { Router } from "../../routing/router.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";

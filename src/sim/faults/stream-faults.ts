@@ -3,7 +3,7 @@
  * may be lost: what was given to nobody is still to come or pending, and what was not acknowledged is pending.
  */
 import type { Random } from "../../base/random.ts";
-import type { Reply } from "../../cache/reply.ts";
+import type { Reply } from "../../shard/reply.ts";
 import type { FleetLife } from "../machine.ts";
 import { type Answer, answered, ask, clientsFault, type Work } from "./asking-clients.ts";
 import type { Fault } from "./fault.ts";

@@ -7,7 +7,7 @@ import { KINDS } from "../../eventual/collection.ts";
 import { REPAIR_INTERVAL_MS } from "../../eventual/repair.ts";
 import { TOMBSTONES_KEPT_MS } from "../../eventual/replica.ts";
 import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
-import { OwnKeyspaces } from "../../node/keyspaces/own-keyspaces.ts";
+import { OwnKeyspaces } from "../../node/keyspaces/local-keyspaces.ts";
 import { FleetReplicas } from "../eventual-fleet/fleet-replicas.ts";
 import type { Contents } from "../eventual-fleet/keyspace-books.ts";
 import {

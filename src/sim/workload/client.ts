@@ -5,7 +5,7 @@
 
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
-import type { CacheApi } from "../../node/cache-api.ts";
+import type { CacheApi } from "../../api/cache-api.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Life } from "../life.ts";
 import type { ClientInput, OperationResult } from "../linearizability/operation.ts";

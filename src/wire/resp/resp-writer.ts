@@ -5,7 +5,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import { scoreDigits } from "../../cache/score-digits.ts";
+import { scoreDigits } from "../../base/double-text.ts";
 import { readLatin1, writeLatin1 } from "../latin1.ts";
 
 /** The protocol a client speaks; 2 until it says HELLO 3. */

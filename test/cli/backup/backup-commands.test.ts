@@ -16,7 +16,7 @@ import { readCommandLine } from "../../../cli/operator/command-line.ts";
 import { PLAIN } from "../../../cli/terminal/colours.ts";
 import { UsageError } from "../../../cli/usage-error.ts";
 import { CremaError } from "../../../src/base/errors.ts";
-import { decodeBackupFrame, encodeBackupFailed, encodeBackupHeader } from "../../../src/wire/backup-codec.ts";
+import { decodeBackupFrame, encodeBackupFailed, encodeBackupHeader } from "../../../src/wire/backup/backup-codec.ts";
 import { crc32c } from "../../../src/wire/crc32c.ts";
 import {
   CLUSTER,

@@ -10,7 +10,7 @@ import type { BackupKeys } from "../../../cli/backup/key-file.ts";
 import { CommandFailed } from "../../../cli/command-failed.ts";
 import { Random } from "../../../src/base/random.ts";
 import { KeyRing } from "../../../src/net/secret/key-ring.ts";
-import { BackupFault } from "../../../src/wire/backup-reader.ts";
+import { BackupFault } from "../../../src/wire/backup/backup-reader.ts";
 
 const CHUNK = 64 * 1024;
 const HEADER = 64;

@@ -5,16 +5,16 @@
 import { deepStrictEqual, equal, ok } from "node:assert/strict";
 import { bootNonce, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
 import { SCRIPT_MEMORY_BYTES_MAX } from "../../../src/base/limits.ts";
-import { ExpiredFirst } from "../../../src/cache/cache-machine.ts";
-import type { Command } from "../../../src/cache/command.ts";
-import type { EntryLimits } from "../../../src/cache/metering/entry-meter.ts";
-import type { Query } from "../../../src/cache/query.ts";
-import type { Reply } from "../../../src/cache/reply.ts";
-import { ShardMachine } from "../../../src/node/shard-machine.ts";
+import { ExpiredFirst } from "../../../src/shard/cache-machine.ts";
+import type { Command } from "../../../src/shard/log-op.ts";
+import type { EntryLimits } from "../../../src/shard/metering/entry-meter.ts";
+import type { Query } from "../../../src/shard/query.ts";
+import type { Reply } from "../../../src/shard/reply.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { BatchBuilder } from "../../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { encodeLimits, encodeSessionCommand } from "../../../src/wire/command-codec.ts";
+import { encodeLimits, encodeSessionCommand } from "../../../src/wire/log-op-codec.ts";
 import type { ShardUnderTest } from "../../server/fake-door.ts";
 
 /** Processor time that an entry may take: for each weighted step, for each of its bytes, and for compilation and garbage collection. */

@@ -2,11 +2,11 @@
 import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
 import { bootNonce } from "../../../src/base/ids.ts";
-import type { Reply } from "../../../src/cache/reply.ts";
+import type { Reply } from "../../../src/shard/reply.ts";
 import { decodeMap, encodeMap } from "../../../src/cluster/cluster-codec.ts";
 import { ByteReader } from "../../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { decodeSessionCommand, encodeSessionCommand } from "../../../src/wire/command-codec.ts";
+import { decodeSessionCommand, encodeSessionCommand } from "../../../src/wire/log-op-codec.ts";
 import { beginFrame, endFrame, FrameReader } from "../../../src/wire/frame.ts";
 import {
   type Hello,

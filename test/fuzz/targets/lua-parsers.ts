@@ -3,7 +3,7 @@
 import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
 import { pack, unpack } from "msgpackr";
-import { EntryMeter, NO_GROWTH_LIMIT } from "../../../src/cache/metering/entry-meter.ts";
+import { EntryMeter, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { LuaEngine } from "../../../src/lua/engine.ts";
 import { LimitError, LuaError } from "../../../src/lua/runtime/lua-error.ts";
 import { LuaSyntaxError } from "../../../src/lua/syntax/syntax-error.ts";

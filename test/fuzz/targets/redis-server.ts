@@ -5,8 +5,8 @@
 
 import { deepStrictEqual } from "node:assert/strict";
 import { Random } from "../../../src/base/random.ts";
-import { NO_GROWTH_LIMIT } from "../../../src/cache/metering/entry-meter.ts";
-import { arityAllows, forEachKey } from "../../../src/redis/command-facts.ts";
+import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
+import { arityAllows, forEachKey } from "../../../src/commands/command-facts.ts";
 import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
 import type { RespTestClient, Value } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";

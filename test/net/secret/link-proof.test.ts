@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { type ConnectionOptions, connect, createServer, type TLSSocket } from "node:tls";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import type { Connection } from "../../../src/host/ports.ts";
+import type { Connection } from "../../../src/ports/ports.ts";
 import { CertifiedLinks } from "../../../src/net/secret/certified-links.ts";
 import { ClusterSecret } from "../../../src/net/secret/cluster-secret.ts";
 import { KeyRing } from "../../../src/net/secret/key-ring.ts";
@@ -12,7 +12,7 @@ import { KeyedLinks } from "../../../src/net/secret/keyed-links.ts";
 import { requirePreSharedKeys } from "../../../src/net/secret/psk-support.ts";
 import type { SecureLinks } from "../../../src/net/secret/secure-links.ts";
 import { openStreams } from "../../../src/net/streams.ts";
-import { testFolder } from "../../integration/backup-process.ts";
+import { testFolder } from "../../integration/durability/backup-process.ts";
 import { Authority } from "../../support/certificates.ts";
 import { newKey } from "../../support/secret-file.ts";
 

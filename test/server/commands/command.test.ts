@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { keyFlagsOf } from "../../../src/redis/key-flags.ts";
+import { keyFlagsOf } from "../../../src/commands/key-flags.ts";
 import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
 import { Status, type Value } from "../resp-client.ts";
 import { useDoor as doorOfTests } from "./use-door.ts";

@@ -2,13 +2,13 @@
  * Entries as a leader makes them, from commands in the open.
  */
 import { bootNonce, logIndex } from "../../../src/base/ids.ts";
-import type { Command, SessionCommand } from "../../../src/cache/command.ts";
-import type { SetCommand } from "../../../src/cache/commands/set.ts";
-import { ShardMachine } from "../../../src/node/shard-machine.ts";
+import type { Command, SessionCommand } from "../../../src/shard/log-op.ts";
+import type { SetCommand } from "../../../src/shard/ops/set.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import type { DataEntry } from "../../../src/raft/entry.ts";
 import { BatchBuilder } from "../../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { encodeSessionCommand } from "../../../src/wire/command-codec.ts";
+import { encodeSessionCommand } from "../../../src/wire/log-op-codec.ts";
 import { data, node } from "./support.ts";
 
 /** An entry of term 2 at `index`. */

@@ -3,9 +3,9 @@
  */
 import { expect, test } from "vitest";
 import { logIndex } from "../../../src/base/ids.ts";
-import type { SessionCommand } from "../../../src/cache/command.ts";
-import type { EvictCommand } from "../../../src/cache/commands/evict.ts";
-import { ShardMachine } from "../../../src/node/shard-machine.ts";
+import type { SessionCommand } from "../../../src/shard/log-op.ts";
+import type { EvictCommand } from "../../../src/shard/ops/evict.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import type { DataEntry } from "../../../src/raft/entry.ts";
 import { type Eviction, Evictions, type EvictionsOptions } from "../../../src/sim/checkers/evictions.ts";
 import { batch, inSession, open, set } from "./batches.ts";

@@ -2,7 +2,7 @@
  * Keys that live as long as they were promised, and clocks that cheat them.
  */
 import { expect, test } from "vitest";
-import { ShardMachine } from "../../../src/node/shard-machine.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import type { DataEntry } from "../../../src/raft/entry.ts";
 import {
   ExpiryNeverEarly,

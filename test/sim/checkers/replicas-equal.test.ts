@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { clusterId, logIndex } from "../../../src/base/ids.ts";
 import type { ClusterMap } from "../../../src/cluster/cluster-map.ts";
 import { SystemMachine } from "../../../src/cluster/system-machine.ts";
-import type { ShardMachine } from "../../../src/node/shard-machine.ts";
+import type { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { ReplicasEqual } from "../../../src/sim/checkers/replicas-equal.ts";
 import { batch, inSession, machineWith, open, set } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife, noop } from "./support.ts";

@@ -10,7 +10,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The session is not asked whether a command was applied before: a retry increments twice.",
     edits: [
       {
-        file: "src/cache/cache-machine.ts",
+        file: "src/shard/cache-machine.ts",
         find: "    const stored = session.replyTo(sequence);\n",
         replace: "    const stored = session.replyTo(sequence + this.#shard.options.sessionWindowMax);\n",
       },
@@ -26,7 +26,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
       "differs from the others.",
     edits: [
       {
-        file: "src/cache/chunk-source.ts",
+        file: "src/shard/snapshot/snapshot-source.ts",
         find: "    this.#sessionsLeft = new Set(shard.sessions.values());",
         replace: "    this.#sessionsLeft = new Set();",
       },
@@ -40,7 +40,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key that changes while a snapshot is read is handed out as it is now: the snapshot mixes two moments.",
     edits: [
       {
-        file: "src/cache/shard-state.ts",
+        file: "src/shard/shard-state.ts",
         find: "    for (const keeper of this.keepers) keeper.keepEntry(this.keyspace, key, entry);",
         replace:
           "    if (entry.value === null) for (const keeper of this.keepers) keeper.keepEntry(this.keyspace, key, entry);",
@@ -57,7 +57,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
       "replicas differ.",
     edits: [
       {
-        file: "src/cache/key-lookup.ts",
+        file: "src/shard/key-lookup.ts",
         find: "  return new ExpiredFirst([{ key, expiresAtMs: shard.keyspace.expiryOf(entry) }]);",
         replace: "  shard.expire(key, entry);\n  return undefined;",
       },
@@ -71,7 +71,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key that was chosen for removal goes although it was written since: an acknowledged write is lost.",
     edits: [
       {
-        file: "src/cache/commands/evict.ts",
+        file: "src/shard/ops/evict.ts",
         find: "      if (entry === undefined || entry.version !== version) continue;\n",
         replace: "      if (entry === undefined || version < 0) continue;\n",
       },
@@ -85,7 +85,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The leader removes what it has chosen from its own copy at once, instead of by a committed entry.",
     edits: [
       {
-        file: "src/cache/victims.ts",
+        file: "src/shard/eviction/victims.ts",
         find: "      chosen.set(key, entry.version);\n",
         replace: '      chosen.set(key, entry.version);\n      this.#shard.evict(key, entry, "memory");\n',
       },
@@ -99,7 +99,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Disuse is counted in ticks of double length: keys go in half their idle time.",
     edits: [
       {
-        file: "src/cache/heat.ts",
+        file: "src/store/heat.ts",
         find: "    return Math.max(0, ticks - 1) * TICK_MS;\n",
         replace: "    return Math.max(0, ticks - 1) * TICK_MS * 2;\n",
       },

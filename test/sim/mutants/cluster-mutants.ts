@@ -12,7 +12,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "becomes two clusters.",
     edits: [
       {
-        file: "src/cluster/founding-acceptor.ts",
+        file: "src/cluster/founding/acceptor.ts",
         find: "      this.#keep({ ...this.#state, promised: ballot });\n    return true;",
         replace: "      this.#keep({ ...this.#state });\n    return true;",
       },
@@ -31,7 +31,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "already: one fleet becomes two clusters.",
     edits: [
       {
-        file: "src/cluster/founding-ballot.ts",
+        file: "src/cluster/founding/ballot.ts",
         find: "    if (accepted === null) return;\n",
         replace: "    if (accepted === null || this.#promises.size > 0) return;\n",
       },
@@ -47,7 +47,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Half of the seeds are enough to found a cluster: both sides of a partition found one each.",
     edits: [
       {
-        file: "src/cluster/founding-proposer.ts",
+        file: "src/cluster/founding/proposer.ts",
         find: "    return Math.floor(Math.max(seeds.slotCount, options.bootstrapExpect) / 2) + 1;",
         replace: "    return Math.floor(Math.max(seeds.slotCount, options.bootstrapExpect) / 2);",
       },
@@ -110,7 +110,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "next loss takes its majority.",
     edits: [
       {
-        file: "src/cluster/shard-steps.ts",
+        file: "src/cluster/rebalancing/shard-steps.ts",
         find: "    if (rest.length < votersMin || !standing.hasLiveMajority(rest)) break;\n",
         replace: "    if (rest.length === 0) break;\n",
       },
@@ -126,7 +126,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "it acknowledged is gone while it counts.",
     edits: [
       {
-        file: "src/cluster/replica-tidier.ts",
+        file: "src/cluster/rebalancing/replica-cleanup.ts",
         find: "        if (counted !== false || replica !== asked || replica.isLeader) return;\n        if (replica.messagesStepped !== stepped) return;\n",
         replace: "        if (replica !== asked || replica.isLeader) return;\n",
       },

@@ -10,7 +10,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A command that computes a new value does not check the limit of its entry: the leader's estimate was made before its source existed.",
     edits: [
       {
-        file: "src/cache/store-value.ts",
+        file: "src/shard/store-value.ts",
         find: "return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(key), 1);",
         replace: "return shard.entryMeter.refusalOfGrowth(0 * overheadOf(key), 1);",
       },
@@ -24,7 +24,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A snapshot reads the list of pages that the collection goes on to change: a new replica has members of another moment.",
     edits: [
       {
-        file: "src/cache/collections/table-pages.ts",
+        file: "src/store/collections/table-pages.ts",
         find: "this.#seed, this.#pages.copy())",
         replace: "this.#seed, this.#pages)",
       },
@@ -36,7 +36,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "chance-remembers",
     room: "cache",
     what: "What an entry draws depends on how much was drawn before it, which a new replica does not know: SPOP removes others there.",
-    edits: [{ file: "src/cache/chance.ts", find: "      this.#drawn = 0;\n", replace: "" }],
+    edits: [{ file: "src/store/deterministic-random.ts", find: "      this.#drawn = 0;\n", replace: "" }],
     world: "collections",
     caughtBy: ["replicas-equal", "collections"],
   },
@@ -46,7 +46,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A shard keeps the answer that a client has fetched: its element is taken for one that nobody wants, and put back.",
     edits: [
       {
-        file: "src/cache/waits/waits.ts",
+        file: "src/shard/blocking/blocked-clients.ts",
         find: "    this.#answered.delete(name);\n",
         replace: "",
       },
@@ -60,7 +60,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A group forgets that it has read if it was given a single entry: the next consumer gets that, too.",
     edits: [
       {
-        file: "src/cache/calls/stream-group-reads.ts",
+        file: "src/commands/stream/xreadgroup.ts",
         find: "  stream.groups.save(group);\n",
         replace: "  if (entries.length > 1) stream.groups.save(group);\n",
       },

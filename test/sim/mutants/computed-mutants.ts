@@ -19,13 +19,13 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "absent-key-keeps-guard",
     "Deleting an absent key leaves its load in flight and its remembered miss.",
     {
-      file: "src/cache/commands/delete.ts",
+      file: "src/shard/ops/delete.ts",
       find: "      shard.dropGuard(key);\n",
       replace: "",
     },
   ),
   mutant("put-keeps-guard", "A load in flight overwrites what was put meanwhile.", {
-    file: "src/cache/shard-state.ts",
+    file: "src/shard/shard-state.ts",
     find: 'if (type === "put" || type === "update" || type === "delete") this.dropGuard(key);',
     replace: 'if (type === "delete") this.dropGuard(key);',
   }),
@@ -33,13 +33,13 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "late-caller-shares-load",
     "A call that begins after an invalidation is given the result of an older load.",
     {
-      file: "src/data/computed-values.ts",
+      file: "src/api/computed/computed-values.ts",
       find: "result !== null && call.begunAt < result.validAt",
       replace: "result !== null",
     },
   ),
   mutant("clear-skips-guards", "Clearing a namespace removes only its values.", {
-    file: "src/data/namespace.ts",
+    file: "src/api/namespace.ts",
     find: "[guardedKeysUnder, keysUnder, guardedKeysUnder]",
     replace: "[guardedKeysUnder, keysUnder].slice(1)",
   }),
@@ -47,25 +47,25 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "tag-record-evicted",
     "A tag record is evicted like a value, and the next invalidation finds nothing.",
     {
-      file: "src/cache/retention.ts",
+      file: "src/shard/eviction/retention.ts",
       find: 'isTagRecord(key, entry) ? "pinned" : "evictable"',
       replace: 'isTagRecord(key, entry) ? "evictable" : "evictable"',
     },
   ),
   mutant("evicted-mark-forgotten", "Once its mark is evicted, a tag counts as never invalidated.", {
-    file: "src/cache/shard-state.ts",
+    file: "src/shard/shard-state.ts",
     find: "Math.max(this.marksCompleteSinceMs, setAtMs)",
     replace: "Math.min(this.marksCompleteSinceMs, setAtMs)",
   }),
   mutant("sweep-ignores-guards", "The tag sweep removes a key that is being loaded from its records.", {
-    file: "src/node/tag-sweep.ts",
+    file: "src/replica/tag-sweep.ts",
     find: "versions?.[2 * at] === 0 && versions[2 * at + 1] === 0",
     replace: "versions?.[2 * at] === 0",
   }),
   mutant(
     "tag-records-stay",
     "Tag records are never swept.",
-    { file: "src/node/tag-sweep.ts", find: "while (this.#budget > 0)", replace: "while (this.#budget < 0)" },
+    { file: "src/replica/tag-sweep.ts", find: "while (this.#budget > 0)", replace: "while (this.#budget < 0)" },
     { limits: "none" },
   ),
 ]);

@@ -56,7 +56,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member stamps a client's put when it arrives, so that a retry is a second write.",
     edits: [
       {
-        file: "src/node/keyspaces/own-keyspaces.ts",
+        file: "src/node/keyspaces/local-keyspaces.ts",
         find: "const records = recordsOf(write);",
         replace:
           "const records = recordsOf({ ...write, stamp: source.eventual.replica.clock.next(source.clock.wallMs(), write.stamp) });",
@@ -95,7 +95,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A node ends in order without copying what only it holds.",
     edits: [
       {
-        file: "src/node/eventual-hand-over.ts",
+        file: "src/node/lifecycle/eventual-hand-over.ts",
         find: "  node.eventual.seal();\n",
         replace: "  node.eventual.seal();\n  if (untilMs() > 0) return;\n",
       },

@@ -8,7 +8,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A new leader goes on from the last stamp, however long the fleet was down.",
     edits: [
       {
-        file: "src/node/clocks/shard-clocks.ts",
+        file: "src/replica/clocks/shard-clocks.ts",
         find: "    lead.group.machineClock.step(byMs);\n",
         replace: "",
       },
@@ -22,7 +22,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "One wall clock that has jumped forward decides how long the fleet was down.",
     edits: [
       {
-        file: "src/node/clocks/elapsed-time.ts",
+        file: "src/replica/clocks/elapsed-time.ts",
         find: "const machineMs = lowerMedian(plausible);",
         replace: "const machineMs = Math.max(...plausible);",
       },
@@ -36,7 +36,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A replica without a leader serves keys for ever, because no entry says that they have expired.",
     edits: [
       {
-        file: "src/cache/shard-state.ts",
+        file: "src/shard/shard-state.ts",
         find: "if (timeMs > committedMs) this.machineTimeMs = timeMs;",
         replace: "if (timeMs < 0) this.machineTimeMs = timeMs;",
       },
@@ -50,7 +50,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "After a restart a replica serves keys that expired during the downtime, until a leader has stepped the clock.",
     edits: [
       {
-        file: "src/node/clocks/shard-clocks.ts",
+        file: "src/replica/clocks/shard-clocks.ts",
         find: "mark.node === nodeId && mark.boot !== boot",
         replace: "mark.node === nodeId && mark.boot === boot",
       },

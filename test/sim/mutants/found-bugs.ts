@@ -56,7 +56,7 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
       "heard again, and count on it: it never gets away.",
     edits: [
       {
-        file: "src/node/departure.ts",
+        file: "src/node/lifecycle/drain.ts",
         find:
           "      await until(() => this.#isFree() || !isCountedOn(node), ARRIVES_WITHIN_MS);\n" +
           "      while (!(await until(() => this.#isFree() || isCountedOn(node), ASKS_EVERY_MS)))\n",

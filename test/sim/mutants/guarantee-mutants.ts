@@ -22,7 +22,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A backup begins before its shard has applied its part of an acknowledged transaction.",
     edits: [
       {
-        file: "src/node/read-barrier.ts",
+        file: "src/replica/read-barrier.ts",
         find: "awaited ??= new Set(prepared);",
         replace: "awaited ??= new Set();",
       },
@@ -36,7 +36,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "An element that arrives after its caller has aborted is not put back.",
     edits: [
       {
-        file: "src/node/waits/shard-waits.ts",
+        file: "src/routing/blocking/shard-waits.ts",
         find: "if (undo !== null) this.#putBacks",
         replace: "if (undo?.length === 0) this.#putBacks",
       },
@@ -50,7 +50,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A take is given up at its deadline although the shard may have applied it.",
     edits: [
       {
-        file: "src/node/shard-lane.ts",
+        file: "src/routing/shard-lane.ts",
         find: "request.isPersistent && request.uncertain > 0",
         replace: "request.isPersistent && request.uncertain < 0",
       },
@@ -64,7 +64,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A blocking XREADGROUP that the shard has dropped with its answer is silently sent again.",
     edits: [
       {
-        file: "src/node/waits/shard-waits.ts",
+        file: "src/routing/blocking/shard-waits.ts",
         find: "client.mayBeDropped = true;",
         replace: "client.mayBeDropped = false;",
       },
@@ -78,7 +78,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A pending entry that was deleted is yielded without its fields.",
     edits: [
       {
-        file: "src/data/collections/stream-group.ts",
+        file: "src/api/collections/stream-group.ts",
         find: "listOf(reply)[1] === null",
         replace: "listOf(reply)[1] === undefined",
       },
@@ -106,7 +106,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "An abort claims that nothing changed while the take is still in flight.",
     edits: [
       {
-        file: "src/node/collection-calls.ts",
+        file: "src/api/collections/collection-commands.ts",
         find: "const ambiguous = !waiting.leave();",
         replace: "const ambiguous = waiting.leave() && forMs < NO_WAIT;",
       },

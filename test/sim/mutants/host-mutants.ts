@@ -129,7 +129,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "acknowledged.",
     edits: [
       {
-        file: "src/wire/store-replay.ts",
+        file: "src/wire/log-store/store-replay.ts",
         find: "    const end = endOfLog(indexed);\n",
         replace: "    const end = { ...endOfLog(indexed), index: 0 as never };\n",
       },
@@ -163,7 +163,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "mixture of both.",
     edits: [
       {
-        file: "src/host/links/frame-stream.ts",
+        file: "src/transport/frame-stream.ts",
         find: "      this.#startOver(isFree && bytes <= REUSED_BYTES_MAX);",
         replace: "      this.#startOver(bytes <= REUSED_BYTES_MAX || isFree);",
       },

@@ -10,7 +10,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A holder that was paused believes in its lock after its lease has ended.",
     edits: [
       {
-        file: "src/data/lock.ts",
+        file: "src/api/locks/lock.ts",
         find: "this.#source.clock.nowMs() < this.#grant.untilMs",
         replace: "this.#grant.untilMs > 0",
       },
@@ -24,7 +24,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A holder counts its lease from the reply to a renewal, however late that is.",
     edits: [
       {
-        file: "src/data/lock-ticket.ts",
+        file: "src/api/locks/lock-ticket.ts",
         find: "this.untilMs = sentMs +",
         replace: "this.untilMs = Math.max(sentMs, this.#source.clock.nowMs()) +",
       },
@@ -37,7 +37,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     room: "data",
     what: "A holder that is cut off hears of its loss only when a renewal is answered.",
     edits: [
-      { file: "src/data/renewal.ts", find: "leftMs - noticeMs,", replace: "leftMs - noticeMs + 5_000," },
+      { file: "src/api/locks/renewal.ts", find: "leftMs - noticeMs,", replace: "leftMs - noticeMs + 5_000," },
     ],
     world: "locks",
     caughtBy: ["lock-signal"],
@@ -48,7 +48,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A call that times out or is aborted leaves its ticket in the queue.",
     edits: [
       {
-        file: "src/data/lock-ticket.ts",
+        file: "src/api/locks/lock-ticket.ts",
         find: "if (this.#place === 0) return true;",
         replace: "if (this.#place >= 0) return true;",
       },
@@ -62,7 +62,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A waiter that the shard has dropped does not queue again.",
     edits: [
       {
-        file: "src/node/locks/lock-news.ts",
+        file: "src/routing/locks/lock-news.ts",
         find: "this.#listeners.get(id)?.dropped();",
         replace: "this.#listeners.get(id);",
       },
@@ -76,7 +76,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A new waiter goes to the head of the queue.",
     edits: [
       {
-        file: "src/cache/locks/lock-table.ts",
+        file: "src/shard/locks/lock-table.ts",
         find: "request.place === 0 ? last :",
         replace: "request.place === 0 ? Number.MAX_SAFE_INTEGER - last :",
       },
@@ -90,7 +90,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The fencing token is the place in the queue, which a waiter keeps when it is passed.",
     edits: [
       {
-        file: "src/cache/locks/lock-table.ts",
+        file: "src/shard/locks/lock-table.ts",
         find: "ticket.token = this.#nextNumber();",
         replace: "ticket.token = ticket.place;",
       },
@@ -104,7 +104,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A reader is admitted while a writer holds the lock.",
     edits: [
       {
-        file: "src/cache/locks/lock-queue.ts",
+        file: "src/shard/locks/lock-queue.ts",
         find: "(this.firstHolder?.permits ?? SHARED) === SHARED",
         replace: "(this.firstHolder?.permits ?? SHARED) >= SHARED",
       },
@@ -118,7 +118,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A renewal extends the lease on the shard by less than its holder counts on.",
     edits: [
       {
-        file: "src/cache/locks/lock-table.ts",
+        file: "src/shard/locks/lock-table.ts",
         find: "this.#lease(ticket, ticket.ttlMs);",
         replace: "this.#lease(ticket, ticket.ttlMs / 4);",
       },
@@ -132,7 +132,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The table grants a lock that a client of release 0.2.0 holds.",
     edits: [
       {
-        file: "src/cache/locks/key-leases.ts",
+        file: "src/shard/locks/key-leases.ts",
         find: "keyspace.expiryOf(entry) > nowMs",
         replace: "keyspace.expiryOf(entry) < nowMs",
       },
@@ -146,7 +146,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The lease key of a 0.2.0 client is evicted like user data.",
     edits: [
       {
-        file: "src/cache/retention.ts",
+        file: "src/shard/eviction/retention.ts",
         find: 'if (isKeyLease(key, entry)) return "pinned";',
         replace: 'if (isKeyLease(key, entry)) return "evictable";',
       },

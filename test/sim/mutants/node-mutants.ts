@@ -8,7 +8,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "address-read-once",
     room: "node",
     what: "A node whose machine gets another address goes on naming the old one: a fleet that has moved is never whole again.",
-    edits: [{ file: "src/node/own-address.ts", find: "    onMoved(previous);\n", replace: "" }],
+    edits: [{ file: "src/node/membership/own-address.ts", find: "    onMoved(previous);\n", replace: "" }],
     world: "partitions",
     options: { faults: ["address-change"] },
     caughtBy: ["liveness"],
@@ -19,7 +19,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A write that is sent again gets a new number in its session: the shard cannot know that it was applied before.",
     edits: [
       {
-        file: "src/node/shard-lane.ts",
+        file: "src/routing/shard-lane.ts",
         find: '    if (request.kind === "write" && request !== this.#opening && request.session === 0) this.#number(request);\n',
         replace: '    if (request.kind === "write" && request !== this.#opening) this.#number(request);\n',
       },
@@ -35,7 +35,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "the write may have been applied.",
     edits: [
       {
-        file: "src/node/pending-request.ts",
+        file: "src/routing/pending-request.ts",
         find: '    if (why !== "unknown") this.uncertain--;\n',
         replace: "    this.uncertain--;\n",
       },
@@ -51,7 +51,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "applied, or will be when the majority is back.",
     edits: [
       {
-        file: "src/node/shard-lane.ts",
+        file: "src/routing/shard-lane.ts",
         find: '(request.kind === "write" && request.uncertain === 0);\n',
         replace: 'request.kind === "write";\n',
       },
@@ -66,7 +66,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A replica that is behind what its own node has acknowledged answers local reads.",
     edits: [
       {
-        file: "src/node/router.ts",
+        file: "src/routing/router.ts",
         find: "return lane === undefined ? 0 : lane.localReads.floor.index;",
         replace: "return lane === undefined ? 0 : 0;",
       },
@@ -82,7 +82,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "clients that read in bulk cut the ways of consensus.",
     edits: [
       {
-        file: "src/node/forwarding.ts",
+        file: "src/routing/forwarding.ts",
         find: "    if (answer.bytes < LARGE_ANSWER_BYTES_MIN && this.#write(channel, answer)) return;\n",
         replace:
           '    if (!this.#write(channel, answer)) channel.destroy(new Error("the peer does not take its answers"));\n' +
@@ -100,17 +100,17 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "requests go there for ever, against the promise that every node of a whole fleet serves.",
     edits: [
       {
-        file: "src/node/leader-table.ts",
+        file: "src/cluster/leader-table.ts",
         find: "    if (term < known.term || (term === known.term && known.leader !== null)) return false;\n",
         replace: "    if (term < known.term || known.leader !== null) return false;\n",
       },
       {
-        file: "src/node/leader-table.ts",
+        file: "src/cluster/leader-table.ts",
         find: "    if (known.leader === node) this.#set(group, null, known.term);\n",
         replace: "",
       },
       {
-        file: "src/node/leader-table.ts",
+        file: "src/cluster/leader-table.ts",
         find: "      if (term <= known.term || known.leader === null) return false;\n",
         replace: "      if (term >= 0) return false;\n",
       },
@@ -124,7 +124,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A process without seeds founds a cluster as soon as it starts, though members of its old one reach its address.",
     edits: [
       {
-        file: "src/cluster/founding.ts",
+        file: "src/cluster/founding/founding.ts",
         find: 'this.#listens = start.listens === true && start.options.bootstrap !== "force";',
         replace: "this.#listens = false;",
       },
@@ -138,7 +138,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Members look for a seed that is gone every ten seconds only: a founder that is started again hears nobody, and founds anew.",
     edits: [
       {
-        file: "src/node/lookout.ts",
+        file: "src/node/membership/cluster-probe.ts",
         find: "    gossip.look(place.address, place.resident ?? self);\n",
         replace: "",
       },
@@ -152,7 +152,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A founder that was cut off when it was started again goes on answering when its old cluster reaches it.",
     edits: [
       {
-        file: "src/node/other-clusters.ts",
+        file: "src/node/membership/other-clusters.ts",
         find: "    if (seeks !== null && wasAlwaysAlone(this.#node)) this.#owner ??= encounter;\n",
         replace: "",
       },
@@ -168,7 +168,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "with them.",
     edits: [
       {
-        file: "src/node/departure.ts",
+        file: "src/node/lifecycle/drain.ts",
         find: '    return !control.isListed || (this.#patience !== "always" && isWholeStop(this.#node));\n',
         replace: "    return control !== null;\n",
       },
@@ -182,7 +182,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A feed records the effects of a shard from a later moment than that of its snapshot: a replica of Redis misses what came between.",
     edits: [
       {
-        file: "src/node/feeds/served-feed.ts",
+        file: "src/changes/redis-feed/served-feed.ts",
         find: "    this.#backlog.add(effects);\n",
         replace: "    if (this.#keys === null) this.#backlog.add(effects);\n",
       },

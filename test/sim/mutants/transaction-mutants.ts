@@ -10,7 +10,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A shard that has prepared its part lets others at the keys: they see half of a transaction, or write between its steps.",
     edits: [
       {
-        file: "src/cache/transactions/claims.ts",
+        file: "src/shard/transactions/key-locks.ts",
         find: "    if (this.count === 0) return false;\n",
         replace: "    if (this.count >= 0) return false;\n",
       },
@@ -26,7 +26,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
       "without the shards that have given it up.",
     edits: [
       {
-        file: "src/cache/transactions/shard-transactions.ts",
+        file: "src/shard/transactions/two-phase-participant.ts",
         find:
           '    session.remember(sequence, FAULTS["transaction-ended"]);\n' +
           '    stored?.settle(FAULTS["transaction-ended"]);\n',
@@ -42,7 +42,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The keys of a transaction that does not commit stay claimed: whoever wants them waits for ever.",
     edits: [
       {
-        file: "src/cache/transactions/shard-transactions.ts",
+        file: "src/shard/transactions/two-phase-participant.ts",
         find: "    this.claims.release(claim);\n    this.#advance(index);\n    return replies;\n",
         replace:
           "    if (commits) this.claims.release(claim);\n    this.#advance(index);\n    return replies;\n",
@@ -57,7 +57,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A caller is answered, and the other shards do their parts, though nobody knows whether the deciding one has committed.",
     edits: [
       {
-        file: "src/node/transactions/wide-transaction.ts",
+        file: "src/routing/transactions/two-phase-coordinator.ts",
         find: "          if (error.ambiguous) this.#findOut(error);\n",
         replace:
           "          if (error.ambiguous && this.#foretold.size === this.#others.length) this.#promise([]);\n" +
@@ -73,7 +73,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A read from several shards does not ask whether a transaction came between their answers: MGET sees half of it.",
     edits: [
       {
-        file: "src/node/transactions/wide-read.ts",
+        file: "src/routing/transactions/cross-shard-read.ts",
         find: "          if (changed > before || applied < before) isWhole = false;\n",
         replace: "          if (changed > applied || applied < before) isWhole = false;\n",
       },
@@ -87,7 +87,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "One shard does not follow when two databases change their places: each of them has a part of the other.",
     edits: [
       {
-        file: "src/cache/commands/swap-databases.ts",
+        file: "src/shard/ops/swap-databases.ts",
         find: "    if (first === second) return null;\n",
         replace: "    if (first === second || shard.keyspace.size % 2 === 1) return null;\n",
       },
@@ -101,7 +101,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Whoever has no answer and repeats the change of two databases has it done once more on the shard that decides: they are as before there.",
     edits: [
       {
-        file: "src/cache/cache-machine.ts",
+        file: "src/shard/cache-machine.ts",
         find: "      if (known !== undefined) return known;\n    }\n",
         replace:
           '      const isSwap = JSON.stringify(command).includes("swap-databases");\n' +

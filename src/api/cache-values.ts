@@ -1,0 +1,110 @@
+/**
+ * What programs give to the cache and get from it, and how shards keep it.
+ */
+
+import type { SetCommand } from "../shard/ops/set.ts";
+import { FAULTS, type Reply } from "../shard/reply.ts";
+import { KEEP_TTL, NO_TTL } from "../shard/time-to-live.ts";
+import { binaryFromBytes, binaryFromText, bytesFromBinary, textFromBinary } from "../wire/binary-text.ts";
+import type { PutOptions } from "../contracts/call-options.ts";
+import { faultError } from "../contracts/promised-reply.ts";
+
+/** Half of what an integer can hold exactly: added to any machine time it still is one. */
+const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
+
+export type CacheValue = string | Uint8Array;
+
+/** A value with the version that `cas` compares. */
+export interface Versioned {
+  readonly value: string;
+  readonly version: number;
+  /** Remaining time-to-live in milliseconds; null without one. */
+  readonly ttlMs: number | null;
+}
+
+/** `key` is binary. Throws for options that contradict each other, and for what is no value. */
+export function putCommand(
+  key: string,
+  value: CacheValue,
+  options: PutOptions,
+  defaultTtlMs: number,
+): SetCommand {
+  if (options.ifAbsent && options.ifPresent) throw new TypeError("ifAbsent and ifPresent exclude each other");
+  if (options.keepTtl && options.ttlMs !== undefined)
+    throw new TypeError("keepTtl and ttlMs exclude each other");
+  const ttlMs = options.keepTtl ? KEEP_TTL : checkedTtl(options.ttlMs ?? defaultTtlMs);
+  const condition = options.ifAbsent ? "if-absent" : options.ifPresent ? "if-present" : "always";
+  return {
+    type: "set",
+    key,
+    value: binaryOf(value),
+    ttlMs,
+    condition,
+    expectedVersion: 0,
+    returnOld: false,
+  };
+}
+
+/** Throws `RangeError` for what cannot be added to a counter. */
+export function checkStep(by: number | bigint): void {
+  if (typeof by === "bigint" && BigInt.asIntN(64, by) !== by)
+    throw new RangeError(`by must fit 64 bits, got ${by}`);
+  if (typeof by === "number" && !Number.isSafeInteger(by))
+    throw new RangeError(`by must be an integer, got ${by}`);
+}
+
+/** `value` as the shards keep it. Throws `TypeError` for what is none. */
+export function binaryOf(value: CacheValue): string {
+  if (typeof value === "string") return binaryFromText(value);
+  if (value instanceof Uint8Array) return binaryFromBytes(value);
+  throw new TypeError("a value is a string or a Uint8Array");
+}
+
+export function checkedTtl(ttlMs: number): number {
+  if (!(ttlMs >= 0 && ttlMs <= TTL_MS_MAX))
+    throw new RangeError(`ttlMs must be 0 .. ${TTL_MS_MAX}, got ${ttlMs}`);
+  return ttlMs === 0 ? NO_TTL : Math.max(1, Math.floor(ttlMs));
+}
+
+export function textOrNull(reply: Reply): string | null {
+  return typeof reply === "string" ? textFromBinary(reply) : null;
+}
+
+export function bytesOrNull(reply: Reply): Uint8Array | null {
+  return typeof reply === "string" ? bytesFromBinary(reply) : null;
+}
+
+export function versionOrNull(reply: Reply): { version: number } | null {
+  return reply === null ? null : { version: reply as number };
+}
+
+export function isOne(reply: Reply): boolean {
+  return reply === 1;
+}
+
+export function asSum(reply: Reply): number | bigint {
+  return reply as number | bigint;
+}
+
+/** Throws for a value that is no text. */
+/** A value as it lies in its shard. */
+export interface StoredValue {
+  readonly bytes: Uint8Array;
+  readonly version: number;
+  /** Remaining time-to-live in milliseconds; null without one. */
+  readonly ttlMs: number | null;
+}
+
+export function storedOrNull(reply: Reply): StoredValue | null {
+  if (!Array.isArray(reply)) return null;
+  const [value, version, ttlMs] = reply as [string | null, number, number];
+  if (value === null) throw faultError(FAULTS["wrong-type"]);
+  return { bytes: bytesFromBinary(value), version, ttlMs: ttlMs < 0 ? null : ttlMs };
+}
+
+export function versionedOrNull(reply: Reply): Versioned | null {
+  if (!Array.isArray(reply)) return null;
+  const [value, version, ttlMs] = reply as [string | null, number, number];
+  if (value === null) throw faultError(FAULTS["wrong-type"]);
+  return { value: textFromBinary(value), version, ttlMs: ttlMs < 0 ? null : ttlMs };
+}

@@ -1,0 +1,94 @@
+/**
+ * Redis' commands on hashes, lists, sets, sorted sets and streams, for programs: arguments in, a promise of the shard's reply out. What they mean
+ * stands in `cache/calls`.
+ */
+import { firstRelease, SINCE } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { keyPositions } from "../../shard/execution/shard-command.ts";
+import { checkedCall } from "../../shard/execution/command-table.ts";
+import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import { NO_WAIT } from "../../shard/shard-api.ts";
+import { binaryOf, type CacheValue } from "../cache-values.ts";
+import { CALL_OPTIONS, type CallOptions, checkOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
+import type { ReplySink, RequestDoor } from "../../contracts/admin-api.ts";
+import { faultError, promisedReply } from "../../contracts/promised-reply.ts";
+import { keyError } from "../../replica/request-limits.ts";
+
+export type { Reply };
+
+export class CollectionCalls {
+  readonly #door: RequestDoor;
+  readonly #defaultTimeoutMs: number;
+
+  constructor(door: RequestDoor, defaultTimeoutMs: number) {
+    this.#door = door;
+    this.#defaultTimeoutMs = defaultTimeoutMs;
+  }
+
+  /**
+   * Does the command that `words` tell, name first, on the shard of its key. Texts in the reply are binary. Linearizable; what it writes is applied exactly
+   * once. When `signal` aborts one that waits, such as BLPOP, what it took is put back. With `mayWait` false such a command answers null at once if it finds nothing.
+   */
+  async ask(words: readonly CacheValue[], options: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
+    checkOptions(options, CALL_OPTIONS);
+    const args = words.map(binaryOf);
+    const spec = checkedCall(args);
+    if (spec instanceof Fault) throw faultError(spec);
+    const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "");
+    const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
+    const call = spec.isTimed ? { args, atMs: Math.floor(this.#door.wallMs()) } : { args };
+    const waitsMs = spec.waits?.forMs(args) ?? null;
+    if (waitsMs !== null) return this.#wait(shard, call, mayWait ? waitsMs : NO_WAIT, { timeoutMs, signal });
+    return promisedReply((sink) => {
+      if (spec.flags.includes("write")) this.#door.write(shard, { type: "call", ...call }, timeoutMs, sink);
+      else this.#door.read(shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
+    }, signal);
+  }
+
+  #wait(
+    shard: ShardId,
+    call: CallArguments,
+    forMs: number,
+    { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: CallOptions["signal"] },
+  ): Promise<Reply> {
+    const start = (sink: ReplySink): unknown => this.#door.wait(shard, call, forMs, timeoutMs, sink);
+    if (signal === undefined) return promisedReply(start);
+    if (signal.aborted) return promisedReply(start, signal);
+    return promisedReply((sink) => {
+      const onAbort = (): void => {
+        const ambiguous = !waiting.leave();
+        const outcome = ambiguous ? "is put back if this process keeps running" : "is put back";
+        sink.fail(
+          new CremaError("CREMA_ABORTED", `aborted while waiting: what was taken ${outcome}`, { ambiguous }),
+        );
+      };
+      // Before anybody else can abort: an answer that was given is not put back any more.
+      const settled = (): void => signal.removeEventListener("abort", onAbort);
+      signal.addEventListener("abort", onAbort);
+      const waiting = this.#door.wait(shard, call, forMs, timeoutMs, {
+        reply(value) {
+          settled();
+          sink.reply(value);
+        },
+        fail(error) {
+          settled();
+          sink.fail(error);
+        },
+      });
+    });
+  }
+
+  /** Throws what the key is refused with, CREMA_NOT_READY before there is a map, and where members know no collections. */
+  #shardOf(key: string): ShardId {
+    const error = keyError(key);
+    if (error !== null) throw error;
+    const shard = this.#door.shardOf(key);
+    if (this.#door.allows(SINCE.collections)) return shard;
+    throw new CremaError(
+      "CREMA_NOT_READY",
+      `hashes, lists, sets and streams need a cluster whose members all run ${firstRelease(SINCE.collections)}, see crema upgrade`,
+    );
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * One consumer of a group that shares the entries of a stream. An entry belongs to whoever got it until that one acknowledges it. So whoever starts
+ * again under the same name goes on with what it had not finished, and others can take over what a dead one has left.
+ */
+import type { AbortSignalLike } from "../../base/abort-signal.ts";
+import { CremaError } from "../../base/errors.ts";
+import { checkOptions } from "../../contracts/call-options.ts";
+import type { Reply } from "./collection-commands.ts";
+import { type Collection, listOf, textOf } from "./collection.ts";
+import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
+
+export interface GroupOptions {
+  /** Where a new group begins: behind this id, `0`: with the first entry there is, `$`: with the next that comes. Default `0`. */
+  readonly from?: string;
+  /** Take over what another consumer got so many milliseconds ago and has not acknowledged. Default: nothing is taken over. */
+  readonly takeOverMs?: number;
+  /** Ends the reading, without an error. */
+  readonly signal?: AbortSignalLike;
+}
+
+/** An entry that this consumer has to deal with. */
+export interface GroupEntry<Fields extends object> extends StreamEntry<Fields> {
+  /** It is done: nobody gets it again. Answers false if it was done before. */
+  acknowledge(): Promise<boolean>;
+}
+
+const OPTIONS: Readonly<Record<keyof GroupOptions, true>> = Object.freeze({
+  from: true,
+  takeOverMs: true,
+  signal: true,
+});
+const READ_AT_ONCE = 10;
+const FIRST = "0";
+const NEW = ">";
+
+export class StreamGroup<Fields extends object> {
+  readonly #at: Collection<unknown>;
+  readonly #name: string;
+  readonly #consumer: string;
+  readonly #options: GroupOptions;
+
+  constructor(at: Collection<unknown>, name: string, consumer: string, options: GroupOptions = {}) {
+    checkOptions(options, OPTIONS);
+    const { takeOverMs } = options;
+    if (takeOverMs !== undefined && !(takeOverMs > 0))
+      throw new RangeError(`takeOverMs must be > 0, got ${takeOverMs}`);
+    this.#at = at;
+    this.#name = name;
+    this.#consumer = consumer;
+    this.#options = options;
+  }
+
+  /**
+   * First what this consumer got earlier and has not acknowledged, then what is new, as it comes. Entries that were deleted or trimmed before
+   * they are read are acknowledged and left out. Ends when `signal` aborts.
+   */
+  async *[Symbol.asyncIterator](): AsyncGenerator<GroupEntry<Fields>, void> {
+    const { signal, takeOverMs } = this.#options;
+    await this.#create();
+    /** The newest entry that a read has returned. Pending entries after it have not been yielded. */
+    let last = FIRST;
+    let readsPending = true;
+    while (signal?.aborted !== true) {
+      const left = readsPending || takeOverMs === undefined ? [] : await this.#takeOver(takeOverMs);
+      yield* this.#existing(left);
+      if (left.length > 0) continue;
+      const found: readonly Reply[] | null = readsPending
+        ? await this.#read(last, [])
+        : await this.#readNew();
+      readsPending = found === null || (readsPending && found.length > 0);
+      if (found === null || found.length === 0) continue;
+      last = idOf(found.at(-1));
+      yield* this.#existing(found);
+    }
+  }
+
+  /** Waits for new entries. null: the reply is lost, so entries may be pending that this consumer has not seen. */
+  async #readNew(): Promise<readonly Reply[] | null> {
+    try {
+      return await this.#read(NEW, ["BLOCK", String(Math.ceil(this.#options.takeOverMs ?? 0))]);
+    } catch (error) {
+      if (error instanceof CremaError && error.code === "CREMA_TIMEOUT" && error.ambiguous) return null;
+      throw error;
+    }
+  }
+
+  #read(after: string, block: readonly string[]): Promise<readonly Reply[]> {
+    const group = ["xreadgroup", "GROUP", this.#name, this.#consumer, "COUNT", String(READ_AT_ONCE)];
+    return entriesFrom(this.#at, [...group, ...block, "STREAMS", this.#at.key, after], this.#options.signal);
+  }
+
+  async #takeOver(idleMs: number): Promise<readonly Reply[]> {
+    const args = [
+      this.#name,
+      this.#consumer,
+      String(Math.ceil(idleMs)),
+      FIRST,
+      "COUNT",
+      String(READ_AT_ONCE),
+    ];
+    return listOf(listOf(await this.#at.ask("xautoclaim", args))[1]);
+  }
+
+  /** A pending entry that was deleted comes without fields, and would stay pending for ever. */
+  async *#existing(found: readonly Reply[]): AsyncGenerator<GroupEntry<Fields>, void> {
+    const isDeleted = (reply: Reply): boolean => listOf(reply)[1] === null;
+    const deleted = found.filter(isDeleted).map(idOf);
+    if (deleted.length > 0) await this.#at.ask("xack", [this.#name, ...deleted]);
+    for (const reply of found) if (!isDeleted(reply)) yield this.#owned(entryOf<Fields>(this.#at, reply));
+  }
+
+  #owned(entry: StreamEntry<Fields>): GroupEntry<Fields> {
+    return { ...entry, acknowledge: () => this.#at.askWhether("xack", [this.#name, entry.id]) };
+  }
+
+  /** Unless somebody else has. */
+  async #create(): Promise<void> {
+    const words = ["xgroup", "CREATE", this.#at.key, this.#name, this.#options.from ?? FIRST, "MKSTREAM"];
+    try {
+      await this.#at.askWhole(words);
+    } catch (error) {
+      if (!(error instanceof CremaError && error.message.includes("BUSYGROUP"))) throw error;
+    }
+  }
+}
+
+function idOf(entry: Reply | undefined): string {
+  return textOf(listOf(entry)[0]);
+}

@@ -1,0 +1,81 @@
+/**
+ * Entries in the order in which they came, at one key. They stay until they are trimmed: every reader sees all of them, and the members of a
+ * consumer group share them.
+ */
+import type { AbortSignalLike } from "../../base/abort-signal.ts";
+import type { CallOptions } from "../../contracts/call-options.ts";
+import type { DataSource } from "../data-source.ts";
+import { Collection, type CollectionOptions, listOf, textOf } from "./collection.ts";
+import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
+import { type GroupOptions, StreamGroup } from "./stream-group.ts";
+
+export interface AddOptions extends CallOptions {
+  /** Older entries are removed beyond so many, or a few more. */
+  readonly maxLength?: number;
+}
+
+export interface ReadOptions {
+  /** The id behind which to begin; `0`: with the first entry there is. Default: with the next that comes. */
+  readonly after?: string;
+  /** Ends the reading, without an error. */
+  readonly signal?: AbortSignalLike;
+}
+
+/** Entries for one answer. */
+const READ_AT_ONCE = "100";
+/** Without an end. */
+const WAIT = ["BLOCK", "0"];
+
+export class Stream<Fields extends object> {
+  readonly #at: Collection<unknown>;
+
+  constructor(source: () => DataSource, key: string, options?: CollectionOptions<unknown>) {
+    this.#at = new Collection(source, key, options);
+  }
+
+  get key(): string {
+    return this.#at.key;
+  }
+
+  /** Answers the id of the new entry. */
+  async add(fields: Fields, options: AddOptions = {}): Promise<string> {
+    const { maxLength, ...rest } = options;
+    const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
+    const args = Object.entries(fields).flatMap(([field, value]) => [field, this.#at.encode(value)]);
+    return textOf(await this.#at.ask("xadd", [...trimming, "*", ...args], rest));
+  }
+
+  /** Up to `count` entries from the first one behind `after`. */
+  async slice(after = "0", count = 100, options?: CallOptions): Promise<StreamEntry<Fields>[]> {
+    const args = [after === "0" ? "-" : `(${after}`, "+", "COUNT", String(count)];
+    return listOf(await this.#at.ask("xrange", args, options)).map((each) => entryOf<Fields>(this.#at, each));
+  }
+
+  length(options?: CallOptions): Promise<number> {
+    return this.#at.askNumber("xlen", [], options);
+  }
+
+  /** Every entry, also those that are still to come: ends when `signal` aborts. */
+  async *read({ after, signal }: ReadOptions = {}): AsyncGenerator<StreamEntry<Fields>, void> {
+    let last = after ?? (await this.#lastId());
+    while (signal?.aborted !== true) {
+      const words = ["xread", "COUNT", READ_AT_ONCE, ...WAIT, "STREAMS", this.key, last];
+      for (const reply of await entriesFrom(this.#at, words, signal)) {
+        const entry = entryOf<Fields>(this.#at, reply);
+        last = entry.id;
+        yield entry;
+      }
+    }
+  }
+
+  /** The entries as the consumer `consumer` of the group `name` gets them: each goes to one consumer. The group is made if there is none. */
+  group(name: string, consumer: string, options?: GroupOptions): StreamGroup<Fields> {
+    return new StreamGroup(this.#at, name, consumer, options);
+  }
+
+  /** What is added from now on comes behind it. */
+  async #lastId(): Promise<string> {
+    const [last] = listOf(await this.#at.ask("xrevrange", ["+", "-", "COUNT", "1"]));
+    return last === undefined ? "0" : textOf(listOf(last)[0]);
+  }
+}

@@ -1,0 +1,32 @@
+/** What everything that is built on keys needs of a node or a client. */
+import type { Clock } from "../ports/ports.ts";
+import type { CacheApi } from "./cache-api.ts";
+import type { RequestDoor } from "../contracts/admin-api.ts";
+import type { ProcessLocks } from "../routing/locks/process-locks.ts";
+import type { Watches } from "../changes/watches.ts";
+
+export interface DataSource {
+  readonly cache: CacheApi;
+  readonly clock: Clock;
+  readonly router: Pick<
+    RequestDoor,
+    "allows" | "randomU32" | "read" | "shardCount" | "shardOf" | "transact" | "write"
+  > & {
+    readonly locks: ProcessLocks;
+  };
+}
+
+/** What keeping values near needs. */
+export interface WatchedSource {
+  readonly cache: Pick<CacheApi, "lookUp" | "lookUpHere" | "writeListeners">;
+  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly router: Pick<RequestDoor, "read" | "shardCount" | "shardOf">;
+  readonly watches: Pick<Watches, "flowTo">;
+}
+
+/** Resolves after `delayMs`. */
+export function sleep(clock: Pick<Clock, "setTimer">, delayMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    clock.setTimer(delayMs, resolve);
+  });
+}

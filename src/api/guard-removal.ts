@@ -1,0 +1,44 @@
+/**
+ * At cluster version 2 a shard does not remove the load guard of a key that is written. So a program's `put` and `delete` carry that removal
+ * themselves, in the same transaction. @see src/base/computed-keys.ts
+ */
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
+import { GUARD_NAME_BYTES, guardKeyOf } from "../base/computed-keys.ts";
+import type { ShardId } from "../base/ids.ts";
+import { KEY_BYTES_MAX } from "../base/limits.ts";
+import type { Command } from "../shard/log-op.ts";
+import type { Reply } from "../shard/reply.ts";
+import type { ReplySink, RequestDoor, TransactionStep } from "../contracts/admin-api.ts";
+
+/** Whether writers have to remove guards. Cluster version 1 has no transactions to do it with. */
+export function removesGuards(gate: VersionGate): boolean {
+  return !gate.allows(SINCE.loadGuards) && gate.allows(SINCE.transactions);
+}
+
+/** The steps that remove the guards of the keys that `steps` set or delete. */
+export function guardRemovals(steps: readonly TransactionStep[]): TransactionStep[] {
+  return steps.flatMap(({ shard, command }) => {
+    const written = command?.type === "set" ? [command.key] : command?.type === "delete" ? command.keys : [];
+    const keys = written.filter((key) => key.length + GUARD_NAME_BYTES <= KEY_BYTES_MAX).map(guardKeyOf);
+    return keys.length === 0 ? [] : [{ shard, command: { type: "delete", keys }, query: null }];
+  });
+}
+
+/** As `door.write`, and removes the guard of a key that `command` sets or deletes. */
+export function writeWithGuard(
+  door: RequestDoor,
+  shard: ShardId,
+  command: Command,
+  timeoutMs: number,
+  sink: ReplySink,
+): void {
+  if (!removesGuards(door) || (command.type !== "set" && command.type !== "delete")) {
+    door.write(shard, command, timeoutMs, sink);
+    return;
+  }
+  const step = { shard, command, query: null };
+  door.transact([step, ...guardRemovals([step])], [], timeoutMs, {
+    reply: (reply) => sink.reply(Array.isArray(reply) ? (reply[0] as Reply) : reply),
+    fail: (error) => sink.fail(error),
+  });
+}

@@ -1,0 +1,44 @@
+/**
+ * Walks over the keys of the whole cluster, some thousand at a time, so that nobody has to wait for it.
+ */
+import { GUARD_GLOB, guardedKeyOf } from "../base/computed-keys.ts";
+import { shardId } from "../base/ids.ts";
+import { promisedReply } from "../contracts/promised-reply.ts";
+import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
+import type { DataSource } from "./data-source.ts";
+
+/** Keys that a shard looks at for one answer. */
+const LOOKED_AT_ONCE = 5_000;
+const TIMEOUT_MS = 30_000;
+
+/** Every key that begins with `prefix`, shard by shard. Those that are stored or removed meanwhile may be left out, and some may come twice. */
+export function keysUnder(source: DataSource, prefix: string): AsyncGenerator<string, void> {
+  return keysMatching(source, globOf(prefix));
+}
+
+/** As {@link keysUnder}, for the keys that have a load in flight or a remembered miss. */
+export async function* guardedKeysUnder(source: DataSource, prefix: string): AsyncGenerator<string, void> {
+  for await (const guard of keysMatching(source, GUARD_GLOB + globOf(prefix))) {
+    const key = guardedKeyOf(guard);
+    if (key?.startsWith(prefix)) yield key;
+  }
+}
+
+function globOf(prefix: string): string {
+  return `${binaryFromText(prefix).replaceAll(/[\\*?[\]]/g, "\\$&")}*`;
+}
+
+async function* keysMatching({ router }: DataSource, pattern: string): AsyncGenerator<string, void> {
+  for (let shard = 0; shard < router.shardCount; shard++) {
+    let position = 0;
+    do {
+      const scan = { type: "scan", position, count: LOOKED_AT_ONCE, pattern } as const;
+      const reply = await promisedReply((sink) =>
+        router.read(shardId(shard), scan, "linearizable", TIMEOUT_MS, sink),
+      );
+      const [next, keys] = reply as readonly [number, readonly string[]];
+      for (const key of keys) yield textFromBinary(key);
+      position = next;
+    } while (position !== 0);
+  }
+}

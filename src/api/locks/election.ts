@@ -1,0 +1,135 @@
+/**
+ * One leader among all candidates of a name. Who is elected holds a lock, and remains leader until it resigns, dies or is cut off; then whoever has
+ * waited longest is next.
+ */
+import { CremaError } from "../../base/errors.ts";
+import { checkOptions } from "../../contracts/call-options.ts";
+import type { DataSource } from "../data-source.ts";
+import { checkedLockTtl, Lock, termsOf } from "./lock.ts";
+
+export interface ElectionOptions {
+  /** How long a leader that has died remains one, in milliseconds. Default 10,000; at least 100. */
+  readonly ttlMs?: number;
+}
+
+/** One term as leader. */
+export interface Leadership {
+  /** Rises with every leader. */
+  readonly token: number;
+  /** Aborts when the term is over. */
+  readonly signal: AbortSignal;
+}
+
+export interface ElectionEvents {
+  /** This candidate leads from now on. */
+  readonly elected: Leadership;
+  /** It does so no longer, and is a candidate again unless it has resigned. */
+  readonly deposed: Leadership;
+}
+
+type Listener<Event> = (event: Event) => void;
+
+const OPTIONS: Readonly<Record<keyof ElectionOptions, true>> = Object.freeze({ ttlMs: true });
+const TTL_MS = 10_000;
+/** Who could not stand because nobody leads the shard tries again after so long. */
+const AGAIN_MS = 200;
+
+export class Election {
+  readonly name: string;
+  readonly #source: () => DataSource;
+  readonly #ttlMs: number;
+  readonly #lockName: string;
+  readonly #resigned = new AbortController();
+  readonly #listeners: { readonly [Type in keyof ElectionEvents]: Set<Listener<ElectionEvents[Type]>> } = {
+    elected: new Set(),
+    deposed: new Set(),
+  };
+  readonly #ended: Promise<void>;
+  #term: { readonly lock: Lock; readonly leadership: Leadership } | null = null;
+
+  /** A candidate from now on. */
+  constructor(name: string, source: () => DataSource, options: ElectionOptions = {}) {
+    checkOptions(options, OPTIONS);
+    this.name = name;
+    this.#source = source;
+    this.#ttlMs = checkedLockTtl(options.ttlMs ?? TTL_MS);
+    this.#lockName = termsOf(`election:${name}`, "exclusive").name;
+    this.#ended = this.#stand();
+  }
+
+  /** The present term; null while somebody else leads. */
+  get leadership(): Leadership | null {
+    return this.#term?.lock.isHeld === true ? this.#term.leadership : null;
+  }
+
+  /** Returns how to stop listening. */
+  on<Type extends keyof ElectionEvents>(type: Type, listener: Listener<ElectionEvents[Type]>): () => void {
+    this.#listeners[type].add(listener);
+    return () => void this.#listeners[type].delete(listener);
+  }
+
+  /** Is no candidate any more; others may lead at once. Idempotent. */
+  async resign(): Promise<void> {
+    this.#resigned.abort();
+    await this.#ended;
+  }
+
+  /** @see Election.resign */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.resign();
+  }
+
+  async #stand(): Promise<void> {
+    const { signal } = this.#resigned;
+    while (!signal.aborted) {
+      const source = this.#source();
+      const { locks } = source.router;
+      try {
+        await this.#lead(
+          await Lock.acquire(source, this.#lockName, "exclusive", { ttlMs: this.#ttlMs, signal }),
+        );
+      } catch (error) {
+        if (!(error instanceof CremaError)) throw error;
+        if (!signal.aborted) await locks.pause(AGAIN_MS);
+      }
+      if (!locks.isClosed) continue;
+      // A node that was removed from its cluster continues under a new id, and so does its candidate.
+      await locks.succession;
+      if (this.#source().router.locks === locks) return;
+    }
+  }
+
+  /** Resolves when the term is over and the lock is released. */
+  async #lead(lock: Lock): Promise<void> {
+    const ends = [lock.signal, this.#resigned.signal];
+    if (lock.isHeld && !this.#resigned.signal.aborted) {
+      await new Promise<void>((resolve) => {
+        const over = new AbortController();
+        const leadership: Leadership = Object.freeze({ token: lock.token, signal: over.signal });
+        // Runs within the abort, so that the term has ended before the lock is released.
+        const depose = (): void => {
+          for (const end of ends) end.removeEventListener("abort", depose);
+          this.#term = null;
+          over.abort(new CremaError("CREMA_ABORTED", `the term as leader of '${this.name}' is over`));
+          this.#tell("deposed", leadership);
+          resolve();
+        };
+        for (const end of ends) end.addEventListener("abort", depose);
+        this.#term = { lock, leadership };
+        this.#tell("elected", leadership);
+      });
+    }
+    await lock.release();
+  }
+
+  /** An error of a listener becomes an unhandled rejection, and affects neither the election nor other listeners. */
+  #tell<Type extends keyof ElectionEvents>(type: Type, event: ElectionEvents[Type]): void {
+    for (const listener of this.#listeners[type]) {
+      try {
+        listener(event);
+      } catch (error) {
+        void Promise.reject(error);
+      }
+    }
+  }
+}

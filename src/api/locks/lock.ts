@@ -1,0 +1,192 @@
+/**
+ * A held lock, read lock or permit of a semaphore. It is renewed until it is released. If its holder dies or is cut off for longer than its
+ * time to live, it passes on. A holder that was paused can learn of that too late, so a protected resource should refuse lower tokens.
+ */
+import type { AbortSignalLike } from "../../base/abort-signal.ts";
+import { firstRelease, SINCE } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
+import { KEY_BYTES_MAX, LOCK_PERMITS_MAX } from "../../base/limits.ts";
+import { lockName, semaphoreName } from "../../shard/locks/key-leases.ts";
+import { SHARED } from "../../shard/locks/lock-records.ts";
+import { checkedTtl } from "../cache-values.ts";
+import { checkOptions } from "../../contracts/call-options.ts";
+import type { LockUse } from "../../routing/locks/process-locks.ts";
+import { binaryFromText } from "../../wire/binary-text.ts";
+import type { DataSource } from "../data-source.ts";
+import { takeKeyLock } from "./key-lock.ts";
+import { LockTicket } from "./lock-ticket.ts";
+import { type Grant, type LockTerms, LockWait, takenError } from "./lock-wait.ts";
+import { Renewal } from "./renewal.ts";
+
+export interface TryLockOptions {
+  /** How long the lock outlives its holder, in milliseconds. Default 30,000; at least 100. */
+  readonly ttlMs?: number;
+  /** Ends the call. It has no effect on a lock that was granted. */
+  readonly signal?: AbortSignalLike;
+}
+
+export interface LockOptions extends TryLockOptions {
+  /** How long to wait while others hold it, in milliseconds. Default: for ever; 0: not at all. */
+  readonly timeoutMs?: number;
+}
+
+const TRY_OPTIONS: Readonly<Record<keyof TryLockOptions, true>> = Object.freeze({
+  ttlMs: true,
+  signal: true,
+});
+const LOCK_OPTIONS: Readonly<Record<keyof LockOptions, true>> = Object.freeze({
+  ...TRY_OPTIONS,
+  timeoutMs: true,
+});
+const TTL_MS = 30_000;
+const TTL_MS_MIN = 100;
+
+/** An exclusive lock, a read lock, or one permit of a semaphore. */
+export type LockKind = "exclusive" | "read" | { readonly permits: number };
+
+export class Lock {
+  readonly name: string;
+  /** Rises with every holder of this lock. */
+  readonly token: number;
+  readonly #source: DataSource;
+  readonly #grant: Grant;
+  readonly #renewal: Renewal;
+  readonly #use: LockUse = { end: (reason, releases) => this.#lose(reason, releases) };
+  readonly #lost = new AbortController();
+  #releasing: Promise<boolean> | null = null;
+
+  private constructor(source: DataSource, name: string, grant: Grant, ttlMs: number) {
+    source.router.locks.add(this.#use);
+    this.#source = source;
+    this.name = name;
+    this.token = grant.token;
+    this.#grant = grant;
+    this.#renewal = new Renewal(source.clock, grant, ttlMs, () => void this.#lose(undefined, true));
+  }
+
+  /** Rejects with CREMA_TIMEOUT while others hold it, CREMA_ABORTED and CREMA_CLOSED. */
+  static async acquire(
+    source: DataSource,
+    name: string,
+    kind: LockKind,
+    options: LockOptions = {},
+  ): Promise<Lock> {
+    checkOptions(options, LOCK_OPTIONS);
+    const lock = await Lock.#acquire(source, termsOf(name, kind), options);
+    if (lock === null) throw takenError(name);
+    return lock;
+  }
+
+  /** Resolves with null if others hold it or wait for it. */
+  static async attempt(
+    source: DataSource,
+    name: string,
+    kind: LockKind,
+    options: TryLockOptions = {},
+  ): Promise<Lock | null> {
+    checkOptions(options, TRY_OPTIONS);
+    return Lock.#acquire(source, termsOf(name, kind), { ...options, timeoutMs: 0 });
+  }
+
+  static #acquire(source: DataSource, terms: LockTerms, options: LockOptions): Promise<Lock | null> {
+    const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
+    const ttlMs = checkedLockTtl(options.ttlMs ?? TTL_MS);
+    if (!(timeoutMs >= 0)) throw new RangeError(`timeoutMs must be >= 0, got ${timeoutMs}`);
+    const wait = new LockWait(source, terms.name, timeoutMs, signal);
+    return wait.settle(
+      take(source, terms, ttlMs, wait),
+      (grant) => new Lock(source, terms.name, grant, ttlMs),
+    );
+  }
+
+  /** Whether nobody else can have it yet. */
+  get isHeld(): boolean {
+    return this.#releasing === null && this.#source.clock.nowMs() < this.#grant.untilMs;
+  }
+
+  /** Aborts when the lock is lost or its node or client closes, before anybody else can have it. Not by {@link release}. */
+  get signal(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** Lets others have it. Resolves with whether it was held until now. Idempotent. */
+  release(): Promise<boolean> {
+    if (this.#releasing !== null) return this.#releasing;
+    this.#renewal.end();
+    this.#releasing = this.#grant.release();
+    // Closing waits for a release that is under way.
+    const forget = (): void => this.#source.router.locks.delete(this.#use);
+    this.#releasing.then(forget, forget);
+    return this.#releasing;
+  }
+
+  /** @see Lock.release */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release();
+  }
+
+  async #lose(cause: CremaError | undefined, releases: boolean): Promise<void> {
+    let releasing = this.#releasing;
+    if (releasing === null) {
+      this.#renewal.end();
+      this.#releasing = Promise.resolve(false);
+      const message = `the lock '${this.name}' is lost${cause === undefined ? "" : `: ${cause.message}`}`;
+      this.#lost.abort(new CremaError("CREMA_ABORTED", message, { cause }));
+      // A late renewal may have extended the lease.
+      if (releases) releasing = this.#grant.release();
+    }
+    try {
+      await releasing;
+    } catch (error) {
+      // The lease expires instead.
+      if (!(error instanceof CremaError)) throw error;
+    }
+    this.#source.router.locks.delete(this.#use);
+  }
+}
+
+/** Throws `RangeError`. */
+export function checkedLockTtl(ttlMs: number): number {
+  if (!(ttlMs >= TTL_MS_MIN)) throw new RangeError(`ttlMs must be at least ${TTL_MS_MIN}, got ${ttlMs}`);
+  return checkedTtl(ttlMs);
+}
+
+/** Throws `RangeError` and CREMA_KEY_INVALID. */
+export function termsOf(name: string, kind: LockKind): LockTerms {
+  const isSemaphore = typeof kind === "object";
+  const tableName = isSemaphore ? semaphoreName(name) : lockName(name);
+  if (binaryFromText(tableName).length > KEY_BYTES_MAX)
+    throw new CremaError(
+      "CREMA_KEY_INVALID",
+      `the name of a lock must fit into a key of ${KEY_BYTES_MAX} bytes`,
+    );
+  if (!isSemaphore)
+    return { name, tableName, permits: kind === "read" ? SHARED : 1, leaseKeys: () => [tableName] };
+  const { permits } = kind;
+  if (!Number.isSafeInteger(permits) || permits < 1 || permits > LOCK_PERMITS_MAX)
+    throw new RangeError(`permits must be a whole number from 1 to ${LOCK_PERMITS_MAX}, got ${permits}`);
+  return {
+    name,
+    tableName,
+    permits,
+    leaseKeys: () => Array.from({ length: permits }, (_, at) => tableName + at),
+  };
+}
+
+async function take(
+  source: DataSource,
+  terms: LockTerms,
+  ttlMs: number,
+  wait: LockWait,
+): Promise<Grant | null> {
+  if (!source.router.allows(SINCE.lockTable)) {
+    if (terms.permits === SHARED) {
+      const release = firstRelease(SINCE.lockTable);
+      const message = `read locks need a cluster whose members all run ${release}, see crema upgrade`;
+      throw new CremaError("CREMA_NOT_READY", message);
+    }
+    const lease = await takeKeyLock(source, terms, ttlMs, wait);
+    if (lease !== "upgraded") return lease;
+  }
+  return new LockTicket(source, terms, ttlMs).acquire(wait);
+}

@@ -1,0 +1,101 @@
+/** Messages as a program publishes and hears them. */
+import { firstRelease, SINCE, type VersionGate } from "../base/cluster-version.ts";
+import { CremaError } from "../base/errors.ts";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
+import type { Clock } from "../ports/ports.ts";
+import type { MessageDoor } from "../pubsub/pubsub-api.ts";
+import type { Topic } from "../pubsub/topic-table.ts";
+import { binaryFromText } from "../wire/binary-text.ts";
+import { binaryOf, type CacheValue } from "./cache-values.ts";
+import { checkOptions } from "../contracts/call-options.ts";
+import { type SubscribeOptions, type Subscription, SubscriptionReader } from "./subscription.ts";
+import { WatchPace } from "../changes/watch-pace.ts";
+
+const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object.freeze({ signal: true });
+
+export class MessageApi {
+  readonly #messages: MessageDoor;
+  readonly #gate: VersionGate;
+  readonly #pace: WatchPace;
+  readonly #open = new Set<SubscriptionReader>();
+  #closed = false;
+
+  constructor(messages: MessageDoor, gate: VersionGate, clock: Clock) {
+    this.#messages = messages;
+    this.#gate = gate;
+    this.#pace = new WatchPace(clock);
+  }
+
+  /**
+   * Gives `message` to everybody in the cluster who listens to `channel`, at most once; nothing is kept. Resolves to how many that are, as far as
+   * this node knows. Rejects with CREMA_NOT_READY while a member runs a release without messages, CREMA_KEY_INVALID, CREMA_VALUE_TOO_LARGE.
+   */
+  async publish(channel: string, message: CacheValue): Promise<number> {
+    this.#checkRelease();
+    const text = binaryOf(message);
+    if (text.length > VALUE_BYTES_MAX)
+      throw new CremaError(
+        "CREMA_VALUE_TOO_LARGE",
+        `a message of ${text.length} bytes is too large: at most ${VALUE_BYTES_MAX} are allowed`,
+      );
+    return this.#messages.publish({ kind: "channel", channel: checkedName(channel), text });
+  }
+
+  /** @see CremaNode.subscribe */
+  subscribe(names: string | readonly string[], options: SubscribeOptions): Subscription {
+    checkOptions(options, SUBSCRIBE_OPTIONS);
+    this.#checkRelease();
+    const { signal } = options;
+    const topics = (typeof names === "string" ? [names] : names).map(topicOf);
+    const onAbort = (): void => void reader.return();
+    const reader = new SubscriptionReader(this.#pace, () => {
+      for (const topic of topics) this.#messages.leave(topic, reader);
+      this.#open.delete(reader);
+      signal?.removeEventListener("abort", onAbort);
+    });
+    if (this.#closed || signal?.aborted === true) {
+      void reader.return();
+      return reader;
+    }
+    this.#open.add(reader);
+    signal?.addEventListener("abort", onAbort);
+    for (const topic of topics) this.#messages.listen(topic, reader);
+    this.#messages.whenKnown(() => reader.begin());
+    return reader;
+  }
+
+  /** Ends every subscription as its program wants it: with what has come, and without an error. */
+  finish(): void {
+    for (const reader of [...this.#open]) reader.finish();
+  }
+
+  close(): void {
+    this.#closed = true;
+    const error = new CremaError("CREMA_CLOSED", "the node closed while its program was subscribed");
+    for (const reader of [...this.#open]) reader.fail(error);
+  }
+
+  #checkRelease(): void {
+    if (this.#gate.allows(SINCE.messages)) return;
+    throw new CremaError(
+      "CREMA_NOT_READY",
+      `messages need a cluster whose members all run ${firstRelease(SINCE.messages)}, see crema upgrade`,
+      { retryable: true },
+    );
+  }
+}
+
+/** What has a `*`, a `?`, a `[` or a backslash is a pattern. */
+function topicOf(name: string): Topic {
+  return { kind: /[*?[\\]/.test(name) ? "pattern" : "channel", name: checkedName(name) };
+}
+
+function checkedName(name: string): string {
+  if (typeof name !== "string") throw new TypeError("a channel is named by a string");
+  const binary = binaryFromText(name);
+  if (binary.length <= KEY_BYTES_MAX) return binary;
+  throw new CremaError(
+    "CREMA_KEY_INVALID",
+    `the name of a channel, of ${binary.length} bytes, is too long: at most ${KEY_BYTES_MAX} are allowed`,
+  );
+}

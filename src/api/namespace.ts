@@ -1,0 +1,215 @@
+/**
+ * Keys with a common beginning whose values are of one type. `namespace<User>("users")` keeps the user 17 at the key `users:17`.
+ */
+import { afterWrites, allWrites } from "../base/partial-writes.ts";
+import type { StoredValue } from "./cache-values.ts";
+import { type CallOptions, checkOptions, type PutOptions } from "../contracts/call-options.ts";
+import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
+import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
+import type { DataSource } from "./data-source.ts";
+import { guardedKeysUnder, keysUnder } from "./key-walk.ts";
+import type { NearCache, NearOptions, NearStats } from "./near/near-cache.ts";
+import type { NearCaches } from "./near/near-caches.ts";
+import { type CodecChoice, ValueCodec } from "./value-codec.ts";
+
+export interface NamespaceOptions<Value> {
+  /** Time-to-live of what is stored without one, in milliseconds. Default: that of the node or client. */
+  readonly ttlMs?: number;
+  /** How values are stored. Default `packed`. */
+  readonly codec?: CodecChoice<Value>;
+  /**
+   * Keeps values that were read in this program until they change. Plain objects and arrays are frozen then: everybody who reads a key gets the
+   * same ones. Default: nothing is kept.
+   */
+  readonly near?: NearOptions;
+}
+
+export interface TypedValue<Value> {
+  readonly value: Value;
+  /** For {@link Namespace.cas}. */
+  readonly version: number;
+  /** Remaining time-to-live in milliseconds; null without one. */
+  readonly ttlMs: number | null;
+}
+
+const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.freeze({
+  ttlMs: true,
+  codec: true,
+  near: true,
+});
+/** Keys that `getMany` and `setMany` have on their way at a time. */
+const AT_ONCE = 1_000;
+
+export class Namespace<Value> {
+  readonly name: string;
+  readonly #source: () => DataSource;
+  readonly #computed: ComputedValues;
+  readonly #ttl: { readonly ttlMs?: number };
+  readonly #codec: ValueCodec<Value>;
+  readonly #near: NearCache<Value> | null;
+
+  constructor(
+    name: string,
+    source: () => DataSource,
+    computed: ComputedValues,
+    nearCaches: NearCaches,
+    options: NamespaceOptions<Value> = {},
+  ) {
+    checkOptions(options, OPTIONS);
+    const { ttlMs, codec = "packed", near } = options;
+    if (typeof name !== "string" || name === "") throw new TypeError("a namespace has a name");
+    if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
+    this.name = name;
+    this.#source = source;
+    this.#computed = computed;
+    this.#ttl = ttlMs === undefined ? {} : { ttlMs };
+    this.#codec = new ValueCodec(source, codec);
+    this.#near =
+      near === undefined
+        ? null
+        : nearCaches.cacheOf(this.keyOf(""), codec, near, (at, bytes) => this.#codec.decode(at, bytes));
+  }
+
+  /** What is kept in this program, and of how much use it was; null without `near`. */
+  get nearStats(): NearStats | null {
+    return this.#near?.stats ?? null;
+  }
+
+  /** The key in the cluster, for other clients. */
+  keyOf(key: string): string {
+    return `${this.name}:${key}`;
+  }
+
+  /** May be stale, but never older than what was written through the same node or client. null: there is none. */
+  get(key: string, options?: CallOptions): Promise<Value | null> {
+    const kept = options === undefined ? this.#near?.look(key) : undefined;
+    return kept === undefined ? this.#get(key, options) : Promise.resolve(kept.value);
+  }
+
+  /**
+   * What {@link get} would find, if that needs no other machine: what is kept near, or this node's replica. null: there is no such key. undefined:
+   * only `get` can tell.
+   */
+  peek(key: string): Value | null | undefined {
+    const kept = this.#near?.look(key) ?? this.#near?.lookHere(key);
+    if (kept !== undefined) return kept.value;
+    const at = this.keyOf(key);
+    const bytes = this.#source().cache.peekBytes(at);
+    return bytes === null || bytes === undefined ? bytes : this.#codec.decode(at, bytes);
+  }
+
+  async #get(key: string, options?: CallOptions): Promise<Value | null> {
+    if (this.#near !== null) return (await this.#near.read(key, options)).value;
+    const at = this.keyOf(key);
+    const bytes = await this.#source().cache.getBytes(at, options);
+    return bytes === null ? null : this.#codec.decode(at, bytes);
+  }
+
+  /** Linearizable. */
+  async consistentGet(key: string, options?: CallOptions): Promise<Value | null> {
+    const at = this.keyOf(key);
+    const bytes = await this.#source().cache.consistentGetBytes(at, options);
+    return bytes === null ? null : this.#codec.decode(at, bytes);
+  }
+
+  /** Linearizable, with the version that {@link cas} compares. */
+  async getVersioned(key: string, options?: CallOptions): Promise<TypedValue<Value> | null> {
+    const at = this.keyOf(key);
+    const stored: StoredValue | null = await this.#source().cache.lookUp(at, "linearizable", options);
+    if (stored === null) return null;
+    const { bytes, version, ttlMs } = stored;
+    return { value: this.#codec.decode(at, bytes), version, ttlMs };
+  }
+
+  /** Answers the new version, or null when a condition failed. */
+  async put(key: string, value: Value, options: PutOptions = {}): Promise<{ version: number } | null> {
+    const given = options.keepTtl ? options : { ...this.#ttl, ...options };
+    return this.#source().cache.put(this.keyOf(key), this.#codec.encode(value), given);
+  }
+
+  /** Stores `value` if the key's version is `expectedVersion` (0: absent); null when it is another. The expiry stays unless `ttlMs` is given. */
+  async cas(
+    key: string,
+    expectedVersion: number,
+    value: Value,
+    options?: CallOptions & { readonly ttlMs?: number },
+  ): Promise<{ version: number } | null> {
+    const given = expectedVersion === 0 ? { ...this.#ttl, ...options } : options;
+    return this.#source().cache.cas(this.keyOf(key), expectedVersion, this.#codec.encode(value), given);
+  }
+
+  /** Whether it existed. */
+  delete(key: string, options?: CallOptions): Promise<boolean> {
+    return this.#source().cache.delete(this.keyOf(key), options);
+  }
+
+  /** As {@link get}, in the order of `keys`. Each is read by itself. */
+  async getMany(keys: readonly string[], options?: CallOptions): Promise<(Value | null)[]> {
+    const values: (Value | null)[] = [];
+    for (let at = 0; at < keys.length; at += AT_ONCE)
+      values.push(...(await Promise.all(keys.slice(at, at + AT_ONCE).map((key) => this.get(key, options)))));
+    return values;
+  }
+
+  /** Stores all `entries`; the last one counts where a key comes twice. Not at one moment: that is what `transaction` is for. */
+  async setMany(entries: Iterable<readonly [string, Value]>, options: PutOptions = {}): Promise<void> {
+    const all = [...entries];
+    for (let at = 0; at < all.length; at += AT_ONCE)
+      await allWrites(
+        all.slice(at, at + AT_ONCE).map(([key, value]) => this.put(key, value, options)),
+        at > 0,
+      );
+  }
+
+  /** Every key of this namespace; of those that come or go meanwhile some may be missing, or come twice. */
+  async *keys(): AsyncGenerator<string, void> {
+    const prefix = this.keyOf("");
+    for await (const key of keysUnder(this.#source(), prefix)) yield key.slice(prefix.length);
+  }
+
+  /** Removes all keys of this namespace that there are when it begins, one after the other, and its remembered misses. Loads in flight are not stored. Answers how many keys there were. */
+  async clear(): Promise<number> {
+    let removed = 0;
+    const batch: string[] = [];
+    const source = this.#source();
+    const settle = async (): Promise<void> => {
+      removed += (await allWrites(batch.splice(0).map((key) => source.cache.delete(key)))).filter(
+        Boolean,
+      ).length;
+    };
+    try {
+      // A load that ends during the first walk leaves a value for the second one, or a remembered miss for the third.
+      for (const walk of [guardedKeysUnder, keysUnder, guardedKeysUnder]) {
+        for await (const key of walk(source, this.keyOf(""))) if (batch.push(key) === AT_ONCE) await settle();
+        await settle();
+      }
+    } catch (error) {
+      throw removed > 0 ? afterWrites(error) : error;
+    }
+    return removed;
+  }
+
+  /** @see CremaCache.getOrSet */
+  getOrSet(key: string, load: Load<Value>, options: GetOrSetOptions = {}): Promise<Value> {
+    return this.#computed.getOrSet(this.#placeOf(key), load, { ...this.#ttl, ...options });
+  }
+
+  /** @see CremaCache.getOrSetMany */
+  getOrSetMany(
+    keys: readonly string[],
+    load: LoadMany<Value>,
+    options: GetOrSetOptions = {},
+  ): Promise<(Value | null)[]> {
+    return this.#computed.getOrSetMany(keys, (key) => this.#placeOf(key), load, { ...this.#ttl, ...options });
+  }
+
+  #placeOf(key: string): Place<Value> {
+    return {
+      name: key,
+      key: this.keyOf(key),
+      encode: (value) => this.#codec.encode(value),
+      decode: (at, bytes) => this.#codec.decode(at, bytes),
+      near: this.#near,
+    };
+  }
+}

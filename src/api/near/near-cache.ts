@@ -1,0 +1,248 @@
+/**
+ * Decoded values of one namespace, kept in the program that reads them. Each change in the cluster removes what it is about, and whoever wrote
+ * through the same node or client never sees what was there before.
+ *
+ * A value is kept only if nothing changed it while it was read, and only if the read was newer than all changes that had been told: it comes from the
+ * shard's leader, or from the replica here that tells the changes.
+ */
+import type { LRUCache } from "lru-cache";
+import type { StoredValue } from "../cache-values.ts";
+import { type CallOptions, checkOptions } from "../../contracts/call-options.ts";
+import type { Change } from "../../changes/change-tap.ts";
+import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
+import type { WatchedSource } from "../data-source.ts";
+import { NearFeed, type NearShard } from "./near-feed.ts";
+
+export interface NearOptions {
+  /** Values kept at most. Default 10,000. */
+  readonly maxEntries?: number;
+  /** What they and their keys may hold together, counted as they are stored in the cluster. Default 32 MiB. */
+  readonly maxBytes?: number;
+  /** How long one is kept at most, in milliseconds, > 0. Default: until it changes, expires or has to make room. */
+  readonly ttlMs?: number;
+}
+
+export interface NearStats {
+  /** Reads that asked nobody. */
+  readonly hits: number;
+  readonly misses: number;
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+/** What a read has found; null: there is no such key. */
+export interface Kept<Value> {
+  readonly value: Value | null;
+  /** When the key expires, on the monotonic clock. */
+  readonly expiresMs: number;
+}
+
+interface Entry<Value> extends Kept<Value> {
+  /** As it is stored, with its key. */
+  readonly bytes: number;
+  readonly shard: NearShard;
+  readonly version: number;
+  /** Until when it may be used. */
+  readonly untilMs: number;
+}
+
+/** A read on its way, for all who ask meanwhile. */
+interface Reading<Value> {
+  promise: Promise<Kept<Value>> | null;
+  /** The newest change that was told meanwhile. */
+  changedAt: number;
+}
+
+const OPTIONS: Readonly<Record<keyof NearOptions, true>> = Object.freeze({
+  maxEntries: true,
+  maxBytes: true,
+  ttlMs: true,
+});
+const ENTRIES_MAX = 10_000;
+const BYTES_MAX = 32 * 1024 * 1024;
+/** For whoever first needs it. */
+let loading: Promise<typeof import("lru-cache")> | null = null;
+
+export class NearCache<Value> {
+  readonly #source: () => WatchedSource;
+  readonly #prefix: string;
+  readonly #binaryPrefix: string;
+  readonly #decode: (key: string, bytes: Uint8Array) => Value;
+  readonly #maxEntries: number;
+  readonly #maxBytes: number;
+  readonly #ttlMs: number;
+  readonly #readings = new Map<string, Reading<Value>>();
+  #entries: LRUCache<string, Entry<Value>> | null = null;
+  /** Whose changes are followed. */
+  #followed: WatchedSource | null = null;
+  #feed: NearFeed | null = null;
+  #hits = 0;
+  #misses = 0;
+
+  /** `prefix`: with what the keys in the cluster begin. */
+  constructor(
+    source: () => WatchedSource,
+    prefix: string,
+    decode: (key: string, bytes: Uint8Array) => Value,
+    options: NearOptions,
+  ) {
+    checkOptions(options, OPTIONS);
+    const { maxEntries = ENTRIES_MAX, maxBytes = BYTES_MAX, ttlMs = Number.POSITIVE_INFINITY } = options;
+    for (const [name, value] of Object.entries({ maxEntries, maxBytes }))
+      if (!Number.isSafeInteger(value) || value < 1)
+        throw new RangeError(`near.${name} must be a whole number above 0, got ${value}`);
+    if (!(ttlMs > 0)) throw new RangeError(`near.ttlMs must be > 0, got ${ttlMs}`);
+    this.#source = source;
+    this.#prefix = prefix;
+    this.#binaryPrefix = binaryFromText(prefix);
+    this.#decode = decode;
+    this.#maxEntries = maxEntries;
+    this.#maxBytes = maxBytes;
+    this.#ttlMs = ttlMs;
+  }
+
+  get stats(): NearStats {
+    const { size = 0, calculatedSize = 0 } = this.#entries ?? {};
+    return { hits: this.#hits, misses: this.#misses, entries: size, bytes: calculatedSize };
+  }
+
+  /** What is kept of `key`, at once; undefined: only {@link read} can tell. */
+  look(key: string): Kept<Value> | undefined {
+    const entry = this.#entries?.get(key);
+    if (entry === undefined || !entry.shard.isFresh) return undefined;
+    if (entry.untilMs !== Number.POSITIVE_INFINITY && this.#source().clock.nowMs() >= entry.untilMs)
+      return undefined;
+    entry.shard.isUsed = true;
+    this.#hits++;
+    return entry;
+  }
+
+  /** What the replica of this node holds, at once, from when {@link read} was first asked; undefined: there is none that can tell. */
+  lookHere(key: string): Kept<Value> | undefined {
+    const entries = this.#entries;
+    if (entries === null) return undefined;
+    const source = this.#source();
+    const at = this.#prefix + key;
+    const binary = binaryFromText(at);
+    const shard = this.#follow(source).shard(source.router.shardOf(binary));
+    const stored = shard.source === "here" ? source.cache.lookUpHere(at) : undefined;
+    // A replica's own time stands still while nothing is written: only the leader knows when something expires.
+    if (stored === undefined || (stored !== null && stored.ttlMs !== null)) return undefined;
+    this.#misses++;
+    const entry = this.#entryOf(at, stored, shard);
+    return textFromBinary(binary) === at ? this.#keep(entries, key, entry) : entry;
+  }
+
+  /** Asks the cluster, once for all who do so at the same time. */
+  async read(key: string, options?: CallOptions): Promise<Kept<Value>> {
+    const entries = this.#entries ?? (await this.#load());
+    const here = options === undefined ? this.lookHere(key) : undefined;
+    if (here !== undefined) return here;
+    this.#misses++;
+    const source = this.#source();
+    const feed = this.#follow(source);
+    const at = this.#prefix + key;
+    const binary = binaryFromText(at);
+    const shard = feed.shard(source.router.shardOf(binary));
+    feed.use(shard);
+    // Who has terms of his own waits by himself. A key that is no proper text is told as another one.
+    const isShared = options === undefined && textFromBinary(binary) === at;
+    if (!isShared) return this.#entryOf(at, await source.cache.lookUp(at, "linearizable", options), shard);
+    const current = this.#readings.get(key);
+    if (current?.promise && current.changedAt === 0) return current.promise;
+    const reading: Reading<Value> = { promise: null, changedAt: 0 };
+    this.#readings.set(key, reading);
+    reading.promise = this.#readShared(entries, key, at, shard, reading);
+    return reading.promise;
+  }
+
+  async #readShared(
+    entries: LRUCache<string, Entry<Value>>,
+    key: string,
+    at: string,
+    shard: NearShard,
+    reading: Reading<Value>,
+  ): Promise<Kept<Value>> {
+    const isPresent = (): boolean => this.#readings.get(key) === reading;
+    try {
+      const stored = await this.#source().cache.lookUp(at, "linearizable");
+      const entry = this.#entryOf(at, stored, shard);
+      const isNewest = isPresent() && entry.version >= reading.changedAt;
+      return isNewest ? this.#keep(entries, key, entry) : entry;
+    } finally {
+      if (isPresent()) this.#readings.delete(key);
+    }
+  }
+
+  #entryOf(at: string, stored: StoredValue | null, shard: NearShard): Entry<Value> {
+    const nowMs = this.#source().clock.nowMs();
+    const expiresMs = stored?.ttlMs == null ? Number.POSITIVE_INFINITY : nowMs + stored.ttlMs;
+    const untilMs = Math.min(expiresMs, nowMs + this.#ttlMs);
+    const version = stored?.version ?? 0;
+    const value = stored === null ? null : frozen(this.#decode(at, stored.bytes));
+    const bytes = at.length + (stored?.bytes.length ?? 0);
+    return { value, expiresMs, untilMs, version, bytes, shard };
+  }
+
+  #keep(entries: LRUCache<string, Entry<Value>>, key: string, entry: Entry<Value>): Entry<Value> {
+    // It was interrupted meanwhile, or emptied: changes may have been missed.
+    if (entry.shard.source === "nowhere" || this.#feed?.shard(entry.shard.id) !== entry.shard) return entry;
+    entries.set(key, entry);
+    return entry;
+  }
+
+  /** Something was written through this node or client, and is acknowledged; null: everything was. `binary`: the key in the cluster. */
+  #written(binary: string | null): void {
+    if (binary === null) {
+      this.#entries?.clear();
+      this.#readings.clear();
+    } else if (binary.startsWith(this.#binaryPrefix)) {
+      const key = textFromBinary(binary).slice(this.#prefix.length);
+      this.#entries?.delete(key);
+      // Who reads from now on must not join those who began before.
+      this.#readings.delete(key);
+    }
+  }
+
+  #changed({ key: binary, revision }: Change): void {
+    const key = textFromBinary(binary).slice(this.#prefix.length);
+    const reading = this.#readings.get(key);
+    if (reading !== undefined) reading.changedAt = revision;
+    const entry = this.#entries?.peek(key);
+    // It may have been read from a leader that was further than the stream.
+    if (entry !== undefined && entry.version < revision) this.#entries?.delete(key);
+  }
+
+  /** The changes of `source`, which is another one after a node has had to begin anew. */
+  #follow(source: WatchedSource): NearFeed {
+    if (this.#feed?.isOpen && this.#followed === source) return this.#feed;
+    this.#feed?.close();
+    this.#entries?.clear();
+    // A new read must not join one that went to the previous source.
+    this.#readings.clear();
+    if (this.#followed !== source) source.cache.writeListeners.add((binary) => this.#written(binary));
+    this.#followed = source;
+    this.#feed = new NearFeed(source, this.#binaryPrefix, (change) => this.#changed(change));
+    return this.#feed;
+  }
+
+  async #load(): Promise<LRUCache<string, Entry<Value>>> {
+    loading ??= import("lru-cache");
+    const { LRUCache } = await loading;
+    this.#entries ??= new LRUCache({
+      max: this.#maxEntries,
+      maxSize: this.#maxBytes,
+      sizeCalculation: ({ bytes }) => bytes,
+    });
+    return this.#entries;
+  }
+}
+
+/** Everybody in the program gets the same object: who changed it would change it for all. */
+function frozen<Value>(value: Value): Value {
+  if (typeof value !== "object" || value === null) return value;
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype !== Object.prototype && prototype !== Array.prototype) return value;
+  for (const part of Object.values(value)) frozen(part);
+  return Object.freeze(value);
+}

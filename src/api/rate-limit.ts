@@ -1,0 +1,97 @@
+/**
+ * A limit that all programs of a cluster share. The shard counts, by its own time, so a request is one write and the clocks of those who ask do not
+ * matter.
+ */
+import { firstRelease, SINCE } from "../base/cluster-version.ts";
+import { CremaError } from "../base/errors.ts";
+import { type CallOptions, checkOptions } from "../contracts/call-options.ts";
+import { promisedReply } from "../contracts/promised-reply.ts";
+import { binaryFromText } from "../wire/binary-text.ts";
+import type { DataSource } from "./data-source.ts";
+
+export interface RateLimitOptions {
+  /** How many may pass within `perMs`. */
+  readonly limit: number;
+  readonly perMs: number;
+  /**
+   * `bucket`: they come back evenly, and up to `burst` may pass at once. `window`: never more than `limit` within any `perMs`, if those of the time
+   * before came evenly. Default `bucket`.
+   */
+  readonly algorithm?: "bucket" | "window";
+  /** Only for `bucket`. Default: `limit`. */
+  readonly burst?: number;
+}
+
+export interface RateLimitResult {
+  readonly allowed: boolean;
+  /** How many may pass now. */
+  readonly remaining: number;
+  /** 0 when it was allowed; else after how long it would be, if nobody else comes. */
+  readonly retryAfterMs: number;
+}
+
+const OPTIONS: Readonly<Record<keyof RateLimitOptions, true>> = Object.freeze({
+  limit: true,
+  perMs: true,
+  algorithm: true,
+  burst: true,
+});
+const TIMEOUT_MS = 5_000;
+const NUMBER_MAX = 2 ** 31;
+
+export class RateLimit {
+  readonly name: string;
+  readonly #source: () => DataSource;
+  readonly #limit: Required<RateLimitOptions>;
+
+  constructor(name: string, source: () => DataSource, options: RateLimitOptions) {
+    checkOptions(options, OPTIONS);
+    const { limit, perMs, algorithm = "bucket", burst = limit } = options;
+    for (const [option, value] of Object.entries({ limit, perMs, burst })) checkNumber(option, value);
+    if (algorithm !== "bucket" && algorithm !== "window")
+      throw new TypeError(`algorithm is 'bucket' or 'window', not '${algorithm}'`);
+    if (algorithm === "window" && options.burst !== undefined)
+      throw new TypeError("burst belongs to the algorithm 'bucket'");
+    this.name = name;
+    this.#source = source;
+    this.#limit = { limit, perMs, algorithm, burst };
+  }
+
+  /** Takes `count` if so many may pass now; else nothing. Rejects with `RangeError` for more than could ever pass. */
+  async take(count = 1, options: CallOptions = {}): Promise<RateLimitResult> {
+    const { limit, perMs, algorithm, burst } = this.#limit;
+    const { router } = this.#source();
+    checkNumber("count", count);
+    if (count > burst) throw new RangeError(`the limit '${this.name}' never lets ${count} pass at once`);
+    if (!router.allows(SINCE.rateLimits)) throw needsUpgrade();
+    const key = binaryFromText(`rate:${this.name}`);
+    const command = {
+      type: "take-tokens",
+      key,
+      way: algorithm,
+      count,
+      limit,
+      periodMs: perMs,
+      burst,
+    } as const;
+    const reply = await promisedReply(
+      (sink) => router.write(router.shardOf(key), command, options.timeoutMs ?? TIMEOUT_MS, sink),
+      options.signal,
+    );
+    const [taken = 0, remaining = 0, retryAfterMs = 0] = reply as readonly number[];
+    return { allowed: taken === 1, remaining, retryAfterMs };
+  }
+}
+
+function checkNumber(option: string, value: number): void {
+  if (!Number.isSafeInteger(value) || value < 1 || value > NUMBER_MAX)
+    throw new RangeError(`${option} must be a whole number from 1 to ${NUMBER_MAX}, got ${value}`);
+}
+
+function needsUpgrade(): CremaError {
+  const release = firstRelease(SINCE.rateLimits);
+  return new CremaError(
+    "CREMA_NOT_READY",
+    `rate limits need a cluster whose members all run ${release}, see crema upgrade`,
+  );
+}

@@ -1,0 +1,135 @@
+/**
+ * What programs put into a transaction, and what each operation answers: the same as the call of that name.
+ */
+import { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
+import type { Query } from "../shard/query.ts";
+import { Fault, type Reply } from "../shard/reply.ts";
+import type { SingleCommand } from "../shard/transactions/step.ts";
+import { binaryFromText } from "../wire/binary-text.ts";
+import {
+  asSum,
+  bytesOrNull,
+  type CacheValue,
+  checkedTtl,
+  checkStep,
+  isOne,
+  putCommand,
+  textOrNull,
+  type Versioned,
+  versionedOrNull,
+  versionOrNull,
+} from "./cache-values.ts";
+import type { PutOptions } from "../contracts/call-options.ts";
+import type { TransactionCondition, TransactionStep } from "../contracts/admin-api.ts";
+import { faultError } from "../contracts/promised-reply.ts";
+
+/** Each is called as the method that does the same alone. */
+export type Operation =
+  | { readonly type: "get" | "getBytes" | "getVersioned" | "contains" | "delete"; readonly key: string }
+  | ({ readonly type: "put"; readonly key: string; readonly value: CacheValue } & Omit<
+      PutOptions,
+      "timeoutMs" | "signal"
+    >)
+  | { readonly type: "increment"; readonly key: string; readonly by?: number | bigint }
+  | { readonly type: "expire"; readonly key: string; readonly ttlMs: number };
+
+interface Results {
+  readonly get: string | null;
+  readonly getBytes: Uint8Array | null;
+  readonly getVersioned: Versioned | null;
+  readonly contains: boolean;
+  readonly delete: boolean;
+  readonly put: { readonly version: number } | null;
+  readonly increment: number | bigint;
+  readonly expire: boolean;
+}
+
+export type ResultOf<One extends Operation> = Results[One["type"]];
+
+/** In the order of the operations. */
+export type ResultsOf<Operations extends readonly Operation[]> = {
+  readonly [At in keyof Operations]: ResultOf<Operations[At]>;
+};
+
+const RESULTS: { readonly [Type in Operation["type"]]: (reply: Reply) => Results[Type] } = {
+  get: textOrNull,
+  getBytes: bytesOrNull,
+  getVersioned: versionedOrNull,
+  contains: isOne,
+  delete: isOne,
+  put: versionOrNull,
+  increment: asSum,
+  expire: isOne,
+};
+
+/** Throws for what is no operation. */
+export function stepOf(
+  operation: Operation,
+  defaultTtlMs: number,
+  shardOf: (key: string) => ShardId,
+): TransactionStep {
+  const key = binaryFromText(operation.key);
+  const shard = shardOf(key);
+  const asked = (query: Query): TransactionStep => ({ shard, command: null, query });
+  const done = (command: SingleCommand): TransactionStep => ({ shard, command, query: null });
+  switch (operation.type) {
+    case "get":
+    case "getBytes":
+      return asked({ type: "get", key });
+    case "getVersioned":
+      return asked({ type: "get-versioned", key });
+    case "contains":
+      return asked({ type: "exists", keys: [key] });
+    case "put":
+      return done(putCommand(key, operation.value, operation, defaultTtlMs));
+    case "delete":
+      return done({ type: "delete", keys: [key] });
+    case "increment": {
+      const { by = 1 } = operation;
+      checkStep(by);
+      return done({ type: "increment", key, by });
+    }
+    case "expire":
+      return done({ type: "expire", key, ttlMs: checkedTtl(operation.ttlMs), condition: "always" });
+    default:
+      throw new TypeError(
+        `a transaction knows ${Object.keys(RESULTS).join(", ")}, and not ${JSON.stringify(operation)}`,
+      );
+  }
+}
+
+export function conditionsOf(
+  versions: Readonly<Record<string, number>>,
+  shardOf: (key: string) => ShardId,
+): readonly TransactionCondition[] {
+  return Object.entries(versions).map(([text, version]) => {
+    if (!Number.isSafeInteger(version) || version < 0)
+      throw new RangeError(`a version is an integer >= 0, and that of ${text} is ${version}`);
+    const key = binaryFromText(text);
+    return { shard: shardOf(key), key, version };
+  });
+}
+
+/** Throws for the first that was refused. */
+export function resultsOf<const Operations extends readonly Operation[]>(
+  operations: Operations,
+  replies: readonly Reply[],
+): ResultsOf<Operations> {
+  const results = operations.map(({ type, key }, at) => {
+    try {
+      const reply = replies[at] ?? null;
+      if (reply instanceof Fault) throw faultError(reply);
+      return RESULTS[type](reply);
+    } catch (error) {
+      throw error instanceof CremaError ? refused(`${type} ${key}`, error) : error;
+    }
+  });
+  return results as unknown as ResultsOf<Operations>;
+}
+
+function refused(what: string, { code, message }: CremaError): CremaError {
+  return new CremaError(code, `${what} was refused, and the rest of the transaction is done: ${message}`, {
+    ambiguous: true,
+  });
+}

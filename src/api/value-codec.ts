@@ -1,0 +1,54 @@
+/** How typed values are stored, and read again. */
+import { CremaError } from "../base/errors.ts";
+import type { Codec } from "./cache-api.ts";
+import type { CacheValue } from "./cache-values.ts";
+import type { DataSource } from "./data-source.ts";
+
+/**
+ * `packed`: text as it is, everything else as MessagePack: objects, arrays, `Date`, `Uint8Array`, bigint, `Map`, `Set`. `json`: for programs in
+ * other languages. Or one of your own.
+ */
+export type CodecChoice<Value> = "packed" | "json" | Codec<Value>;
+
+const JSON_CODEC: Codec<unknown> = Object.freeze({
+  encode(value: unknown): string {
+    const text = JSON.stringify(value);
+    if (text === undefined) throw new TypeError(`JSON has no ${typeof value}`);
+    return text;
+  },
+  decode: (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes)),
+});
+
+export class ValueCodec<Value> {
+  readonly #source: () => DataSource;
+  /** null: `packed`, which is loaded with the first node or client. */
+  readonly #given: Codec<Value> | null;
+
+  constructor(source: () => DataSource, codec: CodecChoice<Value> = "packed") {
+    if (typeof codec === "string" && codec !== "packed" && codec !== "json")
+      throw new TypeError(`codec is 'packed', 'json' or an object with encode and decode, not '${codec}'`);
+    this.#source = source;
+    this.#given = codec === "packed" ? null : codec === "json" ? (JSON_CODEC as Codec<Value>) : codec;
+  }
+
+  get #codec(): Codec<Value> {
+    return this.#given ?? (this.#source().cache.packed as Codec<Value>);
+  }
+
+  /** Throws `TypeError` for what it cannot store. */
+  encode(value: Value): CacheValue {
+    return this.#codec.encode(value);
+  }
+
+  /** Throws CREMA_WRONG_TYPE for what was stored otherwise. `key`: where it was found. */
+  decode(key: string, bytes: Uint8Array): Value {
+    try {
+      return this.#codec.decode(bytes);
+    } catch (cause) {
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      throw new CremaError("CREMA_WRONG_TYPE", `the value at '${key}' cannot be decoded: ${reason}`, {
+        cause,
+      });
+    }
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * Effects that wait for their reader, and the bytes that he gets: requests of Redis' protocol, each with the number of its database in
+ * front of the name. Those that belong together stand between {@link TOGETHER} and {@link TOGETHER_END}.
+ */
+import { dumping } from "../../shard/rdb/dump-payload.ts";
+import { DUMP_AT, type Effect } from "../../shard/effects/effect.ts";
+import { plainBytesOf } from "../../store/value-table.ts";
+import { requestText } from "../../wire/resp/request-text.ts";
+
+export const TOGETHER = "(";
+export const TOGETHER_END = ")";
+
+/** What an effect and an argument take in memory besides their texts. */
+const EFFECT_BYTES = 96;
+const ARGUMENT_BYTES = 16;
+/** Pieces of a dump that are made for one read: a millisecond each. */
+const PIECES_PER_READ = 2;
+
+export class FeedBacklog {
+  /** What waits, as it counts against the limit. */
+  bytes = 0;
+  #waiting: (readonly Effect[])[] = [];
+  /** Of those that have stopped waiting; null: all of them are written. */
+  #texts: Iterator<string | undefined, void> | null = null;
+  /** Written and not read. */
+  #text = "";
+
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0 && this.#texts === null && this.#text === "";
+  }
+
+  add(effects: readonly Effect[]): void {
+    this.#waiting.push(effects);
+    for (const effect of effects) this.bytes += effectBytes(effect);
+  }
+
+  /** The next bytes, cut anywhere; perhaps none while a dump is being made. */
+  read(bytesMax: number): string {
+    this.#texts ??= this.#write();
+    for (let pieces = 0; this.#text.length < bytesMax && pieces < PIECES_PER_READ; ) {
+      const { done, value } = this.#texts.next();
+      if (done === true) {
+        this.#texts = null;
+        break;
+      }
+      if (value === undefined) pieces++;
+      else this.#text += value;
+    }
+    const text = this.#text;
+    this.#text = text.slice(bytesMax);
+    return text.slice(0, bytesMax);
+  }
+
+  *#write(): Generator<string | undefined, void, undefined> {
+    while (this.#waiting.length > 0) {
+      // From the end, so that what is written is let go.
+      const groups = this.#waiting.reverse();
+      this.#waiting = [];
+      for (let effects = groups.pop(); effects !== undefined; effects = groups.pop()) {
+        if (effects.length > 1) yield requestText([TOGETHER]);
+        for (const effect of effects) {
+          const { database, args, dumped } = effect;
+          const whole = dumped === undefined ? args : args.toSpliced(DUMP_AT, 0, yield* dumping(dumped));
+          this.bytes -= effectBytes(effect);
+          yield requestText([String(database)].concat(whole));
+        }
+        if (effects.length > 1) yield requestText([TOGETHER_END]);
+      }
+    }
+  }
+}
+
+function effectBytes({ args, dumped }: Effect): number {
+  let bytes = EFFECT_BYTES + (dumped === undefined ? 0 : plainBytesOf(dumped));
+  for (const arg of args) bytes += ARGUMENT_BYTES + arg.length;
+  return bytes;
+}

@@ -1,0 +1,46 @@
+/** A node's part in feeding replicas of Redis: it serves the shards that it leads, and gathers all for those that are connected here. */
+import { SINCE } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Background } from "../../scheduler/background.ts";
+import type { Calls } from "../../transport/rpc.ts";
+import { WireError } from "../../wire/wire-error.ts";
+import { BARRIER_TIMEOUT_MS } from "../../replica/read-barrier.ts";
+import { ClusterFeed } from "./cluster-feed.ts";
+import type { Feed, FeedWishes } from "../../contracts/feed.ts";
+import { type FeedingNode, type FeedQuestion, FeedServer, readQuestion } from "./feed-server.ts";
+
+const METHOD_FEED = "node.feed";
+const CALL = Object.freeze({ timeoutMs: 2 * BARRIER_TIMEOUT_MS, needs: SINCE.feeds });
+
+export class Feeds {
+  readonly #node: FeedingNode;
+  readonly #calls: Calls;
+  readonly #server: FeedServer;
+  #opened = 0;
+
+  constructor(node: FeedingNode, calls: Calls, background: Background) {
+    this.#node = node;
+    this.#calls = calls;
+    this.#server = new FeedServer(node, background);
+    calls.handle(METHOD_FEED, (params) => this.#server.answer(readQuestion(params)));
+  }
+
+  /** Only where the cluster version allows `SINCE.feeds`. To be closed, unless it fails. */
+  open(wishes: FeedWishes): Feed {
+    const name = `${this.#node.boot}:${++this.#opened}`;
+    return new ClusterFeed(this.#node, (feeder, question) => this.#ask(feeder, question), name, wishes);
+  }
+
+  close(): void {
+    this.#server.close();
+  }
+
+  async #ask(feeder: NodeId, question: FeedQuestion): Promise<Uint8Array | null> {
+    if (this.#node.closed) throw new CremaError("CREMA_CLOSED", "the node has stopped");
+    if (feeder === this.#node.nodeId) return this.#server.answer(question);
+    const answer = await this.#calls.call(feeder, METHOD_FEED, question, CALL);
+    if (answer === null || answer instanceof Uint8Array) return answer;
+    throw new WireError("a feed consists of bytes", 0);
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * What one reader gets of the shards that this node led when he asked: first the keys of each, then every effect since.
+ *
+ * Why nothing is missing and nothing comes twice: the snapshot of a shard and the recording of its effects begin in the same turn,
+ * between two entries, and a replica applies committed entries only, each once and in order, whether it goes on leading or not.
+ * If the replica goes or is overwritten, the feed ends for good, and its reader begins anew.
+ */
+import { CremaError } from "../../base/errors.ts";
+import type { ShardId } from "../../base/ids.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { ChunkSource } from "../../shard/snapshot/snapshot-source.ts";
+import { shardPieces } from "../../shard/rdb/rdb-file.ts";
+import type { Effect } from "../../shard/effects/effect.ts";
+import type { EffectListener, EffectSetting } from "../../shard/effects/effect-recorder.ts";
+import type { Clock } from "../../ports/ports.ts";
+import type { FeedContent } from "../../contracts/feed.ts";
+import { FeedBacklog } from "./feed-backlog.ts";
+
+/** Of effects that wait here for one reader. */
+export const BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
+/** Of one answer. */
+const READ_BYTES_MAX = 512 * 1024;
+/** A question for effects is answered after so long, if need be with none. */
+const QUIET_MS = 1_000;
+/** A replica that has known no leader for so long may be far behind. */
+export const LEADERLESS_MS_MAX = 15_000;
+
+/** A shard that is fed from here. */
+export interface FedShard {
+  readonly shard: ShardId;
+  readonly cache: CacheMachine;
+  readonly setting: EffectSetting;
+  /** Whether `cache` still is the replica on this node. */
+  readonly isHeld: () => boolean;
+  readonly hasLeader: () => boolean;
+}
+
+interface Followed extends FedShard {
+  readonly stop: () => void;
+  ledAtMs: number;
+}
+
+export class ServedFeed implements EffectListener {
+  /** When its reader was last heard of. */
+  askedAtMs: number;
+  readonly #clock: Clock;
+  readonly #followed: Followed[] = [];
+  #backlog = new FeedBacklog();
+  /** The shard whose keys are being read. */
+  #keys: { readonly snapshot: ChunkSource; readonly pieces: Iterator<string, void>; rest: string } | null =
+    null;
+  /** Answers the question that waits for effects. */
+  #wake: (() => void) | null = null;
+  /** Why it has ended; null: it goes on. */
+  #failure: CremaError | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.askedAtMs = clock.nowMs();
+  }
+
+  /** From this very moment. */
+  begin(fed: FedShard, content: FeedContent): void {
+    this.check();
+    this.#keys?.snapshot.close();
+    const snapshot = content === "effects" ? null : fed.cache.beginWholeSnapshot();
+    this.#keys = snapshot && { snapshot, pieces: shardPieces(snapshot, fed.setting), rest: "" };
+    if (content === "keys") return;
+    const stop = fed.cache.followEffects(fed.setting, this);
+    this.#followed.push({ ...fed, stop, ledAtMs: this.#clock.nowMs() });
+  }
+
+  /** Some more of the keys of the shard that was begun last, perhaps nothing; null: that was all. */
+  nextKeys(): string | null {
+    if (this.#failure !== null) throw this.#failure;
+    const keys = this.#keys;
+    const text = keys === null ? undefined : keys.rest || keys.pieces.next().value;
+    if (keys === null || text === undefined) {
+      this.#keys = null;
+      return null;
+    }
+    keys.rest = text.slice(READ_BYTES_MAX);
+    return text.slice(0, READ_BYTES_MAX);
+  }
+
+  /** Some more effects, never at once; none if there were none for a while. */
+  async nextEffects(): Promise<string> {
+    await new Promise<void>((resolve) => {
+      const timer = this.#clock.setTimer(QUIET_MS, () => this.#answer());
+      this.#wake = () => {
+        timer.cancel();
+        resolve();
+      };
+      // Not at once: a reader in this process would leave nobody else a turn.
+      if (!this.#backlog.isEmpty || this.#failure !== null) this.#clock.defer(() => this.#answer());
+    });
+    if (this.#failure !== null) throw this.#failure;
+    return this.#backlog.read(READ_BYTES_MAX);
+  }
+
+  /** Throws unless all effects come, and will. */
+  check(): void {
+    const nowMs = this.#clock.nowMs();
+    for (const followed of this.#followed) {
+      if (followed.hasLeader()) followed.ledAtMs = nowMs;
+      if (!followed.isHeld()) this.lost(`shard ${followed.shard} has moved, or was filled anew`);
+      else if (nowMs - followed.ledAtMs > LEADERLESS_MS_MAX)
+        this.lost(`shard ${followed.shard} has no leader`);
+    }
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  take(effects: readonly Effect[]): void {
+    if (this.#failure !== null) return;
+    this.#backlog.add(effects);
+    if (this.#backlog.bytes > BACKLOG_BYTES_MAX)
+      this.lost(`more than ${BACKLOG_BYTES_MAX} bytes of changes waited`);
+    else this.#answer();
+  }
+
+  lost(reason: string): void {
+    if (this.#failure !== null) return;
+    this.#failure = new CremaError("CREMA_WATCH_LAGGED", reason, { retryable: true });
+    this.#backlog = new FeedBacklog();
+    this.#answer();
+    // Not from within an entry.
+    this.#clock.defer(() => {
+      this.#keys?.snapshot.close();
+      this.#keys = null;
+      for (const { stop } of this.#followed.splice(0)) stop();
+    });
+  }
+
+  /** The answer is made when the present piece of work is over, and leaves together with those to the writers. */
+  #answer(): void {
+    this.#wake?.();
+    this.#wake = null;
+  }
+}

@@ -1,0 +1,461 @@
+/**
+ * Watching a prefix over all shards. Each shard is followed through this node's replica where there is one, else through
+ * a replica elsewhere (WATCH frames over the link); when the source goes away another takes over at the next revision.
+ * Watchers of one prefix that want what comes next share all of this.
+ *
+ * Invariant: per shard a watcher gets every matching change after its starting revision, in order of revision, once; or
+ * the watch ends with CREMA_WATCH_LAGGED.
+ */
+import { databaseOf } from "../base/databases.ts";
+import { CremaError } from "../base/errors.ts";
+import { type NodeId, type ShardId, shardId } from "../base/ids.ts";
+import type { Change, KeyNote } from "../shard/change.ts";
+import type { Channel } from "../transport/channel.ts";
+import type { Clock, Timer } from "../ports/ports.ts";
+import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
+import { ByteReader } from "../wire/byte-reader.ts";
+import { FRAME_WATCH } from "../wire/frame-types.ts";
+import { WireError } from "../wire/wire-error.ts";
+import { checkOptions, SHARED_OPTIONS } from "../contracts/call-options.ts";
+import { barredError } from "../routing/pending-request.ts";
+import { PrefixIndex } from "./prefix-index.ts";
+import { ServedWatches } from "./served-watches.ts";
+import type { Replicas } from "../replica/shard-service.ts";
+import { SourcePositions } from "./source-positions.ts";
+import { type WatchChange, WatchFeed } from "./watch-feed.ts";
+import {
+  OP_CANCEL,
+  OP_CHANGE,
+  OP_ENDED,
+  OP_NOTE,
+  OP_STARTED,
+  OP_SUBSCRIBE,
+  readChange,
+} from "./watch-frames.ts";
+import { WatchPace } from "./watch-pace.ts";
+import { type Watch, type WatchOptions, WatchReader } from "./watch-reader.ts";
+
+/** How often a shard without a source is tried again. */
+const RETRY_MS = 200;
+
+const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({ from: true, signal: true });
+
+export interface WatchSurroundings {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly shards: Replicas;
+  shardCount(): number;
+  /** Nodes that hold a replica, the likeliest first. */
+  replicas(shard: ShardId): readonly NodeId[];
+  channel(node: NodeId): Channel | null;
+}
+
+/** From where the changes of a shard come: this node's replica, at once; another one; or nowhere now, so that they come later. */
+export type FlowSource = "here" | "elsewhere" | "nowhere";
+
+/** Hears changes as the shards tell them, keys as binary strings. */
+export interface ChangeSink {
+  changed(change: Change, shard: ShardId): void;
+  /** Something happened to `key` that is no change; perhaps told never. */
+  noted?(key: string, note: string): void;
+  /** The changes of `shard` come from somewhere else from now on. */
+  sourceChanged?(shard: ShardId, source: FlowSource): void;
+  /** Changes may have been missed, and no more come. */
+  ended(): void;
+}
+
+/** Every change under a prefix, of all shards, on its way to a sink. */
+export interface ChangeFlow {
+  /** Resolves when no change is missed any more, or the flow has ended. */
+  readonly started: Promise<void>;
+  /** A revision of `shard` up to which the sink was told everything; null: its changes come from nowhere now. */
+  toldUpTo(shard: ShardId): Promise<number | null>;
+  end(): void;
+}
+
+/** A prefix that is watched over all shards. */
+interface Topic {
+  readonly prefix: string;
+  readonly feed: WatchFeed;
+  /** Hears what the feed would have carried; null: programs read the feed. */
+  readonly sink: ChangeSink | null;
+  /** By shard. */
+  readonly followers: Follower[];
+  /** Followers that do not know yet where they begin. */
+  unstarted: number;
+}
+
+/** One shard of one topic. */
+interface Follower {
+  readonly id: number;
+  readonly topic: Topic;
+  readonly shard: ShardId;
+  /**
+   * Revision up to which everything was delivered; null until the starting point is known. Behind the truth where the source is local:
+   * changes of other keys are not noted here. @see Watches.#toldRevisions
+   */
+  seen: number | null;
+  source: "local" | Channel | null;
+  tries: number;
+}
+
+export class Watches {
+  readonly #node: WatchSurroundings;
+  readonly #pace: WatchPace;
+  readonly #served: ServedWatches;
+  readonly #topics = new PrefixIndex<Topic>();
+  /** Topics that watchers who want what comes next may join, by prefix. */
+  readonly #shared = new Map<string, Topic>();
+  /** Those that follow a replica elsewhere, by id. */
+  readonly #remote = new Map<number, Follower>();
+  /** Questions how far sources have come. */
+  readonly #positions = new SourcePositions();
+  /** By shard: the last revision that this node's replica has told its topics, whatever its key. */
+  readonly #toldRevisions: number[] = [];
+  #nextId = 1;
+  #open = 0;
+  #retryTimer: Timer | null = null;
+  #closed = false;
+  #barred: string | null = null;
+
+  constructor(node: WatchSurroundings) {
+    this.#node = node;
+    this.#pace = new WatchPace(node.clock);
+    this.#served = new ServedWatches(node.shards);
+  }
+
+  /** Ends every watch with `reason`, and tells the same to whoever begins one; null: serves again. */
+  bar(reason: string | null): void {
+    this.#barred = reason;
+    if (reason !== null) this.#failAll(barredError(reason, null));
+  }
+
+  /** Watches open on this node. */
+  get open(): number {
+    return this.#open;
+  }
+
+  watch(prefix: string, options: WatchOptions = {}): Watch {
+    checkOptions(options, WATCH_OPTIONS, SHARED_OPTIONS);
+    const { from, signal } = options;
+    const ended = signal?.aborted === true || this.#closed;
+    if (ended || this.#barred !== null) {
+      const reader = new WatchReader(new WatchFeed(), this.#pace, () => {});
+      if (ended || this.#barred === null) void reader.return();
+      else reader.fail(barredError(this.#barred, null));
+      return reader;
+    }
+    const binary = binaryFromText(prefix);
+    const joined = from === undefined ? this.#joinable(binary) : null;
+    const topic = joined ?? this.#newTopic(binary, from ?? {});
+    const onAbort = (): void => void reader.return();
+    const reader = new WatchReader(topic.feed, this.#pace, () => {
+      this.#open--;
+      signal?.removeEventListener("abort", onAbort);
+      if (topic.feed.readers.size === 0) this.#drop(topic);
+    });
+    this.#open++;
+    signal?.addEventListener("abort", onAbort);
+    if (joined === null) {
+      if (from === undefined) this.#shared.set(binary, topic);
+      this.#topics.add(binary, topic);
+      for (const follower of topic.followers) this.#connect(follower);
+    }
+    return reader;
+  }
+
+  /** Tells `sink` of every change of keys that begin with `prefix`, which is binary; null: nothing is served now. */
+  flowTo(sink: ChangeSink, prefix = ""): ChangeFlow | null {
+    if (this.#closed || this.#barred !== null) return null;
+    const topic = this.#newTopic(prefix, {}, sink);
+    const end = (): void => {
+      topic.feed.leave(reader);
+      this.#drop(topic);
+    };
+    const fail = (): void => {
+      end();
+      sink.ended();
+    };
+    const reader = { readNumber: Number.POSITIVE_INFINITY, readOn: () => {}, fail, finish: fail };
+    topic.feed.readers.add(reader);
+    this.#topics.add(prefix, topic);
+    for (const follower of topic.followers) this.#connect(follower);
+    return { started: topic.feed.started, toldUpTo: (shard) => this.#toldUpTo(topic, shard), end };
+  }
+
+  async #toldUpTo({ followers, prefix }: Topic, shard: ShardId): Promise<number | null> {
+    const source = followers[shard]?.source ?? null;
+    if (source === null) return null;
+    if (source === "local") return this.#node.shards.machine(shard)?.cache.revision ?? null;
+    return this.#positions.ask(source, this.#nextId++, shard, prefix);
+  }
+
+  /** A change was applied on this node's replica of `shard`. */
+  onLocalChange(shard: ShardId, change: Change): void {
+    // Every write comes by here, mostly unwatched. Closures in this function would cost each of them an allocation.
+    if (!this.#served.isEmpty) this.#served.onLocalChange(shard, change);
+    if (!this.#topics.isEmpty) this.#tell(shard, change);
+  }
+
+  /** Something that is no change happened on this node's replica of `shard`. */
+  onLocalNote(shard: ShardId, key: string, note: KeyNote): void {
+    if (!this.#served.isEmpty) this.#served.onLocalNote(shard, key, note);
+    if (this.#topics.isEmpty) return;
+    this.#topics.forEachMatch(key, ({ followers, sink }) => {
+      if (followers[shard]?.source === "local") sink?.noted?.(key, note);
+    });
+  }
+
+  #tell(shard: ShardId, change: Change): void {
+    let told: WatchChange | null = null;
+    const tell = (topic: Topic): void => {
+      const follower = topic.followers[shard];
+      if (follower?.source !== "local" || !isNews(follower, change)) return;
+      if (topic.sink !== null) {
+        topic.sink.changed(change, shard);
+        return;
+      }
+      if (isHidden(change)) return;
+      told ??= watchChange(shard, change);
+      topic.feed.push(told);
+    };
+    if (change.type === "clear") this.#topics.forEach(tell);
+    else this.#topics.forEachMatch(change.key, tell);
+    this.#toldRevisions[shard] = change.revision;
+  }
+
+  /** This node's replica of `shard` went away or was replaced by a snapshot: everybody looks for the next change anew. */
+  onReplicaChanged(shard: ShardId): void {
+    const told = this.#toldRevisions[shard] ?? 0;
+    // The next replica may be behind this one.
+    this.#toldRevisions[shard] = 0;
+    this.#topics.forEach((topic) => {
+      const follower = topic.followers[shard];
+      if (follower?.source !== "local") return;
+      loseSource(follower);
+      follower.seen = Math.max(follower.seen ?? 0, told);
+      this.#connect(follower);
+    });
+    this.#served.onReplicaChanged(shard);
+  }
+
+  channelClosed(channel: Channel): void {
+    this.#served.channelClosed(channel);
+    this.#positions.channelClosed(channel);
+    for (const follower of [...this.#remote.values()]) {
+      if (follower.source !== channel) continue;
+      loseSource(follower);
+      this.#connect(follower);
+    }
+  }
+
+  channelDrained(channel: Channel): void {
+    this.#served.channelDrained(channel);
+  }
+
+  /** A WATCH frame from a peer. Throws `WireError` on damage. */
+  onFrame(channel: Channel, body: Uint8Array): void {
+    const reader = new ByteReader(body);
+    const operation = reader.u8();
+    const id = reader.varint();
+    switch (operation) {
+      case OP_SUBSCRIBE:
+        this.#served.subscribe(channel, id, reader);
+        break;
+      case OP_CANCEL:
+        this.#served.cancel(channel, id);
+        break;
+      case OP_STARTED:
+      case OP_CHANGE:
+      case OP_ENDED:
+      case OP_NOTE:
+        this.#fromSource(channel, operation, id, reader);
+        break;
+      default:
+        throw new WireError("unknown watch operation", 0);
+    }
+  }
+
+  /** A link to `node` is up: shards without a source may have one there. */
+  linkUp(): void {
+    if (this.#retryTimer !== null) this.#retry();
+  }
+
+  /** Ends every watch as its program wants it: with what has come, and without an error. */
+  finish(): void {
+    this.#topics.forEach(({ feed }) => void feed.finish());
+  }
+
+  close(error = new CremaError("CREMA_CLOSED", "the node closed while it was watched")): void {
+    this.#closed = true;
+    this.#retryTimer?.cancel();
+    this.#failAll(error);
+  }
+
+  #failAll(error: CremaError): void {
+    this.#topics.forEach(({ feed }) => void feed.fail(error));
+  }
+
+  /** The topic of `prefix` if who joins it now is told what comes next, and nothing that was missed before. */
+  #joinable(prefix: string): Topic | null {
+    const topic = this.#shared.get(prefix);
+    return topic?.followers.every(({ source, seen }) => source !== null || seen === null) ? topic : null;
+  }
+
+  #newTopic(prefix: string, from: Readonly<Record<number, number>>, sink: ChangeSink | null = null): Topic {
+    const topic: Topic = { prefix, feed: new WatchFeed(), sink, followers: [], unstarted: 0 };
+    for (let shard = 0; shard < this.#node.shardCount(); shard++) {
+      const seen = from[shard] ?? null;
+      if (seen === null) topic.unstarted++;
+      const id = this.#nextId++;
+      topic.followers.push({ id, topic, shard: shardId(shard), seen, source: null, tries: 0 });
+    }
+    if (topic.unstarted === 0) topic.feed.begin();
+    return topic;
+  }
+
+  #connect(follower: Follower): void {
+    const { topic } = follower;
+    // An earlier shard may have ended the watch.
+    if (topic.feed.readers.size === 0) return;
+    const machine = this.#node.shards.machine(follower.shard);
+    if (machine !== undefined && this.#node.shards.canReadLocally(follower.shard)) {
+      const missed = follower.seen === null ? [] : machine.cache.changesSince(follower.seen);
+      if (missed === "compacted") {
+        topic.feed.fail(lagged(follower));
+        return;
+      }
+      this.#remote.delete(follower.id);
+      follower.source = "local";
+      for (const change of missed) this.#deliver(follower, change);
+      startAt(follower, machine.cache.revision);
+      topic.sink?.sourceChanged?.(follower.shard, "here");
+      return;
+    }
+    const replicas = this.#node.replicas(follower.shard).filter((node) => node !== this.#node.self);
+    const node = replicas[follower.tries++ % Math.max(1, replicas.length)];
+    const channel = node === undefined ? null : this.#node.channel(node);
+    const writer = channel?.beginFrame(FRAME_WATCH) ?? null;
+    if (channel === null || writer === null) {
+      this.#armRetry();
+      return;
+    }
+    writer.u8(OP_SUBSCRIBE);
+    writer.varint(follower.id);
+    writer.varint(follower.shard);
+    writer.latin1(topic.prefix);
+    writer.varint(follower.seen === null ? 0 : follower.seen + 1);
+    writer.bool(topic.sink?.noted !== undefined);
+    channel.endFrame();
+    follower.source = channel;
+    this.#remote.set(follower.id, follower);
+  }
+
+  #fromSource(channel: Channel, operation: number, id: number, reader: ByteReader): void {
+    const tells = operation === OP_CHANGE || operation === OP_NOTE;
+    if (!tells && this.#positions.answered(id, operation === OP_STARTED, reader)) {
+      this.#cancel(channel, id);
+      return;
+    }
+    const follower = this.#remote.get(id);
+    if (follower?.source !== channel) {
+      // The link was full when the watch ended here.
+      if (tells) this.#cancel(channel, id);
+      return;
+    }
+    if (operation === OP_STARTED) {
+      if (follower.seen === null) startAt(follower, reader.varint());
+      follower.tries = 0;
+      follower.topic.sink?.sourceChanged?.(follower.shard, "elsewhere");
+    } else if (operation === OP_CHANGE) {
+      this.#deliver(follower, readChange(reader));
+    } else if (operation === OP_NOTE) {
+      follower.topic.sink?.noted?.(reader.latin1(), reader.latin1());
+    } else {
+      loseSource(follower);
+      if (reader.bool()) follower.topic.feed.fail(lagged(follower));
+      else this.#armRetry();
+    }
+  }
+
+  #deliver(follower: Follower, change: Change): void {
+    const { topic, shard } = follower;
+    if (!isNews(follower, change)) return;
+    if (change.type !== "clear" && !change.key.startsWith(topic.prefix)) return;
+    if (topic.sink !== null) topic.sink.changed(change, shard);
+    else if (!isHidden(change)) topic.feed.push(watchChange(shard, change));
+  }
+
+  #drop(topic: Topic): void {
+    this.#topics.delete(topic.prefix, topic);
+    if (this.#shared.get(topic.prefix) === topic) this.#shared.delete(topic.prefix);
+    for (const { id, source } of topic.followers) {
+      this.#remote.delete(id);
+      if (source !== null && source !== "local") this.#cancel(source, id);
+    }
+  }
+
+  #cancel(source: Channel, id: number): void {
+    const writer = source.beginFrame(FRAME_WATCH);
+    if (writer === null) return; // a full link: the next change is answered by this again
+    writer.u8(OP_CANCEL);
+    writer.varint(id);
+    source.endFrame();
+  }
+
+  #armRetry(): void {
+    if (this.#retryTimer !== null || this.#closed) return;
+    this.#retryTimer = this.#node.clock.setTimer(RETRY_MS, () => this.#retry());
+  }
+
+  #retry(): void {
+    this.#retryTimer?.cancel();
+    this.#retryTimer = null;
+    this.#topics.forEach(({ followers }) => {
+      for (const follower of followers) if (follower.source === null) this.#connect(follower);
+    });
+  }
+}
+
+function loseSource(follower: Follower): void {
+  follower.source = null;
+  follower.topic.sink?.sourceChanged?.(follower.shard, "nowhere");
+}
+
+/** Everything up to `revision` was delivered, or is not wanted. */
+function startAt(follower: Follower, revision: number): void {
+  const { topic, seen } = follower;
+  follower.seen = Math.max(seen ?? 0, revision);
+  if (seen === null && --topic.unstarted === 0) topic.feed.begin();
+}
+
+/** Whether `change` was not delivered before; it is now. */
+function isNews(follower: Follower, { revision }: Change): boolean {
+  if (follower.seen !== null && revision <= follower.seen) return false;
+  follower.seen = revision;
+  return true;
+}
+
+/** Programs see database 0. */
+function isHidden({ key }: Change): boolean {
+  return databaseOf(key) !== 0;
+}
+
+/** Frozen: all watchers of a key are given this one. */
+function watchChange(shard: ShardId, { revision, type, key, value }: Change): WatchChange {
+  return Object.freeze({
+    shard,
+    revision,
+    type,
+    key: textFromBinary(key),
+    value: value === null ? null : textFromBinary(value),
+  });
+}
+
+function lagged(follower: Follower): CremaError {
+  return new CremaError(
+    "CREMA_WATCH_LAGGED",
+    `shard ${follower.shard} no longer has the changes after revision ${follower.seen}`,
+    { retryable: true },
+  );
+}

@@ -1,0 +1,26 @@
+/**
+ * What the leader of a group knows when it looks for its next step.
+ */
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import type { Configuration } from "../../raft/configuration.ts";
+import type { MemberProgress } from "../../raft/status.ts";
+
+/** A member as the map has it, overlaid with what gossip knows. `reluctant`: it lives, and should not lead. */
+export type ShardMemberState = "alive" | "reluctant" | "suspect" | "dead" | "draining" | "removed";
+
+/** A group as its leader sees it. */
+export interface ShardSituation {
+  /** The group's leader. */
+  readonly self: NodeId;
+  readonly configuration: Configuration;
+  /** Of the others. */
+  readonly progress: ReadonlyMap<NodeId, MemberProgress>;
+  readonly lastIndex: LogIndex;
+  readonly commit: LogIndex;
+  /** The successor while leadership is handed over. */
+  readonly transferee: NodeId | null;
+  /** Where the replicas should be, the preferred leader first. Empty: nobody knows, so nothing is done. */
+  readonly wanted: readonly NodeId[];
+  /** An unknown id counts as removed. */
+  readonly memberStates: Pick<ReadonlyMap<NodeId, ShardMemberState>, "get">;
+}

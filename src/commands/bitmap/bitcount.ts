@@ -1,0 +1,122 @@
+/** Bits of a string that are counted and looked for: BITCOUNT and BITPOS. */
+import { scanSteps } from "../../shard/metering/prices.ts";
+import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { stringKind } from "../../store/values/string.ts";
+import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+const PIECE_BITS = 8 * 1_024;
+
+/** By byte. */
+const ONES = Uint8Array.from({ length: 256 }, (_, byte) => {
+  let ones = 0;
+  for (let rest = byte; rest > 0; rest >>= 1) ones += rest & 1;
+  return ones;
+});
+
+export const BITCOUNT = singleKeyCall({
+  name: "bitcount",
+  arity: -2,
+  flags: ["readonly"],
+  group: "bitmap",
+  syntax: "key [start end [BYTE|BIT]]",
+  summary: "Counts the number of set bits (population counting) in a string.",
+  run(call) {
+    const value = call.find(call.arg(1), stringKind);
+    if (value === undefined) return 0;
+    if (value instanceof Fault) return value;
+    if (call.args.length === 3) return SYNTAX_ERROR;
+    const range = bitRange(value, call.args, 2);
+    if (range instanceof Fault) return range;
+    return call.spend(rangeSteps(range)) ?? countOnes(value, range.first, range.last);
+  },
+});
+
+export const BITPOS = singleKeyCall({
+  name: "bitpos",
+  arity: -3,
+  flags: ["readonly"],
+  group: "bitmap",
+  syntax: "key bit [start [end [BYTE|BIT]]]",
+  summary: "Finds the first set (1) or clear (0) bit in a string.",
+  run(call): Reply {
+    const bit = integerArgument(call.arg(2));
+    if (bit instanceof Fault) return bit;
+    if (bit !== 0 && bit !== 1) return refusal("ERR The bit argument must be 1 or 0.");
+    const value = call.find(call.arg(1), stringKind);
+    if (value === undefined) return bit === 0 ? 0 : -1;
+    if (value instanceof Fault) return value;
+    const range = bitRange(value, call.args, 3);
+    if (range instanceof Fault) return range;
+    const { first, last } = range;
+    if (first > last) return -1;
+    const found = findBit(call, value, bit, range);
+    if (found instanceof Fault) return found;
+    // Without an end the value is taken to go on with zeros.
+    return found === -1 && bit === 0 && call.args.length < 5 ? value.length * 8 : found;
+  },
+});
+
+interface BitRange {
+  /** Both included. Of an empty range the first is beyond the last. */
+  readonly first: number;
+  readonly last: number;
+}
+
+function rangeSteps({ first, last }: BitRange): number {
+  return scanSteps((last - first) / 8);
+}
+
+/** As {@link firstBit}. Charges piece by piece, because the search mostly ends early. */
+function findBit(call: ShardCall, value: string, bit: 0 | 1, range: BitRange): number | Fault {
+  for (let first = range.first; first <= range.last; first += PIECE_BITS) {
+    const last = Math.min(range.last, first + PIECE_BITS - 1);
+    const found = call.spend(rangeSteps({ first, last })) ?? firstBit(value, bit, first, last);
+    if (found !== -1) return found;
+  }
+  return -1;
+}
+
+/** The bits that `[start [end [BYTE|BIT]]]` names, which begins at `at`. */
+function bitRange({ length }: string, args: readonly string[], at: number): BitRange | Fault {
+  const [start = "0", end = "-1", given = "BYTE", ...more] = args.slice(at);
+  const from = integerArgument(start);
+  if (from instanceof Fault) return from;
+  const to = integerArgument(end);
+  if (to instanceof Fault) return to;
+  const unit = given.toUpperCase();
+  if (more.length > 0 || (unit !== "BYTE" && unit !== "BIT")) return SYNTAX_ERROR;
+  const bits = unit === "BIT" ? 1 : 8;
+  const units = (length * 8) / bits;
+  const first = Math.max(0, from < 0 ? units + from : from);
+  const last = Math.min(units - 1, Math.max(0, to < 0 ? units + to : to));
+  // What ends before it begins is empty, also where both are before the value.
+  const isEmpty = from < 0 && to < 0 && from > to;
+  return isEmpty ? { first: 1, last: 0 } : { first: first * bits, last: (last + 1) * bits - 1 };
+}
+
+function countOnes(value: string, first: number, last: number): number {
+  if (first > last) return 0;
+  const lastByte = last >>> 3;
+  let ones = 0;
+  for (let at = first >>> 3; at <= lastByte; at++) ones += ONES[value.charCodeAt(at)] as number;
+  const before = value.charCodeAt(first >>> 3) >>> (8 - (first & 7));
+  const behind = value.charCodeAt(lastByte) & ((1 << (7 - (last & 7))) - 1);
+  return ones - (ONES[before] as number) - (ONES[behind] as number);
+}
+
+/** Where the first bit that equals `bit` is, from `first` to `last`; -1: nowhere. */
+function firstBit(value: string, bit: 0 | 1, first: number, last: number): number {
+  const without = bit === 1 ? 0 : 0xff;
+  for (let at = first; at <= last; ) {
+    const byte = value.charCodeAt(at >>> 3);
+    if ((at & 7) === 0 && byte === without) {
+      at += 8;
+      continue;
+    }
+    if (((byte >>> (7 - (at & 7))) & 1) === bit) return at;
+    at++;
+  }
+  return -1;
+}

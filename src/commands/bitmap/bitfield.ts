@@ -1,0 +1,157 @@
+/** BITFIELD and BITFIELD_RO: integers of any width within a string. */
+
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { valueBytes } from "../../shard/growth.ts";
+import { narrowInt64, parseInt64 } from "../../base/integer-text.ts";
+import { copySteps } from "../../shard/metering/prices.ts";
+import { FAULTS, Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { stringKind } from "../../store/values/string.ts";
+import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { BitPatch } from "./bit-patch.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+
+const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range");
+const TYPE_INVALID = refusal(
+  "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.",
+);
+const STEPS_PER_FIELD = 250;
+/** As long as a string of Redis may be. */
+const READ_BYTES_MAX = 512 * 1024 * 1024;
+
+export const BITFIELD = singleKeyCall({
+  name: "bitfield",
+  arity: -2,
+  flags: ["write", "denyoom"],
+  access: "read-write",
+  group: "bitmap",
+  syntax:
+    "key [GET encoding offset] [OVERFLOW (WRAP|SAT|FAIL)] [SET encoding offset value] [INCRBY encoding offset increment]",
+  summary: "Performs arbitrary bitfield integer operations on strings.",
+  // What only reads goes past the log.
+  asQuery: (args) =>
+    args.some((arg) => /^(?:set|incrby)$/i.test(arg)) ? null : ["bitfield_ro", ...args.slice(1)],
+  makes(shard, args) {
+    const key = args[1] as string;
+    const steps = parseSteps(args);
+    return { key, bytes: Math.max(valueBytes(shard, key), steps instanceof Fault ? 0 : bytesWritten(steps)) };
+  },
+  run(call): Reply {
+    const steps = parseSteps(call.args);
+    if (steps instanceof Fault) return steps;
+    const key = call.arg(1);
+    const value = call.find(key, stringKind) ?? "";
+    if (value instanceof Fault) return value;
+    const needed = bytesWritten(steps);
+    const refused = call.spend(
+      steps.length * STEPS_PER_FIELD + copySteps(2 * Math.max(value.length, needed)),
+    );
+    if (refused !== null) return refused;
+    const patch = new BitPatch(value.padEnd(needed, "\0"));
+    const replies = steps.map((step) => doStep(patch, step));
+    const patched = patch.toString();
+    return patched === value ? replies : (call.put(key, patched, true) ?? replies);
+  },
+});
+
+export const BITFIELD_RO = singleKeyCall({
+  name: "bitfield_ro",
+  arity: -2,
+  flags: ["readonly", "fast"],
+  group: "bitmap",
+  syntax: "key [GET encoding offset [GET encoding offset ...]]",
+  summary: "Performs arbitrary read-only bitfield integer operations on strings.",
+  run(call): Reply {
+    const steps = parseSteps(call.args);
+    if (steps instanceof Fault) return steps;
+    if (bytesWritten(steps) > 0) return refusal("ERR BITFIELD_RO only supports the GET subcommand");
+    const value = call.find(call.arg(1), stringKind) ?? "";
+    if (value instanceof Fault) return value;
+    const refused = call.spend(steps.length * STEPS_PER_FIELD);
+    if (refused !== null) return refused;
+    const patch = new BitPatch(value);
+    return steps.map((step) => doStep(patch, step));
+  },
+});
+
+/** What becomes of a number that does not fit: the bits that do, the nearest one that does, or nothing. */
+type Overflow = "WRAP" | "SAT" | "FAIL";
+
+interface Step {
+  readonly operation: "GET" | "SET" | "INCRBY";
+  readonly signed: boolean;
+  readonly width: number;
+  readonly offset: number;
+  /** What to set, or to add. */
+  readonly operand: bigint;
+  readonly overflow: Overflow;
+}
+
+function parseSteps(args: readonly string[]): readonly Step[] | Fault {
+  const steps: Step[] = [];
+  let overflow: Overflow = "WRAP";
+  for (let at = 2; at < args.length; ) {
+    const word = (args[at] as string).toUpperCase();
+    const operands = args.slice(at + 1, at + (word === "GET" ? 3 : word === "OVERFLOW" ? 2 : 4));
+    at += operands.length + 1;
+    if (word === "OVERFLOW") {
+      const given = operands[0]?.toUpperCase();
+      if (given === undefined) return SYNTAX_ERROR;
+      if (given !== "WRAP" && given !== "SAT" && given !== "FAIL")
+        return refusal("ERR Invalid OVERFLOW type specified");
+      overflow = given;
+      continue;
+    }
+    if (word !== "GET" && word !== "SET" && word !== "INCRBY") return SYNTAX_ERROR;
+    if (operands.length < (word === "GET" ? 2 : 3)) return SYNTAX_ERROR;
+    const [encoding = "", position = "", number = "0"] = operands;
+    const type = /^([iu])([1-9][0-9]?)$/.exec(encoding);
+    const width = Number(type?.[2]);
+    const signed = type?.[1] === "i";
+    if (type === null || width > (signed ? 64 : 63)) return TYPE_INVALID;
+    const offset = parseOffset(position, width);
+    if (offset === null || (word !== "GET" && bytesUpTo(offset, width) > VALUE_BYTES_MAX))
+      return OFFSET_INVALID;
+    const operand = parseInt64(number);
+    if (operand === null) return FAULTS["not-an-integer"];
+    steps.push({ operation: word, signed, width, offset, operand: BigInt(operand), overflow });
+  }
+  return steps;
+}
+
+/** `#3` counts fields of this width. */
+function parseOffset(text: string, width: number): number | null {
+  const counted = text.startsWith("#");
+  const given = parseInt64(counted ? text.slice(1) : text);
+  if (given === null || given < 0) return null;
+  const offset = Number(given) * (counted ? width : 1);
+  return offset / 8 < READ_BYTES_MAX ? offset : null;
+}
+
+function bytesUpTo(offset: number, width: number): number {
+  return Math.floor((offset + width - 1) / 8) + 1;
+}
+
+/** The least length of a string that `steps` write to; 0 when they only read. */
+function bytesWritten(steps: readonly Step[]): number {
+  let bytes = 0;
+  for (const { operation, offset, width } of steps)
+    if (operation !== "GET") bytes = Math.max(bytes, bytesUpTo(offset, width));
+  return bytes;
+}
+
+function doStep(patch: BitPatch, { operation, signed, width, offset, operand, overflow }: Step): Reply {
+  const bits = patch.read(offset, width);
+  const old = signed ? BigInt.asIntN(width, bits) : bits;
+  if (operation === "GET") return narrowInt64(old);
+  const [min, max] = signed
+    ? [-(1n << BigInt(width - 1)), (1n << BigInt(width - 1)) - 1n]
+    : [0n, (1n << BigInt(width)) - 1n];
+  // Set to an unsigned field, a negative number is a large one.
+  const wanted = operation === "INCRBY" ? old + operand : signed ? operand : BigInt.asUintN(64, operand);
+  const fits = wanted >= min && wanted <= max;
+  if (!fits && overflow === "FAIL") return null;
+  const next = fits || overflow === "WRAP" ? wanted : wanted > max ? max : min;
+  patch.write(offset, width, next);
+  if (operation === "SET") return narrowInt64(old);
+  return narrowInt64(signed ? BigInt.asIntN(width, next) : BigInt.asUintN(width, next));
+}

@@ -1,0 +1,139 @@
+/** Fields of hashes by name: HSET, HGET and their like. */
+import { Fault, type Reply } from "../../shard/reply.ts";
+import { hashKind } from "../../store/values/hash.ts";
+import { wrongArguments } from "../../shard/execution/arguments.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { forEachMember, tellEach } from "../shared/each-member.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+const SETTING = forEachMember({
+  kind: hashKind,
+  creates: true,
+  width: 2,
+  change: (hash, call, at) => hash.set(call.arg(at), call.arg(at + 1)),
+  changesAlways: true,
+});
+
+export const HSET = singleKeyCall({
+  name: "hset",
+  arity: -4,
+  flags: ["write", "denyoom", "fast"],
+  group: "hash",
+  syntax: "key field value [field value ...]",
+  summary: "Creates or modifies the value of a field in a hash.",
+  ...SETTING,
+  effort: fieldEffort,
+  run: setFields,
+});
+
+export const HMSET = singleKeyCall({
+  name: "hmset",
+  arity: -4,
+  flags: ["write", "denyoom", "fast"],
+  group: "hash",
+  syntax: "key field value [field value ...]",
+  summary: "Sets the values of multiple fields.",
+  form: "status",
+  effort: fieldEffort,
+  *work(call) {
+    const added = yield* SETTING.work(call);
+    return added instanceof Fault ? added : "OK";
+  },
+  run(call) {
+    const added = setFields(call);
+    return added instanceof Fault ? added : "OK";
+  },
+});
+
+export const HSETNX = singleKeyCall({
+  name: "hsetnx",
+  arity: 4,
+  flags: ["write", "denyoom", "fast"],
+  group: "hash",
+  syntax: "key field value",
+  summary: "Sets the value of a field in a hash only when the field doesn't exist.",
+  run(call) {
+    const hash = call.openOrCreate(call.arg(1), hashKind);
+    if (hash instanceof Fault) return hash;
+    if (hash.value.has(call.arg(2))) return 0;
+    hash.value.set(call.arg(2), call.arg(3));
+    hash.save();
+    return 1;
+  },
+});
+
+export const HDEL = singleKeyCall({
+  name: "hdel",
+  arity: -3,
+  flags: ["write", "fast"],
+  group: "hash",
+  syntax: "key field [field ...]",
+  summary: "Deletes one or more fields and their values from a hash. Deletes the hash if no fields remain.",
+  ...forEachMember({
+    kind: hashKind,
+    creates: false,
+    width: 1,
+    change: (hash, call, at) => hash.delete(call.arg(at)),
+  }),
+});
+
+export const HGET = singleKeyCall({
+  name: "hget",
+  arity: 3,
+  flags: ["readonly", "fast"],
+  group: "hash",
+  syntax: "key field",
+  summary: "Returns the value of a field in a hash.",
+  run(call) {
+    const hash = call.find(call.arg(1), hashKind);
+    return hash instanceof Fault ? hash : (hash?.get(call.arg(2)) ?? null);
+  },
+});
+
+export const HMGET = singleKeyCall({
+  name: "hmget",
+  arity: -3,
+  flags: ["readonly", "fast"],
+  group: "hash",
+  syntax: "key field [field ...]",
+  summary: "Returns the values of all fields in a hash.",
+  ...tellEach(hashKind, (hash, field) => hash?.get(field) ?? null),
+});
+
+export const HEXISTS = singleKeyCall({
+  name: "hexists",
+  arity: 3,
+  flags: ["readonly", "fast"],
+  access: "exists",
+  group: "hash",
+  syntax: "key field",
+  summary: "Determines whether a field exists in a hash.",
+  run(call) {
+    const hash = call.find(call.arg(1), hashKind);
+    return hash instanceof Fault ? hash : Number(hash?.has(call.arg(2)) ?? false);
+  },
+});
+
+export const HSTRLEN = singleKeyCall({
+  name: "hstrlen",
+  arity: 3,
+  flags: ["readonly", "fast"],
+  access: "exists",
+  group: "hash",
+  syntax: "key field",
+  summary: "Returns the length of the value of a field.",
+  run(call) {
+    const hash = call.find(call.arg(1), hashKind);
+    return hash instanceof Fault ? hash : (hash?.get(call.arg(2))?.length ?? 0);
+  },
+});
+
+/** One that will be refused takes none. */
+function fieldEffort(call: ShardCall): number {
+  return call.args.length % 2 === 0 ? SETTING.effort(call) : 0;
+}
+
+function setFields(call: ShardCall): Reply {
+  if (call.args.length % 2 !== 0) return wrongArguments(call.arg(0).toLowerCase());
+  return SETTING.run(call);
+}

@@ -1,0 +1,111 @@
+/** Hashes as a whole: how large they are, and what is in them. */
+import { Fault } from "../../shard/reply.ts";
+import { hashKind } from "../../store/values/hash.ts";
+import { drawCount, MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { drawMembers } from "../shared/random-members.ts";
+import { EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
+import { scanTable } from "../shared/scan-members.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+export const HLEN = singleKeyCall({
+  name: "hlen",
+  arity: 2,
+  flags: ["readonly", "fast"],
+  access: "exists",
+  group: "hash",
+  syntax: "key",
+  summary: "Returns the number of fields in a hash.",
+  run(call) {
+    const hash = call.find(call.arg(1), hashKind);
+    return hash instanceof Fault ? hash : (hash?.size ?? 0);
+  },
+});
+
+export const HGETALL = singleKeyCall({
+  name: "hgetall",
+  arity: 2,
+  flags: ["readonly"],
+  group: "hash",
+  syntax: "key",
+  summary: "Returns all fields and values in a hash.",
+  form: "map",
+  ...telling("both"),
+});
+
+export const HKEYS = singleKeyCall({
+  name: "hkeys",
+  arity: 2,
+  flags: ["readonly"],
+  group: "hash",
+  syntax: "key",
+  summary: "Returns all fields in a hash.",
+  ...telling("names"),
+});
+
+export const HVALS = singleKeyCall({
+  name: "hvals",
+  arity: 2,
+  flags: ["readonly"],
+  group: "hash",
+  syntax: "key",
+  summary: "Returns all values in a hash.",
+  ...telling("values"),
+});
+
+export const HRANDFIELD = singleKeyCall({
+  name: "hrandfield",
+  arity: -2,
+  flags: ["readonly"],
+  group: "hash",
+  syntax: "key [count [WITHVALUES]]",
+  summary: "Returns one or more random fields from a hash.",
+  form: (args) => (args.length === 4 ? "pairs" : "plain"),
+  ...inSteps(drawnCount, function* (call) {
+    const { args } = call;
+    const withValues = args.length > 3;
+    const count = args.length === 2 ? null : drawCount(call.arg(2), withValues);
+    if (count instanceof Fault) return count;
+    if (args.length > 4 || (withValues && call.arg(3).toUpperCase() !== "WITHVALUES")) return SYNTAX_ERROR;
+    const hash = call.find(call.arg(1), hashKind);
+    if (hash instanceof Fault) return hash;
+    if (count === null) return hash?.draw(call.random)[0] ?? null;
+    const drawn = hash === undefined ? [] : yield* drawMembers(call, hash, count);
+    if (drawn instanceof Fault) return drawn;
+    return withValues ? drawn : drawn.filter((_, at) => at % 2 === 0);
+  }),
+});
+
+export const HSCAN = singleKeyCall({
+  name: "hscan",
+  arity: -3,
+  flags: ["readonly"],
+  group: "hash",
+  syntax: "key cursor [MATCH pattern] [COUNT count]",
+  summary: "Iterates over fields and values of a hash.",
+  run: (call) => scanTable(call, hashKind),
+});
+
+function sizeOfHash(call: ShardCall): number {
+  const hash = call.find(call.arg(1), hashKind);
+  return hash === undefined || hash instanceof Fault ? 0 : hash.size;
+}
+
+/** How many fields HRANDFIELD will draw, at most. */
+function drawnCount(call: ShardCall): number {
+  const count = call.args.length > 2 ? drawCount(call.arg(2), false) : 1;
+  if (count instanceof Fault) return 0;
+  return count < 0 ? -count : Math.min(count, sizeOfHash(call));
+}
+
+function telling(what: "names" | "values" | "both"): ReturnType<typeof inSteps> {
+  return inSteps(
+    sizeOfHash,
+    function* (call) {
+      const hash = call.find(call.arg(1), hashKind);
+      if (hash === undefined || hash instanceof Fault) return hash ?? [];
+      return hash.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* hash.collecting(what);
+    },
+    EFFORT_OF_TOLD,
+  );
+}

@@ -1,0 +1,124 @@
+/** PFADD, PFCOUNT and PFMERGE: about how many different members there were. */
+import {
+  DENSE_BYTES,
+  isHyperLogLog,
+  isSparse,
+  REGISTERS,
+  SPARSE_BYTES_MAX,
+} from "../../store/collections/register-text.ts";
+import { Registers, withMember } from "../../store/collections/registers.ts";
+import { valueBytes } from "../../shard/growth.ts";
+import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { stringKind } from "../../store/values/string.ts";
+import type { CallSpec } from "../../shard/execution/shard-command.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+const NOT_ONE = refusal("WRONGTYPE Key is not a valid HyperLogLog string value.");
+const DAMAGED = refusal("INVALIDOBJ Corrupted HLL object detected");
+/** What one member may add to a short form, and what an empty one has. */
+const MEMBER_BYTES = 4;
+const EMPTY_BYTES = 18;
+const EMPTY = String(new Registers());
+/** For more members it is quicker to decode all registers once. */
+const FEW_MEMBERS_MAX = 8;
+/** The price of decoding, encoding or counting all registers. */
+const STEPS_PER_PASS = 5_000;
+
+export const PFADD = singleKeyCall({
+  name: "pfadd",
+  arity: -2,
+  flags: ["write", "denyoom", "fast"],
+  group: "hyperloglog",
+  syntax: "key [element [element ...]]",
+  summary: "Adds elements to a HyperLogLog key. Creates the key if it doesn't exist.",
+  makes(shard, args) {
+    const key = args[1] as string;
+    const bytes = Math.max(valueBytes(shard, key), EMPTY_BYTES) + (args.length - 2) * MEMBER_BYTES;
+    return { key, bytes: bytes > SPARSE_BYTES_MAX ? DENSE_BYTES : bytes };
+  },
+  run(call): Reply {
+    const key = call.arg(1);
+    const found = find(call, key);
+    if (found instanceof Fault) return found;
+    const members = call.args.slice(2);
+    if (members.length > 0 && members.length <= FEW_MEMBERS_MAX) return addFew(call, key, found, members);
+    const registers = unionOf(call, [key]);
+    if (registers instanceof Fault) return registers;
+    let isChanged = found === undefined;
+    for (const member of members) if (registers.add(member)) isChanged = true;
+    return isChanged ? (call.put(key, String(registers), true) ?? 1) : 0;
+  },
+});
+
+export const PFCOUNT: CallSpec = {
+  name: "pfcount",
+  arity: -2,
+  flags: ["readonly"],
+  firstKey: 1,
+  lastKey: -1,
+  keyStep: 1,
+  group: "hyperloglog",
+  syntax: "key [key ...]",
+  summary: "Returns the approximated cardinality of the set(s) observed by the HyperLogLog key(s).",
+  run(call) {
+    const union = unionOf(call, call.args.slice(1));
+    return union instanceof Fault ? union : union.count();
+  },
+};
+
+export const PFMERGE: CallSpec = {
+  name: "pfmerge",
+  arity: -2,
+  flags: ["write", "denyoom"],
+  firstKey: 1,
+  lastKey: -1,
+  keyStep: 1,
+  access: (_, at) => (at === 1 ? "read-write" : "read"),
+  group: "hyperloglog",
+  syntax: "destkey [sourcekey [sourcekey ...]]",
+  summary: "Merges one or more HyperLogLog values into a single key.",
+  form: "status",
+  makes: (_, args) => ({ key: args[1] as string, bytes: DENSE_BYTES }),
+  run(call) {
+    const union = unionOf(call, call.args.slice(1));
+    return union instanceof Fault ? union : (call.put(call.arg(1), String(union), true) ?? "OK");
+  },
+};
+
+/** Adds a few members, each by changing one register of the encoded form. */
+function addFew(call: ShardCall, key: string, found: string | undefined, members: readonly string[]): Reply {
+  let changed = found === undefined ? EMPTY : undefined;
+  for (const member of members) {
+    const text = changed ?? found ?? EMPTY;
+    const refused = call.spend(isSparse(text) ? Math.min(text.length, REGISTERS) >>> 1 : 0);
+    if (refused !== null) return refused;
+    const next = withMember(text, member);
+    if (next === null) return DAMAGED;
+    if (next === undefined) continue;
+    const tooMuch = call.spend(Math.min(next.length, SPARSE_BYTES_MAX) >>> 1);
+    if (tooMuch !== null) return tooMuch;
+    changed = next;
+  }
+  return changed === undefined ? 0 : (call.put(key, changed, true) ?? 1);
+}
+
+function unionOf(call: ShardCall, keys: readonly string[]): Registers | Fault {
+  const union = new Registers();
+  const refused = call.spend(STEPS_PER_PASS);
+  if (refused !== null) return refused;
+  for (const key of new Set(keys)) {
+    const text = find(call, key);
+    if (text === undefined) continue;
+    if (text instanceof Fault) return text;
+    const tooMuch = call.spend(Math.min(text.length, STEPS_PER_PASS));
+    if (tooMuch !== null) return tooMuch;
+    if (!union.merge(text)) return DAMAGED;
+  }
+  return union;
+}
+
+function find(call: ShardCall, key: string): string | undefined | Fault {
+  const value = call.find(key, stringKind);
+  return typeof value === "string" && !isHyperLogLog(value) ? NOT_ONE : value;
+}

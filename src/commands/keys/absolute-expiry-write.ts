@@ -1,0 +1,46 @@
+/** Writes after which a key ends at a moment that its client has chosen: EXPIREAT, SET with PXAT and their like. */
+import { SINCE } from "../../base/cluster-version.ts";
+import type { Command } from "../../shard/log-op.ts";
+import type { WithMoment } from "../../shard/expiry-moment.ts";
+import { Fault } from "../../shard/reply.ts";
+import type { Call } from "../command-context.ts";
+import { type ExpiryUnit, TTL_MS_MAX } from "./expiry-arguments.ts";
+import type { ReplyForm } from "../replies/reply-forms.ts";
+
+/**
+ * Sends `command`, which lets `key` end at `time`, and answers in `form`. Before cluster version 3 the shard stores only the TTL,
+ * and this node remembers the chosen moment for a while.
+ */
+export function writeUntil(
+  call: Call,
+  key: string,
+  command: Extract<Command, { readonly type: "set" | "expire" | "get-expire" }>,
+  form: ReplyForm,
+  unit: ExpiryUnit | null,
+  time: string,
+): void {
+  if (unit !== "EXAT" && unit !== "PXAT") {
+    call.writeKey(key, command, form);
+    return;
+  }
+  const { door, timeoutMs } = call;
+  const atMs = Number(time) * (unit === "EXAT" ? 1_000 : 1);
+  const moment = storedMoment(call, atMs);
+  if (moment.momentMs !== undefined) {
+    call.writeKey(key, { ...command, ...moment }, form);
+    return;
+  }
+  const sentMs = door.wallMs();
+  door.write(door.shardOf(key), command, timeoutMs, {
+    reply(value) {
+      if (!(value instanceof Fault)) call.choosesMoment?.(key, atMs, sentMs);
+      call.answer(form, value);
+    },
+    fail: (error) => call.fail(error),
+  });
+}
+
+/** The field that has a shard store `atMs` as a key's expiry time; empty if it cannot. */
+export function storedMoment({ door }: Call, atMs: number): WithMoment {
+  return atMs > 0 && atMs <= TTL_MS_MAX && door.allows(SINCE.wallClockExpiry) ? { momentMs: atMs } : {};
+}

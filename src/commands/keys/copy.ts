@@ -1,0 +1,69 @@
+/** COPY: a value of any kind under another key, with its expiry. */
+
+import { DATABASES, keyOf, nameIn } from "../../base/databases.ts";
+import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import { valueBytes } from "../../shard/growth.ts";
+import { affordableOnce, copySteps } from "../../shard/metering/prices.ts";
+import { Fault, refusal } from "../../shard/reply.ts";
+import { plainBytesOf } from "../../store/value-table.ts";
+import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import type { CallSpec } from "../../shard/execution/shard-command.ts";
+
+export const COPY: CallSpec = {
+  name: "copy",
+  arity: -3,
+  flags: ["write", "denyoom"],
+  firstKey: 1,
+  lastKey: 2,
+  keyStep: 1,
+  access: (_, at) => (at === 1 ? "read" : "write"),
+  group: "generic",
+  syntax: "source destination [DB destination-db] [REPLACE]",
+  summary: "Copies the value of a key to a new key.",
+  resolve,
+  makes: (shard, args) => ({ key: args[2] as string, bytes: valueBytes(shard, args[1] as string) }),
+  /** A copy shares the pages of a collection. */
+  price(call) {
+    const value = call.valueOf(call.arg(1));
+    return value === undefined || typeof value === "string"
+      ? 0
+      : affordableOnce(copySteps(plainBytesOf(value) / 16));
+  },
+  run(call) {
+    const replaces = parseOptions(call.args);
+    if (replaces instanceof Fault) return replaces;
+    const [, from = "", to = ""] = call.args;
+    if (from === to) return refusal("ERR source and destination objects are the same");
+    return call.copy(from, to, replaces);
+  },
+};
+
+/** The key after DB is one of that database. */
+function resolve(args: readonly string[]): readonly string[] | Fault {
+  const at = args.findIndex((arg, index) => index > 2 && arg.toUpperCase() === "DB");
+  const database = at < 0 ? Number.NaN : integerArgument(args[at + 1] ?? "");
+  if (database instanceof Fault || !(database >= 0 && database < DATABASES)) return args;
+  const to = nameIn(database, keyOf(args[2] ?? ""));
+  if (to.length > KEY_BYTES_MAX) return refusal(`ERR the key is too long for database ${database}`);
+  return [...args.slice(0, 2), to, ...args.slice(3, at), ...args.slice(at + 2)];
+}
+
+/** Whether REPLACE is among the options. Another database than 0 has become a part of the key before. */
+function parseOptions(args: readonly string[]): boolean | Fault {
+  let replaces = false;
+  for (let at = 3; at < args.length; at++) {
+    const option = (args[at] as string).toUpperCase();
+    const next = args[at + 1];
+    if (option === "REPLACE") {
+      replaces = true;
+    } else if (option === "DB" && next !== undefined) {
+      const database = integerArgument(next);
+      if (database instanceof Fault) return database;
+      if (database !== 0) return refusal("ERR DB index is out of range");
+      at++;
+    } else {
+      return SYNTAX_ERROR;
+    }
+  }
+  return replaces;
+}

@@ -1,0 +1,36 @@
+/** DUMP: a value of any kind as another Redis, or Crema, can restore it. */
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { dumping } from "../../shard/rdb/dump-payload.ts";
+import { refusal } from "../../shard/reply.ts";
+import { plainBytesOf } from "../../store/value-table.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+
+const TOO_LARGE = refusal(
+  `ERR the value is too large to be dumped: a collection may take ${VALUE_BYTES_MAX} bytes. Use 'crema backup', or read it in parts`,
+);
+
+/** To dump so many takes as long as to find a member. */
+const BYTES_PER_MEMBER = 64;
+
+export const DUMP = singleKeyCall({
+  name: "dump",
+  arity: 2,
+  flags: ["readonly"],
+  group: "generic",
+  syntax: "key",
+  summary: "Returns a serialized representation of the value stored at a key.",
+  ...inSteps(
+    (call) => {
+      const value = call.valueOf(call.arg(1));
+      return value === undefined ? 0 : plainBytesOf(value) / BYTES_PER_MEMBER;
+    },
+    function* (call) {
+      const value = call.valueOf(call.arg(1));
+      if (value === undefined) return null;
+      return typeof value !== "string" && plainBytesOf(value) > VALUE_BYTES_MAX
+        ? TOO_LARGE
+        : yield* dumping(value);
+    },
+  ),
+});

@@ -1,0 +1,46 @@
+/** EXISTS, and TOUCH, which here is the same question: nothing is evicted by idle time on the client's word. */
+import { reading } from "../shared/cross-shard.ts";
+import { keysOf } from "../command-facts.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { gatherByKey } from "../shared/scatter-gather.ts";
+import { integerForm } from "../replies/reply-forms.ts";
+
+export const EXISTS = existsSpec("exists", "Determines whether one or more keys exist.");
+export const TOUCH = existsSpec(
+  "touch",
+  "Returns the number of existing keys out of those specified after updating the time they were last accessed.",
+);
+
+function existsSpec(name: string, summary: string): CommandSpec {
+  return {
+    name,
+    arity: -2,
+    flags: ["readonly", "fast"],
+    firstKey: 1,
+    lastKey: -1,
+    keyStep: 1,
+    family: "read",
+    order: "keys",
+    group: "generic",
+    keyAccess: "exists",
+    syntax: "key [key ...]",
+    summary,
+    run(call) {
+      if (call.args.length === 2) {
+        const key = call.arg(1);
+        call.readKey(key, { type: "exists", keys: [key] }, integerForm);
+        return;
+      }
+      let found = 0;
+      gatherByKey(
+        call,
+        keysOf(call.spec, call.args),
+        reading(call, (part) => ({ type: "exists", keys: part.keys })),
+        (count) => {
+          found += Number(count);
+        },
+        () => call.answer(integerForm, found),
+      );
+    },
+  };
+}

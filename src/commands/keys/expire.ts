@@ -1,0 +1,89 @@
+/** EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT: set when a key ends, under a condition on the expiry it has. */
+import { SINCE } from "../../base/cluster-version.ts";
+import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
+import { invalidExpireTime, needsRelease } from "../replies/error-text.ts";
+import { type ExpiryUnit, parseExpiry } from "./expiry-arguments.ts";
+import { integerForm } from "../replies/reply-forms.ts";
+import { writeUntil } from "./absolute-expiry-write.ts";
+
+/** What the time is called in the syntax. */
+const WORDS: Readonly<Record<ExpiryUnit, string>> = {
+  EX: "seconds",
+  PX: "milliseconds",
+  EXAT: "unix-time-seconds",
+  PXAT: "unix-time-milliseconds",
+};
+
+export const EXPIRE = expireSpec("expire", "EX", "Sets the expiration time of a key in seconds.");
+export const PEXPIRE = expireSpec("pexpire", "PX", "Sets the expiration time of a key in milliseconds.");
+export const EXPIREAT = expireSpec(
+  "expireat",
+  "EXAT",
+  "Sets the expiration time of a key to a Unix timestamp.",
+);
+export const PEXPIREAT = expireSpec(
+  "pexpireat",
+  "PXAT",
+  "Sets the expiration time of a key to a Unix milliseconds timestamp.",
+);
+
+type Condition = "always" | "if-none" | "if-some" | "if-later" | "if-earlier" | "if-some-earlier";
+
+function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpec {
+  return singleKeySpec({
+    name,
+    arity: -3,
+    flags: ["write", "fast"],
+    group: "generic",
+    syntax: `key ${WORDS[unit]} [NX|XX|GT|LT]`,
+    summary,
+    run(call) {
+      const condition = parseCondition(call.args);
+      if (!isCondition(condition)) {
+        call.refuse(condition);
+        return;
+      }
+      const { door } = call;
+      if (condition === "if-some-earlier" && !door.allows(SINCE.expireIfSomeEarlier)) {
+        call.refuse(XX_LT_REFUSED);
+        return;
+      }
+      const nowMs = door.wallMs();
+      const ttlMs = parseExpiry(call.arg(2), unit, nowMs, invalidExpireTime(name));
+      if (typeof ttlMs === "string") {
+        call.refuse(ttlMs);
+        return;
+      }
+      const key = call.arg(1);
+      const command = { type: "expire", key, ttlMs, condition } as const;
+      writeUntil(call, key, command, integerForm, unit, call.arg(2));
+    },
+  });
+}
+
+/** The condition that the options after the time add up to, or the error to answer. */
+function parseCondition(args: readonly string[]): Condition | string {
+  if (args.length === 3) return "always";
+  const given = new Set<string>();
+  for (const word of args.slice(3)) {
+    const option = word.toUpperCase();
+    if (!(option in CONDITIONS)) return `ERR Unsupported option ${word}`;
+    given.add(option);
+  }
+  if (given.has("NX") && given.size > 1) {
+    return "ERR NX and XX, GT or LT options at the same time are not compatible";
+  }
+  if (given.has("GT") && given.has("LT")) return "ERR GT and LT options at the same time are not compatible";
+  // No expiry counts as infinite: GT implies XX. LT does not.
+  if (given.has("XX") && given.has("LT")) return "if-some-earlier";
+  for (const option of ["NX", "GT", "LT", "XX"] as const) if (given.has(option)) return CONDITIONS[option];
+  return "always";
+}
+
+const XX_LT_REFUSED = needsRelease("XX and LT options at the same time need", SINCE.expireIfSomeEarlier);
+
+const CONDITIONS = { NX: "if-none", XX: "if-some", GT: "if-later", LT: "if-earlier" } as const;
+
+function isCondition(text: Condition | string): text is Condition {
+  return !text.startsWith("ERR ");
+}

@@ -1,0 +1,116 @@
+/**
+ * KEYS: every key that matches a glob. It looks at some thousand keys at a time, so that nobody else waits for it, and refuses to answer in
+ * part: what is too much for one reply is SCAN's work.
+ */
+import type { CremaError } from "../../base/errors.ts";
+import { shardId } from "../../base/ids.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
+import type { Call } from "../command-context.ts";
+import { keylessSpec } from "../command-spec.ts";
+import { inDatabase } from "../database-arguments.ts";
+import { NOT_AT_ONE_MOMENT } from "../replies/error-text.ts";
+import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
+import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
+
+/** Keys in one answer. */
+const KEYS_REPLY_MAX = 1_000_000;
+/** Bytes of them. */
+const KEYS_REPLY_BYTES_MAX = 64 * 1024 * 1024;
+/** Keys looked at in one turn of the event loop. */
+const LOOKED_AT_ONCE = 5_000;
+
+export const KEYS = keylessSpec({
+  name: "keys",
+  arity: 2,
+  flags: ["readonly"],
+  family: "keyspace",
+  order: "alone",
+  group: "generic",
+  categories: ["keyspace", "dangerous"],
+  syntax: "pattern",
+  summary: "Returns all key names that match a pattern.",
+  refusedInMulti: () => NOT_AT_ONE_MOMENT,
+  run(call) {
+    const walk = new KeysWalk(call, call.arg(1));
+    if (call.arg(1) !== "*") {
+      walk.begin();
+      return;
+    }
+    // All keys are counted sooner than listed.
+    const { door, consistency, timeoutMs } = call;
+    const count = inDatabase(call, { type: "count" });
+    gather(
+      call,
+      allShards(door),
+      (shard, sink) => door.read(shard, count, consistency, timeoutMs, sink),
+      (counts) => (sumOf(counts) > KEYS_REPLY_MAX ? walk.refuse() : walk.begin()),
+    );
+  },
+});
+
+class KeysWalk implements ReplySink {
+  readonly #call: Call;
+  readonly #pattern: string;
+  readonly #keys: string[] = [];
+  /** Found in the present shard, where it takes several steps: a key that is replaced meanwhile may be told again. */
+  readonly #inShard = new Set<string>();
+  #bytes = 0;
+  #shard = 0;
+  #position = 0;
+
+  constructor(call: Call, pattern: string) {
+    this.#call = call;
+    this.#pattern = pattern;
+  }
+
+  begin(): void {
+    const { door, consistency, timeoutMs } = this.#call;
+    const query = inDatabase(this.#call, {
+      type: "scan",
+      position: this.#position,
+      count: LOOKED_AT_ONCE,
+      pattern: this.#pattern,
+    });
+    door.read(shardId(this.#shard), query, consistency, timeoutMs, this);
+  }
+
+  refuse(): void {
+    this.#call.refuse(`ERR more than ${KEYS_REPLY_MAX} keys match, use SCAN`);
+  }
+
+  reply(value: Reply): void {
+    if (value instanceof Fault) {
+      this.#call.reply(value);
+      return;
+    }
+    const [position, keys] = replyArray(value);
+    this.#take(replyArray(keys ?? []) as readonly string[], replyNumber(position));
+    if (this.#keys.length > KEYS_REPLY_MAX) this.refuse();
+    else if (this.#bytes > KEYS_REPLY_BYTES_MAX)
+      this.#call.refuse(`ERR the keys that match have more than ${KEYS_REPLY_BYTES_MAX} bytes, use SCAN`);
+    else if (this.#shard === this.#call.door.shardCount) this.#call.answer(plainForm, this.#keys);
+    else this.#call.later(() => this.begin());
+  }
+
+  fail(error: CremaError): void {
+    this.#call.fail(error);
+  }
+
+  /** `position`: where the next step begins; 0 at the end of the shard. */
+  #take(keys: readonly string[], position: number): void {
+    const isWhole = this.#position === 0 && position === 0;
+    for (const key of keys) {
+      if (!isWhole) {
+        if (this.#inShard.has(key)) continue;
+        this.#inShard.add(key);
+      }
+      this.#keys.push(key);
+      this.#bytes += key.length;
+    }
+    this.#position = position;
+    if (position !== 0) return;
+    this.#shard++;
+    this.#inShard.clear();
+  }
+}

@@ -1,0 +1,47 @@
+/** MOVE: a key with its value and expiry to another database. Both are on one shard, as a key has the same one in every database. */
+
+import { SINCE } from "../../base/cluster-version.ts";
+import { keyOf, nameIn } from "../../base/databases.ts";
+import { Fault } from "../../shard/reply.ts";
+import { singleKeySpec } from "../command-spec.ts";
+import { databaseArgument, refusalOfKey } from "../database-arguments.ts";
+import { SAME_OBJECTS } from "../replies/error-text.ts";
+import { integerForm } from "../replies/reply-forms.ts";
+
+export const MOVE = singleKeySpec({
+  name: "move",
+  arity: 3,
+  flags: ["write", "fast"],
+  group: "generic",
+  categories: ["keyspace"],
+  keyAccess: "read-write",
+  syntax: "key db",
+  summary: "Moves a key to another database.",
+  since: SINCE.databases,
+  run(call) {
+    const { door, timeoutMs, database } = call;
+    const from = call.arg(1);
+    const target = databaseArgument(call.arg(2));
+    if (typeof target === "string") {
+      call.refuse(target);
+      return;
+    }
+    if (target === database) {
+      call.refuse(SAME_OBJECTS);
+      return;
+    }
+    const tooLong = refusalOfKey(keyOf(from), target);
+    if (tooLong !== null) {
+      call.refuse(tooLong);
+      return;
+    }
+    const rename = { type: "rename", from, to: nameIn(target, keyOf(from)), onlyIfAbsent: true } as const;
+    door.write(door.shardOf(from), rename, timeoutMs, {
+      reply(value) {
+        const isMissing = value instanceof Fault && value.code === "no-such-key";
+        call.answer(integerForm, isMissing ? 0 : value);
+      },
+      fail: (error) => call.fail(error),
+    });
+  },
+});

@@ -1,0 +1,84 @@
+/** OBJECT: how a value is kept, and how much it is used. */
+import { SINCE } from "../../base/cluster-version.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import type { Call } from "../command-context.ts";
+import type { CommandSpec, Subcommands } from "../command-spec.ts";
+import { bulkForm, integerForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
+import { runSubcommand } from "../subcommands.ts";
+
+const NO_FREQUENCY =
+  "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.";
+const NO_IDLE_TIME = "ERR idle time not tracked: nodes note it if they have an --idle-ttl";
+
+export const OBJECT: CommandSpec = {
+  name: "object",
+  arity: -2,
+  flags: ["readonly"],
+  firstKey: 2,
+  lastKey: 2,
+  keyStep: 1,
+  family: "read",
+  order: "keys",
+  group: "generic",
+  keyAccess: "exists",
+  syntax: "",
+  summary: "A container for object introspection commands.",
+  since: SINCE.collections,
+  subcommands: () => SUBCOMMANDS,
+  run: (call) => runSubcommand(call, SUBCOMMANDS),
+};
+
+const SUBCOMMANDS: Subcommands = {
+  encoding: {
+    arity: 3,
+    usage: "ENCODING <key>",
+    summary: "Return the kind of internal representation that Redis would use for the value of a <key>.",
+    run: (call) => describe(call, ([encoding]) => call.answer(bulkForm, encoding ?? null)),
+  },
+  freq: {
+    arity: 3,
+    usage: "FREQ <key>",
+    summary: "Return how often the <key> was used lately, from 0 to 7, if the least used keys are evicted.",
+    run: (call) => describe(call, ([, , uses]) => answerCount(call, replyNumber(uses), NO_FREQUENCY)),
+  },
+  idletime: {
+    arity: 3,
+    usage: "IDLETIME <key>",
+    summary: "Return the seconds since the last access to the <key>.",
+    run: (call) =>
+      describe(call, ([, idleMs]) =>
+        answerCount(call, Math.floor(replyNumber(idleMs) / 1_000), NO_IDLE_TIME),
+      ),
+  },
+  refcount: {
+    arity: 3,
+    usage: "REFCOUNT <key>",
+    summary: "Return the number of references of the value of a <key>: always 1.",
+    run: (call) => describe(call, () => call.answer(integerForm, 1)),
+  },
+};
+
+/** Gives `answer` what is known of the key; answers null by itself where there is none. */
+function describe(call: Call, answer: (facts: readonly Reply[]) => void): void {
+  const { door, consistency, timeoutMs } = call;
+  const key = call.arg(2);
+  door.read(
+    door.shardOf(key),
+    { type: "object", key, limits: call.encodingLimits ?? null },
+    consistency,
+    timeoutMs,
+    {
+      reply(value) {
+        if (value === null || value instanceof Fault) call.answer(bulkForm, value);
+        else answer(replyArray(value));
+      },
+      fail: (error) => call.fail(error),
+    },
+  );
+}
+
+/** Negative: nobody counts. */
+function answerCount(call: Call, count: number, refusal: string): void {
+  if (count < 0) call.refuse(refusal);
+  else call.answer(integerForm, count);
+}

@@ -1,0 +1,58 @@
+/** RANDOMKEY: some key, each as likely as any other: a shard is drawn by its size, then a key of it. */
+import { shardId } from "../../base/ids.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { Call } from "../command-context.ts";
+import { keylessSpec } from "../command-spec.ts";
+import { inDatabase } from "../database-arguments.ts";
+import { NOT_AT_ONE_MOMENT } from "../replies/error-text.ts";
+import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
+import { bulkForm, replyNumber } from "../replies/reply-forms.ts";
+
+const DRAWS_MAX = 10;
+
+export const RANDOMKEY = keylessSpec({
+  name: "randomkey",
+  arity: 1,
+  flags: ["readonly"],
+  family: "keyspace",
+  order: "alone",
+  group: "generic",
+  syntax: "",
+  summary: "Returns a random key name from the database.",
+  refusedInMulti: () => NOT_AT_ONE_MOMENT,
+  run: (call) => draw(call, DRAWS_MAX),
+});
+
+/** Draws again when the shard that was drawn is empty by then: its keys may all have expired meanwhile. */
+function draw(call: Call, draws: number): void {
+  const { door, consistency, timeoutMs } = call;
+  const count = inDatabase(call, { type: "count" });
+  gather(
+    call,
+    allShards(door),
+    (shard, sink) => door.read(shard, count, consistency, timeoutMs, sink),
+    (counts) => {
+      const keys = sumOf(counts);
+      if (keys === 0) {
+        call.answer(bulkForm, null);
+        return;
+      }
+      const shard = shardId(shardHolding(counts, door.randomU32() % keys));
+      const query = inDatabase(call, { type: "random-key", pick: door.randomU32() });
+      door.read(shard, query, consistency, timeoutMs, {
+        reply: (key) => (key === null && draws > 1 ? draw(call, draws - 1) : call.answer(bulkForm, key)),
+        fail: (error) => call.fail(error),
+      });
+    },
+  );
+}
+
+/** The index of the count that contains number `pick` when all are laid end to end. */
+function shardHolding(counts: readonly Reply[], pick: number): number {
+  let before = 0;
+  for (const [shard, count] of counts.entries()) {
+    before += replyNumber(count);
+    if (pick < before) return shard;
+  }
+  return 0;
+}

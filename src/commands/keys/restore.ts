@@ -1,0 +1,150 @@
+/** RESTORE: a key with a value that was dumped, here or elsewhere. It is read here, so that a shard only gets what is whole. */
+
+import { SINCE } from "../../base/cluster-version.ts";
+import { DUMP_EXPANDED_BYTES_MAX } from "../../base/limits.ts";
+import { type Command, NO_TTL } from "../../shard/log-op.ts";
+import { type Restored, restoringFrom } from "../../shard/rdb/dump-payload.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import type { StoredValue } from "../../store/value-table.ts";
+import type { Work } from "../../store/work.ts";
+import type { Call } from "../command-context.ts";
+import { singleKeySpec } from "../command-spec.ts";
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { TTL_MS_MAX } from "./expiry-arguments.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
+import { okForm } from "../replies/reply-forms.ts";
+import { storedMoment } from "./absolute-expiry-write.ts";
+
+const BUSY_KEY = "BUSYKEY Target key name already exists.";
+/** Of a dump that is read: a millisecond each. */
+const PIECES_PER_TURN = 8;
+/** Of a time since 1970 that has passed. */
+const OVER = -1;
+
+export const RESTORE = singleKeySpec({
+  name: "restore",
+  arity: -4,
+  flags: ["write", "denyoom"],
+  group: "generic",
+  categories: ["keyspace", "dangerous"],
+  syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+  summary: "Creates a key from the serialized representation of a value.",
+  since: SINCE.collections,
+  run(call) {
+    const options = parseOptions(call.args);
+    if (typeof options === "string") {
+      call.refuse(options);
+      return;
+    }
+    const key = call.arg(1);
+    const ttlMs = ttlOf(call, options.isAbsolute);
+    const restoring = restoringFrom(call.arg(3), (steps) => call.charge?.(steps));
+    read(call, restoring, (restored) => {
+      if (typeof ttlMs === "string") lookFirst(call, options, () => call.refuse(ttlMs));
+      else if (restored.type !== "value")
+        lookFirst(call, options, () => call.refuse(REFUSALS[restored.type]));
+      else if (ttlMs === OVER && options.replaces)
+        call.writeKey(key, { type: "delete", keys: [key] }, okForm);
+      else if (ttlMs === OVER) lookFirst(call, options, () => call.ok());
+      else if (typeof restored.value !== "string" || call.valueFits(restored.value))
+        store(call, options, restored.value, ttlMs);
+    });
+  },
+});
+
+/** Others have their turn while a long dump is read. */
+function read(call: Call, work: Work<Restored>, then: (restored: Restored) => void): void {
+  for (let pieces = 0; pieces < PIECES_PER_TURN; pieces++) {
+    const { done, value } = work.next();
+    if (done !== true) continue;
+    then(value);
+    return;
+  }
+  call.later(() => read(call, work, then));
+}
+
+const REFUSALS = Object.freeze({
+  damaged: "ERR DUMP payload version or checksum are wrong",
+  unreadable: "ERR Bad data format",
+  oversized: `ERR the payload is too large: it may expand to ${DUMP_EXPANDED_BYTES_MAX} bytes`,
+});
+
+interface RestoreOptions {
+  readonly replaces: boolean;
+  /** The time is one since 1970. */
+  readonly isAbsolute: boolean;
+}
+
+/** How much a key was used elsewhere is checked, and not kept. */
+function parseOptions(args: readonly string[]): RestoreOptions | string {
+  let options: RestoreOptions = { replaces: false, isAbsolute: false };
+  let tellsUse = false;
+  for (let at = 4; at < args.length; at++) {
+    const option = (args[at] as string).toUpperCase();
+    const next = args[at + 1];
+    if (option === "REPLACE") {
+      options = { ...options, replaces: true };
+    } else if (option === "ABSTTL") {
+      options = { ...options, isAbsolute: true };
+    } else if ((option === "IDLETIME" || option === "FREQ") && next !== undefined && !tellsUse) {
+      tellsUse = true;
+      at++;
+      const use = parseInteger(next);
+      if (use === null) return NOT_AN_INTEGER;
+      if (option === "IDLETIME" && use < 0) return "ERR Invalid IDLETIME value, must be >= 0";
+      if (option === "FREQ" && (use < 0 || use > 255))
+        return "ERR Invalid FREQ value, must be >= 0 and <= 255";
+    } else {
+      return SYNTAX_ERROR;
+    }
+  }
+  return options;
+}
+
+/** Milliseconds from now, {@link NO_TTL}, {@link OVER}, or the error to answer. */
+function ttlOf(call: Call, isAbsolute: boolean): number | string {
+  const given = parseInteger(call.arg(2));
+  if (given === null) return NOT_AN_INTEGER;
+  if (given < 0) return "ERR Invalid TTL value, must be >= 0";
+  if (given === 0) return NO_TTL;
+  const ttlMs = clamped(given) - (isAbsolute ? Math.trunc(call.door.wallMs()) : 0);
+  return ttlMs <= 0 ? OVER : Math.min(TTL_MS_MAX, ttlMs);
+}
+
+function store(
+  call: Call,
+  { replaces, isAbsolute }: RestoreOptions,
+  value: StoredValue,
+  ttlMs: number,
+): void {
+  const { door, timeoutMs } = call;
+  const key = call.arg(1);
+  const condition = replaces ? "always" : "if-absent";
+  const moment = isAbsolute ? storedMoment(call, Number(call.arg(2))) : {};
+  const command: Command =
+    typeof value === "string"
+      ? { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld: false, ...moment }
+      : { type: "restore", key, value, from: 0, ttlMs, overwrites: replaces, ...moment };
+  door.write(door.shardOf(key), command, timeoutMs, {
+    reply(version: Reply) {
+      if (version instanceof Fault) call.reply(version);
+      else if (version === null) call.refuse(BUSY_KEY);
+      else call.ok();
+    },
+    fail: (error) => call.fail(error),
+  });
+}
+
+/** Goes on with `step` unless the key is in the way: as Redis, which looks for it before it looks at time and value. */
+function lookFirst(call: Call, { replaces }: RestoreOptions, step: () => void): void {
+  const { door, timeoutMs } = call;
+  const key = call.arg(1);
+  if (replaces) {
+    step();
+    return;
+  }
+  door.read(door.shardOf(key), { type: "exists", keys: [key] }, "linearizable", timeoutMs, {
+    reply: (count) => (count === 0 ? step() : call.refuse(BUSY_KEY)),
+    fail: (error) => call.fail(error),
+  });
+}

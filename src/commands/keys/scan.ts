@@ -1,0 +1,188 @@
+/**
+ * SCAN: walks the keys of all shards, one shard after the other. A cursor is position * shards + shard in decimal:
+ * the node keeps nothing between two calls, and any node can go on where another stopped.
+ */
+
+import { SINCE } from "../../base/cluster-version.ts";
+import type { CremaError } from "../../base/errors.ts";
+import { shardId } from "../../base/ids.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
+import type { Call } from "../command-context.ts";
+import { keylessSpec } from "../command-spec.ts";
+import { inDatabase } from "../database-arguments.ts";
+import { NOT_AN_INTEGER, NOT_AT_ONE_MOMENT, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
+import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
+
+/** As Redis: keys looked at when the client says nothing. */
+const COUNT_DEFAULT = 10;
+/** Keys looked at in one shard, whatever the client says. */
+const COUNT_MAX = 100_000;
+/** Shards asked in one call, so that a scan of many empty shards takes few calls and none takes long. */
+const SHARDS_PER_CALL_MAX = 64;
+/** Keys looked at in one turn of the event loop, which is not the client's to spend. */
+const LOOKED_AT_ONCE = 5_000;
+/** Bytes of keys after which a call ends, whatever it was to look at. */
+const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+
+export const SCAN = keylessSpec({
+  name: "scan",
+  arity: -2,
+  flags: ["readonly"],
+  family: "keyspace",
+  order: "alone",
+  group: "generic",
+  syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+  summary: "Iterates over the key names in the database.",
+  refusedInMulti: () => NOT_AT_ONE_MOMENT,
+  run(call) {
+    const cursor = parseCursor(call.arg(1));
+    if (cursor === null) {
+      call.refuse("ERR invalid cursor");
+      return;
+    }
+    const options = parseScanOptions(call.args);
+    if (typeof options === "string") {
+      call.refuse(options);
+      return;
+    }
+    const shards = BigInt(call.door.shardCount);
+    const position = cursor / shards;
+    if (position > BigInt(Number.MAX_SAFE_INTEGER)) call.refuse("ERR invalid cursor");
+    else new ScanWalk(call, options).ask(Number(cursor % shards), Number(position));
+  },
+});
+
+interface ScanOptions {
+  readonly count: number;
+  readonly pattern: string | null;
+  /** Only keys whose values TYPE calls so; null: all. */
+  readonly kind: string | null;
+}
+
+function parseScanOptions(args: readonly string[]): ScanOptions | string {
+  let count = COUNT_DEFAULT;
+  let pattern: string | null = null;
+  let kind: string | null = null;
+  for (let at = 2; at < args.length; at += 2) {
+    const option = (args[at] as string).toUpperCase();
+    const value = args[at + 1];
+    if (value === undefined) return SYNTAX_ERROR;
+    if (option === "COUNT") {
+      const given = parseInteger(value);
+      if (given === null) return NOT_AN_INTEGER;
+      if (given < 1) return SYNTAX_ERROR;
+      count = Math.min(clamped(given), COUNT_MAX);
+    } else if (option === "MATCH") {
+      pattern = value === "*" ? null : value;
+    } else if (option === "TYPE") {
+      kind = value.toLowerCase();
+    } else {
+      return SYNTAX_ERROR;
+    }
+  }
+  return { count, pattern, kind };
+}
+
+/** An unsigned 64-bit integer, or null. */
+function parseCursor(text: string): bigint | null {
+  if (!/^[0-9]{1,20}$/.test(text)) return null;
+  const value = BigInt(text);
+  return value < 2n ** 64n ? value : null;
+}
+
+/** The cursor that resumes at `position` of `shard`. */
+function formatCursor(position: number, shard: number, shards: number): string {
+  const plain = position * shards + shard;
+  return Number.isSafeInteger(plain)
+    ? String(plain)
+    : String(BigInt(position) * BigInt(shards) + BigInt(shard));
+}
+
+/** One call of SCAN: asks shard after shard until it has looked at enough, some thousand keys in each turn. */
+class ScanWalk implements ReplySink {
+  readonly #call: Call;
+  readonly #options: ScanOptions;
+  readonly #keys: Reply[] = [];
+  #shard = 0;
+  #shardsLeft = SHARDS_PER_CALL_MAX;
+  /** Keys of this shard that the client still wants looked at. */
+  #wanted: number;
+  #bytes = 0;
+  /** Keys looked at in this turn. */
+  #looked = 0;
+
+  constructor(call: Call, options: ScanOptions) {
+    this.#call = call;
+    this.#options = options;
+    this.#wanted = options.count;
+  }
+
+  ask(shard: number, position: number): void {
+    const { door, consistency, timeoutMs } = this.#call;
+    const { pattern, kind } = this.#options;
+    const count = Math.min(this.#wanted, LOOKED_AT_ONCE);
+    this.#shard = shard;
+    this.#wanted -= count;
+    this.#looked += count;
+    const scan = { type: "scan", position, count, pattern } as const;
+    const asksKind = kind !== null && door.allows(SINCE.collections);
+    const query = inDatabase(this.#call, asksKind ? { ...scan, kind } : scan);
+    door.read(shardId(shard), query, consistency, timeoutMs, this);
+  }
+
+  reply(value: Reply): void {
+    if (value instanceof Fault) {
+      this.#call.reply(value);
+      return;
+    }
+    const [next, keys] = replyArray(value);
+    const position = replyNumber(next);
+    if (this.#findsAny) this.#take(replyArray(keys ?? []) as readonly string[]);
+    const shards = this.#call.door.shardCount;
+    const isFull = this.#keys.length >= this.#options.count || this.#bytes >= ANSWER_BYTES_MAX;
+    if (position !== 0 && this.#wanted > 0 && this.#bytes < ANSWER_BYTES_MAX) {
+      this.#askOn(this.#shard, position);
+    } else if (position !== 0) {
+      this.#finish(formatCursor(position, this.#shard, shards));
+    } else if (this.#shard + 1 >= shards) {
+      this.#finish("0");
+    } else if (isFull || --this.#shardsLeft === 0) {
+      this.#finish(formatCursor(0, this.#shard + 1, shards));
+    } else {
+      this.#wanted = this.#options.count;
+      this.#askOn(this.#shard + 1, 0);
+    }
+  }
+
+  /** Until all members know of other values, strings are all there is. */
+  get #findsAny(): boolean {
+    const { kind } = this.#options;
+    return kind === null || kind === "string" || this.#call.door.allows(SINCE.collections);
+  }
+
+  #take(keys: readonly string[]): void {
+    for (const key of keys) {
+      this.#keys.push(key);
+      this.#bytes += key.length;
+    }
+  }
+
+  #askOn(shard: number, position: number): void {
+    if (this.#looked < LOOKED_AT_ONCE) {
+      this.ask(shard, position);
+      return;
+    }
+    this.#looked = 0;
+    this.#call.later(() => this.ask(shard, position));
+  }
+
+  fail(error: CremaError): void {
+    this.#call.fail(error);
+  }
+
+  #finish(cursor: string): void {
+    this.#call.answer(plainForm, [cursor, this.#keys]);
+  }
+}

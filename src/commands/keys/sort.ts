@@ -1,0 +1,215 @@
+/**
+ * SORT and SORT_RO. Patterns name further keys: `weight_*` is the string at weight_ and the element, `data_*->field` a
+ * field of the hash there, `#` the element itself. Only keys of the same shard are found.
+ */
+import { copySteps, nameSteps, STEPS_PER_RETURNED, scanSteps } from "../../shard/metering/prices.ts";
+import { FAULTS, Fault, refusal } from "../../shard/reply.ts";
+import { collectionKindOf } from "../../store/value-table.ts";
+import { hashKind } from "../../store/values/hash.ts";
+import { listKind } from "../../store/values/list.ts";
+import { setKind } from "../../store/values/set.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { stringKind } from "../../store/values/string.ts";
+import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { MEMBERS_AT_ONCE_MAX, parseDouble, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
+import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+import { mayRead } from "../list/push-pop.ts";
+import { unpackSteps } from "../list/prices.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { type SortOptions, sortOptions } from "./sort-options.ts";
+
+const STEPS_PER_PATTERN = 20;
+/** A reference to a value that a pattern has found, and the header of a slice. */
+const VALUE_BYTES = 24;
+/** The price of an element includes parsing and comparing a text of up to this length. */
+const SHORT_BYTES_MAX = 64;
+
+const SYNTAX =
+  "key [BY by-pattern:pattern] [LIMIT offset count] [GET get-pattern:pattern [GET get-pattern:pattern ...]] [ASC|DESC] [ALPHA]";
+
+export const SORT: CallSpec = {
+  name: "sort",
+  arity: -2,
+  flags: ["write", "denyoom"],
+  firstKey: 1,
+  lastKey: 1,
+  keyStep: 1,
+  findKeys(args) {
+    const options = sortOptions(args);
+    return options instanceof Fault || options.storeAt === null ? [1] : [1, options.storeAt];
+  },
+  access: (_, at) => (at === 1 ? "read" : "write"),
+  copies: true,
+  findPatterns,
+  // Without STORE it changes nothing.
+  asQuery: (args) => (storesIn(args) ? null : ["sort_ro", ...args.slice(1)]),
+  group: "generic",
+  categories: ["set", "sortedset", "list", "dangerous"],
+  syntax: `${SYNTAX} [STORE destination:key]`,
+  summary: "Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
+  ...inSteps(elementCount, function* (call) {
+    const options = sortOptions(call.args);
+    if (options instanceof Fault) return options;
+    const sorted = yield* sort(call, options);
+    if (sorted instanceof Fault || options.storeAt === null) return sorted;
+    const refused = call.spend(
+      sorted.length * STEPS_PER_RETURNED,
+      sorted.reduce((bytes, text) => bytes + (text?.length ?? 0), 0),
+    );
+    if (refused !== null) return refused;
+    const list = call.create(listKind);
+    for (let at = 0; at < sorted.length; at += PIECE_MEMBERS) {
+      list.pushAll(
+        sorted.slice(at, at + PIECE_MEMBERS).map((text) => text ?? ""),
+        "right",
+      );
+      yield;
+    }
+    return call.store(call.arg(options.storeAt), listKind, list) ?? list.size;
+  }),
+};
+
+export const SORT_RO = singleKeyCall({
+  name: "sort_ro",
+  arity: -2,
+  flags: ["readonly"],
+  findPatterns,
+  group: "generic",
+  categories: ["set", "sortedset", "list", "dangerous"],
+  syntax: SYNTAX,
+  summary: "Returns the sorted elements of a list, a set, or a sorted set.",
+  ...inSteps(elementCount, function* (call) {
+    const options = sortOptions(call.args);
+    if (options instanceof Fault) return options;
+    return options.storeAt === null ? yield* sort(call, options) : SYNTAX_ERROR;
+  }),
+});
+
+function storesIn(args: readonly string[]): boolean {
+  const options = sortOptions(args);
+  return options instanceof Fault || options.storeAt !== null;
+}
+
+function findPatterns(args: readonly string[]): readonly number[] {
+  const options = sortOptions(args);
+  return options instanceof Fault ? [] : options.patternsAt.filter((at) => args[at]?.includes("*"));
+}
+
+/** What SORT has to go through. */
+function elementCount(call: ShardCall): number {
+  const value = call.valueOf(call.arg(1));
+  return value === undefined || typeof value === "string" ? 0 : collectionKindOf(value).sizeOf(value);
+}
+
+function* sort(call: ShardCall, options: SortOptions): Work<readonly (string | null)[] | Fault> {
+  const elements = yield* elementsOf(call);
+  if (elements instanceof Fault) return elements;
+  const sorted = yield* sortedElements(call, elements, options);
+  if (sorted instanceof Fault) return sorted;
+  const { offset, count, gets } = options;
+  const wanted = sorted.slice(offset, count < 0 ? undefined : offset + count);
+  if (gets.length === 0) return wanted;
+  const refused = call.spend(lookupSteps(wanted, gets), wanted.length * gets.length * VALUE_BYTES);
+  if (refused !== null) return refused;
+  const values: (string | null)[] = [];
+  for (const element of wanted) {
+    for (const pattern of gets) if (values.push(valueAt(call, pattern, element)) % PIECE_MEMBERS === 0) yield;
+  }
+  return values;
+}
+
+/** The price of building and looking up the key of each pattern for each element. */
+function lookupSteps(elements: readonly string[], patterns: readonly string[]): number {
+  const each = patterns.length * STEPS_PER_PATTERN + nameSteps(patterns);
+  return elements.length * each + patterns.length * nameSteps(elements);
+}
+
+/** What can be sorted, in the order that it has. */
+function* elementsOf(call: ShardCall): Work<readonly string[] | Fault> {
+  const key = call.arg(1);
+  if (elementCount(call) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  const list = call.find(key, listKind);
+  if (list === undefined) return [];
+  if (!(list instanceof Fault)) {
+    if (!mayRead(list, 0, list.size - 1)) return FAULTS["value-too-large"];
+    return call.spend(unpackSteps(list, 0, list.size - 1)) ?? list.range(0, list.size - 1);
+  }
+  const sorted = call.find(key, sortedSetKind);
+  if (sorted !== undefined && !(sorted instanceof Fault)) return (yield* sorted.range(0, sorted.size)).names;
+  const set = call.find(key, setKind);
+  return set === undefined || set instanceof Fault ? (set ?? []) : yield* set.collecting("names");
+}
+
+function* sortedElements(
+  call: ShardCall,
+  elements: readonly string[],
+  options: SortOptions,
+): Work<readonly string[] | Fault> {
+  const { by, descends, storeAt } = options;
+  // A pattern that names no other keys means "leave them as they are". Members of a set have no order to be stored in, nor one that a
+  // script could rely on.
+  const keepsOrder = by !== null && !by.includes("*");
+  const isSet = keepsOrder && !(call.find(call.arg(1), setKind) instanceof Fault);
+  const sortsTexts = isSet && (storeAt !== null || call.isScripted);
+  if (keepsOrder && !sortsTexts) return descends && !isSet ? [...elements].reverse() : elements;
+  const asTexts = options.asTexts || sortsTexts;
+  const refused = call.spend(by === null || sortsTexts ? 0 : lookupSteps(elements, [by]));
+  if (refused !== null) return refused;
+  const comparisons = 32 - Math.clz32(elements.length);
+  // What they are compared by: texts, of which some may be missing, or numbers.
+  const texts: (string | null)[] = [];
+  const scores: number[] = [];
+  for (const [at, element] of elements.entries()) {
+    const text = by === null || sortsTexts ? element : valueAt(call, by, element);
+    const bytes = (text?.length ?? 0) + (asTexts ? 0 : element.length);
+    const tooLong =
+      bytes <= SHORT_BYTES_MAX
+        ? null
+        : call.spend((asTexts ? 0 : scanSteps(bytes)) + copySteps((bytes * comparisons) / 4));
+    if (tooLong !== null) return tooLong;
+    const score = asTexts || text === null ? 0 : parseDouble(text);
+    if (score === null) return refusal("ERR One or more scores can't be converted into double");
+    if (asTexts) texts.push(text);
+    else scores.push(score);
+    if (at % PIECE_MEMBERS === 0) yield;
+  }
+  const byText = (left: number, right: number): number =>
+    compareTexts(texts[left] as string | null, texts[right] as string | null);
+  const byScore = (left: number, right: number): number =>
+    (scores[left] as number) - (scores[right] as number) ||
+    compareTexts(elements[left] as string, elements[right] as string);
+  const compare = asTexts ? byText : byScore;
+  const order = yield* orderOf(elements.length, (left, right) =>
+    descends ? compare(right, left) : compare(left, right),
+  );
+  const sorted: string[] = [];
+  for (const [done, at] of order.entries()) {
+    sorted.push(elements[at] as string);
+    if (done % (4 * PIECE_MEMBERS) === 0) yield;
+  }
+  return sorted;
+}
+
+/** Byte by byte; what is missing comes first. */
+function compareTexts(left: string | null, right: string | null): number {
+  if (left === right) return 0;
+  if (left === null || right === null) return left === null ? -1 : 1;
+  return left < right ? -1 : 1;
+}
+
+/** The value that `pattern` names for `element`; null when there is none. */
+function valueAt(call: ShardCall, pattern: string, element: string): string | null {
+  if (pattern === "#") return element;
+  const star = pattern.indexOf("*");
+  if (star < 0) return null;
+  const arrow = pattern.indexOf("->", star + 1);
+  const isField = arrow >= 0 && arrow + 2 < pattern.length;
+  const key = pattern.slice(0, star) + element + pattern.slice(star + 1, isField ? arrow : undefined);
+  if (!isField) {
+    const value = call.find(key, stringKind);
+    return value instanceof Fault ? null : (value ?? null);
+  }
+  const hash = call.find(key, hashKind);
+  return hash instanceof Fault ? null : (hash?.get(pattern.slice(arrow + 2)) ?? null);
+}

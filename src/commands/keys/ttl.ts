@@ -1,0 +1,87 @@
+/** TTL, PTTL, EXPIRETIME and PEXPIRETIME: how long, or until when, a key lives. -1: for ever, -2: not at all. */
+
+import { SINCE } from "../../base/cluster-version.ts";
+import type { CremaError } from "../../base/errors.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
+import type { Call } from "../command-context.ts";
+import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
+import { integerForm, type ReplyForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
+
+const secondsForm: ReplyForm = (writer, value) => {
+  writer.integer(roundedSeconds(replyNumber(value)));
+};
+
+export const TTL = remainingSpec("ttl", "seconds", secondsForm);
+export const PTTL = remainingSpec("pttl", "milliseconds", integerForm);
+export const EXPIRETIME = momentSpec("expiretime", "seconds", secondsForm);
+export const PEXPIRETIME = momentSpec("pexpiretime", "milliseconds", integerForm);
+
+function remainingSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
+  return singleKeySpec({
+    name,
+    arity: 2,
+    flags: ["readonly", "fast"],
+    group: "generic",
+    syntax: "key",
+    summary: `Returns the expiration time in ${unit} of a key.`,
+    run(call) {
+      const key = call.arg(1);
+      call.readKey(key, { type: "ttl", key }, form);
+    },
+  });
+}
+
+function momentSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
+  return singleKeySpec({
+    name,
+    arity: 2,
+    flags: ["readonly", "fast"],
+    group: "generic",
+    syntax: "key",
+    summary: `Returns the expiration time of a key as a Unix ${unit} timestamp.`,
+    run(call) {
+      const { door, consistency, timeoutMs } = call;
+      const key = call.arg(1);
+      const type = door.allows(SINCE.wallClockExpiry) ? "expiry" : "ttl";
+      door.read(door.shardOf(key), { type, key }, consistency, timeoutMs, new MomentSink(call, form));
+    },
+  });
+}
+
+/** Passes on the stored moment. For a key without one, turns what remains into a moment by the wall clock. */
+class MomentSink implements ReplySink {
+  readonly #call: Call;
+  readonly #form: ReplyForm;
+  readonly #askedMs: number;
+
+  constructor(call: Call, form: ReplyForm) {
+    this.#call = call;
+    this.#form = form;
+    this.#askedMs = call.door.wallMs();
+  }
+
+  reply(value: Reply): void {
+    if (value instanceof Fault) {
+      this.#call.reply(value);
+      return;
+    }
+    if (Array.isArray(value)) {
+      this.#call.answer(this.#form, replyArray(value)[0] ?? null);
+      return;
+    }
+    const remainingMs = replyNumber(value);
+    const moment =
+      remainingMs < 0 ? remainingMs : this.#call.momentOf(this.#call.arg(1), remainingMs, this.#askedMs);
+    this.#call.answer(this.#form, moment);
+  }
+
+  fail(error: CremaError): void {
+    this.#call.fail(error);
+  }
+}
+
+/** Redis rounds to the nearest second; the negative answers stay as they are. */
+function roundedSeconds(ms: number): number {
+  return ms < 0 ? ms : Math.floor((ms + 500) / 1_000);
+}

@@ -1,0 +1,128 @@
+/** Lists that are waited for: BLPOP, BLMOVE and their like. */
+import type { ListEnd } from "../../store/collections/text-list.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import { listKind } from "../../store/values/list.ts";
+import { countedKeys, SYNTAX_ERROR, secondsArgument, waitedMs } from "../../shard/execution/arguments.ts";
+import type { CallSpec } from "../../shard/execution/shard-command.ts";
+import { endArgument, move, moveBack, popOfFirst, popOfSome } from "./moves.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+export const BLPOP = popping("blpop", "left", "first");
+export const BRPOP = popping("brpop", "right", "last");
+
+export const BLMPOP: CallSpec = {
+  name: "blmpop",
+  arity: -5,
+  flags: ["write", "blocking"],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  findKeys: (args) => countedKeys(args, 2),
+  access: "read-write",
+  group: "list",
+  categories: ["list", "blocking"],
+  syntax: "timeout:double numkeys:integer key [key ...] (LEFT|RIGHT) [COUNT count]",
+  summary:
+    "Pops elements from the first list that has some, or waits until one has. Deletes the list if the last element was popped.",
+  form: "list",
+  tellsKeys: "first",
+  waits: {
+    forMs: (args) => waitedMs(args[1]),
+    ofKey: (args, key) => [...args.slice(0, 2), "1", key, ...args.slice(3 + countedKeys(args, 2).length)],
+    isServed: hasList,
+    undo(args, [key, texts]) {
+      const end = endArgument(args[3 + countedKeys(args, 2).length] ?? "");
+      return [end === "right" ? "rpush" : "lpush", key as string, ...[...(texts as string[])].reverse()];
+    },
+  },
+  run(call) {
+    const timeout = secondsArgument(call.arg(1));
+    return timeout instanceof Fault ? timeout : popOfSome(call, 2);
+  },
+};
+
+export const BLMOVE = moving(
+  "blmove",
+  6,
+  "source:key destination:key (LEFT|RIGHT) (LEFT|RIGHT) timeout:double",
+  ([, , , from = "", to = ""]) => [endArgument(from), endArgument(to)],
+);
+export const BRPOPLPUSH = moving("brpoplpush", 4, "source:key destination:key timeout:double", () => [
+  "right",
+  "left",
+]);
+
+function popping(name: string, end: ListEnd, which: string): CallSpec {
+  return {
+    name,
+    arity: -3,
+    flags: ["write", "blocking"],
+    firstKey: 1,
+    lastKey: -2,
+    keyStep: 1,
+    access: "read-write",
+    group: "list",
+    categories: ["list", "blocking"],
+    syntax: "key [key ...] timeout:double",
+    summary: `Removes and returns the ${which} element of the first list that has one, or waits until one has. Deletes the list if the last element was popped.`,
+    form: "list",
+    tellsKeys: "first",
+    waits: {
+      forMs: (args) => waitedMs(args.at(-1)),
+      ofKey: (_, key) => [name, key, "0"],
+      isServed: hasList,
+      undo: (_, [key, text]) => [end === "right" ? "rpush" : "lpush", key as string, text as string],
+    },
+    run(call): Reply {
+      const timeout = secondsArgument(call.args.at(-1) ?? "");
+      if (timeout instanceof Fault) return timeout;
+      const popped = popOfFirst(call, call.args.slice(1, -1), 1, end);
+      return popped === null || popped instanceof Fault ? popped : [popped[0], ...popped[1]];
+    },
+  };
+}
+
+/** `ends`: those of the source and of the destination; null: it is none. */
+function moving(
+  name: string,
+  arity: number,
+  syntax: string,
+  ends: (args: readonly string[]) => readonly [from: ListEnd | null, to: ListEnd | null],
+): CallSpec {
+  return {
+    name,
+    arity,
+    flags: ["write", "denyoom", "blocking"],
+    firstKey: 1,
+    lastKey: 2,
+    keyStep: 1,
+    access: (_, at) => (at === 1 ? "read-write" : "write"),
+    group: "list",
+    categories: ["list", "blocking"],
+    syntax,
+    summary:
+      "Pops an element from one list, pushes it to another and returns it, or waits until there is one. Deletes the list if the last element was moved.",
+    form: "list",
+    waits: {
+      forMs: (args) => waitedMs(args.at(-1)),
+      keys: () => [1],
+      ofKey: (args) => args,
+      isServed: hasList,
+      moveBack(call, text) {
+        const [from, to] = ends(call.args);
+        if (from !== null && to !== null) moveBack(call, text, from, to);
+      },
+    },
+    run(call) {
+      const timeout = secondsArgument(call.args.at(-1) ?? "");
+      if (timeout instanceof Fault) return timeout;
+      const [from, to] = ends(call.args);
+      return from === null || to === null ? SYNTAX_ERROR : move(call, from, to);
+    },
+  };
+}
+
+function hasList(call: ShardCall, key: string): boolean {
+  const list = call.find(key, listKind);
+  return list !== undefined && !(list instanceof Fault);
+}

@@ -1,0 +1,295 @@
+/** Lists by place and by what stands there. */
+import { affordableOnce, copySteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
+import { FAULTS, Fault, refusal } from "../../shard/reply.ts";
+import { listKind } from "../../store/values/list.ts";
+import { PIECE_MEMBERS } from "../../store/work.ts";
+import {
+  BELOW_RANGE,
+  INT64_MIN,
+  integerArgument,
+  MEMBERS_AT_ONCE_MAX,
+  rangeArguments,
+  SYNTAX_ERROR,
+  TOO_MANY_MEMBERS,
+  within,
+} from "../../shard/execution/arguments.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
+import { mayRead } from "./push-pop.ts";
+import { repackSteps, rewriteSteps, seekSteps, unpackSteps } from "./prices.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+const TOLD_PER_PIECE = 8 * PIECE_MEMBERS;
+/** Of an element that is only compared. */
+const EFFORT_OF_LOOK = 1 / 32;
+
+export const LINDEX = singleKeyCall({
+  name: "lindex",
+  arity: 3,
+  flags: ["readonly"],
+  group: "list",
+  syntax: "key index",
+  summary: "Returns an element from a list by its index.",
+  run(call) {
+    const list = call.find(call.arg(1), listKind);
+    if (list === undefined || list instanceof Fault) return list ?? null;
+    const given = integerArgument(call.arg(2));
+    if (given instanceof Fault) return given;
+    const index = given < 0 ? given + list.size : given;
+    if (index < 0 || index >= list.size) return null;
+    return call.spend(seekSteps(list, index)) ?? list.get(index);
+  },
+});
+
+export const LSET = singleKeyCall({
+  name: "lset",
+  arity: 4,
+  flags: ["write", "denyoom"],
+  group: "list",
+  syntax: "key index element",
+  summary: "Sets the value of an element in a list by its index.",
+  form: "status",
+  run(call) {
+    const list = call.open(call.arg(1), listKind);
+    if (list === undefined) return FAULTS["no-such-key"];
+    if (list instanceof Fault) return list;
+    const given = integerArgument(call.arg(2));
+    if (given instanceof Fault) return given;
+    const index = given < 0 ? given + list.value.size : given;
+    if (index < 0 || index >= list.value.size) return refusal("ERR index out of range");
+    const refused = call.spend(seekSteps(list.value, index) + rewriteSteps(list.value));
+    if (refused !== null) return refused;
+    list.value.set(index, call.arg(3));
+    list.save();
+    return "OK";
+  },
+});
+
+export const LINSERT = singleKeyCall({
+  name: "linsert",
+  arity: 5,
+  flags: ["write", "denyoom"],
+  group: "list",
+  syntax: "key (BEFORE|AFTER) pivot element",
+  summary: "Inserts an element before or after another element in a list.",
+  price: searchPrice,
+  ...inSteps(
+    sizeOfList,
+    function* (call) {
+      const where = call.arg(2).toUpperCase();
+      if (where !== "BEFORE" && where !== "AFTER") return SYNTAX_ERROR;
+      const list = call.open(call.arg(1), listKind);
+      if (list === undefined) return 0;
+      if (list instanceof Fault) return list;
+      const { value } = list;
+      const [pivot] = yield* value.search({
+        text: call.arg(3),
+        from: "left",
+        skipped: 0,
+        countMax: 1,
+        looksMax: value.size,
+      });
+      if (pivot === undefined) return -1;
+      const index = where === "BEFORE" ? pivot : pivot + 1;
+      if (index === value.size) value.push(call.arg(4), "right");
+      else value.insert(index, call.arg(4));
+      list.save();
+      return value.size;
+    },
+    EFFORT_OF_LOOK,
+  ),
+});
+
+export const LRANGE = singleKeyCall({
+  name: "lrange",
+  arity: 4,
+  flags: ["readonly"],
+  group: "list",
+  syntax: "key start stop:integer",
+  summary: "Returns a range of elements from a list.",
+  effort(call) {
+    const list = call.find(call.arg(1), listKind);
+    if (list === undefined || list instanceof Fault || list.size + list.savedBytes <= EFFORT_AT_ONCE_MAX)
+      return 0;
+    const range = rangeArguments(call.arg(2), call.arg(3));
+    if (range instanceof Fault) return 0;
+    const [first, last] = within(range, list.size);
+    return last - first + list.savedBetween(first, last) * EFFORT_OF_LOOK;
+  },
+  price(call) {
+    const list = call.find(call.arg(1), listKind);
+    const range = rangeArguments(call.arg(2), call.arg(3));
+    if (list === undefined || list instanceof Fault || range instanceof Fault) return 0;
+    const [first, last] = within(range, list.size);
+    if (first > last || last - first >= MEMBERS_AT_ONCE_MAX || !mayRead(list, first, last)) return 0;
+    return seekSteps(list, first) + (last - first) * STEPS_PER_RETURNED + unpackSteps(list, first, last);
+  },
+  *work(call) {
+    const range = rangeArguments(call.arg(2), call.arg(3));
+    const list = call.find(call.arg(1), listKind);
+    if (range instanceof Fault || list === undefined || list instanceof Fault)
+      return list instanceof Fault ? list : [];
+    const [first, last] = within(range, list.size);
+    if (last - first >= MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+    if (!mayRead(list, first, last)) return FAULTS["value-too-large"];
+    const texts: string[] = [];
+    for (let at = first; at <= last; at += TOLD_PER_PIECE) {
+      for (const text of list.range(at, Math.min(last, at + TOLD_PER_PIECE - 1))) texts.push(text);
+      yield;
+    }
+    return texts;
+  },
+  run(call) {
+    const range = rangeArguments(call.arg(2), call.arg(3));
+    if (range instanceof Fault) return range;
+    const list = call.find(call.arg(1), listKind);
+    if (list === undefined || list instanceof Fault) return list ?? [];
+    const [first, last] = within(range, list.size);
+    if (last - first >= MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+    return mayRead(list, first, last) ? list.range(first, last) : FAULTS["value-too-large"];
+  },
+});
+
+export const LTRIM = singleKeyCall({
+  name: "ltrim",
+  arity: 4,
+  flags: ["write"],
+  group: "list",
+  syntax: "key start stop:integer",
+  summary: "Removes elements from both ends a list. Deletes the list if all elements were trimmed.",
+  form: "status",
+  run(call) {
+    const range = rangeArguments(call.arg(2), call.arg(3));
+    if (range instanceof Fault) return range;
+    const list = call.open(call.arg(1), listKind);
+    if (list === undefined) return "OK";
+    if (list instanceof Fault) return list;
+    const [first, last] = within(range, list.value.size);
+    const refused = call.spend(
+      seekSteps(list.value, first) + seekSteps(list.value, last) + 2 * repackSteps(list.value),
+    );
+    if (refused !== null) return refused;
+    list.value.keep(first, last);
+    list.save();
+    return "OK";
+  },
+});
+
+export const LREM = singleKeyCall({
+  name: "lrem",
+  arity: 4,
+  flags: ["write"],
+  group: "list",
+  syntax: "key count element",
+  summary: "Removes elements from a list. Deletes the list if the last element was removed.",
+  price: searchPrice,
+  ...inSteps(
+    sizeOfList,
+    function* (call) {
+      const count = integerArgument(call.arg(2));
+      if (count instanceof Fault) return count;
+      const list = call.open(call.arg(1), listKind);
+      if (list === undefined) return 0;
+      if (list instanceof Fault) return list;
+      const { value } = list;
+      const places = yield* value.search({
+        text: call.arg(3),
+        from: count < 0 ? "right" : "left",
+        skipped: 0,
+        countMax: count === 0 ? value.size : Math.abs(count),
+        looksMax: value.size,
+      });
+      if (places.length === 0) return 0;
+      value.remove(count < 0 ? places.reverse() : places);
+      list.save();
+      return places.length;
+    },
+    EFFORT_OF_LOOK,
+  ),
+});
+
+export const LPOS = singleKeyCall({
+  name: "lpos",
+  arity: -3,
+  flags: ["readonly"],
+  group: "list",
+  syntax: "key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]",
+  summary: "Returns the index of matching elements in a list.",
+  price: searchPrice,
+  ...inSteps(
+    sizeOfList,
+    function* (call) {
+      const options = searchOptions(call.args);
+      if (options instanceof Fault) return options;
+      const { rank, count, lengthMax } = options;
+      const list = call.find(call.arg(1), listKind);
+      if (list instanceof Fault) return list;
+      if (list === undefined) return count === null ? null : [];
+      const places = yield* list.search({
+        text: call.arg(2),
+        from: rank < 0 ? "right" : "left",
+        skipped: Math.abs(rank) - 1,
+        countMax: count === 0 ? list.size : (count ?? 1),
+        looksMax: lengthMax === 0 ? list.size : lengthMax,
+      });
+      return count === null ? (places[0] ?? null) : places;
+    },
+    EFFORT_OF_LOOK,
+  ),
+});
+
+/** Searching the whole list. Equal elements are compared to their end. */
+function searchPrice(call: ShardCall): number {
+  const list = call.find(call.arg(1), listKind);
+  if (list === undefined || list instanceof Fault) return 0;
+  return affordableOnce(
+    repackSteps(list) + list.size + Math.floor(list.savedBytes / 2) + copySteps(list.packedBytes / 4),
+  );
+}
+
+/** To unpack a byte takes as long as to look at a text. */
+function sizeOfList(call: ShardCall): number {
+  const list = call.find(call.arg(1), listKind);
+  return list === undefined || list instanceof Fault ? 0 : list.size + list.savedBytes;
+}
+
+interface SearchOptions {
+  readonly rank: number;
+  /** null: not given, so one place is told and no list. */
+  readonly count: number | null;
+  /** 0: all. */
+  readonly lengthMax: number;
+}
+
+function searchOptions(args: readonly string[]): SearchOptions | Fault {
+  let rank = 1;
+  let count: number | null = null;
+  let lengthMax = 0;
+  for (let at = 3; at < args.length; at += 2) {
+    const text = args[at + 1];
+    if (text === undefined) return SYNTAX_ERROR;
+    const value = integerArgument(text);
+    switch (args[at]?.toUpperCase()) {
+      case "RANK":
+        if (value instanceof Fault) return value;
+        if (text === INT64_MIN) return BELOW_RANGE;
+        if (value === 0) return refusal(RANK_ZERO);
+        rank = value;
+        break;
+      case "COUNT":
+        if (value instanceof Fault || value < 0) return refusal("ERR COUNT can't be negative");
+        count = value;
+        break;
+      case "MAXLEN":
+        if (value instanceof Fault || value < 0) return refusal("ERR MAXLEN can't be negative");
+        lengthMax = value;
+        break;
+      default:
+        return SYNTAX_ERROR;
+    }
+  }
+  return { rank, count, lengthMax };
+}
+
+const RANK_ZERO =
+  "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";

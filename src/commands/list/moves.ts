@@ -1,0 +1,134 @@
+/** Lists that give and take: LMOVE, RPOPLPUSH and LMPOP. */
+import type { ListEnd } from "../../store/collections/text-list.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import { listKind } from "../../store/values/list.ts";
+import { finish } from "../../store/work.ts";
+import { countedKeys, popArguments, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import type { CallSpec } from "../../shard/execution/shard-command.ts";
+import { popMany } from "./push-pop.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+export const LMOVE: CallSpec = {
+  name: "lmove",
+  arity: 5,
+  flags: ["write", "denyoom"],
+  firstKey: 1,
+  lastKey: 2,
+  keyStep: 1,
+  access: (_, at) => (at === 1 ? "read-write" : "write"),
+  group: "list",
+  syntax: "source:key destination:key (LEFT|RIGHT) (LEFT|RIGHT)",
+  summary:
+    "Returns an element after popping it from one list and pushing it to another. Deletes the list if the last element was moved.",
+  run: moveBetweenEnds,
+};
+
+export const RPOPLPUSH: CallSpec = {
+  name: "rpoplpush",
+  arity: 3,
+  flags: ["write", "denyoom"],
+  firstKey: 1,
+  lastKey: 2,
+  keyStep: 1,
+  access: (_, at) => (at === 1 ? "read-write" : "write"),
+  group: "list",
+  syntax: "source:key destination:key",
+  summary:
+    "Returns the last element of a list after removing and pushing it to another list. Deletes the list if the last element was popped.",
+  run: (call) => move(call, "right", "left"),
+};
+
+export const LMPOP: CallSpec = {
+  name: "lmpop",
+  arity: -4,
+  flags: ["write"],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  findKeys: (args) => countedKeys(args, 1),
+  access: "read-write",
+  group: "list",
+  syntax: "numkeys:integer key [key ...] (LEFT|RIGHT) [COUNT count]",
+  summary:
+    "Returns multiple elements from a list after removing them. Deletes the list if the last element was popped.",
+  form: "list",
+  tellsKeys: "first",
+  run: (call) => popOfSome(call, 1),
+};
+
+/** LMPOP whose number of keys stands at `at`. */
+export function popOfSome(call: ShardCall, at: number): Reply {
+  const told = popArguments(call.args, at, endArgument);
+  return told instanceof Fault ? told : popOfFirst(call, told.keys, told.count, told.end);
+}
+
+/** Takes up to `count` texts from the first of `keys` that has a list: its key, and they. null: none has. */
+export function popOfFirst(
+  call: ShardCall,
+  keys: readonly string[],
+  count: number,
+  end: ListEnd,
+): null | Fault | readonly [key: string, texts: readonly string[]] {
+  for (const key of keys) {
+    const list = call.open(key, listKind);
+    if (list instanceof Fault) return list;
+    if (list === undefined) continue;
+    const texts = popMany(call, list.value, count, end);
+    if (texts instanceof Fault) return texts;
+    list.save(poppedFrom(end));
+    return [key, texts];
+  }
+  return null;
+}
+
+/** LMOVE: which ends stands behind the keys. */
+export function moveBetweenEnds(call: ShardCall): Reply {
+  const from = endArgument(call.arg(3));
+  const to = endArgument(call.arg(4));
+  return from === null || to === null ? SYNTAX_ERROR : move(call, from, to);
+}
+
+/** The first element of the source moves; null when there is none. */
+export function move(call: ShardCall, from: ListEnd, to: ListEnd): Reply {
+  const source = call.open(call.arg(1), listKind);
+  if (source === undefined || source instanceof Fault) return source ?? null;
+  const isSame = call.arg(1) === call.arg(2);
+  const target = isSame ? source : call.openOrCreate(call.arg(2), listKind);
+  if (target instanceof Fault) return target;
+  const text = source.value.pop(from);
+  if (text === undefined) return null;
+  target.value.push(text, to);
+  if (!isSame) target.save(pushedTo(to));
+  source.save(poppedFrom(from));
+  return text;
+}
+
+/** The event of a list that gave from `end`. */
+function poppedFrom(end: ListEnd): string {
+  return end === "left" ? "lpop" : "rpop";
+}
+
+/** The event of a list that got something at `end`. */
+function pushedTo(end: ListEnd): string {
+  return end === "left" ? "lpush" : "rpush";
+}
+
+/** Undoes {@link move}: `text` returns to the end that it came from. Nothing happens if it is not in the destination any more. */
+export function moveBack(call: ShardCall, text: string, from: ListEnd, to: ListEnd): void {
+  const target = call.open(call.arg(2), listKind);
+  if (target === undefined || target instanceof Fault) return;
+  const { value } = target;
+  const places = finish(value.search({ text, from: to, skipped: 0, countMax: 1, looksMax: value.size }));
+  const isSame = call.arg(1) === call.arg(2);
+  const source = isSame ? target : call.openOrCreate(call.arg(1), listKind);
+  if (places.length === 0 || source instanceof Fault) return;
+  value.remove(places);
+  source.value.push(text, from);
+  if (!isSame) target.save("lrem");
+  source.save(pushedTo(from));
+}
+
+export function endArgument(text: string): ListEnd | null {
+  const end = text.toLowerCase();
+  return end === "left" || end === "right" ? end : null;
+}

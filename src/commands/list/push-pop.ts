@@ -1,0 +1,147 @@
+/** Lists at their ends: LPUSH, RPOP and their like. */
+
+import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
+import type { ListEnd, TextList } from "../../store/collections/text-list.ts";
+import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
+import { FAULTS, Fault } from "../../shard/reply.ts";
+import { listKind } from "../../store/values/list.ts";
+import { PIECE_MEMBERS } from "../../store/work.ts";
+import {
+  fitsAnswer,
+  MEMBERS_AT_ONCE_MAX,
+  positiveArgument,
+  TOO_MANY_MEMBERS,
+  wrongArguments,
+} from "../../shard/execution/arguments.ts";
+import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
+import { unpackSteps } from "./prices.ts";
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+
+export const LPUSH = pushing(
+  "lpush",
+  "left",
+  "Prepends one or more elements to a list. Creates the key if it doesn't exist.",
+);
+export const RPUSH = pushing(
+  "rpush",
+  "right",
+  "Appends one or more elements to a list. Creates the key if it doesn't exist.",
+);
+export const LPUSHX = pushing(
+  "lpushx",
+  "left",
+  "Prepends one or more elements to a list only when the list exists.",
+  false,
+);
+export const RPUSHX = pushing(
+  "rpushx",
+  "right",
+  "Appends one or more elements to a list only when the list exists.",
+  false,
+);
+export const LPOP = popping("lpop", "left", "Returns and removes the first elements of a list.");
+export const RPOP = popping("rpop", "right", "Returns and removes the last elements of a list.");
+
+export const LLEN = singleKeyCall({
+  name: "llen",
+  arity: 2,
+  flags: ["readonly", "fast"],
+  access: "exists",
+  group: "list",
+  syntax: "key",
+  summary: "Returns the length of a list.",
+  run(call) {
+    const list = call.find(call.arg(1), listKind);
+    return list instanceof Fault ? list : (list?.size ?? 0);
+  },
+});
+
+/** False where the texts from `first` to `last` are compressed, and more than any answer holds: to read them could fill the memory. */
+export function mayRead(list: TextList, first: number, last: number): boolean {
+  return list.savedBytes <= COMMAND_BYTES_MAX || list.savedBetween(first, last) <= COMMAND_BYTES_MAX;
+}
+
+/** Takes up to `count` texts from an end of `list`; or none and a fault, if they are too large for an answer. */
+export function popMany(
+  call: ShardCall,
+  list: TextList,
+  count: number,
+  end: ListEnd,
+): readonly string[] | Fault {
+  const { size } = list;
+  const taken = Math.min(count, size);
+  if (taken > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  const first = end === "left" ? 0 : size - taken;
+  if (!mayRead(list, first, first + taken - 1)) return FAULTS["value-too-large"];
+  const refused = call.spend(taken * STEPS_PER_RETURNED + unpackSteps(list, first, first + taken - 1));
+  if (refused !== null) return refused;
+  const texts = list.range(first, first + taken - 1);
+  if (end === "right") texts.reverse();
+  if (!fitsAnswer(texts)) return FAULTS["value-too-large"];
+  if (taken === 1) list.pop(end);
+  else if (end === "left") list.keep(taken, size - 1);
+  else list.keep(0, size - taken - 1);
+  return texts;
+}
+
+/** `creates`: an absent list is made. */
+function pushing(name: string, end: ListEnd, summary: string, creates = true): CallSpec {
+  const open = (call: ShardCall): OpenCollection<TextList> | undefined | Fault =>
+    creates ? call.openOrCreate(call.arg(1), listKind) : call.open(call.arg(1), listKind);
+  return singleKeyCall({
+    name,
+    arity: -3,
+    flags: ["write", "denyoom", "fast"],
+    group: "list",
+    syntax: "key element [element ...]",
+    summary,
+    ...inSteps(
+      (call) => call.args.length - 2,
+      function* (call) {
+        const list = open(call);
+        if (list === undefined || list instanceof Fault) return list ?? 0;
+        for (let from = 2; from < call.args.length; from += PIECE_MEMBERS) {
+          list.value.pushAll(call.args.slice(from, from + PIECE_MEMBERS), end);
+          yield;
+        }
+        list.save();
+        return list.value.size;
+      },
+      EFFORT_OF_MEMBER,
+      (call) => {
+        const list = open(call);
+        if (list === undefined || list instanceof Fault) return list ?? 0;
+        list.value.pushAll(call.args.slice(2), end);
+        list.save();
+        return list.value.size;
+      },
+    ),
+  });
+}
+
+function popping(name: string, end: ListEnd, summary: string): CallSpec {
+  return singleKeyCall({
+    name,
+    arity: -2,
+    flags: ["write", "fast"],
+    access: "read-write",
+    group: "list",
+    syntax: "key [count]",
+    summary: `${summary} Deletes the list if the last element was popped.`,
+    form: (args) => (args.length > 2 ? "list" : "plain"),
+    run(call) {
+      if (call.args.length > 3) return wrongArguments(name);
+      const count = call.args.length === 2 ? null : positiveArgument(call.arg(2));
+      if (count instanceof Fault) return count;
+      const list = call.open(call.arg(1), listKind);
+      if (list === undefined) return null;
+      if (list instanceof Fault) return list;
+      if (count === 0) return [];
+      const texts = popMany(call, list.value, count ?? 1, end);
+      if (texts instanceof Fault) return texts;
+      list.save();
+      return count === null ? (texts[0] ?? null) : texts;
+    },
+  });
+}

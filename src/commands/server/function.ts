@@ -1,0 +1,180 @@
+/**
+ * FUNCTION: libraries of functions that clients call by name. All shards change theirs at one moment, so that each has the same ones and any can be
+ * asked for them.
+ */
+import { SINCE } from "../../base/cluster-version.ts";
+import { shardId } from "../../base/ids.ts";
+import type { ChangeLibrariesCommand } from "../../shard/ops/change-libraries.ts";
+import { dumpOfLibraries, librariesFrom } from "../../shard/rdb/libraries-dump.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import { transactOf } from "../shared/cross-shard.ts";
+import type { Call } from "../command-context.ts";
+import { keylessSpec, type Subcommands } from "../command-spec.ts";
+import { allShards, gather } from "../shared/scatter-gather.ts";
+import { listLibraries, tellStatistics } from "./function-list.ts";
+import { bulkForm, replyArray } from "../replies/reply-forms.ts";
+import { runSubcommand } from "../subcommands.ts";
+
+export const FUNCTION = keylessSpec({
+  name: "function",
+  arity: -2,
+  flags: ["noscript"],
+  family: "keyspace",
+  // What follows may call a function, on any shard.
+  order: "alone",
+  group: "scripting",
+  syntax: "",
+  summary: "A container for function commands.",
+  since: SINCE.functions,
+  subcommands: () => SUBCOMMANDS,
+  run: (call) => runSubcommand(call, SUBCOMMANDS),
+});
+
+const SUBCOMMANDS: Subcommands = {
+  delete: {
+    arity: 3,
+    usage: "DELETE <library name>",
+    summary: "Delete a library and its functions.",
+    writes: true,
+    run: (call) => change(call, { removed: [call.arg(2)] }, () => call.ok()),
+  },
+  dump: {
+    arity: 2,
+    usage: "DUMP",
+    summary: "Return all libraries as a text for FUNCTION RESTORE.",
+    run: (call) =>
+      read(call, (libraries) => {
+        const sources = libraries.map((library) => String(replyArray(library)[1]));
+        call.answer(bulkForm, dumpOfLibraries(sources));
+      }),
+  },
+  flush: {
+    arity: -2,
+    usage: "FLUSH [ASYNC|SYNC]",
+    summary: "Delete all libraries.",
+    writes: true,
+    run: flush,
+  },
+  kill: {
+    arity: 2,
+    usage: "KILL",
+    summary: "Kill the function that is running.",
+    // As a script, a function runs within one turn of each replica.
+    run: (call) => call.refuse("NOTBUSY No scripts in execution right now."),
+  },
+  list: {
+    arity: -2,
+    usage: "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
+    summary: "Return the libraries, their functions and, if asked for, their code.",
+    run: (call) => listLibraries(call, read),
+  },
+  load: {
+    arity: -3,
+    usage: "LOAD [REPLACE] <function code>",
+    summary: "Create a library from its code.",
+    writes: true,
+    needsMemory: true,
+    run: load,
+  },
+  restore: {
+    arity: -3,
+    usage: "RESTORE <dump> [FLUSH|APPEND|REPLACE]",
+    summary: "Create the libraries of a dump, beside those that exist or in their place.",
+    writes: true,
+    needsMemory: true,
+    run: restore,
+  },
+  stats: {
+    arity: 2,
+    usage: "STATS",
+    summary: "Return how many libraries and functions there are.",
+    run: (call) => tellStatistics(call, read),
+  },
+};
+
+type Wanted = Partial<Omit<ChangeLibrariesCommand, "type">>;
+
+/** Changes the libraries of all shards, and calls `done` with the names of those that came. */
+function change(
+  call: Call,
+  wanted: Wanted,
+  done: (names: readonly Reply[]) => void,
+  refused: (fault: Fault) => void = (fault) => call.reply(fault),
+): void {
+  const { door, timeoutMs } = call;
+  const command = { type: "change-libraries", removed: [], added: [], replaces: false, ...wanted } as const;
+  const shards = allShards(door);
+  const transact = transactOf(call);
+  if (transact === null) {
+    // All that a transaction asks for happens at one moment anyway.
+    gather(
+      call,
+      shards,
+      (shard, sink) => door.write(shard, command, timeoutMs, sink),
+      ([names]) => done(replyArray(names ?? null)),
+    );
+    return;
+  }
+  const steps = shards.map((shard) => ({ shard, command, query: null }));
+  transact(steps, [], timeoutMs, {
+    reply(value) {
+      const names = value instanceof Fault ? value : (replyArray(value)[0] ?? null);
+      if (names instanceof Fault) refused(names);
+      else done(replyArray(names));
+    },
+    fail: (error) => call.fail(error),
+  });
+}
+
+/** Gives the libraries to `take`, as the query `libraries` tells them. */
+function read(call: Call, take: (libraries: readonly Reply[]) => void): void {
+  const { door, consistency, timeoutMs } = call;
+  door.read(shardId(0), { type: "libraries" }, consistency, timeoutMs, {
+    reply: (value) => (value instanceof Fault ? call.reply(value) : take(replyArray(value))),
+    fail: (error) => call.fail(error),
+  });
+}
+
+function load(call: Call): void {
+  const given = call.args.slice(2);
+  const source = given.pop() ?? "";
+  const unknown = given.find((option) => option.toLowerCase() !== "replace");
+  if (unknown !== undefined) call.refuse(`ERR Unknown option given: ${unknown}`);
+  else
+    change(call, { added: [source], replaces: given.length > 0 }, ([name]) =>
+      call.answer(bulkForm, name ?? null),
+    );
+}
+
+function restore(call: Call): void {
+  const [, , dump = "", given, ...more] = call.args;
+  const policy = given?.toLowerCase() ?? "append";
+  const sources = librariesFrom(dump);
+  if (more.length > 0) call.refuse(wrongNumber(call));
+  else if (!["flush", "append", "replace"].includes(policy))
+    call.refuse("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+  else if (sources === null) call.refuse("ERR DUMP payload version or checksum are wrong");
+  else {
+    const wanted = {
+      removed: policy === "flush" ? null : [],
+      added: sources,
+      replaces: policy === "replace",
+    };
+    // Here Redis names a library without quotes.
+    const refused = ({ text }: Fault): void =>
+      call.refuse(text.replace(/^ERR Library '(.*)'/, "ERR Library $1"));
+    change(call, wanted, () => call.ok(), refused);
+  }
+}
+
+function flush(call: Call): void {
+  const [, , option, ...more] = call.args;
+  if (more.length > 0) call.refuse(wrongNumber(call));
+  else if (option !== undefined && !/^(?:a?sync)$/i.test(option))
+    call.refuse("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+  else change(call, { removed: null }, () => call.ok());
+}
+
+function wrongNumber(call: Call): string {
+  return `ERR unknown subcommand or wrong number of arguments for '${call.arg(1)}'. Try FUNCTION HELP.`;
+}

@@ -1,0 +1,35 @@
+/** SELECT: which database the commands that follow are for. */
+import { SINCE } from "../../base/cluster-version.ts";
+import { keylessSpec } from "../command-spec.ts";
+import { databaseArgument } from "../database-arguments.ts";
+import { needsRelease } from "../replies/error-text.ts";
+
+export const SELECT = keylessSpec({
+  name: "select",
+  arity: 2,
+  flags: ["loading", "stale", "fast"],
+  family: "connection",
+  order: "free",
+  group: "connection",
+  syntax: "index",
+  summary: "Changes the selected database.",
+  // What follows it in a transaction would be carried out in the wrong place.
+  refusedInMulti(args) {
+    const database = databaseArgument(args[1] as string);
+    return typeof database === "string" ? database : null;
+  },
+  run(call) {
+    const database = databaseArgument(call.arg(1));
+    const isKnown = database === 0 || call.door.allows(SINCE.databases);
+    call.select(typeof database === "number" && isKnown ? database : null);
+    if (typeof database === "string") {
+      call.refuse(database);
+    } else if (isKnown) {
+      call.ok();
+    } else {
+      // Throws while the node has no cluster, and so cannot know what the members run.
+      call.door.shardOf("");
+      call.refuse(needsRelease("databases other than 0 need", SINCE.databases));
+    }
+  },
+});

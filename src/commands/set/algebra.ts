@@ -1,0 +1,189 @@
+/** Several sets together: what they share, what one of them has, what only the first has. */
+
+import { NamePlaces } from "../../store/collections/name-places.ts";
+import type { TextTable } from "../../store/collections/text-table.ts";
+import { Fault, refusal } from "../../shard/reply.ts";
+import { setKind } from "../../store/values/set.ts";
+import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { algebraPrice, type SetOperation } from "../shared/algebra-price.ts";
+import {
+  countedKeys,
+  integerArgument,
+  keyCountArgument,
+  MEMBERS_AT_ONCE_MAX,
+  SYNTAX_ERROR,
+  TOO_MANY_MEMBERS,
+} from "../../shard/execution/arguments.ts";
+import type { CallSpec } from "../../shard/execution/shard-command.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+/** Sets to be combined; undefined stands for an absent key. */
+type Sets = readonly (TextTable | undefined)[];
+type Combination = (sets: Sets) => Work<readonly string[] | Fault>;
+
+const COMBINATIONS: Readonly<Record<SetOperation, Combination>> = {
+  inter: intersection,
+  union,
+  diff: difference,
+};
+
+export const SINTER = combining("inter", "Returns the intersect of multiple sets.");
+export const SUNION = combining("union", "Returns the union of multiple sets.");
+export const SDIFF = combining("diff", "Returns the difference of multiple sets.");
+export const SINTERSTORE = storing("inter", "Stores the intersect of multiple sets in a key.");
+export const SUNIONSTORE = storing("union", "Stores the union of multiple sets in a key.");
+export const SDIFFSTORE = storing("diff", "Stores the difference of multiple sets in a key.");
+
+export const SINTERCARD: CallSpec = {
+  name: "sintercard",
+  arity: -3,
+  flags: ["readonly"],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  findKeys: (args) => countedKeys(args, 1),
+  group: "set",
+  syntax: "numkeys:integer key [key ...] [LIMIT limit:integer]",
+  summary: "Returns the number of members of the intersect of multiple sets.",
+  price: (call) =>
+    algebraPrice(
+      call,
+      "inter",
+      countedKeys(call.args, 1).map((at) => call.arg(at)),
+    ),
+  ...inSteps(membersFrom(2), function* (call) {
+    const { args } = call;
+    const keys = keyCountArgument(args, 1);
+    if (keys instanceof Fault) return keys;
+    if (keys > args.length - 2) return refusal("ERR Number of keys can't be greater than number of args");
+    const limit = limitOption(args.slice(keys + 2));
+    if (limit instanceof Fault) return limit;
+    const sets = setsOf(call, args.slice(2, keys + 2));
+    const shared = sets instanceof Fault ? sets : yield* intersection(sets, limit);
+    return shared instanceof Fault ? shared : shared.length;
+  }),
+};
+
+function combining(operation: SetOperation, summary: string): CallSpec {
+  const combine = COMBINATIONS[operation];
+  return {
+    name: `s${operation}`,
+    arity: -2,
+    flags: ["readonly"],
+    firstKey: 1,
+    lastKey: -1,
+    keyStep: 1,
+    group: "set",
+    syntax: "key [key ...]",
+    summary,
+    form: "set",
+    price: (call) => algebraPrice(call, operation, call.args.slice(1)),
+    ...inSteps(membersFrom(1), function* (call) {
+      const sets = setsOf(call, call.args.slice(1));
+      return sets instanceof Fault ? sets : yield* combine(sets);
+    }),
+  };
+}
+
+function storing(operation: SetOperation, summary: string): CallSpec {
+  const combine = COMBINATIONS[operation];
+  return {
+    name: `s${operation}store`,
+    arity: -3,
+    flags: ["write", "denyoom"],
+    firstKey: 1,
+    lastKey: -1,
+    keyStep: 1,
+    access: (_, at) => (at === 1 ? "write" : "read"),
+    copies: true,
+    group: "set",
+    syntax: "destination:key key [key ...]",
+    summary,
+    price: (call) => algebraPrice(call, operation, call.args.slice(2)),
+    ...inSteps(membersFrom(2), function* (call) {
+      const sets = setsOf(call, call.args.slice(2));
+      if (sets instanceof Fault) return sets;
+      const members = yield* combine(sets);
+      if (members instanceof Fault) return members;
+      const result = call.create(setKind);
+      yield* result.fill(members);
+      return call.store(call.arg(1), setKind, result) ?? result.size;
+    }),
+  };
+}
+
+function setsOf(call: ShardCall, keys: readonly string[]): Sets | Fault {
+  const sets: (TextTable | undefined)[] = [];
+  for (const key of keys) {
+    const set = call.find(key, setKind);
+    if (set instanceof Fault) return set;
+    sets.push(set);
+  }
+  return sets;
+}
+
+/** How many members the sets at `at` and behind it have together. What is no key there has none, nearly always. */
+function membersFrom(at: number): (call: ShardCall) => number {
+  return (call) => {
+    let members = 0;
+    for (const key of call.args.slice(at)) {
+      const set = call.find(key, setKind);
+      if (set instanceof Fault) return members;
+      members += set?.size ?? 0;
+    }
+    return members;
+  };
+}
+
+/** Up to `limit` members. */
+function* intersection(sets: Sets, limit = Number.POSITIVE_INFINITY): Work<readonly string[] | Fault> {
+  const all = sets.filter((set) => set !== undefined);
+  const [smallest, ...others] = all.sort((left, right) => left.size - right.size);
+  if (smallest === undefined || all.length < sets.length) return [];
+  return yield* chosen(smallest, limit, (member) => others.every((set) => set.has(member)));
+}
+
+function* union(sets: Sets): Work<readonly string[] | Fault> {
+  if (sets.reduce((sum, set) => sum + (set?.size ?? 0), 0) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  const members: string[] = [];
+  const places = new NamePlaces();
+  for (const set of sets) {
+    const names = set === undefined ? [] : yield* set.collecting("names");
+    for (const [at, name] of names.entries()) {
+      if (places.placeOf(name, members.length) === members.length) members.push(name);
+      if (at % PIECE_MEMBERS === 0) yield;
+    }
+  }
+  return members;
+}
+
+function* difference([first, ...others]: Sets): Work<readonly string[] | Fault> {
+  if (first === undefined) return [];
+  return yield* chosen(first, Number.POSITIVE_INFINITY, (member) => !others.some((set) => set?.has(member)));
+}
+
+function* chosen(
+  set: TextTable,
+  limit: number,
+  belongs: (member: string) => boolean,
+): Work<readonly string[] | Fault> {
+  if (set.size > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  const found: string[] = [];
+  for (const [at, member] of (yield* set.collecting("names")).entries()) {
+    if (found.length >= limit) break;
+    if (belongs(member)) found.push(member);
+    if (at % PIECE_MEMBERS === 0) yield;
+  }
+  return found;
+}
+
+/** `[LIMIT limit]`; 0 means no limit. */
+function limitOption(args: readonly string[]): number | Fault {
+  const [name, text] = args;
+  if (name === undefined) return Number.POSITIVE_INFINITY;
+  if (args.length !== 2 || name.toUpperCase() !== "LIMIT") return SYNTAX_ERROR;
+  const limit = integerArgument(text ?? "");
+  if (limit instanceof Fault || limit < 0) return refusal("ERR LIMIT can't be negative");
+  return limit === 0 ? Number.POSITIVE_INFINITY : limit;
+}

@@ -1,0 +1,227 @@
+/** Sets one by one: who belongs to them, and random members. */
+import { removalSteps } from "../../shard/metering/prices.ts";
+import { FAULTS, Fault, type Reply } from "../../shard/reply.ts";
+import { noteAdded, setKind } from "../../store/values/set.ts";
+import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import {
+  drawCount,
+  fitsAnswer,
+  MEMBERS_AT_ONCE_MAX,
+  positiveArgument,
+  SYNTAX_ERROR,
+  TOO_MANY_MEMBERS,
+} from "../../shard/execution/arguments.ts";
+import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { drawMembers } from "../shared/random-members.ts";
+import { forEachMember, tellEach } from "../shared/each-member.ts";
+import { EFFORT_OF_MEMBER, EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
+import { scanTable } from "../shared/scan-members.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+export const SADD = singleKeyCall({
+  name: "sadd",
+  arity: -3,
+  flags: ["write", "denyoom", "fast"],
+  group: "set",
+  syntax: "key member [member ...]",
+  summary: "Adds one or more members to a set. Creates the key if it doesn't exist.",
+  ...forEachMember({
+    kind: setKind,
+    creates: true,
+    width: 1,
+    change: (set, call, at) => set.set(call.arg(at)),
+    changed: (set, call) => noteAdded(set, call.args.slice(2)),
+  }),
+});
+
+export const SREM = singleKeyCall({
+  name: "srem",
+  arity: -3,
+  flags: ["write", "fast"],
+  group: "set",
+  syntax: "key member [member ...]",
+  summary: "Removes one or more members from a set. Deletes the set if the last member was removed.",
+  ...forEachMember({
+    kind: setKind,
+    creates: false,
+    width: 1,
+    change: (set, call, at) => set.delete(call.arg(at)),
+  }),
+});
+
+export const SMOVE: CallSpec = {
+  name: "smove",
+  arity: 4,
+  flags: ["write", "fast"],
+  firstKey: 1,
+  lastKey: 2,
+  keyStep: 1,
+  access: (_, at) => (at === 1 ? "read-write" : "write"),
+  group: "set",
+  syntax: "source:key destination:key member",
+  summary: "Moves a member from one set to another.",
+  run(call) {
+    const member = call.arg(3);
+    const source = call.open(call.arg(1), setKind);
+    if (source === undefined || source instanceof Fault) return source ?? 0;
+    if (call.arg(1) === call.arg(2)) return Number(source.value.has(member));
+    const target = call.openOrCreate(call.arg(2), setKind);
+    if (target instanceof Fault) return target;
+    if (!source.value.delete(member)) return 0;
+    source.save("srem");
+    if (target.value.set(member)) target.save("sadd");
+    return 1;
+  },
+};
+
+export const SCARD = singleKeyCall({
+  name: "scard",
+  arity: 2,
+  flags: ["readonly", "fast"],
+  access: "exists",
+  group: "set",
+  syntax: "key",
+  summary: "Returns the number of members in a set.",
+  run(call) {
+    const set = call.find(call.arg(1), setKind);
+    return set instanceof Fault ? set : (set?.size ?? 0);
+  },
+});
+
+export const SISMEMBER = singleKeyCall({
+  name: "sismember",
+  arity: 3,
+  flags: ["readonly", "fast"],
+  access: "exists",
+  group: "set",
+  syntax: "key member",
+  summary: "Determines whether a member belongs to a set.",
+  run(call) {
+    const set = call.find(call.arg(1), setKind);
+    return set instanceof Fault ? set : Number(set?.has(call.arg(2)) ?? false);
+  },
+});
+
+export const SMISMEMBER = singleKeyCall({
+  name: "smismember",
+  arity: -3,
+  flags: ["readonly", "fast"],
+  group: "set",
+  syntax: "key member [member ...]",
+  summary: "Determines whether multiple members belong to a set.",
+  ...tellEach(setKind, (set, member) => Number(set?.has(member) ?? false)),
+});
+
+export const SMEMBERS = singleKeyCall({
+  name: "smembers",
+  arity: 2,
+  flags: ["readonly"],
+  group: "set",
+  syntax: "key",
+  summary: "Returns all members of a set.",
+  form: "set",
+  ...inSteps(
+    sizeOfFirst,
+    function* (call) {
+      const set = call.find(call.arg(1), setKind);
+      if (set === undefined || set instanceof Fault) return set ?? [];
+      return set.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* set.collecting("names");
+    },
+    EFFORT_OF_TOLD,
+  ),
+});
+
+export const SPOP = singleKeyCall({
+  name: "spop",
+  arity: -2,
+  flags: ["write", "fast"],
+  access: "read-write",
+  group: "set",
+  syntax: "key [count]",
+  summary:
+    "Returns one or more random members from a set after removing them. Deletes the set if the last member was popped.",
+  form: (args) => (args.length > 2 ? "set" : "plain"),
+  ...inSteps(poppedCount, popMany, EFFORT_OF_MEMBER, (call) => {
+    if (call.args.length > 3) return SYNTAX_ERROR;
+    const count = call.args.length === 2 ? null : positiveArgument(call.arg(2));
+    if (count instanceof Fault) return count;
+    const set = call.open(call.arg(1), setKind);
+    if (set instanceof Fault) return set;
+    if (set === undefined) return count === null ? null : [];
+    if (count === 0) return [];
+    const members = finish(drawMembers(call, set.value, count ?? 1));
+    if (members instanceof Fault) return members;
+    if (!fitsAnswer(members)) return FAULTS["value-too-large"];
+    const refused = call.spend(removalSteps(members));
+    if (refused !== null) return refused;
+    for (const member of members) set.value.delete(member);
+    set.save();
+    return count === null ? (members[0] ?? null) : members;
+  }),
+});
+
+export const SRANDMEMBER = singleKeyCall({
+  name: "srandmember",
+  arity: -2,
+  flags: ["readonly"],
+  group: "set",
+  syntax: "key [count]",
+  summary: "Get one or multiple random members from a set",
+  ...inSteps(drawnCount, function* (call) {
+    if (call.args.length > 3) return SYNTAX_ERROR;
+    const count = call.args.length === 2 ? null : drawCount(call.arg(2), false);
+    if (count instanceof Fault) return count;
+    const set = call.find(call.arg(1), setKind);
+    if (set instanceof Fault) return set;
+    if (set === undefined) return count === null ? null : [];
+    const members = yield* drawMembers(call, set, count ?? 1);
+    if (members instanceof Fault) return members;
+    return count === null ? (members[0] ?? null) : members;
+  }),
+});
+
+export const SSCAN = singleKeyCall({
+  name: "sscan",
+  arity: -3,
+  flags: ["readonly"],
+  group: "set",
+  syntax: "key cursor [MATCH pattern] [COUNT count]",
+  summary: "Iterates over members of a set.",
+  run: (call) => scanTable(call, setKind),
+});
+
+function sizeOfFirst(call: ShardCall): number {
+  const set = call.find(call.arg(1), setKind);
+  return set === undefined || set instanceof Fault ? 0 : set.size;
+}
+
+/** How many members SPOP will take; 0 if it will refuse. */
+function poppedCount(call: ShardCall): number {
+  const count = call.args.length === 3 ? positiveArgument(call.arg(2)) : 1;
+  return count instanceof Fault ? 0 : Math.min(count, sizeOfFirst(call));
+}
+
+/** How many members SRANDMEMBER will draw; 0 if it will refuse. */
+function drawnCount(call: ShardCall): number {
+  const count = call.args.length === 3 ? drawCount(call.arg(2), false) : 1;
+  if (count instanceof Fault) return 0;
+  return count < 0 ? -count : Math.min(count, sizeOfFirst(call));
+}
+
+/** As SPOP does it with many members. */
+function* popMany(call: ShardCall): Work<Reply> {
+  const set = call.find(call.arg(1), setKind);
+  if (set === undefined || set instanceof Fault) return set ?? [];
+  const members = yield* drawMembers(call, set, poppedCount(call));
+  if (members instanceof Fault) return members;
+  if (!fitsAnswer(members)) return FAULTS["value-too-large"];
+  const refused = call.spend(removalSteps(members));
+  if (refused !== null) return refused;
+  const left = members.length === set.size ? call.create(setKind) : setKind.freeze(set);
+  for (const [at, member] of left.size === 0 ? [] : members.entries()) {
+    left.delete(member);
+    if (at % PIECE_MEMBERS === 0) yield;
+  }
+  call.replace(call.arg(1), setKind, left);
+  return members;
+}

@@ -1,0 +1,174 @@
+/** The commands on collections: what the state machine declares of them, as commands. */
+
+import { SINCE } from "../base/cluster-version.ts";
+import type { ShardId } from "../base/ids.ts";
+import { type CallForm, type CallMembers, type CallSpec, keyPositions } from "../shard/execution/shard-command.ts";
+import { CALLS } from "../shard/execution/command-table.ts";
+import { withGroupsOf } from "./stream/arguments.ts";
+import type { CallCommand } from "../shard/ops/call.ts";
+import { Fault, type Reply } from "../shard/reply.ts";
+import type { ShardDoor } from "../shard/shard-api.ts";
+import type { Call } from "./command-context.ts";
+import type { CommandSpec, Subcommand, Subcommands } from "./command-spec.ts";
+import { withKeys } from "./database-arguments.ts";
+import { CROSS_SLOT, PATTERN_ELSEWHERE } from "./replies/error-text.ts";
+import { commonShard, gather } from "./shared/scatter-gather.ts";
+import {
+  infoForm,
+  infosForm,
+  listForm,
+  mapForm,
+  pairsForm,
+  pendingForm,
+  placesForm,
+  plainForm,
+  type ReplyForm,
+  replyArray,
+  scoredForm,
+  scoredListForm,
+  scoresForm,
+  setForm,
+  statusForm,
+  streamsForm,
+} from "./replies/reply-forms.ts";
+import { runSubcommand } from "./subcommands.ts";
+
+const FORMS: Readonly<Record<CallForm, ReplyForm>> = Object.freeze({
+  info: infoForm,
+  infos: infosForm,
+  list: listForm,
+  map: mapForm,
+  pairs: pairsForm,
+  pending: pendingForm,
+  places: placesForm,
+  plain: plainForm,
+  scored: scoredForm,
+  "scored-list": scoredListForm,
+  scores: scoresForm,
+  set: setForm,
+  status: statusForm,
+  streams: streamsForm,
+});
+
+export const CALL_COMMANDS: readonly CommandSpec[] = Object.freeze(CALLS.map(commandOf));
+
+function commandOf(spec: CallSpec): CommandSpec {
+  const { access, members, waits, tellsKeys, resolve, ...facts } = spec;
+  const run = (call: Call): void => runCall(call, spec);
+  const subcommands = members === undefined ? null : subcommandsOf(members, run);
+  return {
+    ...facts,
+    ...(access === undefined ? {} : { keyAccess: access }),
+    ...(subcommands === null ? {} : { subcommands: () => subcommands }),
+    family: spec.flags.includes("write") ? "write" : "read",
+    // Which keys a pattern names is not known before: later writes of the same client must wait.
+    order: spec.findPatterns === undefined ? "keys" : "alone",
+    ...(waits === undefined ? {} : { mayWait: (args) => waits.forMs(args) !== null }),
+    since: SINCE.collections,
+    run: subcommands === null ? run : (call) => runSubcommand(call, subcommands),
+  };
+}
+
+function subcommandsOf(members: CallMembers, run: (call: Call) => void): Subcommands {
+  const all = Object.entries(members).map(([name, { arity, usage, summary }]): [string, Subcommand] => [
+    name,
+    { arity, usage, summary, run },
+  ]);
+  return Object.fromEntries(all);
+}
+
+function runCall(call: Call, spec: CallSpec): void {
+  const { door } = call;
+  const args = spec.resolve?.(call.args) ?? trimmingArguments(call, spec) ?? call.args;
+  if (args instanceof Fault) {
+    call.reply(args);
+    return;
+  }
+  const positions = keyPositions(spec, args);
+  const keys = positions.map((at) => args[at] as string);
+  const patterns = (spec.findPatterns?.(args) ?? []).map((at) => args[at] as string);
+  // One that is malformed may name no key. Any shard can say so.
+  const [first = ""] = keys;
+  const form = formOf(call, spec);
+  const waitsMs = spec.waits?.forMs(args) ?? null;
+  if (keys.length > 1 && commonShard(door, keys) === null) {
+    if (spec.ofKeys === undefined || waitsMs !== null) call.refuse(CROSS_SLOT);
+    else readApart(call, spec.ofKeys, positions, form);
+    return;
+  }
+  if (patterns.some((pattern) => !staysOn(door, first, pattern))) {
+    call.refuse(PATTERN_ELSEWHERE);
+    return;
+  }
+  const atMs = spec.isTimed ? Math.floor(door.wallMs()) : null;
+  if (waitsMs !== null && door.wait !== null && door.allows(SINCE.blocking)) {
+    call.waitForKey(first, atMs === null ? { args } : { args, atMs }, waitsMs, form);
+    return;
+  }
+  const asked = spec.flags.includes("write") ? (spec.asQuery?.(args) ?? null) : args;
+  if (asked === null) call.writeKey(first, withPacking(callOf(args, atMs), call, spec), form);
+  else if (call.isScripted === true && spec.findPatterns !== undefined)
+    call.readKey(first, { ...callOf(asked, atMs), isScripted: true }, form);
+  else call.readKey(first, callOf(asked, atMs), form);
+}
+
+function callOf(args: readonly string[], atMs: number | null): CallCommand {
+  return atMs === null ? { type: "call", args } : { type: "call", args, atMs };
+}
+
+function withPacking(command: CallCommand, call: Call, { group }: CallSpec): CallCommand {
+  if (group !== "list") return command;
+  const { packedBytesMax, compressDepth = 0 } = call;
+  const packed = packedBytesMax == null ? command : { ...command, packedBytesMax };
+  return compressDepth === 0 ? packed : { ...packed, compressDepth };
+}
+
+function trimmingArguments({ args, trimmedEntries }: Call, { name }: CallSpec): readonly string[] | null {
+  const isPlain = trimmedEntries == null || (name !== "xadd" && name !== "xtrim");
+  return isPlain ? null : withGroupsOf(args, trimmedEntries);
+}
+
+/** How the answer is written. In another database than 0 the shard knows keys by names that the client does not. */
+function formOf({ args, database }: Call, spec: CallSpec): ReplyForm {
+  const form = FORMS[typeof spec.form === "function" ? spec.form(args) : (spec.form ?? "plain")];
+  const { tellsKeys } = spec;
+  if (database === 0 || tellsKeys === undefined) return form;
+  return (writer, value) => form(writer, withKeys(value, tellsKeys));
+}
+
+/** Asks each shard for its own keys, and puts the answers together in the order of all keys. */
+function readApart(
+  call: Call,
+  ofKeys: NonNullable<CallSpec["ofKeys"]>,
+  positions: readonly number[],
+  form: ReplyForm,
+): void {
+  const { args, door, consistency, timeoutMs } = call;
+  const shardOf = (at: number): ShardId => door.shardOf(call.arg(at));
+  const shards = [...new Set(positions.map(shardOf))];
+  gather(
+    call,
+    shards,
+    (shard, sink) => {
+      const own = positions.filter((at) => shardOf(at) === shard);
+      door.read(shard, { type: "call", args: ofKeys(args, own) }, consistency, timeoutMs, sink);
+    },
+    (answers) => {
+      const left = new Map<ShardId, Reply[]>();
+      for (const [at, shard] of shards.entries()) left.set(shard, [...replyArray(answers[at] ?? [])]);
+      const all: Reply[] = [];
+      for (const at of positions) {
+        const own = left.get(shardOf(at)) ?? [];
+        if (own[0] === call.arg(at)) all.push(...own.splice(0, 2));
+      }
+      call.answer(form, all.length === 0 ? null : all);
+    },
+  );
+}
+
+/** Whether all keys of `pattern` are on the shard of `key`: there is no other, or a hash tag in front of the asterisk says so. */
+function staysOn(door: ShardDoor, key: string, pattern: string): boolean {
+  if (door.shardCount === 1) return true;
+  const tag = /^[^{*]*\{([^}*]+)\}/.exec(pattern);
+  return tag !== null && door.shardOf(pattern) === door.shardOf(key);
+}

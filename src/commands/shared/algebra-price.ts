@@ -1,0 +1,43 @@
+/** The price of combining sets or sorted sets. A key counts as often as it is named. */
+import { STEPS_PER_CHANGED, STEPS_PER_LOOKUP, scanSteps } from "../../shard/metering/prices.ts";
+import { collectionKindOf } from "../../store/value-table.ts";
+import { MEMBERS_AT_ONCE_MAX } from "../../shard/execution/arguments.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+export type SetOperation = "union" | "inter" | "diff";
+
+interface Extent {
+  readonly size: number;
+  readonly bytes: number;
+}
+
+const EMPTY: Extent = Object.freeze({ size: 0, bytes: 0 });
+
+/** Each member of the result is collected, then sorted or stored. */
+const STEPS_PER_RESULT = 2 * STEPS_PER_CHANGED;
+
+export function algebraPrice(call: ShardCall, operation: SetOperation, keys: readonly string[]): number {
+  const inputs = keys.map((key): Extent => {
+    const value = call.valueOf(key);
+    if (value === undefined || typeof value === "string") return EMPTY;
+    const kind = collectionKindOf(value);
+    return { size: kind.sizeOf(value), bytes: kind.bytesOf(value) };
+  });
+  const { size, bytes } = visited(operation, inputs);
+  if (size > MEMBERS_AT_ONCE_MAX) return 0;
+  const lookups = operation === "union" ? 1 : keys.length;
+  const visits = size * (STEPS_PER_RESULT + lookups * STEPS_PER_LOOKUP) + (lookups + 1) * scanSteps(bytes);
+  return keys.length * STEPS_PER_LOOKUP + visits;
+}
+
+/** The members that the operation visits one by one. */
+function visited(operation: SetOperation, inputs: readonly Extent[]): Extent {
+  const [first = EMPTY] = inputs;
+  if (operation === "diff") return first;
+  if (operation === "inter")
+    return inputs.reduce((smallest, input) => (input.size < smallest.size ? input : smallest), first);
+  return inputs.reduce(
+    (sum, { size, bytes }) => ({ size: sum.size + size, bytes: sum.bytes + bytes }),
+    EMPTY,
+  );
+}

@@ -1,0 +1,225 @@
+/**
+ * One request over several shards, whose answers are merged. What it does to keys happens at one moment on all of them, unless the cluster has
+ * members that know no transactions; a write that only some shards took is then reported as ambiguous.
+ */
+import { CremaError } from "../../base/errors.ts";
+import { type ShardId, shardId } from "../../base/ids.ts";
+import { mayHaveChanged } from "../../base/partial-writes.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import type { ReplySink, ShardDoor } from "../../shard/shard-api.ts";
+import type { Call } from "../command-context.ts";
+import { forEachKey, KEYS_AT_ONCE_MAX } from "../command-facts.ts";
+import { faultText } from "../replies/error-text.ts";
+import { replyArray } from "../replies/reply-forms.ts";
+
+/** The keys of a request that live on one shard. */
+export interface ShardPart {
+  readonly shard: ShardId;
+  readonly keys: readonly string[];
+  /** Where each of `keys` stood in the request, counting keys from 0. */
+  readonly positions: readonly number[];
+}
+
+/** The keys that a request names, by their place in it. */
+export interface NamedKeys {
+  readonly count: number;
+  /** 0 .. count - 1. */
+  keyAt(position: number): string;
+}
+
+/** What a request does with its keys. */
+export interface KeyWork {
+  /** On one shard. */
+  ask(part: ShardPart, sink: ReplySink): void;
+  /** On several at one moment; answers an array in the order of `parts`. null: it works on one after the other. */
+  readonly askAll: ((parts: readonly ShardPart[], sink: ReplySink) => void) | null;
+}
+
+/** Groups the keys from `first` up to `end` by shard, in order of first mention. */
+function splitByShard(door: ShardDoor, keys: NamedKeys, first: number, end: number): readonly ShardPart[] {
+  const parts = new Map<ShardId, { shard: ShardId; keys: string[]; positions: number[] }>();
+  for (let position = first; position < end; position++) {
+    const key = keys.keyAt(position);
+    const shard = door.shardOf(key);
+    let part = parts.get(shard);
+    if (part === undefined) {
+      part = { shard, keys: [], positions: [] };
+      parts.set(shard, part);
+    }
+    part.keys.push(key);
+    part.positions.push(position);
+  }
+  return [...parts.values()];
+}
+
+/** The shard that all of `keys` share, or null when they do not. */
+export function commonShard(door: ShardDoor, keys: readonly string[]): ShardId | null {
+  const [first, ...rest] = keys;
+  if (first === undefined) return null;
+  const shard = door.shardOf(first);
+  return rest.every((key) => door.shardOf(key) === shard) ? shard : null;
+}
+
+/** The shard that all of `keys` share; null when they do not, or nobody knows it yet. */
+export function knownShard(door: ShardDoor, keys: readonly string[]): ShardId | null {
+  try {
+    return commonShard(door, keys);
+  } catch {
+    // The node is no member yet, which the request itself will be told.
+    return null;
+  }
+}
+
+/** The same for the keys of a call, whose arity is right. */
+export function shardOfCall({ door, spec, args }: Call): ShardId | null {
+  const keys: string[] = [];
+  forEachKey(spec, args, (key) => keys.push(key));
+  return knownShard(door, keys);
+}
+
+/** Every shard of the cluster. */
+export function allShards(door: ShardDoor): readonly ShardId[] {
+  return Array.from({ length: door.shardCount }, (_, shard) => shardId(shard));
+}
+
+/**
+ * Does `work` on the shards of `keys`, gives every answer to `take`, and calls `done` after the last. Where there are more than
+ * {@link KEYS_AT_ONCE_MAX} it goes on in steps, each in a turn of its own and at a moment of its own, until `take` has settled the request.
+ * `keys` is not empty.
+ */
+export function gatherByKey(
+  call: Call,
+  keys: NamedKeys,
+  work: KeyWork,
+  take: (answer: Reply, part: ShardPart) => void,
+  done: () => void,
+): void {
+  const step = (first: number): void => {
+    const end = Math.min(keys.count, first + KEYS_AT_ONCE_MAX);
+    const parts = splitByShard(call.door, keys, first, end);
+    const merge = (answers: readonly Reply[]): void => {
+      for (const [index, part] of parts.entries()) take(answers[index] ?? null, part);
+      if (call.settled) return;
+      if (end === keys.count) done();
+      else call.later(() => step(end));
+    };
+    const { askAll } = work;
+    if (parts.length === 1 || askAll === null)
+      gather(call, parts, (part, sink) => work.ask(part, sink), merge, first > 0);
+    else
+      gather(
+        call,
+        [parts],
+        askAll,
+        ([answers = null]) => mergeUnlessRefused(call, replyArray(answers), merge, first > 0),
+        first > 0,
+      );
+  };
+  step(0);
+}
+
+/** Calls `merge` unless one of the `answers` of a transaction is a fault. `hasBegun`: earlier steps of the request were applied. */
+export function mergeUnlessRefused(
+  call: Call,
+  answers: readonly Reply[],
+  merge: (answers: readonly Reply[]) => void,
+  hasBegun = false,
+): void {
+  const fault = answers.find((answer) => answer instanceof Fault);
+  if (fault === undefined) merge(answers);
+  else refuse(call, fault, hasBegun || answers.some((answer) => !(answer instanceof Fault)));
+}
+
+/** A plain error reply means that nothing changed, so a write that other shards have applied fails as ambiguous instead. */
+function refuse(call: Call, fault: Fault, othersAnswered: boolean): void {
+  if (othersAnswered && call.spec.flags.includes("write"))
+    call.fail(mayHaveChanged(new CremaError("CREMA_CAPACITY", faultText(fault))));
+  else call.reply(fault);
+}
+
+/**
+ * Asks `targets` side by side through `ask`, then calls `merge` with their answers in the order of `targets`; or fails
+ * or refuses `call` when one of them did. `targets` is not empty. `hasBegun`: others have answered before.
+ */
+export function gather<Target>(
+  call: Call,
+  targets: readonly Target[],
+  ask: (target: Target, sink: ReplySink) => void,
+  merge: (values: readonly Reply[]) => void,
+  hasBegun = false,
+): void {
+  const state = new Gathering(call, targets.length, merge, hasBegun);
+  for (const [index, target] of targets.entries()) ask(target, new GatheringPart(state, index));
+}
+
+/** Adds up answers that are counts. */
+export function sumOf(values: readonly Reply[]): number {
+  let sum = 0;
+  for (const value of values) sum += Number(value);
+  return sum;
+}
+
+class Gathering {
+  readonly #call: Call;
+  readonly #merge: (values: readonly Reply[]) => void;
+  readonly #values: Reply[];
+  #left: number;
+  #failure: CremaError | null = null;
+  #fault: Fault | null = null;
+  /** Somebody has. */
+  #answered: boolean;
+
+  constructor(call: Call, parts: number, merge: (values: readonly Reply[]) => void, hasBegun: boolean) {
+    this.#answered = hasBegun;
+    this.#call = call;
+    this.#merge = merge;
+    this.#values = new Array<Reply>(parts).fill(null);
+    this.#left = parts;
+  }
+
+  answered(index: number, value: Reply): void {
+    this.#values[index] = value;
+    if (value instanceof Fault) this.#fault ??= value;
+    else this.#answered = true;
+    this.#ended();
+  }
+
+  failed(error: CremaError): void {
+    if (this.#failure === null || (error.ambiguous && !this.#failure.ambiguous)) this.#failure = error;
+    this.#ended();
+  }
+
+  #ended(): void {
+    if (--this.#left > 0) return;
+    if (this.#failure !== null) this.#call.fail(this.#partial(this.#failure));
+    else if (this.#fault !== null) refuse(this.#call, this.#fault, this.#answered);
+    else this.#merge(this.#values);
+  }
+
+  /** The failure of a part as the failure of the whole: a write that other shards took has happened in part. */
+  #partial(error: CremaError): CremaError {
+    if (error.ambiguous || !this.#answered || !this.#call.spec.flags.includes("write")) return error;
+    return new CremaError(error.code, `${error.message}; other shards of this request answered`, {
+      ambiguous: true,
+      cause: error,
+    });
+  }
+}
+
+class GatheringPart implements ReplySink {
+  readonly #gathering: Gathering;
+  readonly #index: number;
+
+  constructor(gathering: Gathering, index: number) {
+    this.#gathering = gathering;
+    this.#index = index;
+  }
+
+  reply(value: Reply): void {
+    this.#gathering.answered(this.#index, value);
+  }
+
+  fail(error: CremaError): void {
+    this.#gathering.failed(error);
+  }
+}

@@ -1,0 +1,300 @@
+/** Entries of streams: XADD, XRANGE, XDEL and their like. */
+
+import type { OrderedMember } from "../../store/collections/ordered-page.ts";
+import type { Stream, Trimming } from "../../store/collections/stream.ts";
+import {
+  FIRST_ID,
+  idAfter,
+  idText,
+  LAST_ID,
+  parseWord,
+  partsOf,
+  type StreamId,
+  streamId,
+} from "../../store/collections/stream-id.ts";
+import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
+import { FAULTS, Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { streamKind } from "../../store/values/stream.ts";
+import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { integerArgument, SYNTAX_ERROR, wrongArguments } from "../../shard/execution/arguments.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { endArgument, idArgument, idArguments, startArgument, trimOptions } from "./arguments.ts";
+import { LAST_ENTRY_STEPS, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
+
+const FIELDS_PER_PIECE = 32 * PIECE_MEMBERS;
+
+const NOT_GREATER = refusal(
+  "ERR The ID specified in XADD is equal or smaller than the target stream top item",
+);
+
+export const XADD = singleKeyCall({
+  name: "xadd",
+  arity: -5,
+  flags: ["write", "denyoom", "fast"],
+  group: "stream",
+  syntax:
+    "key [NOMKSTREAM] [(MAXLEN|MINID) [=|~] threshold [LIMIT count]] (*|id) field value [field value ...]",
+  summary: "Appends a new message to a stream. Creates the key if it doesn't exist.",
+  isTimed: true,
+  run(call) {
+    const options = trimOptions(call.args, true);
+    if (options instanceof Fault) return options;
+    const { trimming, isExistingOnly, end } = options;
+    const given = call.args[end] ?? "*";
+    const idOf = idMaker(given, call.nowMs);
+    if (idOf instanceof Fault) return idOf;
+    const fields = call.args.slice(end + 1);
+    if (fields.length === 0 || fields.length % 2 === 1) return wrongArguments("xadd");
+    if (given !== "*" && !given.endsWith("-*") && idOf(FIRST_ID) === FIRST_ID)
+      return refusal("ERR The ID specified in XADD must be greater than 0-0");
+    const stream = isExistingOnly
+      ? call.open(call.arg(1), streamKind)
+      : call.openOrCreate(call.arg(1), streamKind);
+    if (stream === undefined) return null;
+    if (stream instanceof Fault) return stream;
+    const { value } = stream;
+    if (value.lastId === LAST_ID)
+      return refusal("ERR The stream has exhausted the last possible ID, unable to add more items");
+    const id = idOf(value.lastId);
+    if (id === null || id <= value.lastId) return NOT_GREATER;
+    const refused = call.spend(trimming === null ? 0 : trimSteps(value, trimming));
+    if (refused !== null) return refused;
+    value.add(id, fields);
+    const trimmed = trimming === null ? 0 : value.trim(trimming);
+    stream.save();
+    if (trimmed > 0) call.note(call.arg(1), "xtrim");
+    return idText(id);
+  },
+});
+
+export const XTRIM = singleKeyCall({
+  name: "xtrim",
+  arity: -4,
+  flags: ["write"],
+  group: "stream",
+  syntax: "key (MAXLEN|MINID) [=|~] threshold [LIMIT count]",
+  summary: "Deletes messages from the beginning of a stream.",
+  run(call) {
+    const options = trimOptions(call.args, false);
+    if (options instanceof Fault) return options;
+    const stream = call.open(call.arg(1), streamKind);
+    if (stream === undefined || options.trimming === null) return 0;
+    if (stream instanceof Fault) return stream;
+    const refused = call.spend(trimSteps(stream.value, options.trimming));
+    if (refused !== null) return refused;
+    const removed = stream.value.trim(options.trimming);
+    if (removed > 0) stream.save();
+    return removed;
+  },
+});
+
+export const XDEL = singleKeyCall({
+  name: "xdel",
+  arity: -3,
+  flags: ["write", "fast"],
+  group: "stream",
+  syntax: "key id [id ...]",
+  summary: "Returns the number of messages after removing them from a stream.",
+  ...inSteps(
+    (call) => call.args.length - 2,
+    function* (call) {
+      const stream = call.open(call.arg(1), streamKind);
+      if (stream === undefined) return 0;
+      if (stream instanceof Fault) return stream;
+      const ids = idArguments(call.args.slice(2));
+      if (ids instanceof Fault) return ids;
+      let removed = 0;
+      for (const [at, id] of ids.entries()) {
+        if (stream.value.delete(id)) removed++;
+        if (at % PIECE_MEMBERS === 0) yield;
+      }
+      if (removed > 0) stream.save();
+      return removed;
+    },
+  ),
+});
+
+export const XLEN = singleKeyCall({
+  name: "xlen",
+  arity: 2,
+  flags: ["readonly", "fast"],
+  access: "exists",
+  group: "stream",
+  syntax: "key",
+  summary: "Return the number of messages in a stream.",
+  run(call) {
+    const stream = call.find(call.arg(1), streamKind);
+    return stream instanceof Fault ? stream : (stream?.length ?? 0);
+  },
+});
+
+export const XRANGE = singleKeyCall({
+  name: "xrange",
+  arity: -4,
+  flags: ["readonly"],
+  group: "stream",
+  syntax: "key start end [COUNT count]",
+  summary: "Returns the messages from a stream within a range of IDs.",
+  form: "list",
+  price: chargedByPiece,
+  ...inSteps(entriesTold, (call) => range(call, call.arg(2), call.arg(3), false)),
+});
+
+export const XREVRANGE = singleKeyCall({
+  name: "xrevrange",
+  arity: -4,
+  flags: ["readonly"],
+  group: "stream",
+  syntax: "key end start [COUNT count]",
+  summary: "Returns the messages from a stream within a range of IDs in reverse order.",
+  form: "list",
+  price: chargedByPiece,
+  ...inSteps(entriesTold, (call) => range(call, call.arg(3), call.arg(2), true)),
+});
+
+export const XSETID = singleKeyCall({
+  name: "xsetid",
+  arity: -3,
+  flags: ["write", "denyoom", "fast"],
+  group: "stream",
+  syntax: "key last-id [ENTRIESADDED entries-added:integer] [MAXDELETEDID max-deleted-id]",
+  summary: "An internal command for replicating stream values.",
+  form: "status",
+  run: setId,
+});
+
+/** An entry as clients read it. */
+export function entryReply({ key, fields }: OrderedMember): Reply {
+  return [idText(key), fields];
+}
+
+/** What gives an entry its id behind the last one of the stream: `*`, `ms-*` or an id. Null: there is none. */
+function idMaker(text: string, nowMs: number): ((lastId: StreamId) => StreamId | null) | Fault {
+  if (text === "*") {
+    return (lastId) => (partsOf(lastId)[0] < nowMs ? streamId(nowMs, 0) : idAfter(lastId));
+  }
+  const ms = text.endsWith("-*") ? parseWord(text.slice(0, -2)) : null;
+  if (ms !== null) {
+    return (lastId) => {
+      if (partsOf(lastId)[0] !== ms) return streamId(ms, 0);
+      const next = idAfter(lastId);
+      return next !== null && partsOf(next)[0] === ms ? next : null;
+    };
+  }
+  const id = idArgument(text);
+  return id instanceof Fault ? id : () => id;
+}
+
+/** The number of entries in a range is not known in advance, so XRANGE charges each piece before it reads the next. */
+function chargedByPiece(): number {
+  return 0;
+}
+
+/** The price of trimming. Whole pages are dropped unread, unless entries have to be counted in groups. */
+function trimSteps({ length }: Stream, { keep, groupOf, limit }: Trimming): number {
+  if (groupOf === undefined) return 0;
+  const removable = typeof keep === "number" ? Math.max(0, length - keep) : length;
+  return (limit > 0 ? Math.min(limit, removable) : removable) * STEPS_PER_RETURNED;
+}
+
+/** How many entries XRANGE and XREVRANGE may tell: `COUNT` says it, or nothing. */
+function entriesTold(call: ShardCall): number {
+  const stream = call.find(call.arg(1), streamKind);
+  if (stream === undefined || stream instanceof Fault) return 0;
+  const count = call.args.length > 5 ? integerArgument(call.arg(5)) : stream.length;
+  return count instanceof Fault ? 0 : Math.min(count, stream.length);
+}
+
+function* range(call: ShardCall, from: string, to: string, isReversed: boolean): Work<Reply> {
+  const start = startArgument(from);
+  if (start instanceof Fault) return start;
+  const end = endArgument(to);
+  if (end instanceof Fault) return end;
+  let count = Number.POSITIVE_INFINITY;
+  for (let at = 4; at < call.args.length; at += 2) {
+    if (call.arg(at).toUpperCase() !== "COUNT" || at + 1 === call.args.length) return SYNTAX_ERROR;
+    const given = integerArgument(call.arg(at + 1));
+    if (given instanceof Fault) return given;
+    count = Math.max(0, given);
+  }
+  const stream = call.find(call.arg(1), streamKind);
+  if (stream instanceof Fault) return stream;
+  const found: Reply[] = [];
+  if (stream === undefined) return found;
+  if (count === 0) return null;
+  const tooMuch = isReversed
+    ? call.spend(Math.min(LAST_ENTRY_STEPS, stream.length * STEPS_PER_RECORD))
+    : null;
+  if (tooMuch !== null) return tooMuch;
+  // The next piece begins at the entry that was told last, which is passed over.
+  let last: StreamId | null = null;
+  let isDone = false;
+  while (!isDone) {
+    isDone = true;
+    let left = PIECE_MEMBERS;
+    let fields = 0;
+    const before = found.length;
+    const take = (entry: OrderedMember): boolean => {
+      if (entry.key === last) return true;
+      if (isReversed ? entry.key < start : entry.key > end) return false;
+      last = entry.key;
+      fields += entry.fields.length;
+      if (found.push(entryReply(entry)) >= count) return false;
+      isDone = --left > 0 && fields < FIELDS_PER_PIECE;
+      return isDone;
+    };
+    if (isReversed) stream.entries.descend(last ?? end, take);
+    else stream.entries.ascend(last ?? start, take);
+    const refused = call.spend((found.length - before) * STEPS_PER_RECORD + fields * STEPS_PER_FIELD);
+    if (refused !== null) return refused;
+    yield;
+  }
+  return found;
+}
+
+function setId(call: ShardCall): Reply {
+  const { args } = call;
+  const id = idArgument(call.arg(2));
+  if (id instanceof Fault) return id;
+  let added: number | null = null;
+  let deletedId = FIRST_ID;
+  for (let at = 3; at < args.length; at += 2) {
+    const value = args[at + 1];
+    const option = call.arg(at).toUpperCase();
+    if (value !== undefined && option === "ENTRIESADDED") {
+      const given = integerArgument(value);
+      if (given instanceof Fault) return given;
+      if (given < 0) return refusal("ERR entries_added must be positive");
+      added = given;
+    } else if (value !== undefined && option === "MAXDELETEDID") {
+      const given = idArgument(value);
+      if (given instanceof Fault) return given;
+      if (id < given)
+        return refusal("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
+      deletedId = given;
+    } else {
+      return SYNTAX_ERROR;
+    }
+  }
+  const stream = call.open(call.arg(1), streamKind);
+  if (stream === undefined) return FAULTS["no-such-key"];
+  if (stream instanceof Fault) return stream;
+  const { value } = stream;
+  if (id < value.maxDeletedId)
+    return refusal("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+  const refused = call.spend(Math.min(LAST_ENTRY_STEPS, value.length * STEPS_PER_RECORD));
+  if (refused !== null) return refused;
+  if (value.length > 0) {
+    if (id < (value.entries.lastUpTo(LAST_ID)?.key ?? FIRST_ID))
+      return refusal("ERR The ID specified in XSETID is smaller than the target stream top item");
+    if (added !== null && value.length > added)
+      return refusal("ERR The entries_added specified in XSETID is smaller than the target stream length");
+  }
+  value.lastId = id;
+  value.entriesAdded = added ?? value.entriesAdded;
+  if (deletedId !== FIRST_ID) value.maxDeletedId = deletedId;
+  stream.save();
+  return "OK";
+}

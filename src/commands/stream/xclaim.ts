@@ -1,0 +1,264 @@
+/** XCLAIM and XAUTOCLAIM: a consumer takes over what others were given and have not acknowledged. */
+
+import type { Stream } from "../../store/collections/stream.ts";
+import type { PendingEntry, StreamGroup } from "../../store/collections/stream-groups.ts";
+import { FIRST_ID, idAfter, idText, type StreamId } from "../../store/collections/stream-id.ts";
+import { Fault, type Reply, refusal, replyMemoryBytes } from "../../shard/reply.ts";
+import { streamKind } from "../../store/values/stream.ts";
+import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import { idArgument, startArgument } from "./arguments.ts";
+import { consumerEvent, openConsumer } from "./xgroup.ts";
+import { noSuchGroup } from "./xpending.ts";
+import { chargeDeliveries, groupRecordSteps, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
+
+/** Entries that XAUTOCLAIM looks at for each that it may return. */
+const ATTEMPTS_PER_ENTRY = 10;
+const COUNT_DEFAULT = 100;
+/** Who wants more asks again, from where the answer says. */
+const COUNT_MAX = 10_000;
+
+/** On which terms pending entries change hands. */
+interface ClaimTerms {
+  /** They were delivered so long ago at least. */
+  readonly idleMs: number;
+  /** When they count as delivered. */
+  readonly deliveredMs: number;
+  /** How often they count as delivered; null: once more than before, but as often where only ids are told. */
+  readonly deliveries: number | null;
+  /** JUSTID. */
+  readonly tellsIds: boolean;
+  /** FORCE: also what is not pending. */
+  readonly isForced: boolean;
+}
+
+interface ClaimOptions extends ClaimTerms {
+  readonly ids: readonly StreamId[];
+  readonly lastId: StreamId;
+}
+
+export const XCLAIM = singleKeyCall({
+  name: "xclaim",
+  arity: -6,
+  flags: ["write", "fast"],
+  group: "stream",
+  syntax:
+    "key group consumer min-idle-time id [id ...] [IDLE ms:integer] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
+  summary:
+    "Changes, or acquires, ownership of a message in a consumer group, as if the message was delivered a consumer group member.",
+  isTimed: true,
+  run(call) {
+    const open = openGroup(call);
+    if (open instanceof Fault) return open;
+    const options = claimOptions(call);
+    if (options instanceof Fault) return options;
+    const refused = chargeClaims(call, open, options.ids, options.tellsIds);
+    if (refused !== null) return refused;
+    const { groups } = open.stream.value;
+    if (options.lastId > open.group.lastId) {
+      open.group.lastId = options.lastId;
+      groups.save(open.group);
+    }
+    const claim = new Claim(call, open, options);
+    for (const id of options.ids) claim.take(id, groups.findPending(open.group.name, id));
+    claim.end();
+    return claim.taken;
+  },
+});
+
+export const XAUTOCLAIM = singleKeyCall({
+  name: "xautoclaim",
+  arity: -6,
+  flags: ["write", "fast"],
+  group: "stream",
+  syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
+  summary:
+    "Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to as consumer group member.",
+  isTimed: true,
+  run(call) {
+    const idleMs = integerArgument(call.arg(4));
+    if (idleMs instanceof Fault) return refusal("ERR Invalid min-idle-time argument for XAUTOCLAIM");
+    const from = startArgument(call.arg(5));
+    if (from instanceof Fault) return from;
+    const options = autoclaimOptions(call.args);
+    if (options instanceof Fault) return options;
+    const open = openGroup(call);
+    if (open instanceof Fault) return open;
+    const { count, tellsIds } = options;
+    const terms = { idleMs, deliveredMs: call.nowMs, deliveries: null, tellsIds, isForced: false };
+    const refused = chargeAutoclaim(call, open, from, count, terms);
+    if (refused !== null) return refused;
+    const claim = new Claim(call, open, terms);
+    const { groups } = open.stream.value;
+    let attempts = count * ATTEMPTS_PER_ENTRY;
+    let next = groups.firstPending(open.group.name, from);
+    while (next !== undefined && attempts-- > 0 && claim.taken.length + claim.gone.length < count) {
+      claim.take(next.id, next);
+      const after = idAfter(next.id);
+      next = after === null ? undefined : groups.firstPending(open.group.name, after);
+    }
+    claim.end();
+    return [idText(next?.id ?? FIRST_ID), claim.taken, claim.gone];
+  },
+});
+
+interface OpenGroup {
+  readonly stream: OpenCollection<Stream>;
+  readonly group: StreamGroup;
+}
+
+/** One consumer that takes entries over. */
+class Claim {
+  /** What it got, as it is told. */
+  readonly taken: Reply[] = [];
+  /** Ids that were pending although their entries are gone. */
+  readonly gone: Reply[] = [];
+  readonly #open: OpenGroup;
+  readonly #terms: ClaimTerms;
+  readonly #nowMs: number;
+  readonly #consumer;
+
+  constructor(call: ShardCall, open: OpenGroup, terms: ClaimTerms) {
+    this.#open = open;
+    this.#terms = terms;
+    this.#nowMs = call.nowMs;
+    this.#consumer = openConsumer(open.stream.value, open.group.name, call.arg(3), call.nowMs);
+  }
+
+  take(id: StreamId, pending: PendingEntry | undefined): void {
+    const { idleMs, deliveredMs, deliveries, tellsIds, isForced } = this.#terms;
+    const { entries, groups } = this.#open.stream.value;
+    const { name } = this.#open.group;
+    const fields = entries.get(id);
+    if (fields === undefined) {
+      if (groups.deletePending(name, id)) this.gone.push(idText(id));
+      return;
+    }
+    if (pending === undefined && !isForced) return;
+    if (pending !== undefined && this.#nowMs - pending.deliveredMs < idleMs) return;
+    const before = pending?.deliveries ?? 1;
+    groups.savePending(name, {
+      id,
+      consumer: this.#consumer.name,
+      deliveredMs,
+      deliveries: deliveries ?? (tellsIds ? before : before + 1),
+    });
+    this.#consumer.activeMs = this.#nowMs;
+    this.taken.push(tellsIds ? idText(id) : [idText(id), fields]);
+  }
+
+  end(): void {
+    const { stream, group } = this.#open;
+    const event = consumerEvent(stream.value, group.name, this.#consumer);
+    stream.value.groups.saveConsumer(group.name, this.#consumer);
+    stream.save(event);
+  }
+}
+
+/** Charges the claim of `ids`. An id may come many times, and the reply has its entry each time. */
+function chargeClaims(
+  call: ShardCall,
+  { stream, group }: OpenGroup,
+  ids: readonly StreamId[],
+  tellsIds: boolean,
+): Fault | null {
+  for (const id of ids) {
+    const fields = stream.value.entries.get(id) ?? [];
+    const refused = call.spend(
+      STEPS_PER_RECORD + 2 * fields.length * STEPS_PER_FIELD,
+      tellsIds ? 0 : replyMemoryBytes(fields),
+    );
+    if (refused !== null) return refused;
+  }
+  return chargeDeliveries(call, ids.length, group.name.length + call.arg(3).length);
+}
+
+/** Charges the search of XAUTOCLAIM, and the claim of the first `count` pending entries that are idle long enough. */
+function chargeAutoclaim(
+  call: ShardCall,
+  open: OpenGroup,
+  from: StreamId,
+  count: number,
+  { idleMs, tellsIds }: ClaimTerms,
+): Fault | null {
+  const stream = open.stream.value;
+  let attempts = count * ATTEMPTS_PER_ENTRY;
+  const refused = call.spend(4 * groupRecordSteps(stream, attempts));
+  if (refused !== null) return refused;
+  const ids: StreamId[] = [];
+  stream.groups.visitPending(open.group.name, { from }, ({ id, deliveredMs }) => {
+    if (call.nowMs - deliveredMs >= idleMs) ids.push(id);
+    return --attempts > 0 && ids.length < count;
+  });
+  return chargeClaims(call, open, ids, tellsIds);
+}
+
+function openGroup(call: ShardCall): OpenGroup | Fault {
+  const stream = call.open(call.arg(1), streamKind);
+  if (stream instanceof Fault) return stream;
+  const group = stream?.value.groups.find(call.arg(2));
+  if (stream === undefined || group === undefined) return noSuchGroup(call.arg(1), call.arg(2));
+  return { stream, group };
+}
+
+function claimOptions({ args, nowMs }: ShardCall): ClaimOptions | Fault {
+  const idleMs = integerArgument(args[4] as string);
+  if (idleMs instanceof Fault) return refusal("ERR Invalid min-idle-time argument for XCLAIM");
+  const ids: StreamId[] = [];
+  let at = 5;
+  for (; at < args.length; at++) {
+    const id = idArgument(args[at] as string);
+    if (id instanceof Fault) break;
+    ids.push(id);
+  }
+  let deliveredMs = nowMs;
+  let deliveries: number | null = null;
+  let tellsIds = false;
+  let isForced = false;
+  let lastId = FIRST_ID;
+  for (; at < args.length; at++) {
+    const option = (args[at] as string).toUpperCase();
+    const value = args[at + 1];
+    if (option === "FORCE") {
+      isForced = true;
+    } else if (option === "JUSTID") {
+      tellsIds = true;
+    } else if (value !== undefined && option === "LASTID") {
+      const id = idArgument(value);
+      if (id instanceof Fault) return id;
+      lastId = id;
+      at++;
+    } else if (value !== undefined && (option === "IDLE" || option === "TIME" || option === "RETRYCOUNT")) {
+      const given = integerArgument(value);
+      if (given instanceof Fault) return refusal(`ERR Invalid ${option} option argument for XCLAIM`);
+      if (option === "RETRYCOUNT") deliveries = given < 0 ? null : given;
+      else deliveredMs = option === "IDLE" ? nowMs - given : given;
+      at++;
+    } else {
+      return refusal(`ERR Unrecognized XCLAIM option '${args[at]}'`);
+    }
+  }
+  // Clients reckon by clocks of their own: what cannot be is taken for now.
+  if (deliveredMs < 0 || deliveredMs > nowMs) deliveredMs = nowMs;
+  return { ids, lastId, idleMs, deliveredMs, deliveries, tellsIds, isForced };
+}
+
+function autoclaimOptions(args: readonly string[]): { count: number; tellsIds: boolean } | Fault {
+  let count = COUNT_DEFAULT;
+  let tellsIds = false;
+  for (let at = 6; at < args.length; at++) {
+    const option = (args[at] as string).toUpperCase();
+    if (option === "COUNT" && at + 1 < args.length) {
+      const given = integerArgument(args[++at] as string);
+      if (given instanceof Fault || given < 1 || given === Number.MAX_SAFE_INTEGER)
+        return refusal("ERR COUNT must be > 0");
+      count = Math.min(given, COUNT_MAX);
+    } else if (option === "JUSTID") {
+      tellsIds = true;
+    } else {
+      return SYNTAX_ERROR;
+    }
+  }
+  return { count, tellsIds };
+}

@@ -1,0 +1,187 @@
+/** Groups that read a stream together: XGROUP, XACK. */
+
+import { UNTOLD } from "../../shard/change.ts";
+import type { Stream } from "../../store/collections/stream.ts";
+import type { StreamConsumer } from "../../store/collections/stream-groups.ts";
+import { affordableOnce } from "../../shard/metering/prices.ts";
+import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { streamKind } from "../../store/values/stream.ts";
+import { integerArgument } from "../../shard/execution/arguments.ts";
+import { familyCall, unknownMember } from "../shared/command-family.ts";
+import { type CallMembers, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import { edgeArgument, idArgument, idArguments } from "./arguments.ts";
+import { groupRecordSteps, pendingSteps } from "./prices.ts";
+
+const NEEDS_KEY = refusal(
+  "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.",
+);
+
+const CONSUMER_MADE = "xgroup-createconsumer";
+
+const XGROUP_MEMBERS: CallMembers = {
+  create: {
+    arity: -5,
+    usage: "CREATE key group (id|$) [MKSTREAM] [ENTRIESREAD entries-read:integer]",
+    summary: "Creates a consumer group.",
+    form: "status",
+    run: createGroup,
+  },
+  createconsumer: {
+    arity: 5,
+    usage: "CREATECONSUMER key group consumer",
+    summary: "Creates a consumer in a consumer group.",
+    run(call) {
+      const stream = openWithGroup(call);
+      if (stream instanceof Fault) return stream;
+      const { groups } = stream.value;
+      if (groups.findConsumer(call.arg(3), call.arg(4)) !== undefined) return 0;
+      groups.saveConsumer(call.arg(3), openConsumer(stream.value, call.arg(3), call.arg(4), call.nowMs));
+      stream.save(CONSUMER_MADE);
+      return 1;
+    },
+  },
+  delconsumer: {
+    arity: 5,
+    usage: "DELCONSUMER key group consumer",
+    summary: "Deletes a consumer from a consumer group.",
+    run(call) {
+      const stream = openWithGroup(call);
+      if (stream instanceof Fault) return stream;
+      const refused = call.spend(
+        affordableOnce(
+          groupRecordSteps(stream.value, 2 * stream.value.groups.pendingCount(call.arg(3), call.arg(4))),
+        ),
+      );
+      if (refused !== null) return refused;
+      const isThere = stream.value.groups.findConsumer(call.arg(3), call.arg(4)) !== undefined;
+      const removed = stream.value.groups.deleteConsumer(call.arg(3), call.arg(4));
+      stream.save(isThere ? "xgroup-delconsumer" : UNTOLD);
+      return removed;
+    },
+  },
+  destroy: {
+    arity: 4,
+    usage: "DESTROY key group",
+    summary: "Destroys a consumer group.",
+    run(call) {
+      const stream = call.open(call.arg(2), streamKind);
+      if (stream === undefined) return NEEDS_KEY;
+      if (stream instanceof Fault) return stream;
+      if (!stream.value.groups.delete(call.arg(3))) return 0;
+      stream.save("xgroup-destroy");
+      return 1;
+    },
+  },
+  setid: {
+    arity: -5,
+    usage: "SETID key group (id|$) [ENTRIESREAD entries-read:integer]",
+    summary: "Sets the last-delivered ID of a consumer group.",
+    form: "status",
+    run(call) {
+      const options = groupOptions(call, false);
+      if (options instanceof Fault) return options;
+      const stream = openWithGroup(call);
+      if (stream instanceof Fault) return stream;
+      const id = call.arg(4) === "$" ? stream.value.lastId : edgeArgument(call.arg(4));
+      if (id instanceof Fault) return id;
+      stream.value.groups.save({ name: call.arg(3), lastId: id, entriesRead: options.entriesRead });
+      stream.save("xgroup-setid");
+      return "OK";
+    },
+  },
+};
+
+export const XGROUP = familyCall({
+  name: "xgroup",
+  flags: ["write"],
+  group: "stream",
+  summary: "A container for consumer groups commands.",
+  members: XGROUP_MEMBERS,
+  isTimed: true,
+});
+
+export const XACK = singleKeyCall({
+  name: "xack",
+  arity: -4,
+  flags: ["write", "fast"],
+  group: "stream",
+  syntax: "key group id [id ...]",
+  summary:
+    "Returns the number of messages that were successfully acknowledged by the consumer group member of a stream.",
+  run(call) {
+    const stream = call.open(call.arg(1), streamKind);
+    if (stream instanceof Fault) return stream;
+    const groups = stream?.value.groups;
+    if (stream === undefined || groups?.find(call.arg(2)) === undefined) return 0;
+    const ids = idArguments(call.args.slice(3));
+    if (ids instanceof Fault) return ids;
+    const refused = call.spend(Math.ceil(pendingSteps(ids.length, call.arg(2).length) / 3));
+    if (refused !== null) return refused;
+    let removed = 0;
+    for (const id of ids) if (groups.deletePending(call.arg(2), id)) removed++;
+    if (removed > 0) stream.save(UNTOLD);
+    return removed;
+  },
+});
+
+/** The event of a stream when `consumer` of `group` is saved: none, unless it is new. */
+export function consumerEvent({ groups }: Stream, group: string, { name }: StreamConsumer): string {
+  return groups.findConsumer(group, name) === undefined ? CONSUMER_MADE : UNTOLD;
+}
+
+/** A consumer that is seen now; one that is missing is made. To be saved by the caller. */
+export function openConsumer({ groups }: Stream, group: string, name: string, nowMs: number): StreamConsumer {
+  const consumer = groups.findConsumer(group, name) ?? { name, seenMs: nowMs, activeMs: null };
+  consumer.seenMs = nowMs;
+  return consumer;
+}
+
+function createGroup(call: ShardCall): Reply {
+  const options = groupOptions(call, true);
+  if (options instanceof Fault) return options;
+  const [key, name, text] = [call.arg(2), call.arg(3), call.arg(4)];
+  const found = options.makesStream ? call.openOrCreate(key, streamKind) : call.open(key, streamKind);
+  if (found === undefined) return NEEDS_KEY;
+  if (found instanceof Fault) return found;
+  const id = text === "$" ? found.value.lastId : idArgument(text);
+  if (id instanceof Fault) return id;
+  if (found.value.groups.find(name) !== undefined)
+    return refusal("BUSYGROUP Consumer Group name already exists");
+  found.value.groups.save({ name, lastId: id, entriesRead: options.entriesRead });
+  found.save("xgroup-create");
+  return "OK";
+}
+
+interface GroupOptions {
+  readonly makesStream: boolean;
+  readonly entriesRead: number | null;
+}
+
+function groupOptions({ args }: ShardCall, creates: boolean): GroupOptions | Fault {
+  let makesStream = false;
+  let entriesRead: number | null = null;
+  for (let at = 5; at < args.length; at++) {
+    const option = (args[at] as string).toUpperCase();
+    if (creates && option === "MKSTREAM") {
+      makesStream = true;
+    } else if (option === "ENTRIESREAD" && at + 1 < args.length) {
+      const given = integerArgument(args[++at] as string);
+      if (given instanceof Fault) return given;
+      if (given < -1) return refusal("ERR value for ENTRIESREAD must be positive or -1");
+      entriesRead = given < 0 ? null : given;
+    } else {
+      return unknownMember("xgroup", args[1] as string);
+    }
+  }
+  return { makesStream, entriesRead };
+}
+
+/** The stream of a member that needs its group. */
+function openWithGroup(call: ShardCall): OpenCollection<Stream> | Fault {
+  const [key, name] = [call.arg(2), call.arg(3)];
+  const stream = call.open(key, streamKind);
+  if (stream === undefined) return NEEDS_KEY;
+  if (stream instanceof Fault || stream.value.groups.find(name) !== undefined) return stream;
+  return refusal(`NOGROUP No such consumer group '${name}' for key name '${key}'`);
+}

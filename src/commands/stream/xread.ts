@@ -1,0 +1,102 @@
+/** XREAD: what has come to several streams since an id. */
+
+import type { OrderedMember } from "../../store/collections/ordered-page.ts";
+import type { Stream } from "../../store/collections/stream.ts";
+import { FIRST_ID, idAfter, idText, type StreamId } from "../../store/collections/stream-id.ts";
+import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { streamKind } from "../../store/values/stream.ts";
+import type { CallSpec } from "../../shard/execution/shard-command.ts";
+import { ReadAllowance } from "./read-budget.ts";
+import { idArgument } from "./arguments.ts";
+import { entryReply } from "./entries.ts";
+import { STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
+import {
+  argumentsOfStream,
+  argumentsOfStreams,
+  blockedMs,
+  readOptions,
+  streamPositions,
+} from "./read-options.ts";
+
+export const XREAD: CallSpec = {
+  name: "xread",
+  arity: -4,
+  flags: ["readonly", "blocking"],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  findKeys: streamPositions,
+  group: "stream",
+  categories: ["stream", "blocking"],
+  syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+  summary: "Returns messages from multiple streams with IDs greater than the ones requested.",
+  form: "streams",
+  tellsKeys: "every-other",
+  ofKeys: argumentsOfStreams,
+  waits: {
+    forMs: blockedMs,
+    ofKey: argumentsOfStream,
+    isServed(call, key) {
+      const stream = call.find(key, streamKind);
+      const after = idArgument(call.args.at(-1) ?? "");
+      if (stream === undefined || stream instanceof Fault || after instanceof Fault) return false;
+      return hasEntriesAfter(stream, after);
+    },
+    /** `$` is the last entry of the moment at which the call came. */
+    kept(call) {
+      const keys = streamPositions(call.args);
+      return call.args.map((arg, at) => {
+        if (arg !== "$" || at < (keys[0] ?? 0) + keys.length) return arg;
+        const stream = call.find(call.arg(at - keys.length), streamKind);
+        return idText(stream === undefined || stream instanceof Fault ? FIRST_ID : stream.lastId);
+      });
+    },
+  },
+  run(call) {
+    const options = readOptions(call.args);
+    if (options instanceof Fault) return options;
+    const allowance = new ReadAllowance();
+    const found: Reply[] = [];
+    for (const { key, id } of options.streams) {
+      const stream = call.find(key, streamKind);
+      if (stream instanceof Fault) return stream;
+      if (id === ">")
+        return refusal(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
+        );
+      const after = id === "$" ? (stream?.lastId ?? FIRST_ID) : idArgument(id);
+      if (after instanceof Fault) return after;
+      const entries = stream === undefined ? [] : entriesAfter(stream, after, options.count, allowance);
+      // The allowance has limited the search; the reply is not built yet.
+      const refused = call.spend(readSteps(entries));
+      if (refused !== null) return refused;
+      if (entries.length > 0) found.push(key, entries.map(entryReply));
+    }
+    return found.length === 0 ? null : found;
+  },
+};
+
+/** Up to `count` entries behind `after`, as far as `allowance` goes. */
+export function entriesAfter(
+  stream: Stream,
+  after: StreamId,
+  count: number,
+  allowance: ReadAllowance,
+): readonly OrderedMember[] {
+  const found: OrderedMember[] = [];
+  const from = idAfter(after);
+  if (from !== null)
+    stream.entries.ascend(from, (entry) => allowance.takes(entry.fields) && found.push(entry) < count);
+  return found;
+}
+
+/** The price of decoding `entries` and returning them. */
+export function readSteps(entries: readonly OrderedMember[]): number {
+  let fields = 0;
+  for (const entry of entries) fields += entry.fields.length;
+  return entries.length * STEPS_PER_RECORD + fields * STEPS_PER_FIELD;
+}
+
+export function hasEntriesAfter(stream: Stream, after: StreamId): boolean {
+  return entriesAfter(stream, after, 1, new ReadAllowance()).length > 0;
+}

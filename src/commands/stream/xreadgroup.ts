@@ -1,0 +1,191 @@
+/** XREADGROUP: entries for one consumer of a group. */
+
+import type { Fields } from "../../store/collections/ordered-page.ts";
+import type { Stream } from "../../store/collections/stream.ts";
+import type { PendingEntry, StreamConsumer, StreamGroup } from "../../store/collections/stream-groups.ts";
+import { FIRST_ID, idAfter, idText, LAST_ID, type StreamId } from "../../store/collections/stream-id.ts";
+import { advance } from "../../store/collections/stream-progress.ts";
+import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { streamKind } from "../../store/values/stream.ts";
+import type { CallSpec } from "../../shard/execution/shard-command.ts";
+import { ENTRIES_MAX, ReadAllowance } from "./read-budget.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { idArgument } from "./arguments.ts";
+import { entryReply } from "./entries.ts";
+import { consumerEvent, openConsumer } from "./xgroup.ts";
+import { chargeDeliveries, pendingSteps } from "./prices.ts";
+import {
+  argumentsOfStream,
+  blockedMs,
+  type ReadOptions,
+  readOptions,
+  streamPositions,
+} from "./read-options.ts";
+import { entriesAfter, hasEntriesAfter, readSteps } from "./xread.ts";
+
+const NEW = ">";
+
+export const XREADGROUP: CallSpec = {
+  name: "xreadgroup",
+  arity: -7,
+  flags: ["write", "blocking"],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  findKeys: streamPositions,
+  access: "read",
+  group: "stream",
+  categories: ["stream", "blocking"],
+  syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
+  summary: "Returns new or historical messages from a stream for a consumer in a group.",
+  form: "streams",
+  tellsKeys: "every-other",
+  isTimed: true,
+  waits: {
+    forMs: blockedMs,
+    ofKey: argumentsOfStream,
+    /** That the stream or the group is gone is an answer, too. */
+    isServed(call, key) {
+      const stream = call.find(key, streamKind);
+      const options = readOptions(call.args);
+      if (stream === undefined || stream instanceof Fault || options instanceof Fault) return true;
+      const group = stream.groups.find(options.group);
+      return group === undefined || hasEntriesAfter(stream, group.lastId);
+    },
+  },
+  run(call) {
+    const options = readOptions(call.args);
+    if (options instanceof Fault) return options;
+    const refused = refusalOfStreams(call, options) ?? chargeReads(call, options);
+    if (refused !== null) return refused;
+    const allowance = new ReadAllowance();
+    const found: Reply[] = [];
+    for (const { key, id } of options.streams) {
+      const entries = readAsConsumer(call, key, id, options, allowance);
+      if (entries instanceof Fault) return entries;
+      if (entries.length > 0 || !isForNew(id)) found.push(key, entries);
+    }
+    return found.length === 0 ? null : found;
+  },
+};
+
+/** Why not all streams can be read, before any of them is. */
+function refusalOfStreams(call: ShardCall, { group, streams }: ReadOptions): Fault | null {
+  for (const { key, id } of streams) {
+    const stream = call.find(key, streamKind);
+    if (stream instanceof Fault) return stream;
+    if (stream?.groups.find(group) === undefined)
+      return refusal(
+        `NOGROUP No such key '${key}' or consumer group '${group}' in XREADGROUP with GROUP option`,
+      );
+    if (id === "$")
+      return refusal(
+        "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.",
+      );
+    const after = id === NEW ? FIRST_ID : idArgument(id);
+    if (after instanceof Fault) return after;
+  }
+  return null;
+}
+
+/** Charges all streams before the first one is changed. The entries are counted by reading them, which the allowance limits. */
+function chargeReads(call: ShardCall, options: ReadOptions): Fault | null {
+  const { group, consumer, count, streams } = options;
+  const allowance = new ReadAllowance();
+  let deliveries = 0;
+  for (const { key, id } of streams) {
+    const stream = call.find(key, streamKind) as Stream;
+    const entries = isForNew(id)
+      ? entriesAfter(stream, (stream.groups.find(group) as StreamGroup).lastId, count, allowance)
+      : pendingAfter(stream, idArgument(id) as StreamId, options, allowance).map(
+          ({ pending, fields = [] }) => ({ key: pending.id, fields }),
+        );
+    const refused = call.spend(2 * readSteps(entries) + pendingSteps(1, group.length + consumer.length));
+    if (refused !== null) return refused;
+    deliveries += entries.length;
+  }
+  // A stream that is named twice delivers further entries the second time.
+  const isRepeated = streams.length > 1 && new Set(streams.map(({ key }) => key)).size < streams.length;
+  return chargeDeliveries(call, isRepeated ? ENTRIES_MAX : deliveries, group.length + consumer.length);
+}
+
+function readAsConsumer(
+  call: ShardCall,
+  key: string,
+  id: string,
+  options: ReadOptions,
+  allowance: ReadAllowance,
+): readonly Reply[] | Fault {
+  const open = call.open(key, streamKind);
+  if (open === undefined || open instanceof Fault) return open ?? [];
+  const stream = open.value;
+  const consumer = openConsumer(stream, options.group, options.consumer, call.nowMs);
+  const found = isForNew(id)
+    ? deliver(stream, consumer, options, allowance, call.nowMs)
+    : deliverAgain(stream, idArgument(id) as StreamId, options, allowance, call.nowMs);
+  const event = consumerEvent(stream, options.group, consumer);
+  stream.groups.saveConsumer(options.group, consumer);
+  open.save(event);
+  return found;
+}
+
+/** Whether what no consumer has got yet is asked for. Redis takes the last id of all for that, too. */
+function isForNew(id: string): boolean {
+  return id === NEW || idArgument(id) === LAST_ID;
+}
+
+function deliver(
+  stream: Stream,
+  consumer: StreamConsumer,
+  { group: name, count, isAcknowledged }: ReadOptions,
+  allowance: ReadAllowance,
+  nowMs: number,
+): readonly Reply[] {
+  const group = stream.groups.find(name) as StreamGroup;
+  const entries = entriesAfter(stream, group.lastId, count, allowance);
+  if (entries.length === 0) return [];
+  for (const { key } of entries) {
+    advance(stream, group, key);
+    if (isAcknowledged) continue;
+    const pending = { id: key, consumer: consumer.name, deliveredMs: nowMs, deliveries: 1 };
+    stream.groups.savePending(name, pending);
+  }
+  stream.groups.save(group);
+  // As in Redis, who acknowledges at once does not count as active.
+  if (!isAcknowledged) consumer.activeMs = nowMs;
+  return entries.map(entryReply);
+}
+
+/** What the consumer was given before: without fields where they are gone. */
+function deliverAgain(
+  stream: Stream,
+  after: StreamId,
+  options: ReadOptions,
+  allowance: ReadAllowance,
+  nowMs: number,
+): readonly Reply[] {
+  const found = pendingAfter(stream, after, options, allowance);
+  for (const { pending, fields } of found) {
+    const deliveries = pending.deliveries + 1;
+    if (fields !== undefined)
+      stream.groups.savePending(options.group, { ...pending, deliveredMs: nowMs, deliveries });
+  }
+  return found.map(({ pending, fields }) => [idText(pending.id), fields ?? null]);
+}
+
+/** The pending entries of the consumer behind `after`. Changes nothing. */
+function pendingAfter(
+  { entries, groups }: Stream,
+  after: StreamId,
+  { group, consumer, count }: ReadOptions,
+  allowance: ReadAllowance,
+): readonly { readonly pending: PendingEntry; readonly fields: Fields | undefined }[] {
+  const found: { readonly pending: PendingEntry; readonly fields: Fields | undefined }[] = [];
+  const from = idAfter(after);
+  if (from === null) return [];
+  groups.visitPending(group, { consumer, from }, (pending) => {
+    const fields = entries.get(pending.id);
+    return allowance.takes(fields) && found.push({ pending, fields }) < count;
+  });
+  return found;
+}

@@ -1,0 +1,112 @@
+/** LCS: what two values have in common. The node that is asked compares them, some rows in each turn, wherever the keys are. */
+import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import type { Call } from "../command-context.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { gather } from "../shared/scatter-gather.ts";
+import { CELLS_MAX, LongestCommon } from "./longest-common-subsequence.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
+import { bulkForm, integerForm, mapForm } from "../replies/reply-forms.ts";
+
+/** Cells of the table that are filled in one turn of the event loop: a millisecond or two. */
+const CELLS_PER_TURN = 500_000;
+
+const CELLS_PER_STEP = 2;
+
+const NO_STRINGS = refusal("ERR The specified keys must contain string values");
+
+export const LCS: CommandSpec = {
+  name: "lcs",
+  arity: -3,
+  flags: ["readonly"],
+  firstKey: 1,
+  lastKey: 2,
+  keyStep: 1,
+  family: "read",
+  order: "keys",
+  group: "string",
+  syntax: "key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
+  summary: "Finds the longest common substring.",
+  run(call) {
+    const { door, consistency, timeoutMs } = call;
+    gather(
+      call,
+      [call.arg(1), call.arg(2)],
+      (key, sink) =>
+        door.read(door.shardOf(key), { type: "get", key }, consistency, timeoutMs, {
+          reply: (value) => sink.reply(value instanceof Fault ? NO_STRINGS : value),
+          fail: (error) => sink.fail(error),
+        }),
+      ([left, right]) => compare(call, String(left ?? ""), String(right ?? "")),
+    );
+  },
+};
+
+interface Wanted {
+  /** `text`: the common characters. `length`: how many. `ranges`: where they are. */
+  readonly answer: "text" | "length" | "ranges";
+  readonly lengthMin: number;
+  readonly withLengths: boolean;
+}
+
+function parseWanted(args: readonly string[]): Wanted | string {
+  let wanted: Wanted = { answer: "text", lengthMin: 0, withLengths: false };
+  for (let at = 3; at < args.length; at++) {
+    const option = (args[at] as string).toUpperCase();
+    const next = args[at + 1];
+    if (option === "LEN" || option === "IDX") {
+      const answer = option === "LEN" ? "length" : "ranges";
+      if (wanted.answer !== "text" && wanted.answer !== answer)
+        return "ERR If you want both the length and indexes, please just use IDX.";
+      wanted = { ...wanted, answer };
+    } else if (option === "WITHMATCHLEN") {
+      wanted = { ...wanted, withLengths: true };
+    } else if (option === "MINMATCHLEN" && next !== undefined) {
+      const lengthMin = parseInteger(next);
+      if (lengthMin === null) return NOT_AN_INTEGER;
+      wanted = { ...wanted, lengthMin: clamped(lengthMin) };
+      at++;
+    } else {
+      return SYNTAX_ERROR;
+    }
+  }
+  return wanted;
+}
+
+function compare(call: Call, left: string, right: string): void {
+  const wanted = parseWanted(call.args);
+  if (typeof wanted === "string") {
+    call.refuse(wanted);
+    return;
+  }
+  if ((left.length + 1) * (right.length + 1) > CELLS_MAX) {
+    call.refuse(`ERR the product of both lengths is too large: at most ${CELLS_MAX} bytes are allowed`);
+    return;
+  }
+  call.charge?.(Math.ceil(((left.length + 1) * (right.length + 1)) / CELLS_PER_STEP));
+  const common = new LongestCommon(left, right);
+  const goOn = (): void => {
+    if (common.goOn(CELLS_PER_TURN)) call.later(goOn);
+    else answer(call, common, wanted);
+  };
+  goOn();
+}
+
+function answer(call: Call, common: LongestCommon, { answer, lengthMin, withLengths }: Wanted): void {
+  if (answer === "length") {
+    call.answer(integerForm, common.length);
+    return;
+  }
+  const { text, ranges } = common.trace();
+  if (answer === "text") {
+    call.answer(bulkForm, text);
+    return;
+  }
+  const matches: Reply[] = [];
+  for (const range of ranges) {
+    const length = range.left[1] - range.left[0] + 1;
+    if (length < lengthMin) continue;
+    matches.push(withLengths ? [range.left, range.right, length] : [range.left, range.right]);
+  }
+  call.answer(mapForm, ["matches", matches, "len", common.length]);
+}

@@ -1,0 +1,49 @@
+/** MGET: values in the order asked for. */
+
+import type { Reply } from "../../shard/reply.ts";
+import { reading } from "../shared/cross-shard.ts";
+import { keysOf } from "../command-facts.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { gatherByKey } from "../shared/scatter-gather.ts";
+import { plainForm, replyArray } from "../replies/reply-forms.ts";
+
+/** Bytes of values in one answer. */
+const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
+
+export const MGET: CommandSpec = {
+  name: "mget",
+  arity: -2,
+  flags: ["readonly", "fast"],
+  firstKey: 1,
+  lastKey: -1,
+  keyStep: 1,
+  family: "read",
+  order: "keys",
+  group: "string",
+  syntax: "key [key ...]",
+  summary: "Atomically returns the string values of one or more keys.",
+  run(call) {
+    const keys = keysOf(call.spec, call.args);
+    const values = new Array<Reply>(keys.count).fill(null);
+    let bytes = 0;
+    gatherByKey(
+      call,
+      keys,
+      reading(call, (part) => ({ type: "get-many", keys: part.keys })),
+      (answer, part) => {
+        const found = replyArray(answer);
+        for (const [at, position] of part.positions.entries()) {
+          const value = found[at] ?? null;
+          values[position] = value;
+          if (typeof value === "string") bytes += value.length;
+        }
+        if (bytes > ANSWER_BYTES_MAX) {
+          call.refuse(
+            `ERR the values have more than ${ANSWER_BYTES_MAX} bytes, ask for fewer keys at a time`,
+          );
+        }
+      },
+      () => call.answer(plainForm, values),
+    );
+  },
+};

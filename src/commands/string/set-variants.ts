@@ -1,0 +1,65 @@
+/** SETNX, SETEX and PSETEX: SET with one option, under names of their own. */
+
+import { NO_TTL } from "../../shard/log-op.ts";
+import type { Call } from "../command-context.ts";
+import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
+import { invalidExpireTime } from "../replies/error-text.ts";
+import { type ExpiryUnit, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
+import { okForm, presenceForm } from "../replies/reply-forms.ts";
+
+export const SETNX = singleKeySpec({
+  name: "setnx",
+  arity: 3,
+  flags: ["write", "denyoom", "fast"],
+  group: "string",
+  syntax: "key value",
+  summary: "Set the string value of a key only when the key doesn't exist.",
+  run(call) {
+    const value = call.arg(2);
+    if (!call.valueFits(value)) return;
+    const key = call.arg(1);
+    const condition = "if-absent";
+    call.writeKey(
+      key,
+      { type: "set", key, value, ttlMs: NO_TTL, condition, expectedVersion: 0, returnOld: false },
+      presenceForm,
+    );
+  },
+});
+
+export const SETEX = expiringSet("setex", "EX", "seconds");
+export const PSETEX = expiringSet("psetex", "PX", "milliseconds");
+
+function expiringSet(name: string, unit: ExpiryUnit, unitName: string): CommandSpec {
+  return singleKeySpec({
+    name,
+    arity: 4,
+    flags: ["write", "denyoom"],
+    group: "string",
+    syntax: `key ${unitName} value`,
+    summary: `Sets the string value and expiration time in ${unitName} of a key.`,
+    run: (call) => setExpiring(call, unit),
+  });
+}
+
+function setExpiring(call: Call, unit: ExpiryUnit): void {
+  const key = call.arg(1);
+  const time = call.arg(2);
+  const value = call.arg(3);
+  const invalid = invalidExpireTime(call.spec.name);
+  const ttlMs = parseExpiry(time, unit, call.door.wallMs(), invalid);
+  if (typeof ttlMs === "string") {
+    call.refuse(ttlMs);
+    return;
+  }
+  if (!isPositive(time)) {
+    call.refuse(invalid);
+    return;
+  }
+  if (!call.valueFits(value)) return;
+  call.writeKey(
+    key,
+    { type: "set", key, value, ttlMs, condition: "always", expectedVersion: 0, returnOld: false },
+    okForm,
+  );
+}

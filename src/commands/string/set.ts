@@ -1,0 +1,123 @@
+/** SET with all its options. The plain form is the hottest path of the door and takes no detour. */
+
+import { KEEP_TTL, NO_TTL } from "../../shard/log-op.ts";
+import type { Call } from "../command-context.ts";
+import { singleKeySpec } from "../command-spec.ts";
+import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { type ExpiryUnit, expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
+import { bulkForm, okForm, okOrNullForm, oldValueForm, type ReplyForm } from "../replies/reply-forms.ts";
+import { writeUntil } from "../keys/absolute-expiry-write.ts";
+
+export const SET = singleKeySpec({
+  name: "set",
+  arity: -3,
+  flags: ["write", "denyoom"],
+  group: "string",
+  keyAccess: (args) => (parseSetOptions(args)?.returnOld === true ? "read-write" : "write"),
+  syntax:
+    "key value [NX|XX] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
+  summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
+  run(call) {
+    if (!call.valueFits(call.arg(2))) return;
+    if (call.args.length === 3) {
+      sendSet(call, NO_TTL, PLAIN);
+      return;
+    }
+    const options = parseSetOptions(call.args);
+    if (options === null) {
+      call.refuse(SYNTAX_ERROR);
+      return;
+    }
+    const ttlMs = ttlOf(call, options);
+    if (typeof ttlMs === "string") call.refuse(ttlMs);
+    else if (ttlMs < KEEP_TTL || (ttlMs <= 0 && options.unit !== null)) sendExpiredSet(call, options);
+    else sendSet(call, ttlMs, options);
+  },
+});
+
+interface SetOptions {
+  readonly condition: "always" | "if-absent" | "if-present";
+  readonly returnOld: boolean;
+  readonly keepTtl: boolean;
+  readonly unit: ExpiryUnit | null;
+  readonly time: string;
+}
+
+function parseSetOptions(args: readonly string[]): SetOptions | null {
+  let condition: SetOptions["condition"] = "always";
+  let returnOld = false;
+  let keepTtl = false;
+  let unit: ExpiryUnit | null = null;
+  let time = "";
+  for (let at = 3; at < args.length; at++) {
+    const word = args[at] as string;
+    const option = word.toUpperCase();
+    const next = args[at + 1];
+    if (
+      (option === "NX" || option === "XX") &&
+      (condition === "always" || condition === CONDITIONS[option])
+    ) {
+      condition = CONDITIONS[option];
+    } else if (option === "GET") {
+      returnOld = true;
+    } else if (option === "KEEPTTL" && unit === null) {
+      keepTtl = true;
+    } else {
+      const found = expiryUnitOf(word);
+      if (found === null || (unit ?? found) !== found || keepTtl || next === undefined) return null;
+      unit = found;
+      time = next;
+      at++;
+    }
+  }
+  return { condition, returnOld, keepTtl, unit, time };
+}
+
+const PLAIN: SetOptions = Object.freeze({
+  condition: "always",
+  returnOld: false,
+  keepTtl: false,
+  unit: null,
+  time: "",
+});
+
+const CONDITIONS = { NX: "if-absent", XX: "if-present" } as const;
+
+/** Milliseconds, or the error to answer. Zero or less with a unit means that the time has passed. */
+function ttlOf(call: Call, options: SetOptions): number | string {
+  if (options.unit === null) return options.keepTtl ? KEEP_TTL : NO_TTL;
+  const invalid = invalidExpireTime("set");
+  const ttlMs = parseExpiry(options.time, options.unit, call.door.wallMs(), invalid);
+  if (typeof ttlMs === "string") return ttlMs;
+  return isPositive(options.time) ? ttlMs : invalid;
+}
+
+function sendSet(call: Call, ttlMs: number, { condition, returnOld, unit, time }: SetOptions): void {
+  const form = returnOld ? oldValueForm : condition === "always" ? okForm : okOrNullForm;
+  const key = call.arg(1);
+  const value = call.arg(2);
+  const command = { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld } as const;
+  writeUntil(call, key, command, form, unit, time);
+}
+
+/** A value that has expired before it is stored: what is left of SET is the removal of the key, under its condition. */
+function sendExpiredSet(call: Call, options: SetOptions): void {
+  const key = call.arg(1);
+  if (options.condition === "if-absent") {
+    if (options.returnOld) call.readKey(key, { type: "get", key }, bulkForm);
+    else call.readKey(key, { type: "exists", keys: [key] }, okUnlessFoundForm);
+  } else if (options.returnOld) {
+    call.writeKey(key, { type: "get-delete", key }, bulkForm);
+  } else {
+    const form = options.condition === "always" ? okForm : okIfFoundForm;
+    call.writeKey(key, { type: "delete", keys: [key] }, form);
+  }
+}
+
+const okIfFoundForm: ReplyForm = (writer, value) => {
+  okOrNullForm(writer, value === 0 ? null : value);
+};
+
+const okUnlessFoundForm: ReplyForm = (writer, value) => {
+  okOrNullForm(writer, value === 0 ? value : null);
+};

@@ -1,0 +1,79 @@
+/** Sorted sets that are waited for: BZPOPMIN, BZPOPMAX and BZMPOP. */
+import { Fault, type Reply } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { countedKeys, secondsArgument, waitedMs } from "../../shard/execution/arguments.ts";
+import type { CallSpec } from "../../shard/execution/shard-command.ts";
+import type { Member } from "./scored-members.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { popOfFirst, popOfSome } from "./removals.ts";
+
+export const BZPOPMIN = popping("bzpopmin", false, "lowest");
+export const BZPOPMAX = popping("bzpopmax", true, "highest");
+
+export const BZMPOP: CallSpec = {
+  name: "bzmpop",
+  arity: -5,
+  flags: ["write", "blocking"],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  findKeys: (args) => countedKeys(args, 2),
+  access: "read-write",
+  group: "sorted-set",
+  categories: ["sortedset", "blocking"],
+  syntax: "timeout:double numkeys:integer key [key ...] (MIN|MAX) [COUNT count]",
+  summary:
+    "Removes and returns members of the first sorted set that has some, or waits until one has. Deletes the sorted set if the last member was popped.",
+  form: "scored-list",
+  tellsKeys: "first",
+  waits: {
+    forMs: (args) => waitedMs(args[1]),
+    ofKey: (args, key) => [...args.slice(0, 2), "1", key, ...args.slice(3 + countedKeys(args, 2).length)],
+    isServed: hasSortedSet,
+    undo: (_, [key, members]) => adding(key, members as readonly Member[]),
+  },
+  run(call) {
+    const timeout = secondsArgument(call.arg(1));
+    return timeout instanceof Fault ? timeout : popOfSome(call, 2);
+  },
+};
+
+function popping(name: string, isLast: boolean, which: string): CallSpec {
+  return {
+    name,
+    arity: -3,
+    flags: ["write", "fast", "blocking"],
+    firstKey: 1,
+    lastKey: -2,
+    keyStep: 1,
+    access: "read-write",
+    group: "sorted-set",
+    categories: ["sortedset", "blocking"],
+    syntax: "key [key ...] timeout:double",
+    summary: `Removes and returns the member with the ${which} score of the first sorted set that has one, or waits until one has. Deletes the sorted set if the last member was popped.`,
+    form: "scored-list",
+    tellsKeys: "first",
+    waits: {
+      forMs: (args) => waitedMs(args.at(-1)),
+      ofKey: (_, key) => [name, key, "0"],
+      isServed: hasSortedSet,
+      undo: (_, [key, member, score]) => adding(key, [[member as string, score as number]]),
+    },
+    run(call): Reply {
+      const timeout = secondsArgument(call.args.at(-1) ?? "");
+      if (timeout instanceof Fault) return timeout;
+      const popped = popOfFirst(call, call.args.slice(1, -1), 1, isLast);
+      return popped === null || popped instanceof Fault ? popped : [popped[0], ...popped[1].flat()];
+    },
+  };
+}
+
+/** A member that somebody has added meanwhile keeps its new score. */
+function adding(key: Reply | undefined, members: readonly Member[]): readonly string[] {
+  return ["zadd", key as string, "NX", ...members.flatMap(([name, score]) => [String(score), name])];
+}
+
+function hasSortedSet(call: ShardCall, key: string): boolean {
+  const set = call.find(key, sortedSetKind);
+  return set !== undefined && !(set instanceof Fault);
+}

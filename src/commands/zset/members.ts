@@ -1,0 +1,166 @@
+/** Members of sorted sets by name: ZADD, ZSCORE and their like. */
+import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { type AddOptions, addMany, addMembers, incrementMember } from "./add-members.ts";
+import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { forEachMember, tellEach } from "../shared/each-member.ts";
+import { EFFORT_OF_MEMBER } from "../../shard/execution/incremental.ts";
+import { scoreArgument } from "./score-arguments.ts";
+import type { Member } from "./scored-members.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+export const ZADD = singleKeyCall({
+  name: "zadd",
+  arity: -4,
+  flags: ["write", "denyoom", "fast"],
+  group: "sorted-set",
+  syntax: "key [NX|XX] [GT|LT] [CH] [INCR] score:double member [score:double member ...]",
+  summary:
+    "Adds one or more members to a sorted set, or updates their scores. Creates the key if it doesn't exist.",
+  form: "scored",
+  effort: (call) => (call.args.length - 2) * (EFFORT_OF_MEMBER / 2),
+  *work(call) {
+    const given = givenMembers(call, false);
+    return given instanceof Fault ? given : yield* addMany(call, given.members, given.options);
+  },
+  run: (call) => addScored(call, false),
+});
+
+export const ZINCRBY = singleKeyCall({
+  name: "zincrby",
+  arity: 4,
+  flags: ["write", "denyoom", "fast"],
+  access: "read-write",
+  group: "sorted-set",
+  syntax: "key increment member",
+  summary: "Increments the score of a member in a sorted set.",
+  form: "scored",
+  run: (call) => addScored(call, true),
+});
+
+export const ZREM = singleKeyCall({
+  name: "zrem",
+  arity: -3,
+  flags: ["write", "fast"],
+  group: "sorted-set",
+  syntax: "key member [member ...]",
+  summary:
+    "Removes one or more members from a sorted set. Deletes the sorted set if all members were removed.",
+  ...forEachMember({
+    kind: sortedSetKind,
+    creates: false,
+    width: 1,
+    change: (set, call, at) => set.delete(call.arg(at)),
+  }),
+});
+
+export const ZCARD = singleKeyCall({
+  name: "zcard",
+  arity: 2,
+  flags: ["readonly", "fast"],
+  access: "exists",
+  group: "sorted-set",
+  syntax: "key",
+  summary: "Returns the number of members in a sorted set.",
+  run(call) {
+    const set = call.find(call.arg(1), sortedSetKind);
+    return set instanceof Fault ? set : (set?.size ?? 0);
+  },
+});
+
+export const ZSCORE = singleKeyCall({
+  name: "zscore",
+  arity: 3,
+  flags: ["readonly", "fast"],
+  group: "sorted-set",
+  syntax: "key member",
+  summary: "Returns the score of a member in a sorted set.",
+  form: "scored",
+  run(call) {
+    const set = call.find(call.arg(1), sortedSetKind);
+    return set instanceof Fault ? set : (set?.get(call.arg(2)) ?? null);
+  },
+});
+
+export const ZMSCORE = singleKeyCall({
+  name: "zmscore",
+  arity: -3,
+  flags: ["readonly", "fast"],
+  group: "sorted-set",
+  syntax: "key member [member ...]",
+  summary: "Returns the score of one or more members in a sorted set.",
+  form: "scored",
+  ...tellEach(sortedSetKind, (set, member) => set?.get(member) ?? null),
+});
+
+/** `[options] score member [score member ...]` behind the key. */
+function addScored(call: ShardCall, increments: boolean): Reply {
+  const given = givenMembers(call, increments);
+  if (given instanceof Fault) return given;
+  const { members, options } = given;
+  const [first] = members;
+  return options.increments && first !== undefined
+    ? incrementMember(call, first, options)
+    : addMembers(call, members, options);
+}
+
+function givenMembers(
+  call: ShardCall,
+  increments: boolean,
+): { readonly members: readonly Member[]; readonly options: GivenOptions } | Fault {
+  const options = addOptions(call.args, increments);
+  if (options instanceof Fault) return options;
+  const members: Member[] = [];
+  for (let at = options.at; at < call.args.length; at += 2) {
+    const score = scoreArgument(call.arg(at));
+    if (score instanceof Fault) return score;
+    members.push([call.arg(at + 1), score]);
+  }
+  return { members, options };
+}
+
+interface GivenOptions extends AddOptions {
+  readonly increments: boolean;
+  /** Where scores and members begin. */
+  readonly at: number;
+}
+
+const NO_OPTIONS: GivenOptions = Object.freeze({
+  onlyNew: false,
+  onlyPresent: false,
+  onlyGreater: false,
+  onlyLower: false,
+  countsChanged: false,
+  increments: false,
+  at: 2,
+});
+/** Digits, signs and the point come before it, the letters of options behind. */
+const FIRST_LETTER = 0x41;
+
+function addOptions(args: readonly string[], increments: boolean): GivenOptions | Fault {
+  if (!increments && args.length % 2 === 0 && (args[2] ?? "").charCodeAt(0) < FIRST_LETTER) return NO_OPTIONS;
+  const given = new Set<string>(increments ? ["INCR"] : []);
+  let at = 2;
+  for (; at < args.length; at++) {
+    const word = args[at]?.toUpperCase() ?? "";
+    if (!["NX", "XX", "GT", "LT", "CH", "INCR"].includes(word)) break;
+    given.add(word);
+  }
+  const texts = args.length - at;
+  if (texts === 0 || texts % 2 !== 0) return SYNTAX_ERROR;
+  const has = (word: string): boolean => given.has(word);
+  if (has("NX") && has("XX")) return refusal("ERR XX and NX options at the same time are not compatible");
+  if ((has("NX") && (has("GT") || has("LT"))) || (has("GT") && has("LT")))
+    return refusal("ERR GT, LT, and/or NX options at the same time are not compatible");
+  if (has("INCR") && texts > 2) return refusal("ERR INCR option supports a single increment-element pair");
+  return {
+    onlyNew: has("NX"),
+    onlyPresent: has("XX"),
+    onlyGreater: has("GT"),
+    onlyLower: has("LT"),
+    countsChanged: has("CH"),
+    increments: has("INCR"),
+    at,
+  };
+}

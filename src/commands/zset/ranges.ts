@@ -1,0 +1,209 @@
+/** Members of a sorted set between two places: ZRANGE and what came before it. */
+
+import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
+import { nameSteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
+import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import type { Work } from "../../store/work.ts";
+import { MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
+import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
+import {
+  type Limit,
+  limitArguments,
+  limited,
+  type RangeFinder,
+  type RangeKind,
+  type RankRange,
+  rangeFinder,
+} from "./score-arguments.ts";
+import { type Member, membersOf, toldMany, toldMembers } from "./scored-members.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+/** What a command says about its range by its name alone; null: its options say it. */
+interface FixedRange {
+  readonly kind: RangeKind | null;
+  readonly isReverse: boolean | null;
+}
+
+const BY_OPTIONS: FixedRange = { kind: null, isReverse: null };
+const LIMIT = "[LIMIT offset count]";
+
+export const ZRANGE = ranging(
+  "zrange",
+  BY_OPTIONS,
+  `start stop [BYSCORE|BYLEX] [REV] ${LIMIT} [WITHSCORES]`,
+  "Returns members in a sorted set within a range of indexes.",
+);
+export const ZREVRANGE = ranging(
+  "zrevrange",
+  { kind: "rank", isReverse: true },
+  "start stop:integer [WITHSCORES]",
+  "Returns members in a sorted set within a range of indexes in reverse order.",
+);
+export const ZRANGEBYSCORE = ranging(
+  "zrangebyscore",
+  { kind: "score", isReverse: false },
+  `min:double max:double [WITHSCORES] ${LIMIT}`,
+  "Returns members in a sorted set within a range of scores.",
+);
+export const ZREVRANGEBYSCORE = ranging(
+  "zrevrangebyscore",
+  { kind: "score", isReverse: true },
+  `max:double min:double [WITHSCORES] ${LIMIT}`,
+  "Returns members in a sorted set within a range of scores in reverse order.",
+);
+export const ZRANGEBYLEX = ranging(
+  "zrangebylex",
+  { kind: "name", isReverse: false },
+  `min max ${LIMIT}`,
+  "Returns members in a sorted set within a lexicographical range.",
+);
+export const ZREVRANGEBYLEX = ranging(
+  "zrevrangebylex",
+  { kind: "name", isReverse: true },
+  `max min ${LIMIT}`,
+  "Returns members in a sorted set within a lexicographical range in reverse order.",
+);
+
+export const ZRANGESTORE: CallSpec = {
+  name: "zrangestore",
+  arity: -5,
+  flags: ["write", "denyoom"],
+  firstKey: 1,
+  lastKey: 2,
+  keyStep: 1,
+  access: (_, at) => (at === 1 ? "write" : "read"),
+  copies: true,
+  group: "sorted-set",
+  syntax: `dst:key src:key min max [BYSCORE|BYLEX] [REV] ${LIMIT}`,
+  summary: "Stores a range of members from sorted set in a key.",
+  ...inSteps(
+    (call) => {
+      const range = rangeOptions(call.args.slice(3), BY_OPTIONS, false);
+      return range instanceof Fault ? 0 : countMembers(call, call.arg(2), range);
+    },
+    function* (call) {
+      const range = rangeOptions(call.args.slice(3), BY_OPTIONS, false);
+      if (range instanceof Fault) return range;
+      const found = yield* findMany(call, call.arg(2), range);
+      if (found instanceof Fault) return found;
+      const refused = call.spend(nameSteps(found.names));
+      if (refused !== null) return refused;
+      const stored = call.create(sortedSetKind);
+      yield* stored.fill(found);
+      return call.store(call.arg(1), sortedSetKind, stored) ?? stored.size;
+    },
+  ),
+};
+
+function ranging(name: string, fixed: FixedRange, syntax: string, summary: string): CallSpec {
+  return singleKeyCall({
+    name,
+    arity: -4,
+    flags: ["readonly"],
+    group: "sorted-set",
+    syntax: `key ${syntax}`,
+    summary,
+    form: (args) =>
+      args.some((arg, at) => at > 3 && arg.toUpperCase() === "WITHSCORES") ? "scores" : "plain",
+    effort(call) {
+      const set = call.find(call.arg(1), sortedSetKind);
+      if (set === undefined || set instanceof Fault || set.size <= EFFORT_AT_ONCE_MAX) return 0;
+      const range = rangeOptions(call.args.slice(2), fixed, true);
+      return range instanceof Fault ? 0 : countMembers(call, call.arg(1), range);
+    },
+    *work(call) {
+      const range = rangeOptions(call.args.slice(2), fixed, true);
+      if (range instanceof Fault) return range;
+      const found = yield* findMany(call, call.arg(1), range);
+      return found instanceof Fault ? found : yield* toldMany(found, range.withScores, range.isReverse);
+    },
+    run(call): Reply {
+      const range = rangeOptions(call.args.slice(2), fixed, true);
+      if (range instanceof Fault) return range;
+      const found = findMembers(call, call.arg(1), range);
+      return found instanceof Fault ? found : toldMembers(found, range.withScores);
+    },
+  });
+}
+
+interface AskedRange {
+  readonly find: RangeFinder;
+  readonly isReverse: boolean;
+  readonly limit: Limit | null;
+  readonly withScores: boolean;
+}
+
+/** `min max [options]`. */
+function rangeOptions(
+  args: readonly string[],
+  fixed: FixedRange,
+  mayTellScores: boolean,
+): AskedRange | Fault {
+  let { kind, isReverse } = fixed;
+  let limit: Limit | null = null;
+  let withScores = false;
+  for (let at = 2; at < args.length; at++) {
+    const word = args[at]?.toUpperCase();
+    if (word === "WITHSCORES" && mayTellScores) {
+      withScores = true;
+    } else if (word === "LIMIT" && at + 2 < args.length) {
+      const given = limitArguments(args[at + 1] as string, args[at + 2] as string);
+      if (given instanceof Fault) return given;
+      limit = given;
+      at += 2;
+    } else if (word === "REV" && isReverse === null) {
+      isReverse = true;
+    } else if ((word === "BYLEX" || word === "BYSCORE") && kind === null) {
+      kind = word === "BYLEX" ? "name" : "score";
+    } else {
+      return SYNTAX_ERROR;
+    }
+  }
+  const isByRank = kind === null || kind === "rank";
+  if (isByRank && limit !== null && limit.count !== -1)
+    return refusal("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
+  if (withScores && kind === "name")
+    return refusal("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
+  const [first = "", second = ""] = args;
+  const isSwapped = isReverse === true && !isByRank;
+  const find = rangeFinder(
+    kind ?? "rank",
+    isSwapped ? second : first,
+    isSwapped ? first : second,
+    isReverse ?? false,
+  );
+  return find instanceof Fault
+    ? find
+    : { find, isReverse: isReverse ?? false, limit: isByRank ? null : limit, withScores };
+}
+
+function findMembers(call: ShardCall, key: string, range: AskedRange): readonly Member[] | Fault {
+  const set = call.find(key, sortedSetKind);
+  if (set === undefined || set instanceof Fault) return set ?? [];
+  const ranks = ranksIn(set, range);
+  // The effort, and so the price, leaves out small sets.
+  const unpriced = set.size <= EFFORT_AT_ONCE_MAX ? Math.min(ranks.end, set.size) - ranks.from : 0;
+  return call.spend(Math.max(0, unpriced) * STEPS_PER_RETURNED) ?? membersOf(set, ranks, range.isReverse);
+}
+
+function countMembers(call: ShardCall, key: string, range: AskedRange): number {
+  const set = call.find(key, sortedSetKind);
+  if (set === undefined || set instanceof Fault) return 0;
+  const { from, end } = ranksIn(set, range);
+  return Math.min(end, set.size) - from;
+}
+
+/** In their order, whatever `range` says of it. */
+function* findMany(call: ShardCall, key: string, range: AskedRange): Work<ScoredMembers | Fault> {
+  const set = call.find(key, sortedSetKind);
+  if (set === undefined || set instanceof Fault) return set ?? { names: [], scores: [] };
+  const { from, end } = ranksIn(set, range);
+  if (Math.min(end, set.size) - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  return yield* set.range(from, end);
+}
+
+function ranksIn(set: SortedSet, { find, limit, isReverse }: AskedRange): RankRange {
+  return limited(find(set), limit, isReverse);
+}

@@ -1,0 +1,64 @@
+/** Where members stand, and how many stand between two places. */
+import { Fault, type Reply } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { SYNTAX_ERROR, wrongArguments } from "../../shard/execution/arguments.ts";
+import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { type RangeKind, rangeFinder } from "./score-arguments.ts";
+
+export const ZRANK = ranking("zrank", false, "ascending");
+export const ZREVRANK = ranking("zrevrank", true, "descending");
+
+export const ZCOUNT = counting(
+  "zcount",
+  "score",
+  "min:double max:double",
+  "Returns the count of members in a sorted set that have scores within a range.",
+);
+export const ZLEXCOUNT = counting(
+  "zlexcount",
+  "name",
+  "min max",
+  "Returns the number of members in a sorted set within a lexicographical range.",
+);
+
+function ranking(name: string, isReverse: boolean, order: string): CallSpec {
+  return singleKeyCall({
+    name,
+    arity: -3,
+    flags: ["readonly", "fast"],
+    group: "sorted-set",
+    syntax: "key member [WITHSCORE]",
+    summary: `Returns the index of a member in a sorted set ordered by ${order} scores.`,
+    form: (args) => (args.length > 3 ? "scored-list" : "plain"),
+    run(call): Reply {
+      const { args } = call;
+      if (args.length > 4) return wrongArguments(name);
+      if (args.length === 4 && call.arg(3).toUpperCase() !== "WITHSCORE") return SYNTAX_ERROR;
+      const set = call.find(call.arg(1), sortedSetKind);
+      if (set instanceof Fault) return set;
+      const before = set?.rankOf(call.arg(2));
+      if (set === undefined || before === undefined) return null;
+      const rank = isReverse ? set.size - 1 - before : before;
+      return args.length === 4 ? [BigInt(rank), set.get(call.arg(2)) ?? null] : rank;
+    },
+  });
+}
+
+function counting(name: string, kind: RangeKind, syntax: string, summary: string): CallSpec {
+  return singleKeyCall({
+    name,
+    arity: 4,
+    flags: ["readonly", "fast"],
+    group: "sorted-set",
+    syntax: `key ${syntax}`,
+    summary,
+    run(call): Reply {
+      const find = rangeFinder(kind, call.arg(2), call.arg(3));
+      if (find instanceof Fault) return find;
+      const set = call.find(call.arg(1), sortedSetKind);
+      if (set === undefined || set instanceof Fault) return set ?? 0;
+      const { from, end } = find(set);
+      return Math.max(0, end - from);
+    },
+  });
+}

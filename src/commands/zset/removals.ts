@@ -1,0 +1,209 @@
+/** Members of sorted sets that are removed by their place: ranges, and the first or last ones. */
+
+import type { SortedSet } from "../../store/collections/sorted-set.ts";
+import { removalSteps, STEPS_PER_CHANGED, scanSteps } from "../../shard/metering/prices.ts";
+import { FAULTS, Fault, type Reply } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import type { Work } from "../../store/work.ts";
+import {
+  countedKeys,
+  fitsAnswer,
+  MEMBERS_AT_ONCE_MAX,
+  popArguments,
+  positiveArgument,
+  SYNTAX_ERROR,
+  TOO_MANY_MEMBERS,
+} from "../../shard/execution/arguments.ts";
+import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
+import { type RangeKind, type RankRange, rangeFinder } from "./score-arguments.ts";
+import { type Member, membersOf, toldMany, toldMembers } from "./scored-members.ts";
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+
+export const ZREMRANGEBYRANK = removing("zremrangebyrank", "rank", "start stop:integer", "indexes");
+export const ZREMRANGEBYSCORE = removing("zremrangebyscore", "score", "min:double max:double", "scores");
+export const ZREMRANGEBYLEX = removing("zremrangebylex", "name", "min max", "names");
+export const ZPOPMIN = popping("zpopmin", false, "lowest");
+export const ZPOPMAX = popping("zpopmax", true, "highest");
+
+export const ZMPOP: CallSpec = {
+  name: "zmpop",
+  arity: -4,
+  flags: ["write"],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  findKeys: (args) => countedKeys(args, 1),
+  access: "read-write",
+  group: "sorted-set",
+  syntax: "numkeys:integer key [key ...] (MIN|MAX) [COUNT count]",
+  summary:
+    "Returns the highest- or lowest-scoring members from one or more sorted sets after removing them. Deletes the sorted set if the last member was popped.",
+  form: "scored-list",
+  tellsKeys: "first",
+  run: (call) => popOfSome(call, 1),
+};
+
+/** ZMPOP whose number of keys stands at `at`. */
+export function popOfSome(call: ShardCall, at: number): Reply {
+  const told = popArguments(call.args, at, isHighest);
+  return told instanceof Fault ? told : popOfFirst(call, told.keys, told.count, told.end);
+}
+
+/** null: the word names no end. */
+function isHighest(word: string): boolean | null {
+  const end = word.toUpperCase();
+  return end === "MAX" ? true : end === "MIN" ? false : null;
+}
+
+/** Takes up to `count` members from an end of the first of `keys` that has a sorted set: its key, and they. null: none has. */
+export function popOfFirst(
+  call: ShardCall,
+  keys: readonly string[],
+  count: number,
+  isLast: boolean,
+): null | Fault | readonly [key: string, members: readonly Member[]] {
+  for (const key of keys) {
+    const set = call.open(key, sortedSetKind);
+    if (set instanceof Fault) return set;
+    if (set === undefined) continue;
+    const members =
+      call.spend(Math.min(count, set.value.size, MEMBERS_AT_ONCE_MAX) * STEPS_PER_CHANGED) ??
+      pop(call, set, count, isLast);
+    return members instanceof Fault ? members : [key, members];
+  }
+  return null;
+}
+
+function removing(name: string, kind: RangeKind, syntax: string, what: string): CallSpec {
+  return singleKeyCall({
+    name,
+    arity: 4,
+    flags: ["write"],
+    group: "sorted-set",
+    syntax: `key ${syntax}`,
+    summary: `Removes members in a sorted set within a range of ${what}. Deletes the sorted set if all members were removed.`,
+    ...inSteps(
+      (call) => {
+        const set = call.find(call.arg(1), sortedSetKind);
+        const find = rangeFinder(kind, call.arg(2), call.arg(3));
+        return find instanceof Fault || set === undefined || set instanceof Fault
+          ? 0
+          : removed(set, find(set));
+      },
+      (call) => removeMany(call, kind),
+      EFFORT_OF_MEMBER,
+      (call) => {
+        const find = rangeFinder(kind, call.arg(2), call.arg(3));
+        if (find instanceof Fault) return find;
+        const set = call.open(call.arg(1), sortedSetKind);
+        if (set === undefined || set instanceof Fault) return set ?? 0;
+        const { size } = set.value;
+        const { from, end } = find(set.value);
+        if (end <= from) return 0;
+        if (end - from === size) {
+          set.value.clear();
+        } else {
+          const members = membersOf(set.value, { from, end });
+          if (members instanceof Fault) return members;
+          const refused = call.spend(removalSteps(members.map(([name]) => name)));
+          if (refused !== null) return refused;
+          for (const [name] of members) set.value.delete(name);
+        }
+        set.save();
+        return size - set.value.size;
+      },
+    ),
+  });
+}
+
+function popping(name: string, isLast: boolean, which: string): CallSpec {
+  return singleKeyCall({
+    name,
+    arity: -2,
+    flags: ["write", "fast"],
+    access: "read-write",
+    group: "sorted-set",
+    syntax: "key [count]",
+    summary: `Returns the ${which}-scoring members from a sorted set after removing them. Deletes the sorted set if the last member was popped.`,
+    form: (args) => (args.length > 2 ? "scores" : "scored"),
+    ...inSteps(
+      (call) => {
+        const set = call.find(call.arg(1), sortedSetKind);
+        const count = call.args.length === 3 ? positiveArgument(call.arg(2)) : 1;
+        if (count instanceof Fault || set === undefined || set instanceof Fault) return 0;
+        const { from, end } = endOf(set, count, isLast);
+        return end - from;
+      },
+      (call) => popMany(call, isLast),
+      EFFORT_OF_MEMBER,
+      (call) => {
+        if (call.args.length > 3) return SYNTAX_ERROR;
+        const count = call.args.length === 2 ? 1 : positiveArgument(call.arg(2));
+        if (count instanceof Fault) return count;
+        const set = call.open(call.arg(1), sortedSetKind);
+        if (set === undefined || set instanceof Fault) return set ?? [];
+        const members = pop(call, set, count, isLast);
+        return members instanceof Fault ? members : toldMembers(members, true);
+      },
+    ),
+  });
+}
+
+/** Takes up to `count` members from an end; or none and a fault, if they are too large for an answer. */
+function pop(
+  call: ShardCall,
+  set: OpenCollection<SortedSet>,
+  count: number,
+  isLast: boolean,
+): readonly Member[] | Fault {
+  const members = membersOf(set.value, endOf(set.value, count, isLast), isLast);
+  if (members instanceof Fault || members.length === 0) return members;
+  const names = members.map(([name]) => name);
+  if (!fitsAnswer(names)) return FAULTS["value-too-large"];
+  const refused = call.spend(removalSteps(names));
+  if (refused !== null) return refused;
+  for (const name of names) set.value.delete(name);
+  set.save(isLast ? "zpopmax" : "zpopmin");
+  return members;
+}
+
+/** The ranks of the first or last `count` members. */
+function endOf({ size }: SortedSet, count: number, isLast: boolean): RankRange {
+  return isLast ? { from: Math.max(0, size - count), end: size } : { from: 0, end: Math.min(count, size) };
+}
+
+/** How many members are to be taken out one by one: all of them go at once. */
+function removed({ size }: SortedSet, { from, end }: RankRange): number {
+  return end - from === size ? 0 : Math.max(0, end - from);
+}
+
+/** As ZREMRANGEBYRANK and its like do it with many members. */
+function* removeMany(call: ShardCall, kind: RangeKind): Work<Reply> {
+  const find = rangeFinder(kind, call.arg(2), call.arg(3));
+  if (find instanceof Fault) return find;
+  const set = call.find(call.arg(1), sortedSetKind);
+  if (set === undefined || set instanceof Fault) return set ?? 0;
+  const { from, end } = find(set);
+  if (end - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  const refused = call.spend(Math.floor((scanSteps(set.bytes) * (end - from)) / set.size));
+  if (refused !== null) return refused;
+  call.replace(call.arg(1), sortedSetKind, yield* set.without(from, end));
+  return end - from;
+}
+
+/** As ZPOPMIN and ZPOPMAX do it with many members. */
+function* popMany(call: ShardCall, isLast: boolean): Work<Reply> {
+  const count = positiveArgument(call.arg(2));
+  if (count instanceof Fault) return count;
+  const set = call.find(call.arg(1), sortedSetKind);
+  if (set === undefined || set instanceof Fault) return set ?? [];
+  const { from, end } = endOf(set, count, isLast);
+  if (end - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  const members = yield* set.range(from, end);
+  if (!fitsAnswer(members.names)) return FAULTS["value-too-large"];
+  const refused = call.spend(removalSteps(members.names));
+  if (refused !== null) return refused;
+  call.replace(call.arg(1), sortedSetKind, yield* set.without(from, end));
+  return yield* toldMany(members, true, isLast);
+}

@@ -1,0 +1,74 @@
+/** Some members of a sorted set, whatever their scores: at random, or all in steps. */
+import type { Random } from "../../base/random.ts";
+import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
+import { Fault } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { PIECE_MEMBERS } from "../../store/work.ts";
+import { drawCount, MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+import { scanTable } from "../shared/scan-members.ts";
+import { toldMany } from "./scored-members.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+
+export const ZRANDMEMBER = singleKeyCall({
+  name: "zrandmember",
+  arity: -2,
+  flags: ["readonly"],
+  group: "sorted-set",
+  syntax: "key [count [WITHSCORES]]",
+  summary: "Returns one or more random members from a sorted set.",
+  form: (args) => (args.length > 3 ? "scores" : "plain"),
+  ...inSteps(drawnCount, function* (call) {
+    const { args } = call;
+    const withScores = args.length > 3;
+    const count = args.length === 2 ? null : drawCount(call.arg(2), withScores);
+    if (count instanceof Fault) return count;
+    if (args.length > 4 || (withScores && call.arg(3).toUpperCase() !== "WITHSCORES")) return SYNTAX_ERROR;
+    const set = call.find(call.arg(1), sortedSetKind);
+    if (set instanceof Fault) return set;
+    if (set === undefined) return count === null ? null : [];
+    if (Math.min(count ?? 1, set.size) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+    const drawn: ScoredMembers = { names: [], scores: [] };
+    for (const [at, rank] of drawRanks(set.size, count ?? 1, call.random).entries()) {
+      set.visit(rank, rank + 1, (name, score) => {
+        drawn.names.push(name);
+        drawn.scores.push(score);
+      });
+      if (at % (PIECE_MEMBERS / 4) === 0) yield;
+    }
+    return count === null ? (drawn.names[0] ?? null) : yield* toldMany(drawn, withScores);
+  }),
+});
+
+export const ZSCAN = singleKeyCall({
+  name: "zscan",
+  arity: -3,
+  flags: ["readonly"],
+  group: "sorted-set",
+  syntax: "key cursor [MATCH pattern] [COUNT count]",
+  summary: "Iterates over members and scores of a sorted set.",
+  run: (call) => scanTable(call, sortedSetKind),
+});
+
+/** How many members ZRANDMEMBER will draw, at most. */
+function drawnCount(call: ShardCall): number {
+  const count = call.args.length > 2 ? drawCount(call.arg(2), false) : 1;
+  const set = call.find(call.arg(1), sortedSetKind);
+  if (count instanceof Fault || set === undefined || set instanceof Fault) return 0;
+  return count < 0 ? -count : Math.min(count, set.size);
+}
+
+/** `count` ranks below `size`, none twice. Of a negative count each is drawn from all. */
+function drawRanks(size: number, count: number, random: Random): readonly number[] {
+  if (count < 0) return Array.from({ length: -count }, () => random.nextBelow(size));
+  const ranks: number[] = [];
+  // The first steps of a shuffle of all ranks, of which only those that moved are written down.
+  const moved = new Map<number, number>();
+  for (let done = 0; done < Math.min(size, count); done++) {
+    const other = random.nextBetween(done, size - 1);
+    ranks.push(moved.get(other) ?? other);
+    moved.set(other, moved.get(done) ?? done);
+  }
+  return ranks;
+}

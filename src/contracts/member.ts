@@ -1,0 +1,42 @@
+/**
+ * A node as a member of its cluster: what most questions about it need to know, and the little they do. Each question names what it needs
+ * beyond this; `ClusterNode` has it all.
+ */
+import type { BootNonce, ClusterId, GroupId, NodeId } from "../base/ids.ts";
+import type { ControlPlane } from "../cluster/control-plane.ts";
+import type { Gossip } from "../host/gossip.ts";
+import type { PeerLinks } from "../transport/peer-links.ts";
+import type { MultiRaft } from "../host/multi-raft.ts";
+import type { Clock } from "../ports/ports.ts";
+import type { LogLevel } from "./admin-api.ts";
+import type { LeaderTable } from "../cluster/leader-table.ts";
+import type { NodeEvents } from "./node-events.ts";
+import type { NodeOptions } from "../config/options.ts";
+
+export interface Member {
+  readonly nodeId: NodeId;
+  /** This life of it. */
+  readonly boot: BootNonce;
+  readonly options: NodeOptions;
+  readonly clock: Clock;
+  readonly groups: MultiRaft;
+  readonly control: ControlPlane;
+  readonly gossip: Gossip;
+  readonly links: PeerLinks;
+  readonly leaders: LeaderTable;
+  readonly events: NodeEvents;
+  /** null: it has no cluster yet. */
+  readonly clusterId: ClusterId | null;
+  /** When this process became part of its cluster, on the monotonic clock: before that nobody minded what it believed of others. */
+  readonly enteredAtMs: number;
+  /** What it is told outlives the process. */
+  readonly durable: boolean;
+  readonly leaving: boolean;
+  readonly closed: boolean;
+  /** For people. */
+  readonly log: (level: LogLevel, message: string) => void;
+  /** The leader of `group` as far as this node knows. */
+  leaderOf(group: GroupId): NodeId | null;
+  /** Resolves when `condition` holds; false when time ran out. */
+  waitFor(condition: () => boolean, timeoutMs: number): Promise<boolean>;
+}

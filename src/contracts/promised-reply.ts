@@ -1,0 +1,152 @@
+/**
+ * A reply sink for callers that wait with a promise.
+ */
+
+import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { CremaError } from "../base/errors.ts";
+import {
+  ENTRY_EXHAUSTED,
+  OUT_OF_MEMORY,
+  REPLIES_PENDING,
+  TOO_MUCH_MEMORY,
+  TOO_MUCH_WORK,
+} from "../shard/metering/entry-meter.ts";
+import { Fault, type Reply } from "../shard/reply.ts";
+import type { ReplySink } from "./admin-api.ts";
+
+/**
+ * Calls `start` with a sink and resolves with its reply; faults and failures reject as `CremaError`. An abort stops the
+ * waiting only: a write that was already sent may still be applied, and the error says so.
+ */
+export function promisedReply(start: (sink: ReplySink) => void, signal?: AbortSignalLike): Promise<Reply> {
+  return promisedResult(start, asItIs, signal);
+}
+
+/**
+ * Likewise, but resolves with what `resultOf` makes of the reply: one promise where another one behind it would make two. `resultOf` is
+ * called where the reply is found, in the turn of the node, so it must be quick and must not throw.
+ */
+export function promisedResult<Result>(
+  start: (sink: ReplySink) => void,
+  resultOf: (reply: Reply) => Result,
+  signal?: AbortSignalLike,
+): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    if (!signal) {
+      start(new PromiseSink(resolve, reject, resultOf));
+    } else if (signal.aborted) {
+      reject(new CremaError("CREMA_ABORTED", "aborted before anything was sent"));
+    } else {
+      start(new AbortableSink(new PromiseSink(resolve, reject, resultOf), signal));
+    }
+  });
+}
+
+/** Returns the replies of a transaction's steps, or throws for the first step that was refused. */
+export function throwFaults(replies: readonly Reply[]): readonly Reply[] {
+  for (const reply of replies) if (reply instanceof Fault) throw faultError(reply);
+  return replies;
+}
+
+function asItIs(reply: Reply): Reply {
+  return reply;
+}
+
+class PromiseSink<Result> implements ReplySink {
+  readonly #resolve: (result: Result) => void;
+  readonly #reject: (error: CremaError) => void;
+  readonly #resultOf: (reply: Reply) => Result;
+
+  constructor(
+    resolve: (result: Result) => void,
+    reject: (error: CremaError) => void,
+    resultOf: (reply: Reply) => Result,
+  ) {
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#resultOf = resultOf;
+  }
+
+  reply(value: Reply): void {
+    if (value instanceof Fault) this.#reject(faultError(value));
+    else this.#resolve(this.#resultOf(value));
+  }
+
+  fail(error: CremaError): void {
+    this.#reject(error);
+  }
+}
+
+/** Fails `sink` when `signal` aborts; what comes later has no effect on its promise. */
+class AbortableSink implements ReplySink {
+  readonly #sink: ReplySink;
+  readonly #signal: AbortSignalLike;
+  readonly #onAbort = (): void => {
+    this.#sink.fail(
+      new CremaError("CREMA_ABORTED", "aborted while waiting for the answer", { ambiguous: true }),
+    );
+  };
+
+  constructor(sink: ReplySink, signal: AbortSignalLike) {
+    this.#sink = sink;
+    this.#signal = signal;
+    signal.addEventListener("abort", this.#onAbort);
+  }
+
+  reply(value: Reply): void {
+    this.#signal.removeEventListener("abort", this.#onAbort);
+    this.#sink.reply(value);
+  }
+
+  fail(error: CremaError): void {
+    this.#signal.removeEventListener("abort", this.#onAbort);
+    this.#sink.fail(error);
+  }
+}
+
+export function faultError(fault: Fault): CremaError {
+  switch (fault.code) {
+    case "not-an-integer":
+    case "not-a-float":
+    case "wrong-type":
+      return new CremaError("CREMA_WRONG_TYPE", `the value does not suit the command: ${fault.code}`);
+    case "increment-overflow":
+    case "increment-nan":
+      return new CremaError("CREMA_WRONG_TYPE", `the result does not fit: ${fault.code}`);
+    case "shard-full":
+      return new CremaError("CREMA_BUSY", "the shard is full", { retryable: true });
+    case "value-too-large":
+      return new CremaError("CREMA_VALUE_TOO_LARGE", "the resulting value would be too large");
+    case "no-such-key":
+      return new CremaError("CREMA_WRONG_TYPE", "no such key");
+    case "refused":
+      if (fault.text === OUT_OF_MEMORY.text)
+        return new CremaError(
+          "CREMA_CAPACITY",
+          "the result does not fit into the memory of the shard's nodes",
+        );
+      if (fault.text === ENTRY_EXHAUSTED.text || fault.text === REPLIES_PENDING.text)
+        return new CremaError("CREMA_BUSY", fault.text.slice("BUSY ".length), {
+          retryable: true,
+        });
+      if (fault.text === TOO_MUCH_WORK.text || fault.text === TOO_MUCH_MEMORY.text)
+        return new CremaError("CREMA_VALUE_TOO_LARGE", fault.text.slice("ERR ".length));
+      return new CremaError("CREMA_WRONG_TYPE", `the call was refused: ${fault.text}`);
+    case "session-expired":
+    case "session-overrun":
+    case "already-acknowledged":
+      return new CremaError("CREMA_INTERNAL", `a command met its session in state ${fault.code}`);
+    case "transaction-ended":
+      return new CremaError(
+        "CREMA_BUSY",
+        "the transaction took too long and was given up: nothing was changed",
+        { retryable: true },
+      );
+    case "queue-full":
+      return new CremaError(
+        "CREMA_BUSY",
+        "too much waits for a transaction that holds this key: nothing was changed",
+        { retryable: true },
+      );
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * Who sends a request, and what they may do.
+ */
+import type { User } from "../access/user.ts";
+import type { Users } from "../access/users.ts";
+import { HttpFailure } from "./http-failure.ts";
+import { lackingRule, type RouteRight } from "./route-right.ts";
+
+export class Caller {
+  readonly #users: Users;
+  readonly #user: User;
+  readonly #doubt: HttpFailure | null;
+
+  /** `doubt`: why it may be somebody else than `user`, and then only what is for everybody is served. */
+  constructor(users: Users, user: User, doubt: HttpFailure | null) {
+    this.#users = users;
+    this.#user = user;
+    this.#doubt = doubt;
+  }
+
+  /** null for whoever needs no password. */
+  get name(): string | null {
+    return this.#user.isOpen ? null : this.#user.name;
+  }
+
+  /** Whether they may know more of this node than whether it is well. Rules may change while a request runs, and users go. */
+  get mayKnow(): boolean {
+    const isThere = this.#users.find(this.#user.name) === this.#user;
+    return isThere && this.#doubt === null && lackingRule(this.#user, "crema|status", "") === null;
+  }
+
+  /** Whether {@link check} would let them pass. */
+  may(right: RouteRight, parameter: string): boolean {
+    return this.#doubt === null && lackingRule(this.#user, right, parameter) === null;
+  }
+
+  /** Throws `HttpFailure` unless they may use a route that needs `right`. `parameter`: of the route, decoded. */
+  check(right: RouteRight, parameter: string): void {
+    if (right === "nothing") return;
+    if (this.#doubt !== null) throw this.#doubt;
+    if (this.#user === this.#users.nobody) throw notAuthenticated();
+    const rule = lackingRule(this.#user, right, parameter);
+    if (rule !== null) throw notAllowed(this.#user.name, rule);
+  }
+}
+
+function notAuthenticated(): HttpFailure {
+  const message = "this node wants a password: send it by basic authentication, or as a bearer token";
+  return new HttpFailure(401, "NOT_AUTHENTICATED", message);
+}
+
+function notAllowed(name: string, rule: string): HttpFailure {
+  return new HttpFailure(
+    403,
+    "NOT_ALLOWED",
+    `user ${name} may not do this: it takes the access rule ${rule}`,
+  );
+}

@@ -1,0 +1,127 @@
+/**
+ * The last hour of this node in numbers: what its counters gained in each step. A ring in memory, so that the dashboard has curves without any
+ * other program.
+ */
+import { COMMAND_SPECS } from "../server/command-specs.ts";
+import { LATENCY_BOUNDS_MS } from "../server/latency-buckets.ts";
+import { processMemory } from "../server/process-memory.ts";
+import { OUTCOMES, type RespStats } from "../server/resp-stats.ts";
+import type { SlowCommand } from "../server/slow-log.ts";
+import type { AdminDoor } from "../server/vocabulary.ts";
+import { Alarms } from "./alarms.ts";
+import { DiskUse } from "./disk-use.ts";
+import { COUNTED, FIGURES, STEP_MS, Steps, stepOf } from "./history-steps.ts";
+import type { ToldHistory } from "./told-history.ts";
+
+const SLOW_TOLD_MAX = 20;
+
+type Counters = Readonly<Record<string, number>>;
+
+export class History {
+  readonly #admin: AdminDoor;
+  readonly #resp: RespStats | null;
+  readonly #slowCommands: () => readonly SlowCommand[];
+  readonly #steps = new Steps();
+  readonly #alarms = new Alarms();
+  readonly #disk: DiskUse;
+  #timer: NodeJS.Timeout | undefined;
+  #counters: Counters;
+  #latencies: readonly number[];
+
+  /** Begins to count. `resp` is null when the Redis door is closed, `disk` when the node has no data directory. */
+  constructor(
+    admin: AdminDoor,
+    resp: RespStats | null,
+    slowCommands: () => readonly SlowCommand[],
+    disk = new DiskUse(null),
+  ) {
+    this.#disk = disk;
+    this.#admin = admin;
+    this.#resp = resp;
+    this.#slowCommands = slowCommands;
+    this.#counters = this.#read();
+    this.#latencies = latencyCounts(resp);
+    this.#arm();
+  }
+
+  close(): void {
+    clearTimeout(this.#timer);
+  }
+
+  /** Adds what was gained since the last step. */
+  step(nowMs = Date.now()): void {
+    const slot = Math.round(nowMs / STEP_MS);
+    // The timer came a moment early, and now once more; or the clock was set back.
+    if (slot <= this.#steps.last) return;
+    const [before, latenciesBefore] = [this.#counters, this.#latencies];
+    const counters = this.#read();
+    const latencies = latencyCounts(this.#resp);
+    this.#counters = counters;
+    this.#latencies = latencies;
+    const gained = (name: string) => gain(counters[name], before[name]);
+    const { gauges } = this.#admin.metrics();
+    const counted = Object.fromEntries(
+      Object.entries(COUNTED).map(([name, counter]) => [name, gained(counter)]),
+    ) as Record<keyof typeof COUNTED, number>;
+    const held = {
+      dataBytes: gauges.cache_accounted_bytes ?? 0,
+      processBytes: processMemory().rss,
+      usedShare: gauges.capacity_used_ratio ?? 0,
+      diskUsedShare: this.#disk.share ?? 0,
+    };
+    void this.#disk.look();
+    this.#steps.add(
+      slot,
+      stepOf(
+        { ...counted, ...held },
+        latencies.map((count, at) => gain(count, latenciesBefore[at])),
+      ),
+    );
+    this.#alarms.step(gained, gauges);
+  }
+
+  /** Steps that ended after `after`, in steps since 1970, and all that is not bound to one. */
+  tell(after: number): ToldHistory {
+    return {
+      names: FIGURES,
+      steps: this.#steps.after(after).map(([slot, step]) => [slot, ...step]),
+      commands: COMMAND_SPECS.flatMap(({ name }, index): ToldHistory["commands"] => {
+        const { calls = 0, totalMs = 0 } = this.#resp?.commands[index] ?? {};
+        return calls === 0 ? [] : [[name, calls, totalMs]];
+      }),
+      slow: [...this.#slowCommands()].sort((a, b) => b.tookMs - a.tookMs).slice(0, SLOW_TOLD_MAX),
+      alarms: this.#alarms.raised,
+    };
+  }
+
+  #arm(): void {
+    const delayMs = STEP_MS - (Date.now() % STEP_MS);
+    this.#timer = setTimeout(() => {
+      this.step();
+      this.#arm();
+    }, delayMs);
+    this.#timer.unref();
+  }
+
+  /** With what the Redis door counts and the node does not. */
+  #read(): Counters {
+    const rejected = this.#resp?.connectionsRejected ?? 0;
+    return { ...this.#admin.metrics().counters, resp_connections_rejected_total: rejected };
+  }
+}
+
+/** A counter that went back was reset: what it has is all new. */
+function gain(now = 0, before = 0): number {
+  return now >= before ? now - before : now;
+}
+
+/** Of all reads and writes, by bucket. */
+function latencyCounts(resp: RespStats | null): readonly number[] {
+  const sums = new Array<number>(LATENCY_BOUNDS_MS.length + 1).fill(0);
+  if (resp === null) return sums;
+  for (const family of ["read", "write"] as const)
+    for (const outcome of OUTCOMES)
+      for (const [bucket, count] of resp.latency(family, outcome).counts.entries())
+        sums[bucket] = (sums[bucket] ?? 0) + count;
+  return sums;
+}

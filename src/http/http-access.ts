@@ -1,0 +1,71 @@
+/**
+ * Finds out who sends a request: keeps web pages out, and knows users by their passwords.
+ */
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
+import type { User } from "../access/user.ts";
+import type { Users } from "../access/users.ts";
+import { wrongPasswordDelayMs } from "../server/sign-in.ts";
+import { Caller } from "./caller.ts";
+import { HttpFailure } from "./http-failure.ts";
+import type { PageGuard } from "./page-guard.ts";
+import { credentialsIn } from "./sent-credentials.ts";
+
+export class HttpAccess {
+  readonly #users: Users;
+  readonly #guard: PageGuard;
+  readonly #onStranger: (user: string | null, message: IncomingMessage) => void;
+  /** In a row, on each connection. */
+  readonly #wrongPasswords = new WeakMap<Socket, number>();
+
+  /** `onStranger` hears of every wrong password; `user`: whose it should have been, null when there is nobody of that name. */
+  constructor(
+    users: Users,
+    guard: PageGuard,
+    onStranger: (user: string | null, message: IncomingMessage) => void,
+  ) {
+    this.#users = users;
+    this.#guard = guard;
+    this.#onStranger = onStranger;
+  }
+
+  /** Rejects for a page of another origin. Whoever sends a wrong password is a stranger, and hears so late, and later each time. */
+  async callerOf(message: IncomingMessage, isForOtherPages = false): Promise<Caller> {
+    const foreign = this.#guard.foreignPage(message);
+    if (foreign !== null && !isForOtherPages) throw foreign;
+    const user = this.#userOf(message);
+    if (user === null) {
+      await this.#letWait(message.socket);
+      return new Caller(this.#users, this.#users.nobody, wrongPassword());
+    }
+    // A page knows no password. Without one, only the name that it calls gives it away.
+    return new Caller(this.#users, user, user.isOpen ? this.#guard.unknownName(message) : null);
+  }
+
+  /** null: a stranger. */
+  #userOf(message: IncomingMessage): User | null {
+    const { authorization } = message.headers;
+    const { all, defaultUser, whoeverComes } = this.#users;
+    // Where nobody has set up users, what clients send is meant for others, such as a proxy.
+    const isForAll = defaultUser.isOpen && all.length === 1;
+    if (authorization === undefined || isForAll) return whoeverComes;
+    const sent = credentialsIn(authorization);
+    for (const { name, password } of sent) {
+      const user = this.#users.authenticate(name, password);
+      if (user !== null) return user;
+    }
+    this.#onStranger(this.#users.find(sent[0]?.name ?? "")?.name ?? null, message);
+    return null;
+  }
+
+  async #letWait(socket: Socket): Promise<void> {
+    const before = this.#wrongPasswords.get(socket) ?? 0;
+    this.#wrongPasswords.set(socket, before + 1);
+    await delay(wrongPasswordDelayMs(before), undefined, { ref: false });
+  }
+}
+
+function wrongPassword(): HttpFailure {
+  return new HttpFailure(401, "WRONG_PASSWORD", "there is no user with this name and password");
+}

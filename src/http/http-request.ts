@@ -1,0 +1,95 @@
+/**
+ * One request as a route sees it.
+ */
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { formatAddress } from "../base/address.ts";
+import type { Caller } from "./caller.ts";
+import { badRequest, HttpFailure } from "./http-failure.ts";
+
+export interface HttpRequestParts {
+  readonly id: string;
+  readonly message: IncomingMessage;
+  /** For routes that stream. */
+  readonly response: ServerResponse;
+  /** What stands in the path at the place of the route's parameter, decoded. */
+  readonly parameter: string;
+  /** Still encoded. */
+  readonly query: string;
+  readonly body: Buffer;
+  readonly caller: Caller;
+}
+
+export class HttpRequest {
+  /** By which its client and the log of this node know it. */
+  readonly id: string;
+  readonly method: string;
+  readonly headers: IncomingHttpHeaders;
+  /** What stands in the path at the place of the route's parameter, decoded. */
+  readonly parameter: string;
+  readonly body: Buffer;
+  /** For routes that stream. */
+  readonly response: ServerResponse;
+  readonly caller: Caller;
+  readonly #query: URLSearchParams;
+
+  constructor({ id, message, response, parameter, query, body, caller }: HttpRequestParts) {
+    this.id = id;
+    this.method = message.method ?? "";
+    this.headers = message.headers;
+    this.response = response;
+    this.parameter = parameter;
+    this.body = body;
+    this.#query = new URLSearchParams(query);
+    this.caller = caller;
+  }
+
+  /** Where it came from and as whom, for people: host:port of the client or of the last proxy, and the name of the user. */
+  get sender(): string {
+    const client = clientOf(this.response.req.socket);
+    return this.caller.name === null ? client : `${client} as ${this.caller.name}`;
+  }
+
+  /** The query parameter `name`; undefined when it is absent. Twice is refused. */
+  query(name: string): string | undefined {
+    const values = this.#query.getAll(name);
+    if (values.length > 1) throw badRequest(`${name} is given more than once`);
+    return values[0];
+  }
+}
+
+/** Where a request came from, for people. */
+export function clientOf({ remoteAddress, remotePort = 0 }: Socket): string {
+  if (remoteAddress === undefined) return "a client that has gone";
+  return formatAddress({ host: remoteAddress, port: remotePort });
+}
+
+/** Reads the whole body. Rejects with 413 once it has more than `bytesMax`; what still comes is then read and thrown away. */
+export async function readBody(message: IncomingMessage, bytesMax: number): Promise<Buffer> {
+  if (Number(message.headers["content-length"] ?? 0) > bytesMax) throw tooLarge(bytesMax);
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  await new Promise<void>((resolve, reject) => {
+    message.on("data", (chunk: Buffer) => {
+      bytes += chunk.length;
+      if (bytes <= bytesMax) chunks.push(chunk);
+      else reject(tooLarge(bytesMax));
+    });
+    message.on("end", resolve);
+    message.on("error", reject);
+  });
+  return Buffer.concat(chunks, bytes);
+}
+
+function tooLarge(bytesMax: number): HttpFailure {
+  return new HttpFailure(413, "TOO_LARGE", `the body has more than ${bytesMax} bytes`);
+}
+
+/** The parameter of a path. */
+export function decoded(parameter: string): string {
+  try {
+    return decodeURIComponent(parameter);
+  } catch {
+    throw badRequest("the path is not percent-encoded UTF-8");
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * The HTTP door: health, status, metrics, events, values and orders. The routes are in the files beside this one;
+ * here they are put together, opened and closed.
+ */
+import type { Server } from "node:http";
+import { Users } from "../access/users.ts";
+import type { Address } from "../base/address.ts";
+import { KEY_BYTES_MAX } from "../base/limits.ts";
+import { Accepting } from "../net/accepting.ts";
+import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
+import { listen } from "../server/listen.ts";
+import type { Logger } from "../server/logger.ts";
+import type { RespStats } from "../server/resp-stats.ts";
+import { strangerText } from "../server/sign-in.ts";
+import type { SlowCommand } from "../server/slow-log.ts";
+import {
+  type AdminDoor,
+  NO_REQUEST_NOTES,
+  NO_TURN_NOTES,
+  type RequestDoor,
+  type RequestNotes,
+  type TurnNotes,
+} from "../server/vocabulary.ts";
+import { adminRoutes } from "./routes/admin-routes.ts";
+import { backupRoutes } from "./routes/backup-routes.ts";
+import { dashboardRoutes } from "./routes/dashboard-routes.ts";
+import { debugRoutes } from "./routes/debug-routes.ts";
+import { DiskUse } from "./disk-use.ts";
+import { eventRoutes } from "./routes/event-routes.ts";
+import { EventStreams } from "./event-streams.ts";
+import { eventualRoutes } from "./routes/eventual-routes.ts";
+import { FleetHistory } from "./fleet-history.ts";
+import { healthRoutes } from "./routes/health-routes.ts";
+import { History } from "./history.ts";
+import { HttpAccess } from "./http-access.ts";
+import { HttpConnections } from "./http-connections.ts";
+import { createListener } from "./http-listener.ts";
+import { clientOf } from "./http-request.ts";
+import { type Route, RouteTable } from "./http-route.ts";
+import type { HttpServices } from "./http-services.ts";
+import { keyBrowserRoutes } from "./routes/key-browser.ts";
+import { keyRoutes } from "./routes/key-routes.ts";
+import { MetricsPage } from "./metrics-page.ts";
+import { type HttpNames, PageGuard } from "./page-guard.ts";
+import { rebalanceRoutes } from "./routes/rebalance-routes.ts";
+import { RequestIds } from "./request-ids.ts";
+
+export interface HttpServerOptions {
+  readonly host: string;
+  /** 0 binds any free port. */
+  readonly port: number;
+  readonly door: RequestDoor;
+  readonly admin: AdminDoor;
+  /** The eventual keyspaces. Default: there are none. */
+  readonly keyspaces?: KeyspaceDoor;
+  /** Default: everybody may do everything. */
+  readonly users?: Users;
+  /** Default: `host`. */
+  readonly names?: HttpNames;
+  /** What the Redis door counts; null when it is closed. */
+  readonly respStats: RespStats | null;
+  /** Whose disk the dashboard shows. Default: none. */
+  readonly dataDir?: string | null;
+  /** The latest slow commands of Redis clients. Default: none. */
+  readonly slowCommands?: () => readonly SlowCommand[];
+  readonly logger: Logger;
+  /** One deadline for everything a request on keys sets in motion. Default 5,000 ms. */
+  readonly requestTimeoutMs?: number;
+  /** Connections at once; further ones are closed. Default: any number. */
+  readonly connectionsMax?: number;
+  /** Between two lines of an idle event stream. Default 15,000 ms. */
+  readonly heartbeatMs?: number;
+  /** What `GET /debug` answers: no keys, values or secrets. Default: nothing. */
+  readonly processFacts?: () => object;
+  /** Hears what the event loop is spent on. Default: nobody. */
+  readonly turns?: TurnNotes;
+  /** Hears of requests that were slow or failed. Default: nobody. */
+  readonly requests?: RequestNotes;
+  /** A request for a value that takes so long is slow. Default 0: none is. */
+  readonly slowRequestMs?: number;
+}
+
+export interface HttpServer {
+  /** Where it listens, with the real port. */
+  readonly address: Address;
+  /** What this door tells those of other members of the last hour. @see FleetHistory.tell */
+  figures(question: unknown): unknown;
+  /** Stops listening, ends event streams, lets running requests finish for at most 5 s. Idempotent: later calls wait for the first. */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+const REQUEST_TIMEOUT_MS = 5_000;
+const HEARTBEAT_MS = 15_000;
+const CLOSE_TIMEOUT_MS = 5_000;
+/** A percent-encoded byte takes three. */
+const ENCODED_KEY_MAX = KEY_BYTES_MAX * 3;
+/** Of a request: its line with the longest key, and its headers. */
+const HEAD_BYTES_MAX = ENCODED_KEY_MAX + 16 * 1024;
+
+/** Opens the door. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken. */
+export async function openHttpServer(options: HttpServerOptions): Promise<HttpServer> {
+  const services: HttpServices = {
+    door: options.door,
+    admin: options.admin,
+    keyspaces: options.keyspaces ?? null,
+    metrics: new MetricsPage(options.admin, options.respStats),
+    events: new EventStreams(options.admin, options.logger, options.heartbeatMs ?? HEARTBEAT_MS),
+    history: new FleetHistory(
+      options.admin,
+      new History(
+        options.admin,
+        options.respStats,
+        options.slowCommands ?? (() => []),
+        new DiskUse(options.dataDir ?? null),
+      ),
+    ),
+    logger: options.logger,
+    requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
+    processFacts: options.processFacts ?? (() => ({})),
+  };
+  const requests = options.requests ?? NO_REQUEST_NOTES;
+  const server = createListener({
+    routes: new RouteTable(allRoutes(services)),
+    logger: options.logger,
+    turns: options.turns ?? NO_TURN_NOTES,
+    requests,
+    ids: new RequestIds(() => options.admin.nodeId),
+    access: new HttpAccess(
+      options.users ?? new Users([]),
+      new PageGuard(options.names ?? { own: [options.host], added: [] }),
+      (user, { socket }) => {
+        services.metrics.httpStranger();
+        requests.notLetIn(() => strangerText(user, `a request over HTTP from ${clientOf(socket)}`));
+      },
+    ),
+    slowMs: options.slowRequestMs || Number.POSITIVE_INFINITY,
+    headBytesMax: HEAD_BYTES_MAX,
+    onAnswered: (route, method, status, seconds) =>
+      services.metrics.httpAnswered(route, method, status, seconds),
+  });
+  const connections = new HttpConnections(server);
+  if (options.connectionsMax !== undefined) server.maxConnections = options.connectionsMax;
+  const address = await listen(server, options, "--http-port");
+  const accepting = new Accepting(server, (message) => options.logger.warn({}, message));
+  let closing: Promise<void> | null = null;
+  const close = (): Promise<void> => {
+    accepting.end();
+    closing ??= closeServer(server, connections, services);
+    return closing;
+  };
+  const figures = (question: unknown): unknown => services.history.tell(question);
+  return { address, figures, close, [Symbol.asyncDispose]: close };
+}
+
+async function closeServer(
+  server: Server,
+  connections: HttpConnections,
+  { events, history, logger }: HttpServices,
+): Promise<void> {
+  const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+  events.close();
+  history.close();
+  connections.closeWhenIdle();
+  const deadline = setTimeout(() => {
+    logger.warn({}, "HTTP clients that did not finish in time are closed");
+    connections.destroyAll();
+  }, CLOSE_TIMEOUT_MS);
+  await closed;
+  clearTimeout(deadline);
+}
+
+export function allRoutes(services: HttpServices): readonly Route[] {
+  return [
+    ...healthRoutes(services),
+    ...eventRoutes(services),
+    ...keyRoutes(services),
+    ...eventualRoutes(services),
+    ...adminRoutes(services),
+    ...rebalanceRoutes(services),
+    ...backupRoutes(services),
+    ...debugRoutes(services),
+    ...dashboardRoutes(services),
+    ...keyBrowserRoutes(services),
+  ];
+}

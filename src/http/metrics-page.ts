@@ -1,0 +1,63 @@
+/**
+ * `/metrics` in Prometheus' text form: what the process, the node, the Redis door and this door count. Figures of the process
+ * are only gathered from the first question on: a node that nobody watches neither loads the library for them nor measures its
+ * event loop a hundred times a second.
+ */
+import { LatencyBuckets } from "../server/latency-buckets.ts";
+import type { RespStats } from "../server/resp-stats.ts";
+import type { AdminDoor } from "../server/vocabulary.ts";
+import type { NodeMetrics } from "./node-metrics.ts";
+import { latencyLines, metricHeader, respMetricsText } from "./resp-metrics-text.ts";
+
+const PREFIX = "crema_";
+
+/** Gathers all metrics of one node when somebody asks. */
+export class MetricsPage {
+  readonly contentType = "text/plain; version=0.0.4; charset=utf-8";
+  readonly #admin: AdminDoor;
+  readonly #resp: RespStats | null;
+  /** By labels. */
+  readonly #httpDurations = new Map<string, LatencyBuckets>();
+  #httpStrangers = 0;
+  #node: Promise<NodeMetrics> | null = null;
+
+  /** `resp` is null when the Redis door is closed. */
+  constructor(admin: AdminDoor, resp: RespStats | null) {
+    this.#admin = admin;
+    this.#resp = resp;
+  }
+
+  /** Counts one answered HTTP request; `route` is the pattern, never the path: paths have no end. */
+  httpAnswered(route: string, method: string, status: number, seconds: number): void {
+    const labels = `route="${route}",method="${method}",status="${status}"`;
+    let durations = this.#httpDurations.get(labels);
+    if (durations === undefined) {
+      durations = new LatencyBuckets();
+      this.#httpDurations.set(labels, durations);
+    }
+    durations.observe(seconds * 1_000);
+  }
+
+  /** Counts one wrong password. */
+  httpStranger(): void {
+    this.#httpStrangers++;
+  }
+
+  async text(): Promise<string> {
+    this.#node ??= import("./node-metrics.ts").then(({ openNodeMetrics }) => openNodeMetrics(PREFIX));
+    const node = await this.#node;
+    const own = `${await node.text(this.#admin.metrics())}\n${this.#httpText()}`;
+    return this.#resp === null ? own : `${own}\n${respMetricsText(this.#resp, PREFIX)}`;
+  }
+
+  #httpText(): string {
+    const durations = `${PREFIX}http_request_duration_seconds`;
+    return [
+      ...metricHeader(PREFIX, "http_request_duration_seconds", "histogram"),
+      ...[...this.#httpDurations].flatMap(([labels, latency]) => latencyLines(durations, labels, latency)),
+      ...metricHeader(PREFIX, "http_authentications_failed_total", "counter"),
+      `${PREFIX}http_authentications_failed_total ${this.#httpStrangers}`,
+      "",
+    ].join("\n");
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * What an operator can order by HTTP: join other seeds, drain a node, recover from a lost majority, finish an upgrade.
+ */
+import { type Address, parseAddress } from "../../base/address.ts";
+import { isHex64, type NodeId, nodeId, SHARDS_MAX, shardId } from "../../base/ids.ts";
+import type { SkipOrder } from "../../contracts/admin-api.ts";
+import { badRequest } from "../http-failure.ts";
+import type { HttpRequest } from "../http-request.ts";
+import type { Route } from "../http-route.ts";
+import type { HttpServices } from "../http-services.ts";
+
+/** Bytes of an order. */
+const BODY_BYTES_MAX = 64 * 1024;
+const SEEDS_MAX = 1_000;
+
+/** What an order says; empty when it has no body. */
+type Order = Readonly<Record<string, unknown>>;
+
+export function adminRoutes({ admin }: HttpServices): readonly Route[] {
+  return [
+    order("/admin/join", async (given, by) => {
+      const seeds = seedsIn(given);
+      await admin.join(seeds, isForced(given), by);
+      return { joined: true, seeds: seeds.length };
+    }),
+    order("/admin/leave", async (given, by) => {
+      const node = nodeIn(given);
+      await admin.leave(node, isForced(given), by);
+      return { left: true, nodeId: node ?? admin.nodeId };
+    }),
+    {
+      method: "GET",
+      path: "/admin/recover",
+      right: "crema|status",
+      run: async () => ({ body: await admin.recoveryPlan() }),
+    },
+    order("/admin/recover", (given, by) => admin.recover(lostIn(given), by)),
+    // The plan names keys, so reading it takes the same right as carrying it out.
+    {
+      method: "GET",
+      path: "/admin/skip",
+      right: "crema|manage",
+      run: async () => ({ body: { skips: await admin.skipPlan() } }),
+    },
+    order("/admin/skip", (given, by) => admin.skipEntry(skipIn(given), by)),
+    {
+      method: "GET",
+      path: "/admin/upgrade",
+      right: "crema|status",
+      run: async () => ({ body: await admin.upgradePlan() }),
+    },
+    order("/admin/upgrade", (_given, by) => admin.upgrade(by)),
+  ];
+}
+
+/** A route that takes an order as a JSON object and answers how it was carried out. `by`: who gave it, for the log. */
+export function order(path: string, carryOut: (given: Order, by: string) => Promise<unknown>): Route {
+  return {
+    method: "POST",
+    path,
+    takes: "application/json",
+    right: "crema|manage",
+    bodyBytesMax: BODY_BYTES_MAX,
+    run: async (request) => ({ body: await carryOut(orderIn(request), `over HTTP from ${request.sender}`) }),
+  };
+}
+
+function orderIn({ body }: HttpRequest): Order {
+  const parsed = parseJson(body.length === 0 ? "{}" : body.toString("utf8"));
+  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) {
+    throw badRequest("the body is a JSON object");
+  }
+  return parsed as Order;
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    throw badRequest(`the body is not JSON: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
+/** Named one by one: whoever orders it has read the plan. */
+function lostIn({ lost }: Order): readonly NodeId[] {
+  if (!Array.isArray(lost)) throw badRequest("lost is the list of node ids that GET /admin/recover told");
+  return lost.map((node: unknown) => {
+    if (typeof node === "string" && isHex64(node)) return nodeId(node);
+    throw badRequest(`not a node id: ${JSON.stringify(node)}`);
+  });
+}
+
+function skipIn({ shard, index, step }: Order): SkipOrder {
+  if (isInteger(shard) && shard >= 0 && shard < SHARDS_MAX && isInteger(index) && isInteger(step))
+    return { shard: shardId(shard), index, step };
+  throw badRequest("shard, index and step are the integers that GET /admin/skip returned");
+}
+
+function isInteger(value: unknown): value is number {
+  return Number.isSafeInteger(value);
+}
+
+function seedsIn({ seeds }: Order): readonly Address[] {
+  if (!Array.isArray(seeds) || seeds.length === 0 || seeds.length > SEEDS_MAX) {
+    throw badRequest(`seeds is a list of 1 .. ${SEEDS_MAX} addresses, such as ["10.0.0.5:7946"]`);
+  }
+  return seeds.map((seed: unknown) => {
+    const address = typeof seed === "string" ? parseAddress(seed) : null;
+    if (address === null) throw badRequest(`not an address of the form host:port: ${JSON.stringify(seed)}`);
+    return address;
+  });
+}
+
+function isForced({ force = false }: Order): boolean {
+  if (typeof force === "boolean") return force;
+  throw badRequest("force is true or false: whether to accept what is lost");
+}
+
+function nodeIn({ nodeId: wanted }: Order): NodeId | null {
+  if (wanted === undefined || wanted === null) return null;
+  if (typeof wanted === "string" && isHex64(wanted)) return nodeId(wanted);
+  throw badRequest("nodeId is 16 hexadecimal digits, or absent for this node");
+}

@@ -1,0 +1,207 @@
+/**
+ * Backup and restore by HTTP: what there is, the section of one shard as a stream, and one block of entries put back.
+ * What the bytes mean is in `wire/backup/backup-codec.ts`; `crema backup` and `crema restore` are the clients.
+ */
+import { firstRelease, SINCE } from "../../base/cluster-version.ts";
+import { databaseOf } from "../../base/databases.ts";
+import { CremaError } from "../../base/errors.ts";
+import { type ClusterId, type ShardId, shardId } from "../../base/ids.ts";
+import { promisedReply } from "../../contracts/promised-reply.ts";
+import { allShards } from "../../commands/shared/scatter-gather.ts";
+import { replyArray } from "../../commands/replies/reply-forms.ts";
+import {
+  BACKUP_FRAME_BYTES_MAX,
+  type BackupBlock,
+  decodeBackupEntries,
+  decodeBackupFrame,
+  encodeBackupFailed,
+} from "../../wire/backup/backup-codec.ts";
+import { decodeBackupLibraries } from "../../wire/backup/backup-libraries.ts";
+import { WireError } from "../../wire/wire-error.ts";
+import { type PutBackOptions, putBack } from "../block-restore.ts";
+import { badRequest, failureAnswer, HttpFailure, INTERNAL_FAILURE } from "../http-failure.ts";
+import type { HttpRequest } from "../http-request.ts";
+import type { Route } from "../http-route.ts";
+import type { HttpServices } from "../http-services.ts";
+import { putBackLibraries } from "../library-restore.ts";
+import { ResponseSink } from "../response-sink.ts";
+
+/** Blocks being put back at once by one node; each is held in memory meanwhile. */
+export const RESTORE_BLOCKS_MAX = 16;
+/** How long one block is tried, busy shards and elections included. */
+const BLOCK_TIMEOUT_MS = 30_000;
+
+export function backupRoutes(services: HttpServices): readonly Route[] {
+  const { door, admin } = services;
+  return [
+    {
+      method: "GET",
+      path: "/backup",
+      // A restore looks first whether anything is there.
+      right: ["crema|backup", "crema|restore"],
+      run: async () => ({
+        body: { clusterId: admin.clusterId, shardCount: door.shardCount, ...(await contents(services)) },
+      }),
+    },
+    {
+      method: "GET",
+      path: "/backup/shards/:shard",
+      right: "crema|backup",
+      streams: true,
+      run: (request) => streamShard(services, request),
+    },
+    {
+      method: "POST",
+      path: "/backup/entries",
+      right: "crema|restore",
+      takes: "application/octet-stream",
+      bodyBytesMax: BACKUP_FRAME_BYTES_MAX,
+      run: restoringSome(services),
+    },
+    {
+      method: "POST",
+      path: "/backup/counters",
+      right: "crema|restore",
+      takes: "application/json",
+      run: async (request) => ({ body: { raised: await raiseCounters(services, request) } }),
+    },
+  ];
+}
+
+async function streamShard({ door, admin, logger }: HttpServices, request: HttpRequest): Promise<null> {
+  const shard = shardOf(request, door.shardCount);
+  const reader = new AbortController();
+  const sink = new ResponseSink(request.response, () => reader.abort());
+  try {
+    await admin.backupShard(shard, sink, reader.signal);
+  } catch (error) {
+    // Until the first byte is sent the answer can still be a failure with a status.
+    if (!sink.begun) throw error;
+    logger.warn({ error, requestId: request.id }, `the backup of shard ${shard} broke off`);
+    sink.end(encodeBackupFailed(failureOf(error)));
+    return null;
+  }
+  sink.end(new Uint8Array(0));
+  return null;
+}
+
+function restoringSome(services: HttpServices): Route["run"] {
+  const { door, admin } = services;
+  let restoring = 0;
+  return async (request) => {
+    checkCluster(request, admin.clusterId);
+    const options = putBackOptions(request, services);
+    const block = blockIn(request.body);
+    const sources = block.holdsLibraries ? checked(() => decodeBackupLibraries(block)) : null;
+    const entries = sources === null ? checked(() => decodeBackupEntries(block)) : [];
+    if (sources !== null && !door.allows(SINCE.functions))
+      throw badRequest(
+        `libraries of functions need a cluster whose members all run ${firstRelease(SINCE.functions)}`,
+      );
+    if (!door.allows(SINCE.collections) && entries.some(({ value }) => typeof value !== "string"))
+      throw badRequest(
+        `hashes and their like need a cluster whose members all run ${firstRelease(SINCE.collections)}`,
+      );
+    if (!door.allows(SINCE.databases) && entries.some(({ key }) => databaseOf(key) !== 0))
+      throw badRequest(
+        `databases other than 0 need a cluster whose members all run ${firstRelease(SINCE.databases)}`,
+      );
+    if (restoring >= RESTORE_BLOCKS_MAX) {
+      const message = `${restoring} blocks are being put back by this node already`;
+      throw new CremaError("CREMA_BUSY", message, { retryable: true, retryAfterMs: 1_000 });
+    }
+    restoring++;
+    try {
+      return {
+        body: await (sources === null
+          ? putBack(door, entries, options)
+          : putBackLibraries(door, sources, options)),
+      };
+    } finally {
+      restoring--;
+    }
+  };
+}
+
+/** Lets versions and fencing tokens continue above those of a backup, in every shard. False: the cluster version cannot. */
+async function raiseCounters(
+  { door, admin, requestTimeoutMs }: HttpServices,
+  request: HttpRequest,
+): Promise<boolean> {
+  checkCluster(request, admin.clusterId);
+  const revision = naturalOf("revision", request.query("revision") ?? "");
+  const wallMs = naturalOf("takenAtMs", request.query("takenAtMs") ?? "");
+  if (!door.allows(SINCE.lockTable)) return false;
+  const command = { type: "raise-counters", revision, wallMs } as const;
+  await Promise.all(
+    allShards(door).map((shard) =>
+      promisedReply((sink) => door.write(shard, command, requestTimeoutMs, sink)),
+    ),
+  );
+  return true;
+}
+
+function naturalOf(name: string, text: string): number {
+  if (/^[0-9]+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw badRequest(`${name} is an integer >= 0`);
+}
+
+/** Keys, and bytes of keys and values, of the whole cluster; linearizable per shard. */
+async function contents({ door, requestTimeoutMs }: HttpServices): Promise<{ keys: number; bytes: number }> {
+  const replies = await Promise.all(
+    allShards(door).map((shard) => promisedReply((sink) => door.readStats(shard, requestTimeoutMs, sink))),
+  );
+  let [keys, bytes] = [0, 0];
+  for (const reply of replies) {
+    const [shardKeys, shardBytes] = replyArray(reply);
+    keys += Number(shardKeys);
+    bytes += Number(shardBytes);
+  }
+  return { keys, bytes };
+}
+
+function shardOf(request: HttpRequest, shardCount: number): ShardId {
+  const text = request.parameter;
+  const shard = Number(text);
+  if (/^[0-9]+$/.test(text) && shard < shardCount) return shardId(shard);
+  throw badRequest(`a shard of this cluster is 0 .. ${shardCount - 1}, not ${text}`);
+}
+
+/**
+ * A restore names the cluster it began with. A node that was started again in the middle may have founded another one at
+ * the same address: half of the keys would be there, and the restore would call itself done.
+ */
+function checkCluster(request: HttpRequest, clusterId: ClusterId | null): void {
+  const cluster = request.query("cluster");
+  if (cluster === undefined || cluster === clusterId) return;
+  const message = `the restore began in cluster ${cluster}, and this node belongs to ${clusterId ?? "none"}`;
+  throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
+}
+
+function putBackOptions(request: HttpRequest, { requestTimeoutMs }: HttpServices): PutBackOptions {
+  const existing = request.query("existing") ?? "skip";
+  if (existing !== "skip" && existing !== "overwrite") throw badRequest("existing is skip or overwrite");
+  const elapsedMs = naturalOf("elapsedMs", request.query("elapsedMs") ?? "0");
+  return { existing, elapsedMs, requestTimeoutMs, deadlineMs: performance.now() + BLOCK_TIMEOUT_MS };
+}
+
+function blockIn(body: Buffer): BackupBlock {
+  const frame = checked(() => decodeBackupFrame(body));
+  if (frame.type === "block") return frame;
+  throw badRequest("the body is a block of a backup");
+}
+
+function checked<Result>(decode: () => Result): Result {
+  try {
+    return decode();
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error;
+    throw badRequest(`the block of the backup is damaged: ${error.message}`);
+  }
+}
+
+function failureOf(error: unknown): CremaError {
+  if (error instanceof CremaError) return error;
+  const { message } = (failureAnswer(error instanceof HttpFailure ? error : null) ?? INTERNAL_FAILURE).body;
+  return new CremaError("CREMA_INTERNAL", message, { cause: error });
+}

@@ -1,0 +1,92 @@
+/** Eventual keyspaces by HTTP: their values under `/eventual/<keyspace>/<key>`, and what operators do with them. */
+import { Buffer } from "node:buffer";
+import { CremaError } from "../../base/errors.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import type { KeyspaceDoor } from "../../node/keyspaces/keyspace-api.ts";
+import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
+import { binaryFromText } from "../../wire/binary-text.ts";
+import { order } from "./admin-routes.ts";
+import { badRequest, HttpFailure } from "../http-failure.ts";
+import type { HttpRequest } from "../http-request.ts";
+import type { Route } from "../http-route.ts";
+import type { HttpServices } from "../http-services.ts";
+
+export function eventualRoutes(services: HttpServices): readonly Route[] {
+  const doorOf = (): KeyspaceDoor => {
+    if (services.keyspaces !== null) return services.keyspaces;
+    throw new CremaError("CREMA_NOT_READY", "this node has no eventual keyspaces");
+  };
+  const path = "/eventual/*";
+  return [
+    {
+      method: "GET",
+      path,
+      right: "get",
+      run: async (request) => {
+        const [keyspace, key] = placeIn(request);
+        const value = await doorOf().get(keyspace, key, {});
+        if (value === null) throw new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
+        return { body: Buffer.from(value, "latin1") };
+      },
+    },
+    {
+      method: "PUT",
+      path,
+      right: "set",
+      bodyBytesMax: VALUE_BYTES_MAX,
+      run: async (request) => {
+        const [keyspace, key] = placeIn(request);
+        await doorOf().put(keyspace, key, request.body.toString("latin1"), ttlOf(request), {});
+        return { status: 204 };
+      },
+    },
+    {
+      method: "DELETE",
+      path,
+      right: "del",
+      run: async (request) => {
+        const [keyspace, key] = placeIn(request);
+        if (await doorOf().delete(keyspace, key, {})) return { status: 204 };
+        throw new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
+      },
+    },
+    {
+      method: "GET",
+      path: "/keyspaces",
+      right: "crema|status",
+      run: async () => ({ body: await new Keyspaces(doorOf()).list() }),
+    },
+    order("/keyspaces/create", async ({ name, ...settings }) => {
+      await understood(() => new Keyspaces(doorOf()).create(String(name ?? ""), settings));
+      return { created: name };
+    }),
+    order("/keyspaces/drop", async ({ name }) => ({
+      dropped: await new Keyspaces(doorOf()).drop(String(name ?? "")),
+    })),
+    order("/keyspaces/repair", async () => ({ compared: await new Keyspaces(doorOf()).repair() })),
+  ];
+}
+
+/** What is wrong with what was given is told to whoever gave it. */
+async function understood(run: () => Promise<void>): Promise<void> {
+  try {
+    await run();
+  } catch (error) {
+    if (error instanceof TypeError || error instanceof RangeError) throw badRequest(error.message);
+    throw error;
+  }
+}
+
+function placeIn({ parameter }: HttpRequest): readonly [keyspace: string, key: string] {
+  const at = parameter.indexOf("/");
+  if (at > 0 && at < parameter.length - 1)
+    return [binaryFromText(parameter.slice(0, at)), binaryFromText(parameter.slice(at + 1))];
+  throw badRequest("the path is /eventual/<keyspace>/<key>");
+}
+
+function ttlOf(request: HttpRequest): number {
+  const wanted = request.query("ttlMs");
+  if (wanted === undefined) return 0;
+  if (/^[0-9]{1,15}$/.test(wanted)) return Number(wanted);
+  throw badRequest(`ttlMs is an integer >= 1, not ${wanted}`);
+}

@@ -1,0 +1,166 @@
+/**
+ * Looks through the keys of the cluster, for people: some at a time, and of each value only the beginning.
+ */
+import { inspect } from "node:util";
+import { type ShardId, shardId } from "../../base/ids.ts";
+import { promisedReply } from "../../contracts/promised-reply.ts";
+import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
+import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
+import { isPacked, unpackValue } from "../../wire/packed-values.ts";
+import { WireError } from "../../wire/wire-error.ts";
+import type { Query, Reply } from "../../server/vocabulary.ts";
+import { badRequest, HttpFailure } from "../http-failure.ts";
+import type { HttpRequest } from "../http-request.ts";
+import type { Route } from "../http-route.ts";
+import type { HttpServices } from "../http-services.ts";
+import type { KeyList, KeyValue, ListedKey } from "../key-answers.ts";
+
+/** Keys after which an answer is long enough. */
+const KEYS_WANTED = 100;
+/** Keys looked at in one question to a shard, and questions for one answer. */
+const LOOKED_AT_ONCE = 500;
+const QUESTIONS_MAX = 128;
+const TEXT_BYTES_MAX = 64 * 1024;
+const MEMBERS_SHOWN_MAX = 100;
+const MEMBER_BYTES_MAX = 1_024;
+
+/** By the kind of a value: the commands that tell its size and its first members, and how many texts each member is. */
+const COLLECTIONS = Object.freeze({
+  hash: { size: "hlen", read: "hscan", args: ["0", "COUNT", String(MEMBERS_SHOWN_MAX)], width: 2 },
+  list: { size: "llen", read: "lrange", args: ["0", String(MEMBERS_SHOWN_MAX - 1)], width: 1 },
+  set: { size: "scard", read: "sscan", args: ["0", "COUNT", String(MEMBERS_SHOWN_MAX)], width: 1 },
+  zset: { size: "zcard", read: "zrange", args: ["0", String(MEMBERS_SHOWN_MAX - 1), "WITHSCORES"], width: 2 },
+  stream: { size: "xlen", read: "xrange", args: ["-", "+", "COUNT", String(MEMBERS_SHOWN_MAX)], width: 1 },
+} as const);
+
+export function keyBrowserRoutes(services: HttpServices): readonly Route[] {
+  const browser = new KeyBrowser(services);
+  return [
+    {
+      method: "GET",
+      path: "/keys",
+      right: "scan",
+      run: async (request) => ({ body: await browser.list(request) }),
+    },
+    {
+      method: "GET",
+      path: "/keys/*",
+      right: "type",
+      run: async (request) => ({ body: await browser.show(request) }),
+    },
+  ];
+}
+
+class KeyBrowser {
+  readonly #services: HttpServices;
+
+  constructor(services: HttpServices) {
+    this.#services = services;
+  }
+
+  /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
+  async list(request: HttpRequest): Promise<KeyList> {
+    const { shardCount } = this.#services.door;
+    const match = request.query("match") ?? "*";
+    const pattern = match === "*" ? null : binaryFromText(match);
+    const found: string[] = [];
+    let [shard, position] = cursorIn(request.query("cursor") ?? "0.0");
+    for (let asked = 0; asked < QUESTIONS_MAX && shard < shardCount && found.length < KEYS_WANTED; asked++) {
+      const count = pattern === null ? KEYS_WANTED - found.length : LOOKED_AT_ONCE;
+      const reply = await this.#ask(shardId(shard), { type: "scan", position, count, pattern });
+      const [next, keys] = replyArray(reply);
+      found.push(...(replyArray(keys ?? []) as readonly string[]));
+      position = replyNumber(next);
+      if (position === 0) shard++;
+    }
+    return {
+      keys: await Promise.all(found.map((key) => this.#listed(key, request))),
+      cursor: shard < shardCount ? `${shard}.${position}` : null,
+      searched: shardCount === 0 ? 1 : shard / shardCount,
+    };
+  }
+
+  async show({ parameter, caller }: HttpRequest): Promise<KeyValue> {
+    const key = binaryFromText(parameter);
+    const type = await this.#askKey(key, { type: "type-of", key });
+    const remainingMs = replyNumber(await this.#askKey(key, { type: "ttl", key }));
+    if (type === "none") throw new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
+    const facts = { key: parameter, type: String(type), ttlMs: remainingMs < 0 ? null : remainingMs };
+    if (type === "string") {
+      caller.check("get", parameter);
+      const size = replyNumber(await this.#askKey(key, { type: "length", key }));
+      const range = { type: "get-range", key, first: 0, last: TEXT_BYTES_MAX - 1 } as const;
+      const text = shown(String(await this.#askKey(key, range)));
+      return { ...facts, size, text, members: [], isShortened: size > TEXT_BYTES_MAX };
+    }
+    if (!isCollection(facts.type)) return { ...facts, size: 0, text: null, members: [], isShortened: true };
+    const kind = COLLECTIONS[facts.type];
+    caller.check(kind.read, parameter);
+    const size = replyNumber(await this.#askKey(key, { type: "call", args: [kind.size, key] }));
+    const reply = await this.#askKey(key, { type: "call", args: [kind.read, key, ...kind.args] });
+    const items = replyArray(kind.read.endsWith("scan") ? (replyArray(reply)[1] ?? null) : reply);
+    const members = membersIn(items, kind.width).slice(0, MEMBERS_SHOWN_MAX);
+    return { ...facts, size, text: null, members, isShortened: size > members.length };
+  }
+
+  async #listed(key: string, { caller }: HttpRequest): Promise<ListedKey> {
+    const text = textFromBinary(key);
+    const hasName = binaryFromText(text) === key;
+    const mayKnow = caller.may("type", text) && caller.may("ttl", text);
+    if (!mayKnow) return { key: shown(key), hasName, type: null, ttlMs: null };
+    const [type, ttl] = await Promise.all([
+      this.#askKey(key, { type: "type-of", key }),
+      this.#askKey(key, { type: "ttl", key }),
+    ]);
+    return { key: shown(key), hasName, type: String(type), ttlMs: Number(ttl) < 0 ? null : Number(ttl) };
+  }
+
+  #askKey(key: string, query: Query): Promise<Reply> {
+    return this.#ask(this.#services.door.shardOf(key), query);
+  }
+
+  #ask(shard: ShardId, query: Query): Promise<Reply> {
+    const { door, requestTimeoutMs } = this.#services;
+    return promisedReply((sink) => door.read(shard, query, "linearizable", requestTimeoutMs, sink));
+  }
+}
+
+function cursorIn(text: string): [shard: number, position: number] {
+  const [, shard, position] = /^(\d{1,9})\.(\d{1,15})$/.exec(text) ?? [];
+  if (shard === undefined) throw badRequest("cursor is what the answer before said");
+  return [Number(shard), Number(position)];
+}
+
+function isCollection(type: string): type is keyof typeof COLLECTIONS {
+  return Object.hasOwn(COLLECTIONS, type);
+}
+
+function membersIn(items: readonly Reply[], width: number): readonly (readonly string[])[] {
+  const members: string[][] = [];
+  for (let at = 0; at < items.length; at += width) members.push(items.slice(at, at + width).flatMap(texts));
+  return members;
+}
+
+/** An entry of a stream is its id and its fields. */
+function texts(value: Reply): readonly string[] {
+  if (Array.isArray(value)) return value.flatMap(texts);
+  const text = String(value);
+  const more = text.length - MEMBER_BYTES_MAX;
+  return [more > 0 ? `${shown(text.slice(0, MEMBER_BYTES_MAX))}… (${more} more bytes)` : shown(text)];
+}
+
+/** UTF-8 as text, what programs have packed as they would write it, and anything else with its bytes as `\xff`. */
+function shown(binary: string): string {
+  const bytes = Buffer.from(binary, "latin1");
+  if (isPacked(bytes)) {
+    try {
+      return inspect(unpackValue(bytes), { depth: 8, breakLength: 72, maxArrayLength: MEMBERS_SHOWN_MAX });
+    } catch (error) {
+      // Other programs begin with that byte, too; and of a long value only the beginning is here.
+      if (!(error instanceof WireError)) throw error;
+    }
+  }
+  const text = textFromBinary(binary);
+  if (binaryFromText(text) === binary) return text;
+  return binary.replace(/[^ -~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);
+}

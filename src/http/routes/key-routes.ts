@@ -1,0 +1,164 @@
+/**
+ * Values by HTTP: raw bytes under `/kv/<key>`. The key is percent-encoded UTF-8 and may contain slashes.
+ */
+import { Buffer } from "node:buffer";
+import { CremaError } from "../../base/errors.ts";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { promisedReply } from "../../contracts/promised-reply.ts";
+import { knownShard } from "../../commands/shared/scatter-gather.ts";
+import { replyArray } from "../../commands/replies/reply-forms.ts";
+import { binaryFromText } from "../../wire/binary-text.ts";
+import { type Command, type Consistency, NO_TTL, type Query, type Reply } from "../../server/vocabulary.ts";
+import { badRequest, HttpFailure } from "../http-failure.ts";
+import type { HttpRequest } from "../http-request.ts";
+import type { HttpAnswer, Route } from "../http-route.ts";
+import type { HttpServices } from "../http-services.ts";
+import { entityTag, KeyConditions, preconditionFailed } from "../key-conditions.ts";
+
+/** Response headers: the version that compare-and-set compares, and what remains of the time to live. */
+const VERSION_HEADER = "crema-version";
+const TTL_HEADER = "crema-ttl-ms";
+
+export function keyRoutes(services: HttpServices): readonly Route[] {
+  const values = new Values(services);
+  const shardOf = ({ parameter }: HttpRequest) => knownShard(services.door, [binaryFromText(parameter)]);
+  const route = { path: "/kv/*", shardOf };
+  return [
+    { ...route, method: "GET", right: "get", run: (request) => values.get(request) },
+    {
+      ...route,
+      method: "PUT",
+      right: "set",
+      bodyBytesMax: VALUE_BYTES_MAX,
+      run: (request) => values.put(request),
+    },
+    { ...route, method: "DELETE", right: "del", run: (request) => values.delete(request) },
+  ];
+}
+
+class Values {
+  readonly #services: HttpServices;
+
+  constructor(services: HttpServices) {
+    this.#services = services;
+  }
+
+  async get(request: HttpRequest): Promise<HttpAnswer> {
+    const key = keyOf(request);
+    const conditions = new KeyConditions(request.headers);
+    const found = await this.#read(key, { type: "get-versioned", key }, consistencyOf(request));
+    if (found === null) throw conditions.allow(null) ? keyNotFound() : preconditionFailed();
+    const [value, version, remainingMs] = replyArray(found);
+    if (value === null) throw new CremaError("CREMA_WRONG_TYPE", "the key has no string but a collection");
+    const headers = {
+      ...versionHeaders(Number(version)),
+      ...(Number(remainingMs) >= 0 ? { [TTL_HEADER]: String(remainingMs) } : {}),
+    };
+    if (conditions.isKnown(Number(version))) return { status: 304, headers };
+    if (!conditions.allow(Number(version))) throw preconditionFailed();
+    return { headers, body: Buffer.from(String(value), "latin1") };
+  }
+
+  async put(request: HttpRequest): Promise<HttpAnswer> {
+    const key = keyOf(request);
+    if (request.headers["content-range"] !== undefined)
+      throw badRequest("a part cannot be stored: send the whole value, without Content-Range");
+    const ttlMs = ttlOf(request);
+    const value = request.body.toString("latin1");
+    const conditions = new KeyConditions(request.headers);
+    const set = { type: "set", key, value, ttlMs, expectedVersion: 0, returnOld: false } as const;
+    const deadlineMs = performance.now() + this.#services.requestTimeoutMs;
+    for (;;) {
+      const expected = await this.#expected(key, conditions);
+      const version = await this.#write(key, { ...set, ...conditionOf(expected) });
+      if (version !== null) return stored(expected === "absent", version);
+      // Another client came between. Without conditions that must stop nobody, and tells what the key was just now.
+      if (conditions.isEmpty)
+        return stored(expected !== "absent", await this.#write(key, { ...set, condition: "always" }));
+      if (conditions.simple !== null) throw preconditionFailed();
+      if (performance.now() > deadlineMs)
+        throw new HttpFailure(409, "CONFLICT", "others change this key all the time: try again");
+    }
+  }
+
+  async delete(request: HttpRequest): Promise<HttpAnswer> {
+    const key = keyOf(request);
+    const conditions = new KeyConditions(request.headers);
+    const version = conditions.isEmpty ? null : await this.#version(key);
+    if (!conditions.allow(version)) throw preconditionFailed();
+    const removed = await this.#write(
+      key,
+      version === null
+        ? { type: "delete", keys: [key] }
+        : { type: "delete-if-version", key, expectedVersion: version },
+    );
+    if (removed !== 0) return { status: 204 };
+    throw version === null ? keyNotFound() : preconditionFailed();
+  }
+
+  /** What the key has to be for the write to be what was asked for, and for its answer to say whether it made the key. */
+  async #expected(key: string, conditions: KeyConditions): Promise<"absent" | "present" | number> {
+    if (conditions.simple !== null) return conditions.simple;
+    if (conditions.isEmpty) {
+      const found = await this.#read(key, { type: "exists", keys: [key] }, "linearizable");
+      return found === 0 ? "absent" : "present";
+    }
+    const version = await this.#version(key);
+    if (!conditions.allow(version)) throw preconditionFailed();
+    return version ?? "absent";
+  }
+
+  async #version(key: string): Promise<number | null> {
+    const found = await this.#read(key, { type: "get-versioned", key }, "linearizable");
+    return found === null ? null : Number(replyArray(found)[1]);
+  }
+
+  #read(key: string, query: Query, consistency: Consistency): Promise<Reply> {
+    const { door, requestTimeoutMs } = this.#services;
+    return promisedReply((sink) => door.read(door.shardOf(key), query, consistency, requestTimeoutMs, sink));
+  }
+
+  #write(key: string, command: Command): Promise<Reply> {
+    const { door, requestTimeoutMs } = this.#services;
+    return promisedReply((sink) => door.write(door.shardOf(key), command, requestTimeoutMs, sink));
+  }
+}
+
+function conditionOf(expected: "absent" | "present" | number) {
+  if (expected === "absent") return { condition: "if-absent" } as const;
+  if (expected === "present") return { condition: "if-present" } as const;
+  return { condition: "if-version", expectedVersion: expected } as const;
+}
+
+function stored(isNew: boolean, version: Reply): HttpAnswer {
+  return { status: isNew ? 201 : 204, headers: versionHeaders(Number(version)) };
+}
+
+function versionHeaders(version: number): Readonly<Record<string, string>> {
+  return { [VERSION_HEADER]: String(version), etag: entityTag(version) };
+}
+
+function keyOf(request: HttpRequest): string {
+  const key = binaryFromText(request.parameter);
+  if (key.length >= 1 && key.length <= KEY_BYTES_MAX) return key;
+  throw badRequest(`a key has 1 .. ${KEY_BYTES_MAX} bytes, this one has ${key.length}`);
+}
+
+function consistencyOf(request: HttpRequest): Consistency {
+  const wanted = request.query("consistency");
+  if (wanted === undefined) return "linearizable";
+  if (wanted === "local" || wanted === "linearizable") return wanted;
+  throw badRequest(`consistency is local or linearizable, not ${wanted}`);
+}
+
+function ttlOf(request: HttpRequest): number {
+  const wanted = request.query("ttlMs");
+  if (wanted === undefined) return NO_TTL;
+  const ttlMs = Number(wanted);
+  if (/^[0-9]+$/.test(wanted) && Number.isSafeInteger(ttlMs) && ttlMs >= 1) return ttlMs;
+  throw badRequest(`ttlMs is an integer >= 1, not ${wanted}`);
+}
+
+function keyNotFound(): HttpFailure {
+  return new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
+}

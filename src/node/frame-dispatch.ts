@@ -1,0 +1,98 @@
+/**
+ * Who reads what comes over the links between nodes, and who hears of the links themselves.
+ */
+import type { Eventual } from "../eventual/eventual.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import type { Messages } from "../pubsub/pubsub.ts";
+import {
+  FRAME_EVENTUAL,
+  FRAME_MESSAGES,
+  FRAME_RAFT,
+  FRAME_REQUESTS,
+  FRAME_RESPONSES,
+  FRAME_WATCH,
+} from "../wire/frame-types.ts";
+import type { Forwarding } from "../routing/forwarding.ts";
+import type { ListeningMember } from "./membership/gossip-listener.ts";
+import type { Lookout } from "./membership/cluster-probe.ts";
+import type { MemberReleases } from "./status/member-releases.ts";
+import { OldPrograms } from "./membership/outdated-peers.ts";
+import type { Router } from "../routing/router.ts";
+import type { Watches } from "../changes/watches.ts";
+
+/** A member whose links lead somewhere. */
+export interface LinkedMember extends ListeningMember {
+  readonly turns: TurnWatch;
+  readonly router: Router;
+  readonly forwarding: Forwarding;
+  readonly watches: Watches;
+  readonly messages: Messages;
+  readonly eventual: Eventual;
+  readonly lookout: Lookout;
+  readonly releases: MemberReleases;
+}
+
+export function readLinks(node: LinkedMember): void {
+  const { links, turns } = node;
+  links.setRoute(FRAME_RAFT, (channel, body) => {
+    turns.begins("frame", "of Raft messages");
+    const sender = channel.remote.node;
+    if (!node.control.isRemoved(sender)) node.groups.receiveFrame(sender, body);
+  });
+  links.setRoute(FRAME_REQUESTS, (channel, body) => {
+    turns.begins("frame", "of requests");
+    node.forwarding.onRequestFrame(channel, body);
+  });
+  links.setRoute(FRAME_RESPONSES, (channel, body) => {
+    turns.begins("frame", "of answers");
+    node.forwarding.onResponseFrame(channel, body);
+  });
+  links.setRoute(FRAME_WATCH, (channel, body) => {
+    turns.begins("frame", "of watched changes");
+    node.watches.onFrame(channel, body);
+  });
+  links.setRoute(FRAME_MESSAGES, (channel, body) => {
+    turns.begins("frame", "of messages");
+    node.messages.onFrame(channel, body);
+  });
+  links.setRoute(FRAME_EVENTUAL, (channel, body) => {
+    turns.begins("frame", "of eventual keyspaces");
+    node.eventual.onFrame(channel, body);
+  });
+  links.onDrain = (channel) => {
+    node.forwarding.channelDrained(channel);
+    node.watches.channelDrained(channel);
+    node.messages.channelDrained(channel);
+  };
+  links.addCloseListener((channel) => {
+    node.forwarding.channelClosed(channel);
+    node.watches.channelClosed(channel);
+    node.messages.channelClosed(channel);
+    node.eventual.channelClosed(channel);
+  });
+  links.onUp = (peer) => {
+    for (const [group, hint] of node.leaders.entries())
+      if (hint.leader === peer) node.router.routeChanged(group);
+    node.watches.linkUp();
+  };
+  links.onLost = (remote, error) => {
+    node.log("debug", `the link with ${remote.node} broke: ${error.message}`);
+    node.groups.peerSuspected(remote.node);
+    node.gossip.probeNow(remote.node);
+  };
+  links.onMet = (remote, release) => {
+    node.releases.met(remote, release);
+    node.eventual.met(remote.node);
+  };
+  const oldPrograms = new OldPrograms((message) => node.log("warn", message));
+  links.onTooOld = (remote, reason) => oldPrograms.refused(remote, reason);
+  links.onForeignCluster = (remote, dialled) => {
+    if (remote.clusterId === null) return;
+    const { address: from, clusterId } = remote;
+    if (dialled !== null) node.lookout.foreignAt(dialled);
+    node.foreignClusterMet({ clusterId, from, seeks: null, dialled });
+  };
+  links.onClusterHeard = (remote) => {
+    if (remote.clusterId !== null) node.clusterHeard(remote.address, remote.clusterId);
+  };
+}

@@ -1,0 +1,100 @@
+/**
+ * One node through its successive lives. A life ends when the cluster has removed the node, or when the node gives up an empty cluster
+ * for another one. What it held is then nobody's any more: the cluster replaced its replicas before, or there was nothing. The next life has
+ * a new id and the same command line, and founds nothing: it knows of a cluster that it belongs to.
+ *
+ * `src/run` and the simulated fleet both run nodes this way; what differs between real and virtual machines is behind
+ * {@link LifeSupport}.
+ */
+import { type Address, formatAddress } from "../../base/address.ts";
+import type { ClusterNode } from "../cluster-node.ts";
+import type { LogLevel } from "../../contracts/admin-api.ts";
+import type { NodeOptions } from "../../config/options.ts";
+
+/** What a machine does for the node on it. */
+export interface LifeSupport {
+  /** Whether the present life may be followed by another one: nobody stops the node. */
+  mayGoOn(): boolean;
+  /** The present life ends, and has said why. It takes no request from now on. */
+  ending(node: ClusterNode): void;
+  /** `node` has closed itself: what it had stored is of no use to the next life. */
+  putAside(node: ClusterNode): Promise<void>;
+  open(options: NodeOptions): Promise<ClusterNode>;
+  /** `node` is the one that runs here from now on. It starts after this. */
+  begins(node: ClusterNode): void;
+  /** There is no next life. */
+  failed(error: unknown): void;
+  readonly log: (level: LogLevel, message: string) => void;
+}
+
+export class SuccessiveLives {
+  readonly #support: LifeSupport;
+  #node: ClusterNode;
+  #change: Promise<void> | null = null;
+
+  /** `first` is not started yet: whoever opened it does so. */
+  constructor(first: ClusterNode, support: LifeSupport) {
+    this.#support = support;
+    this.#node = first;
+    this.#adopt(first);
+  }
+
+  get node(): ClusterNode {
+    return this.#node;
+  }
+
+  /** Resolves once the next life has begun; null while none is on its way. */
+  get change(): Promise<void> | null {
+    return this.#change;
+  }
+
+  /** Ends this life, to join the cluster of `members` in the next one. */
+  succeed(why: string, members: readonly Address[]): void {
+    if (this.#change !== null || !this.#support.mayGoOn()) return;
+    const old = this.#node;
+    // From here on it takes no write: what was empty stays empty.
+    const closed = old.close();
+    const where = members.map(formatAddress).join(", ");
+    this.#support.log("warn", `${why}: it joins the cluster of ${where} under a new id`);
+    this.#support.ending(old);
+    this.#change = closed
+      .then(() => this.#begin(old, members))
+      .catch((error: unknown) => this.#support.failed(error))
+      .finally(() => {
+        this.#change = null;
+      });
+    old.router.locks.succession = this.#change;
+  }
+
+  async #begin(old: ClusterNode, members: readonly Address[]): Promise<void> {
+    await this.#support.putAside(old);
+    const node = await this.#support.open(nextOptions(old, members));
+    this.#node = node;
+    this.#adopt(node);
+    this.#support.begins(node);
+    node.start();
+  }
+
+  #adopt(node: ClusterNode): void {
+    node.onGiveUp = (address) => this.succeed("this node's cluster is empty", [address]);
+    node.onRemoved = (addresses) => this.succeed("the cluster has removed this node", addresses);
+  }
+}
+
+/** The seeds of the command line stay: those that are members now may be gone before this one has joined. */
+function nextOptions(old: ClusterNode, members: readonly Address[]): NodeOptions {
+  return {
+    ...old.options,
+    port: old.boundPort,
+    seeds: [...new Set([...members.map(formatAddress), ...old.options.seeds])],
+    bootstrap: "never",
+  };
+}
+
+/**
+ * What a node is started with on an empty store because its own was damaged. What it had promised is lost with its id, and a founding is a
+ * promise, too: it only joins. null: it was told of nobody to join.
+ */
+export function optionsAfterDamage(options: NodeOptions): NodeOptions | null {
+  return options.seeds.length === 0 ? null : { ...options, bootstrap: "never" };
+}

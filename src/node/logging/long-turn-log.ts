@@ -1,0 +1,43 @@
+/**
+ * Tells people of turns that took too long. The line comes a moment after the turn, when it is known how much of it was garbage collection.
+ */
+import type { Clock } from "../../ports/ports.ts";
+import type { LongTurn } from "../../scheduler/turn-watch.ts";
+import { WorstOfMany } from "./worst-case-sampler.ts";
+
+export interface LongTurnLogParts {
+  readonly clock: Clock;
+  /** How long this thread collected garbage between two moments of the monotonic clock. */
+  readonly garbageMs: (fromMs: number, toMs: number) => number;
+  readonly write: (line: string) => void;
+}
+
+export class LongTurnLog {
+  readonly #parts: LongTurnLogParts;
+  readonly #turns: WorstOfMany<LongTurn>;
+
+  constructor(parts: LongTurnLogParts) {
+    this.#parts = parts;
+    this.#turns = new WorstOfMany(parts.clock, (longest, others) => this.#write(longest, others));
+  }
+
+  note(turn: LongTurn): void {
+    this.#turns.note(turn.tookMs, () => turn);
+  }
+
+  /** Whoever was not told yet is told now. Idempotent. */
+  close(): void {
+    this.#turns.close();
+  }
+
+  #write(longest: LongTurn, others: number): void {
+    this.#parts.write(`${this.#describe(longest)}${others === 0 ? "" : `; ${others} more turns took long`}`);
+  }
+
+  #describe({ beganMs, tookMs, work, times, workMs }: LongTurn): string {
+    const garbageMs = this.#parts.garbageMs(beganMs, beganMs + tookMs);
+    const garbage = garbageMs < 1 ? "" : `, ${garbageMs.toFixed(0)} ms for garbage collection`;
+    const most = `${workMs.toFixed(0)} ms of it for ${times === 1 ? "" : `${times} x `}${work}`;
+    return `requests waited ${tookMs.toFixed(0)} ms for one turn of the event loop: ${most}${garbage}`;
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * What a node does about what gossip says. Gossip suggests: here it wakes groups, offers hints and tells the control
+ * plane to look; it decides nothing.
+ */
+import { type Address, formatAddress } from "../../base/address.ts";
+import { unreachable } from "../../base/assert.ts";
+import type { ClusterId } from "../../base/ids.ts";
+import { MAP_RUMOUR } from "../../cluster/map-spread.ts";
+import type { SwimEvent } from "../../swim/output.ts";
+import { WireError } from "../../wire/wire-error.ts";
+import { memberSilent } from "../../routing/group-quorum.ts";
+import type { LeaderGossip } from "../../routing/leader-gossip.ts";
+import type { LoneStarts } from "./seedless-starts.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { Encounter, OtherClusters } from "./other-clusters.ts";
+import type { PortWatch } from "../status/port-watch.ts";
+import type { ShardMoves } from "../status/shard-moves.ts";
+
+/** A member, and those who want to hear what gossip says. */
+export interface ListeningMember extends Member {
+  readonly moves: ShardMoves;
+  readonly loneStarts: LoneStarts;
+  readonly otherClusters: OtherClusters;
+  readonly portWatch: PortWatch;
+  /** Gossip has said this node's farewell often enough. */
+  farewellSpread: boolean;
+  clusterHeard(from: Address, clusterId: ClusterId): void;
+  foreignClusterMet(encounter: Encounter): void;
+}
+
+type GossipMember = Extract<SwimEvent, { type: "member-died" }>["member"];
+
+export function hearGossip(node: ListeningMember, hints: LeaderGossip, event: SwimEvent): void {
+  switch (event.type) {
+    case "member-suspected":
+    case "member-died":
+      node.groups.peerSuspected(event.member.id);
+      // Over a link that was idle it can answer for itself.
+      if (node.links.isUp(event.member.id)) node.links.ask(event.member.id);
+      memberSilent(node);
+      hearOfMember(node, event.type, event.member);
+      return;
+    case "member-joined":
+    case "member-refuted":
+      hearFrom(node, event.member);
+      node.links.heard(event.member.id);
+      hearOfMember(node, "member-joined", event.member);
+      return;
+    case "member-left":
+      hearOfMember(node, event.type, event.member);
+      return;
+    case "member-updated":
+      hearFrom(node, event.member);
+      node.control.gossipChanged();
+      return;
+    case "broadcast-received":
+      if (event.key === MAP_RUMOUR) node.control.heardOfMap(event.version);
+      else hearHint(node, hints, event);
+      return;
+    case "id-conflict": {
+      // Who is the right one is for the map to say; the other one ends when it hears of that.
+      const where = event.addresses.map(formatAddress).join(" and at ");
+      node.log(
+        "warn",
+        `node ${event.id} is heard of at ${where}: it has moved, or two processes hold its id`,
+      );
+      return;
+    }
+    case "foreign-cluster":
+      node.foreignClusterMet({ ...event, dialled: null });
+      return;
+    case "cluster-heard":
+      node.clusterHeard(event.from, event.clusterId);
+      return;
+    case "leave-completed":
+      node.farewellSpread = true;
+      return;
+    case "probe-answered":
+      node.portWatch.answered(event.id, event.by);
+      return;
+    case "self-met":
+    case "exchange-completed":
+      return;
+    default:
+      unreachable(event);
+  }
+}
+
+function hearFrom(node: ListeningMember, { id, address, meta }: GossipMember): void {
+  node.control.heardFrom(id, address, meta.clusterId);
+  if (meta.clusterId !== null && meta.clusterId === node.clusterId) node.otherClusters.companyMet();
+}
+
+function hearOfMember(
+  node: ListeningMember,
+  type: "member-joined" | "member-suspected" | "member-died" | "member-left",
+  member: GossipMember,
+): void {
+  const isSilent = type === "member-suspected" || type === "member-died";
+  node.events.emit({
+    type,
+    nodeId: member.id,
+    address: member.address,
+    ...(isSilent && member.meta.reluctant ? { handedOver: true } : {}),
+  });
+  node.control.gossipChanged();
+}
+
+function hearHint(
+  node: ListeningMember,
+  hints: LeaderGossip,
+  { key, version, payload }: Extract<SwimEvent, { type: "broadcast-received" }>,
+): void {
+  try {
+    if (node.moves.hear(key, version, payload) || node.loneStarts.hear(key, payload)) return;
+    const hint = hints.read(key, version, payload);
+    if (hint !== null) node.leaders.learn(hint.group, hint.leader, hint.term);
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error;
+    node.log("debug", `a gossiped hint was unreadable: ${error.message}`);
+  }
+}

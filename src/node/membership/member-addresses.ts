@@ -1,0 +1,62 @@
+/**
+ * Where other members may be, and where somebody may be started who belongs to them.
+ */
+import { type Address, formatAddress } from "../../base/address.ts";
+import type { LoneStarts } from "./seedless-starts.ts";
+import type { Lookout } from "./cluster-probe.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { OtherClusters } from "./other-clusters.ts";
+
+export interface SeekingMember extends Member {
+  readonly address: Address;
+  /** It had a life before this one. */
+  readonly isBack: boolean;
+  readonly lookout: Lookout;
+  readonly loneStarts: LoneStarts;
+  readonly otherClusters: OtherClusters;
+}
+
+export class MemberPlaces {
+  readonly #node: SeekingMember;
+  /** Addresses behind the configured seeds, as last resolved. */
+  #seeds: readonly Address[] = [];
+
+  constructor(node: SeekingMember) {
+    this.#node = node;
+  }
+
+  /** Gossip looks for members behind the seeds; a node with a past also where the map knows them. */
+  seedsResolved(addresses: readonly Address[]): void {
+    this.#seeds = this.#node.otherClusters.seedsResolved(addresses);
+    this.watch();
+    this.#node.gossip.join(!this.#node.isBack ? this.#seeds : this.all());
+  }
+
+  /** Where somebody may be started again who does not know of this cluster. */
+  watch(): void {
+    this.#node.lookout.watch([...this.#node.otherClusters.seeds, ...this.#node.loneStarts.addresses]);
+  }
+
+  /** Whom gossip has met alive, and who belongs to a cluster. */
+  met(): readonly Address[] {
+    return this.#node.gossip
+      .members()
+      .filter(
+        ({ id, state, meta }) => id !== this.#node.nodeId && state === "alive" && meta.clusterId !== null,
+      )
+      .map(({ address }) => address);
+  }
+
+  /** Where other members may be: seeds first, then those that gossip has met, then those of the map. */
+  all(): readonly Address[] {
+    const found = new Map<string, Address>();
+    const add = (address: Address): void => void found.set(formatAddress(address), address);
+    for (const address of this.#seeds) add(address);
+    for (const { id, state, address } of this.#node.gossip.members())
+      if (id !== this.#node.nodeId && state === "alive") add(address);
+    for (const { nodeId, address } of this.#node.control.map?.members ?? [])
+      if (nodeId !== this.#node.nodeId) add(address);
+    found.delete(formatAddress(this.#node.address));
+    return [...found.values()];
+  }
+}

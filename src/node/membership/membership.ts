@@ -1,0 +1,236 @@
+/**
+ * How a node belongs to a cluster: its way in or back, what the map says of it, and what it remembers of that from life to life.
+ */
+import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
+import { type BootNonce, type ClusterId, groupId } from "../../base/ids.ts";
+import type { Random } from "../../base/random.ts";
+import { type ClusterMap, findMember, type MemberIdentity } from "../../cluster/cluster-map.ts";
+import { decodeAcceptorState } from "../../cluster/founding/codec.ts";
+import { Joining } from "../../cluster/founding/joining.ts";
+import type { Listening } from "../../cluster/founding/listening.ts";
+import { NodeMemory } from "../../cluster/node-memory.ts";
+import { Relocation } from "../../cluster/relocation.ts";
+import { Returning } from "../../cluster/returning.ts";
+import type { StoreVersion } from "../../cluster/store-version.ts";
+import type { Eventual } from "../../eventual/eventual.ts";
+import type { Calls } from "../../transport/rpc.ts";
+import type { LogLevel, NodeEvent } from "../../contracts/admin-api.ts";
+import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
+import type { MemberPlaces, SeekingMember } from "./member-addresses.ts";
+import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
+import { parseSeed } from "../../config/options.ts";
+import type { OutageWatch } from "../status/outage-watch.ts";
+import type { Router } from "../../routing/router.ts";
+import type { ShardMoves } from "../status/shard-moves.ts";
+
+/** A node that a cluster may take in, and give up again. */
+export interface BelongingNode extends SeekingMember {
+  readonly router: Router;
+  readonly moves: ShardMoves;
+  readonly eventual: Eventual;
+  readonly sweep: { readonly outages: OutageWatch };
+  readonly leavesForGood: boolean;
+  readonly onRemoved: (addresses: readonly Address[]) => void;
+  readonly onDisplaced: (reason: string) => void;
+  readonly onDrainAsked: () => void;
+  identity(): MemberIdentity;
+  close(): Promise<void>;
+}
+
+export interface MembershipParts {
+  readonly node: BelongingNode;
+  readonly ports: NodePorts;
+  readonly calls: Calls;
+  readonly places: MemberPlaces;
+  readonly listening: Listening;
+  readonly storeVersion: StoreVersion;
+  readonly speaks: number;
+  readonly random: Random;
+}
+
+export class Membership {
+  /** The cluster map listed this node once and does not any more, though it did not leave. */
+  removed = false;
+  /** When this process became part of its cluster, on the monotonic clock. */
+  enteredAtMs = Number.NEGATIVE_INFINITY;
+  readonly #parts: MembershipParts;
+  readonly #memory: NodeMemory;
+  readonly #joining: Joining;
+  readonly #relocation: Relocation;
+  readonly #returning: Returning;
+  /** Its next life will know of this one: it may tell others of itself. */
+  #entered = false;
+
+  constructor(parts: MembershipParts) {
+    const { node, ports, calls, places, listening, storeVersion, speaks, random } = parts;
+    const { options, clock, control } = node;
+    const past = ports.past?.node ?? null;
+    const identity = (): MemberIdentity => node.identity();
+    this.#parts = parts;
+    this.#memory = new NodeMemory(ports.store, node, past, storeVersion);
+    this.#joining = new Joining({
+      identity,
+      seeds: options.seeds.map(parseSeed),
+      options,
+      speaks,
+      clock,
+      listening,
+      random: random.fork(),
+      resolver: ports.resolver,
+      machine: ports.machine ?? NO_MACHINE,
+      bound: ports.streams.local,
+      calls,
+      control,
+      acceptor: past?.founding == null ? null : decodeAcceptorState(past.founding),
+      keepPromise: ports.store.durable ? (state) => this.#memory.promised(state) : null,
+      members: () => places.met(),
+      onSeedsResolved: (addresses) => places.seedsResolved(addresses),
+      onReport: (report) => this.#reported(report),
+      onRefusedForEver: (address) => this.outcast([address]),
+    });
+    this.#relocation = new Relocation({ identity, control, clock });
+    this.#returning = new Returning({
+      identity,
+      control,
+      clock,
+      random: random.fork(),
+      addresses: () => places.all(),
+      onRemoved: (address) => this.outcast(address === null ? places.all() : [address]),
+      onReport: (level, message) => node.log(level, message),
+    });
+  }
+
+  /** What stands between this node and a cluster, for people. */
+  get waitingFor(): string {
+    return this.#joining.waitingFor;
+  }
+
+  get formerBoots(): readonly BootNonce[] {
+    return this.#memory.formerBoots;
+  }
+
+  /** Calls `begin` unless this node lives elsewhere already. @see former-self.ts */
+  checkFormerSelf(begin: () => void): void {
+    const { node, ports, calls } = this.#parts;
+    const former = formerAddress(ports.past, node.nodeId);
+    if (former === null || sameAddress(former, node.address)) {
+      begin();
+      return;
+    }
+    void formerSelfAt(former, calls).then((conflict) => {
+      if (node.closed) return;
+      if (conflict === null) begin();
+      else this.#displaced(conflict);
+    });
+  }
+
+  /** Writes this life down; resolves when the next one will know of it. */
+  born(): Promise<void> {
+    return this.#memory.born();
+  }
+
+  /** Seeks a cluster, or tells the one it belongs to that it is back. */
+  enter(isBack: boolean): void {
+    this.#entered = true;
+    this.#joining.start();
+    if (isBack) this.#returning.start();
+  }
+
+  addSeeds(seeds: readonly Address[]): void {
+    this.#joining.addSeeds(seeds);
+  }
+
+  /** A member of `clusterId` at `from` speaks to this node, which has no cluster. */
+  spokenTo(from: Address, clusterId: ClusterId): void {
+    this.#joining.spokenTo(from, clusterId);
+  }
+
+  /** This machine has another address. */
+  moved(): void {
+    this.#joining.moved();
+    this.#relocation.look();
+  }
+
+  /** This node has entered `clusterId`. */
+  entered(clusterId: ClusterId, founded: boolean): void {
+    const { node, ports } = this.#parts;
+    this.enteredAtMs = node.clock.nowMs();
+    this.#memory.entered(clusterId);
+    node.links.identityChanged();
+    node.gossip.updateMeta({ clusterId });
+    node.lookout.look();
+    node.loneStarts.tell();
+    // Somebody took it in.
+    if (!founded && ports.past?.node?.clusterId !== clusterId) node.otherClusters.companyMet();
+    node.events.emit({ type: founded ? "founded" : "joined", clusterId });
+    if (founded && this.#joining.hasSeeds) node.events.emit({ type: "cold-start", clusterId });
+  }
+
+  mapChanged(map: ClusterMap, previous: ClusterMap | null): void {
+    const { node } = this.#parts;
+    this.#memory.learned(map);
+    node.moves.mapChanged(map);
+    node.eventual.membersChanged();
+    node.events.emit({ type: "map-changed", version: map.version });
+    const listed = findMember(map, node.nodeId);
+    if (listed !== null && !this.#hasBeen(listed.boot)) {
+      const { boot, address } = listed;
+      this.#displaced(
+        `node id ${node.nodeId} is held by another process, ${boot} at ${formatAddress(address)}`,
+      );
+      return;
+    }
+    if (this.#entered && listed !== null && listed.boot !== node.boot) this.#returning.start();
+    this.#relocation.look();
+    // Of an earlier life of this node it was asked in vain: whoever started it again wants it to stay.
+    if (listed?.state === "draining" && listed.boot === node.boot && !node.leavesForGood) node.onDrainAsked();
+    if (previous === null) {
+      if (node.options.keyHash === "crc16" && map.keyHash !== "crc16")
+        node.log("warn", "--key-hash crc16 changes nothing: the cluster was founded with xxhash64");
+      for (let shard = 0; shard < map.shardCount; shard++) node.router.routeChanged(groupId(shard + 1));
+    }
+  }
+
+  /** The cluster went on without this node. Its members are at `members`. */
+  outcast(members: readonly Address[]): void {
+    const { node } = this.#parts;
+    if (this.removed || node.closed) return;
+    this.removed = true;
+    node.log("warn", "the cluster gave this node up for dead and removed it");
+    node.sweep.outages.outcast();
+    node.onRemoved(members);
+  }
+
+  /** It leaves for good: nobody need be told that it is back. */
+  leaves(): void {
+    this.#returning.close();
+  }
+
+  close(): void {
+    this.#joining.close();
+    this.#returning.close();
+    this.#relocation.close();
+  }
+
+  /** Whether `boot` is this life or an earlier one. */
+  #hasBeen(boot: BootNonce): boolean {
+    return boot === this.#parts.node.boot || this.#memory.formerBoots.includes(boot);
+  }
+
+  #displaced(by: string): void {
+    const { node } = this.#parts;
+    if (node.closed) return;
+    const reason = `${by}: what is stored here is a copy of its disk, or an old state of it`;
+    node.log("error", reason);
+    void node.close();
+    node.onDisplaced(reason);
+  }
+
+  #reported(
+    event: NodeEvent | { readonly type: "log"; readonly level: LogLevel; readonly message: string },
+  ): void {
+    const { node } = this.#parts;
+    if (event.type === "log") node.log(event.level, event.message);
+    else node.events.emit(event);
+  }
+}

@@ -1,0 +1,185 @@
+/**
+ * The cluster as people see it: the map, overlaid with what gossip says of the members and what the leaders say of
+ * their groups. Every shard of the cluster, whichever node is asked.
+ */
+import { formatAddress } from "../../base/address.ts";
+import type { ClusterVersion } from "../../base/cluster-version.ts";
+import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
+import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
+import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
+import type { GroupReport } from "../../cluster/group-report.ts";
+import { unsafeToStop } from "../../cluster/safe-to-stop.ts";
+import type { Calls } from "../../transport/rpc.ts";
+import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../../contracts/admin-api.ts";
+import type { MemberReleases } from "./member-releases.ts";
+import { MemberTroubles, type ServingMember } from "./member-health.ts";
+import type { Quarantines } from "../../replica/quarantine/quarantines.ts";
+import type { ShardService } from "../../replica/shard-service.ts";
+
+/** A member that knows what the others run. */
+export interface ReportingMember extends ServingMember {
+  readonly releases: MemberReleases;
+  readonly version: ClusterVersion;
+  readonly quarantines: Quarantines;
+  readonly shards: ShardService;
+  problems(): readonly string[];
+}
+
+/** Who speaks this cluster version takes over from the other of two machines in order. @see cluster/rebalancing/electorate.ts */
+const HANDS_OVER_SINCE = 2;
+/** Reports gathered within this time are used again: many may ask at once. */
+const REPORTS_FRESH_MS = 250;
+
+type Gathered = readonly [ReadonlyMap<number, GroupReport>, Awaited<ReturnType<Quarantines["gather"]>>];
+
+export class ClusterView {
+  readonly #node: ReportingMember;
+  readonly #troubles: MemberTroubles;
+  #gathering: Promise<Gathered> | null = null;
+  #gatheredAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: ReportingMember, calls: Calls) {
+    this.#node = node;
+    this.#troubles = new MemberTroubles(node, calls);
+  }
+
+  members(): readonly MemberStatus[] {
+    const { map } = this.#node.control;
+    const listed = (map?.members ?? []).map((member) => this.#listedMember(member));
+    const known = new Set(listed.map(({ nodeId }) => nodeId));
+    const removed = new Set(map?.removed ?? []);
+    const others = this.#node.gossip
+      .members()
+      .filter(
+        ({ id, state }) => !known.has(id) && !removed.has(id) && (state === "alive" || state === "suspect"),
+      )
+      .map(
+        ({ id, meta, address }): MemberStatus => ({
+          nodeId: id,
+          name: meta.name,
+          state: "joining",
+          zone: meta.zone,
+          weight: meta.weight,
+          address: formatAddress(address),
+          respPort: meta.respPort,
+          httpPort: meta.httpPort,
+          self: id === this.#node.nodeId,
+          release: this.#node.releases.of(meta),
+        }),
+      );
+    return [...listed, ...others];
+  }
+
+  async status(): Promise<ClusterStatus> {
+    const [[reports, quarantined], troubles] = await Promise.all([this.#reports(), this.#troubles.gather()]);
+    const { map } = this.#node.control;
+    const problems = this.#node.problems();
+    const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
+    return {
+      nodeId: this.#node.nodeId,
+      clusterId: this.#node.clusterId,
+      clusterVersion: this.#node.version.current,
+      mapVersion: map?.version ?? 0,
+      shardCount: map?.shardCount ?? 0,
+      replicationFactor: map?.replicationFactor ?? 0,
+      members: this.members().map((member) => {
+        const trouble = troubles.get(member.nodeId);
+        return trouble === undefined ? member : { ...member, trouble };
+      }),
+      system: groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead),
+      shards: (map?.shards ?? []).map(({ wanted }, shard) => ({
+        shard: shardId(shard),
+        ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),
+        ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
+      })),
+      ...(problems.length === 0 ? {} : { problems }),
+    };
+  }
+
+  /** Why stopping this node now would put some group below full tolerance; null when it is safe. */
+  async unsafeToStopReason(): Promise<string | null> {
+    const { map } = this.#node.control;
+    if (map === null) return null;
+    const { control, quarantines, shards, durable } = this.#node;
+    const [reports, quarantined] = await Promise.all([control.gatherReports(), quarantines.gather()]);
+    for (const shard of quarantined.keys()) {
+      const replica = shards.group(shard);
+      // A quarantined replica on a disk loses nothing by a restart, which may bring the release that fixes it.
+      if (replica !== undefined && !(replica.isHalted && durable))
+        return `shard ${shard} has quarantined replicas, which need the one on this node`;
+    }
+    const living = new Set<NodeId>();
+    const elders = new Set<NodeId>();
+    for (const { id, state, meta } of this.#node.gossip.members()) {
+      if (state === "alive") living.add(id);
+      if (meta.protocolMax < HANDS_OVER_SINCE) elders.add(id);
+    }
+    return unsafeToStop(map, reports, living, this.#node.nodeId, elders);
+  }
+
+  #reports(): Promise<Gathered> {
+    const nowMs = this.#node.clock.nowMs();
+    if (this.#gathering === null || nowMs - this.#gatheredAtMs > REPORTS_FRESH_MS) {
+      this.#gatheredAtMs = nowMs;
+      this.#gathering = Promise.all([this.#node.control.gatherReports(), this.#node.quarantines.gather()]);
+    }
+    return this.#gathering;
+  }
+
+  #listedMember(member: MapMember): MemberStatus {
+    const { nodeId, name, zone, weight, address, respPort, httpPort } = member;
+    return {
+      nodeId,
+      name,
+      state: this.#stateOf(member),
+      zone,
+      weight,
+      address: formatAddress(address),
+      respPort,
+      httpPort,
+      self: nodeId === this.#node.nodeId,
+      release: this.#node.releases.of(this.#node.gossip.member(nodeId)?.meta),
+    };
+  }
+
+  #stateOf(member: MapMember): MemberState {
+    const gossiped = this.#node.gossip.member(member.nodeId)?.state;
+    if (member.state === "dead" || gossiped === "dead") return "dead";
+    if (gossiped === "left") return "left";
+    if (member.state === "draining") return "draining";
+    return gossiped === "suspect" ? "suspect" : "alive";
+  }
+}
+
+function groupStatus(
+  report: GroupReport | undefined,
+  wanted: readonly NodeId[],
+  isDead: (node: NodeId) => boolean,
+): GroupStatus {
+  if (report === undefined) {
+    return {
+      leader: null,
+      term: 0,
+      commitIndex: 0,
+      applyIndex: 0,
+      voters: [],
+      learners: [],
+      joint: false,
+      wanted,
+    };
+  }
+  const { leader, term, commitIndex, applyIndex, votersOutgoing, learners } = report;
+  const voters = replicasInPlace(report, wanted, isDead);
+  const standby = learners.find((node) => voters.includes(node));
+  return {
+    leader,
+    term,
+    commitIndex,
+    applyIndex,
+    voters,
+    ...(standby === undefined ? {} : { standby }),
+    learners: learners.filter((node) => !voters.includes(node)),
+    joint: votersOutgoing.length > 0,
+    wanted,
+  };
+}

@@ -1,0 +1,124 @@
+/**
+ * What keeps members from doing their part, in a word for programs and a reason for people. A node knows this of itself. Of the others
+ * gossip tells only that one should not lead, and then that one is asked.
+ */
+import type { NodeId } from "../../base/ids.ts";
+import type { Calls } from "../../transport/rpc.ts";
+import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../../contracts/admin-api.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { OtherClusters } from "../membership/other-clusters.ts";
+import type { NodeStanding } from "../lifecycle/standing.ts";
+
+/** A member, and what may keep it from serving. */
+export interface ServingMember extends Member {
+  readonly removed: boolean;
+  readonly storeFailure: Error | null;
+  readonly standing: NodeStanding;
+  readonly waitingFor: string;
+  readonly otherClusters: OtherClusters;
+}
+
+const METHOD_TROUBLE = "node.trouble";
+/** The first cluster version whose programs answer it. */
+const ASKED_SINCE = 2;
+/** No longer than the reports of all groups may take. */
+const CALL_TIMEOUT_MS = 800;
+const REASON_CHARACTERS_MAX = 1_000;
+
+/** Of a member that does not say why it should not lead, or runs a program that cannot. */
+const UNSAID: MemberTrouble = Object.freeze({
+  kind: "hands-over",
+  reason: "it hands over what it leads: its disk is full or stalls, or it is about to stop",
+});
+
+/** Why `node` cannot serve, whatever the others do; null when it can. */
+export function ownHindrance(node: ServingMember): MemberTrouble | null {
+  if (node.closed) return trouble("stopping", "the node is closed");
+  if (node.leaving) return trouble("stopping", "the node is leaving");
+  if (node.removed)
+    return trouble("removed", "the cluster has removed this node: restart it to join again under a new id");
+  if (node.storeFailure !== null)
+    return trouble(
+      "store-failed",
+      `the store takes no more (${node.storeFailure.message}): restart the node when it can write again`,
+    );
+  const { diskFull, takesRemovals } = node.standing;
+  if (diskFull !== null)
+    return trouble(
+      "disk-full",
+      `${diskFull}: read-only${takesRemovals ? ", but for removals," : ""} until there is space`,
+    );
+  if (node.control.map === null) return trouble("waiting", node.waitingFor);
+  if (node.otherClusters.refusal !== null) return trouble("barred", node.otherClusters.refusal);
+  if (!node.control.isListed)
+    return trouble("waiting", "the cluster does not list this node as a member yet");
+  const failed = [...node.groups.failedGroups];
+  if (failed.length > 0)
+    return trouble("groups-failed", `groups ${failed.join(", ")} stopped on a broken invariant`);
+  return null;
+}
+
+export class MemberTroubles {
+  readonly #node: ServingMember;
+  readonly #calls: Calls;
+
+  constructor(node: ServingMember, calls: Calls) {
+    this.#node = node;
+    this.#calls = calls;
+    calls.handle(METHOD_TROUBLE, () => {
+      const own = this.own();
+      return own === null ? null : [own.kind, own.reason];
+    });
+  }
+
+  /** null: this node does its part. */
+  own(): MemberTrouble | null {
+    const hindrance = ownHindrance(this.#node);
+    if (hindrance !== null || !this.#node.standing.diskStalled) return hindrance;
+    return trouble(
+      "disk-stalled",
+      "writes wait for the disk for a second or more: it follows, and leads nothing",
+    );
+  }
+
+  /** Of all living members that have one, this node among them. */
+  async gather(): Promise<ReadonlyMap<NodeId, MemberTrouble>> {
+    const found = new Map<NodeId, MemberTrouble>();
+    const { nodeId: self, gossip, control } = this.#node;
+    const own = this.own();
+    if (own !== null) found.set(self, own);
+    const listed = new Set((control.map?.members ?? []).map(({ nodeId }) => nodeId));
+    const reluctant = gossip
+      .members()
+      .filter(({ id, state, meta }) => id !== self && state === "alive" && meta.reluctant && listed.has(id));
+    await Promise.all(
+      reluctant.map(async ({ id }) => {
+        const told = await this.#ask(id);
+        if (told !== null) found.set(id, told);
+      }),
+    );
+    return found;
+  }
+
+  async #ask(node: NodeId): Promise<MemberTrouble | null> {
+    try {
+      const options = { timeoutMs: CALL_TIMEOUT_MS, needs: ASKED_SINCE };
+      const told = await this.#calls.call(node, METHOD_TROUBLE, null, options);
+      return told === null ? null : troubleIn(told);
+    } catch {
+      return UNSAID;
+    }
+  }
+}
+
+function trouble(kind: MemberTroubleKind, reason: string): MemberTrouble {
+  return { kind, reason };
+}
+
+/** A newer program may know more kinds. */
+function troubleIn(told: unknown): MemberTrouble {
+  const [name, reason] = Array.isArray(told) ? told : [];
+  const kind = MEMBER_TROUBLES.find((known) => known === name);
+  if (typeof reason !== "string") return UNSAID;
+  return trouble(kind ?? UNSAID.kind, reason.slice(0, REASON_CHARACTERS_MAX));
+}

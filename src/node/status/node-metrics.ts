@@ -1,0 +1,224 @@
+/**
+ * The numbers of one node, read when somebody asks. Names follow Prometheus: counters end in `_total`, units are in
+ * the name. Nothing here is a constant: a number that cannot move is not a metric.
+ */
+import { groupId } from "../../base/ids.ts";
+import type { Eventual } from "../../eventual/eventual.ts";
+import type { Bulk } from "../../transport/bulk.ts";
+import type { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
+import type { TurnWatch } from "../../scheduler/turn-watch.ts";
+import type { Messages } from "../../pubsub/pubsub.ts";
+import type { Backups } from "../../replica/backups.ts";
+import type { Capacity } from "../../replica/capacity/capacity.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import type { MemberState, NodeMetrics } from "../../contracts/admin-api.ts";
+import type { Forwarding } from "../../routing/forwarding.ts";
+import { quorumLoss } from "../../routing/group-quorum.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { PortWatch } from "./port-watch.ts";
+import type { Router } from "../../routing/router.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { ShardMoves } from "./shard-moves.ts";
+import type { NodeStanding } from "../lifecycle/standing.ts";
+import type { Watches } from "../../changes/watches.ts";
+
+/** Everything that counts something. */
+export interface MeteredNode extends Member {
+  readonly quarantines: { readonly count: number };
+  readonly router: Router;
+  readonly forwarding: Forwarding;
+  readonly watches: Watches;
+  readonly messages: Messages;
+  readonly eventual: Eventual;
+  readonly capacity: Capacity;
+  readonly bulk: Bulk;
+  readonly transfers: SnapshotTransfer;
+  readonly backups: Backups;
+  readonly moves: ShardMoves;
+  readonly portWatch: PortWatch;
+  readonly standing: NodeStanding;
+  readonly turns: TurnWatch;
+  readonly view: Pick<ClusterView, "members">;
+  storeCounters(): Readonly<Record<string, number>>;
+  notReadyReason(): string | null;
+}
+
+export function collectMetrics(node: MeteredNode): NodeMetrics {
+  return { counters: counters(node), gauges: gauges(node) };
+}
+
+function counters(node: MeteredNode): Record<string, number> {
+  const { router, forwarding, messages, groups, bulk, transfers, backups, gossip, links, control, events } =
+    node;
+  return {
+    writes_total: router.counters.writes,
+    reads_total: router.counters.reads,
+    local_reads_total: router.counters.localReads,
+    request_failures_total: router.counters.failures,
+    request_retries_total: router.counters.retries,
+    requests_busy_total: router.counters.busy,
+    sessions_opened_total: router.counters.sessionsOpened,
+    requests_forwarded_total: forwarding.counters.sent,
+    requests_served_for_others_total: forwarding.counters.served,
+    requests_redirected_total: forwarding.counters.redirected,
+    messages_published_total: messages.counters.published,
+    messages_sent_total: messages.counters.sent,
+    messages_received_total: messages.counters.received,
+    messages_lost_total: messages.counters.lost,
+    raft_turns_total: groups.counters.turns,
+    raft_log_writes_total: groups.counters.writes,
+    raft_entries_appended_total: groups.counters.entriesAppended,
+    checkpoints_total: groups.counters.checkpoints,
+    checkpoints_failed_total: groups.counters.checkpointsFailed,
+    checkpoint_bytes_total: groups.counters.checkpointBytes,
+    raft_messages_sent_total: groups.counters.messagesSent,
+    raft_messages_received_total: groups.counters.messagesReceived,
+    raft_messages_dropped_total: groups.counters.messagesDropped,
+    snapshots_started_total: transfers.counters.started,
+    snapshots_resumed_total: bulk.counters.resumed,
+    snapshot_bytes_sent_total: bulk.counters.bytesSent,
+    snapshot_bytes_received_total: bulk.counters.bytesReceived,
+    snapshots_sent_total: transfers.counters.sent,
+    snapshots_received_total: transfers.counters.received,
+    snapshots_postponed_total: transfers.counters.postponed,
+    snapshots_failed_total: transfers.counters.failed,
+    backups_sent_total: backups.counters.sent,
+    backups_failed_total: backups.counters.failed,
+    membership_steps_total: control.driver.counters.steps,
+    shard_moves_total: node.moves.counters.moves,
+    leader_transfers_total: control.driver.counters.transfers,
+    gossip_datagrams_sent_total: gossip.counters.datagramsSent,
+    gossip_datagrams_received_total: gossip.counters.datagramsReceived,
+    gossip_datagrams_malformed_total: gossip.counters.datagramsMalformed,
+    gossip_exchanges_total: gossip.counters.exchanges,
+    events_total: events.emitted,
+    long_turns_total: node.turns.count,
+    ...node.capacity.counters(),
+    ...node.eventual.counters(),
+    ...prefixed("link_", { ...links.counters }),
+    ...prefixed("store_", node.storeCounters()),
+    ...prefixed("swim_", gossip.swimCounters),
+    ...cacheCounters(node),
+  };
+}
+
+function cacheCounters(node: MeteredNode): Record<string, number> {
+  const sums = {
+    cache_hits_total: 0,
+    cache_misses_total: 0,
+    cache_expirations_total: 0,
+    cache_evictions_total: 0,
+    cache_idle_expirations_total: 0,
+    cache_commands_applied_total: 0,
+    cache_commands_changing_total: 0,
+    cache_commands_replayed_total: 0,
+  };
+  for (const group of node.groups.groups()) {
+    if (!(group.machine instanceof ShardMachine)) continue;
+    const { hits, misses, expirations, evictions, idleExpirations, ...commands } =
+      group.machine.cache.statistics;
+    sums.cache_hits_total += hits;
+    sums.cache_misses_total += misses;
+    sums.cache_expirations_total += expirations;
+    sums.cache_evictions_total += evictions;
+    sums.cache_idle_expirations_total += idleExpirations;
+    sums.cache_commands_applied_total += commands.commandsApplied;
+    sums.cache_commands_changing_total += commands.commandsChanging;
+    sums.cache_commands_replayed_total += commands.commandsReplayed;
+  }
+  return sums;
+}
+
+function gauges(node: MeteredNode): Record<string, number> {
+  let led = 0;
+  let quiesced = 0;
+  let keys = 0;
+  let bytes = 0;
+  let accountedBytes = 0;
+  let logBytes = 0;
+  let hosted = 0;
+  let snapshots = 0;
+  let undecided = 0;
+  for (const group of node.groups.groups()) {
+    hosted++;
+    if (group.isLeader) led++;
+    if (group.raft.quiesced) quiesced++;
+    logBytes += group.raft.logBytes;
+    if (!(group.machine instanceof ShardMachine)) continue;
+    keys += group.machine.cache.entryCount;
+    snapshots += group.machine.cache.snapshotsOpen;
+    undecided += group.machine.cache.preparedSince(Number.POSITIVE_INFINITY).length;
+    bytes += group.machine.cache.keyBytes + group.machine.cache.valueBytes;
+    accountedBytes += group.machine.cache.accountedBytes;
+  }
+  return {
+    groups_hosted: hosted,
+    groups_led: led,
+    groups_quiesced: quiesced,
+    groups_failed: node.groups.failedGroups.size,
+    shards_quarantined: node.quarantines.count,
+    raft_log_bytes: logBytes,
+    disk_full: node.standing.diskFull === null ? 0 : 1,
+    disk_stalled: node.standing.diskStalled ? 1 : 0,
+    cache_replica_keys: keys,
+    cache_replica_bytes: bytes,
+    snapshots_sending: node.bulk.sending,
+    snapshots_receiving: node.bulk.receiving,
+    snapshots_suspended: node.bulk.suspended,
+    cache_snapshots_open: snapshots,
+    transactions_undecided: undecided,
+    cache_accounted_bytes: accountedBytes,
+    capacity_used_ratio: node.capacity.usedShare,
+    answers_waiting: node.forwarding.answersWaiting,
+    requests_outstanding: node.router.outstanding,
+    rebalance_paused: node.control.map?.settings.rebalancePaused === true ? 1 : 0,
+    watches_open: node.watches.open,
+    ...node.eventual.gauges(),
+    message_channels: node.messages.topics("channel") + node.messages.topics("shard-channel"),
+    message_patterns: node.messages.topics("pattern"),
+    cluster_members: node.control.map?.members.length ?? 0,
+    ...memberGauges(node),
+    cluster_map_version: node.control.map?.version ?? 0,
+    ...shardGauges(node),
+    members_without_udp: node.portWatch.blocked("udp").length,
+    members_without_tcp: node.portWatch.blocked("tcp").length,
+    gossip_local_health: node.gossip.localHealth,
+    ready: node.notReadyReason() === null ? 1 : 0,
+  };
+}
+
+/** Members by their state, as `crema members` shows it. */
+function memberGauges(node: MeteredNode): Record<string, number> {
+  const count: Record<MemberState, number> = {
+    joining: 0,
+    alive: 0,
+    suspect: 0,
+    dead: 0,
+    draining: 0,
+    left: 0,
+  };
+  for (const { state } of node.view.members()) count[state]++;
+  return Object.fromEntries(Object.entries(count).map(([state, members]) => [`members_${state}`, members]));
+}
+
+/** Of all shards of the cluster, as this node sees them. Without a quorum: nobody can lead before machines return. */
+function shardGauges(node: MeteredNode): Record<string, number> {
+  let withoutLeader = 0;
+  let withoutQuorum = 0;
+  for (let shard = 0; shard < (node.control.map?.shardCount ?? 0); shard++) {
+    const group = groupId(shard + 1);
+    if (node.leaderOf(group) !== null) continue;
+    withoutLeader++;
+    if (quorumLoss(node, group) !== null) withoutQuorum++;
+  }
+  return { shards_without_leader: withoutLeader, shards_without_quorum: withoutQuorum };
+}
+
+/** `packetsSent` under `swim_` becomes `swim_packets_sent_total`. */
+function prefixed(prefix: string, counters: Readonly<Record<string, number>>): Record<string, number> {
+  const named: Record<string, number> = {};
+  for (const [name, value] of Object.entries(counters)) {
+    named[`${prefix}${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}_total`] = value;
+  }
+  return named;
+}

@@ -1,0 +1,36 @@
+/** The messages of whatever node runs behind the doors now: their clients stay while a node comes back under a new id. */
+import type { Listener, Message } from "./listeners.ts";
+import type { MessageDoor } from "./pubsub-api.ts";
+import type { Topic, TopicKind } from "./topic-table.ts";
+
+export class CurrentMessages implements MessageDoor {
+  current: MessageDoor;
+
+  constructor(current: MessageDoor) {
+    this.current = current;
+  }
+
+  publish(message: Message): number {
+    return this.current.publish(message);
+  }
+
+  listen(topic: Topic, listener: Listener): void {
+    this.current.listen(topic, listener);
+  }
+
+  leave(topic: Topic, listener: Listener): void {
+    this.current.leave(topic, listener);
+  }
+
+  whenKnown(done: () => void): void {
+    this.current.whenKnown(done);
+  }
+
+  count(topic: Topic): number {
+    return this.current.count(topic);
+  }
+
+  names(kind: TopicKind, pattern: string | null): ReadonlySet<string> {
+    return this.current.names(kind, pattern);
+  }
+}

@@ -1,0 +1,369 @@
+/**
+ * Keeps this node within its limits, with every replica it holds, whoever leads them. Nothing is ever dropped here: what
+ * has to go is chosen by the leader of its shard and removed by a committed entry, so that replicas stay equal.
+ *
+ * A node that holds too much works out how much each of its shards may keep. Those it leads it brings there itself, in
+ * the turn in which the limit was passed; the leaders of the others are asked, if they have not done so by themselves
+ * within a sweep (they mostly have: they hold the same data). Where nothing may be removed, growth is refused instead.
+ */
+import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
+import { HeatMeter } from "../../store/heat.ts";
+import { ENTRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
+import type { Query } from "../../shard/query.ts";
+import type { Calls } from "../../transport/rpc.ts";
+import type { Clock, DataBounds } from "../../ports/ports.ts";
+import type { RaftGroup } from "../../host/raft-group.ts";
+import type { NodeEvent } from "../../contracts/admin-api.ts";
+import type { NodeOptions } from "../../config/options.ts";
+import { ShardMachine } from "../shard-machine.ts";
+import type { ShardService } from "../shard-service.ts";
+import { CapacityLimits, type Holding } from "./capacity-limits.ts";
+import {
+  KEYS_USED,
+  MAKE_ROOM,
+  type RoomRequest,
+  roomParams,
+  roomRequestOf,
+  type UsedKeys,
+  usedKeysOf,
+} from "./capacity-messages.ts";
+import { GrowthGate } from "./growth-gate.ts";
+import { IdleRemoval } from "./idle-removal.ts";
+import { type HeldBytes, MemoryRoom } from "./memory-headroom.ts";
+import { ShardEvictions } from "./shard-evictions.ts";
+import { ShardHoldings } from "./shard-holdings.ts";
+import { UseHints } from "./use-hints.ts";
+import { waterLevel } from "./fair-share.ts";
+
+/** Other leaders are asked at most so often. */
+const ASK_EVERY_MS = 200;
+/** A shard that was asked not to grow may grow again so long after the last time, if nobody says so before. */
+const HOLD_MS = 2_000;
+const HINTS_EVERY_MS = 1_000;
+const CALL_TIMEOUT_MS = 1_000;
+/** Where writes will be refused at a limit, people are warned before; again after it has been left this far. */
+const NEAR_SHARE = 0.8;
+const FAR_SHARE = 0.7;
+const LEFT_SHARE = 0.9;
+const SMALLEST_KEY: Holding = Object.freeze({ bytes: ENTRY_OVERHEAD_BYTES, entries: 1 });
+
+/** What it needs of the node. */
+export interface CapacitySurroundings {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly options: NodeOptions;
+  /** What its process can take; null: as much as comes. */
+  readonly memory: DataBounds | null;
+  /** The same, where a memory limit is set instead. */
+  readonly processMemory: DataBounds | null;
+  /** What lies in its memory beside the shards. */
+  readonly beside: HeldBytes;
+  readonly shards: ShardService;
+  readonly calls: Calls;
+  groups(): Iterable<RaftGroup<unknown>>;
+  leaderOf(shard: ShardId): NodeId | null;
+  emit(event: NodeEvent): void;
+}
+
+export class Capacity {
+  #limits: CapacityLimits;
+  readonly held = new ShardHoldings();
+  readonly #memory: MemoryRoom;
+  readonly gate: GrowthGate;
+  /** For the machines of this node. */
+  readonly meter: HeatMeter;
+  readonly #node: CapacitySurroundings;
+  readonly #evictions: ShardEvictions;
+  readonly #idle: IdleRemoval;
+  readonly #hints = new UseHints();
+  /** Leaders that have not answered yet. */
+  readonly #asked = new Set<NodeId>();
+  /** Shards whose leaders were asked not to let them grow. */
+  readonly #heldBack = new Set<ShardId>();
+  readonly #counters = { asks: 0, callsFailed: 0, hintsSent: 0, hintsReceived: 0 };
+  #checkScheduled = false;
+  /** The limit was passed, and has not been left by far since. */
+  #reached = false;
+  /** It was said that the node will soon be full. */
+  #warned = false;
+  /** It was over its limit at the last sweep, too. */
+  #wasOver = false;
+  #askedAtMs = Number.NEGATIVE_INFINITY;
+  #hintsSentAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: CapacitySurroundings) {
+    const { clock, options, shards, calls } = node;
+    this.#node = node;
+    this.#limits = new CapacityLimits(options);
+    const { idleTtlMs, usesMax } = this.limits;
+    const nowMs = (): number => clock.nowMs();
+    this.meter = new HeatMeter(usesMax, idleTtlMs > 0 ? nowMs : null);
+    this.#memory = new MemoryRoom(node.memory, this.held, node.beside);
+    this.gate = new GrowthGate(
+      this.limits,
+      this.held,
+      this.#memory,
+      nowMs,
+      new MemoryRoom(node.memory ?? node.processMemory, this.held, node.beside),
+    );
+    // A write may be too large for a node that is not full.
+    this.gate.onFull = () => this.#tellCrossing(this.usedShare >= LEFT_SHARE);
+    this.#evictions = new ShardEvictions(shards, nowMs);
+    this.#idle = new IdleRemoval(idleTtlMs, this.#evictions, nowMs);
+    calls.handle(MAKE_ROOM, (params, { node }) => this.#makeRoomFor(roomRequestOf(params), node));
+    calls.handle(KEYS_USED, (params) => this.#noteUsed(usedKeysOf(params)));
+  }
+
+  get limits(): CapacityLimits {
+    return this.#limits;
+  }
+
+  /** There is no room for even the smallest key. */
+  get isFull(): boolean {
+    return this.#limits.isBeyondCeiling(this.held, SMALLEST_KEY);
+  }
+
+  /**
+   * Keeps another limit, or by another policy, from now on. Keys whose use was not noted so far count as unused. Settles when the leaders of its
+   * shards know whether they may let them grow, or do not answer.
+   */
+  async changeLimits(changed: Pick<NodeOptions, "maxMemoryBytes" | "evictionPolicy">): Promise<void> {
+    this.#limits = new CapacityLimits({ ...this.#node.options, ...changed });
+    this.meter.usesMax = this.#limits.usesMax;
+    this.gate.limits = this.#limits;
+    this.#recount();
+    await Promise.all([...this.#requests(false)].map(([leader, request]) => this.#ask(leader, request)));
+  }
+
+  /** It matters how much is held. */
+  get counts(): boolean {
+    return this.limits.isLimited || this.#memory.isBounded;
+  }
+
+  /** Of the limit that is nearest; 0 without limits. */
+  get usedShare(): number {
+    const { bytes, entries } = this.limits.limit;
+    return Math.max(this.held.bytes / bytes, this.held.entries / entries, this.#memory.usedShare);
+  }
+
+  /** For what lies beside the shards. */
+  hasMemoryFor(bytes: number): boolean {
+    return this.#memory.takes(bytes);
+  }
+
+  /** The replica of `shard` on this node has changed. Called for every applied entry. */
+  changed(shard: ShardId, cache: CacheMachine): void {
+    if (!this.counts) return;
+    this.#count(shard, cache);
+    if (this.#checkScheduled || !this.limits.isOver(this.held)) return;
+    this.#checkScheduled = true;
+    this.#node.clock.defer(() => {
+      this.#checkScheduled = false;
+      if (!this.limits.isOver(this.held)) return;
+      this.#tellCrossing(true);
+      this.#shrinkOwn();
+    });
+  }
+
+  /** A query was answered by a replica here that may not be the leader's. */
+  readHere(shard: ShardId, query: Query): void {
+    if (this.meter.isNeeded && this.#node.shards.group(shard)?.isLeader !== true)
+      this.#hints.note(shard, query);
+  }
+
+  /** What is done now and then. Costs nothing without limits. */
+  sweep(): void {
+    if (this.counts) {
+      this.#recount();
+      this.#keepLimit();
+    }
+    if (this.limits.idleTtlMs > 0) this.#idle.sweep(this.#node.groups());
+    if (this.meter.isNeeded) this.#sendHints();
+  }
+
+  counters(): Record<string, number> {
+    return {
+      capacity_removals_proposed_total: this.#evictions.counters.proposals,
+      capacity_writes_refused_total: this.gate.counters.refusals,
+      capacity_asks_total: this.#counters.asks,
+      capacity_calls_failed_total: this.#counters.callsFailed,
+      use_hints_sent_total: this.#counters.hintsSent,
+      use_hints_received_total: this.#counters.hintsReceived,
+      use_hints_dropped_total: this.#hints.counters.dropped,
+    };
+  }
+
+  #keepLimit(): void {
+    const over = this.limits.isOver(this.held);
+    this.#tellCrossing(over || !this.#memory.takes(1));
+    this.#warn();
+    if (over) this.#shrinkOwn();
+    this.#askOthers(over && this.#wasOver);
+    this.#wasOver = over;
+  }
+
+  /** Replicas come and go without a word: count them all. */
+  #recount(): void {
+    const present = new Set<ShardId>();
+    for (const { id, machine } of this.#node.groups()) {
+      if (id === SYSTEM_GROUP || !(machine instanceof ShardMachine)) continue;
+      const shard = shardOfGroup(id);
+      present.add(shard);
+      this.#count(shard, machine.cache);
+    }
+    this.held.keepOnly(present);
+  }
+
+  #count(shard: ShardId, { accountedBytes, entryCount, heapBytes }: CacheMachine): void {
+    this.held.update(shard, accountedBytes, entryCount, heapBytes);
+  }
+
+  /** Before writes are refused. Not where keys are removed instead: such a node lives at its limit. */
+  #warn(): void {
+    const share = this.limits.policy === "none" ? this.usedShare : this.#memory.usedShare;
+    if (share < FAR_SHARE) this.#warned = false;
+    if (share < NEAR_SHARE || this.#warned) return;
+    this.#warned = true;
+    const { bytes, entries } = this.held;
+    this.#node.emit({ type: "capacity-near", bytes, entries, usedShare: share });
+  }
+
+  /** Said once, not with every removal of a node that lives at its limit. */
+  #tellCrossing(over: boolean): void {
+    const { bytes, entries } = this.held;
+    if (over && !this.#reached) {
+      this.#reached = true;
+      this.#node.emit({ type: "capacity-reached", bytes, entries });
+    } else if (this.#reached && this.limits.hasLeft(this.held) && this.#memory.usedShare < LEFT_SHARE) {
+      this.#reached = false;
+      this.#node.emit({ type: "capacity-left", bytes, entries });
+    }
+  }
+
+  /** Brings the shards that this node leads down to what they may hold. */
+  #shrinkOwn(): void {
+    if (this.limits.policy === "none") return;
+    for (const [shard, target] of this.#tooLarge())
+      if (this.#node.shards.group(shard)?.isReadyLeader === true) this.#evictions.shrink(shard, target);
+  }
+
+  /** Asks whoever leads the others to make them smaller, or at least not to let them grow. */
+  #askOthers(tooMuch: boolean): void {
+    const nowMs = this.#node.clock.nowMs();
+    if (nowMs - this.#askedAtMs < ASK_EVERY_MS) return;
+    for (const [leader, request] of this.#requests(tooMuch)) {
+      this.#askedAtMs = nowMs;
+      if (!this.#asked.has(leader)) void this.#ask(leader, request);
+    }
+  }
+
+  /** What is to be asked now of the other leaders. */
+  #requests(tooMuch: boolean): ReadonlyMap<NodeId, RoomRequest> {
+    const full = this.isFull || !this.#memory.takes(1);
+    const requests = new Map<NodeId, { shrink: [ShardId, Holding][]; hold: ShardId[]; release: ShardId[] }>();
+    const requestTo = (leader: NodeId) => {
+      const request = requests.get(leader) ?? { shrink: [], hold: [], release: [] };
+      requests.set(leader, request);
+      return request;
+    };
+    if (tooMuch && this.limits.policy !== "none")
+      for (const [shard, target] of this.#tooLarge()) {
+        const leader = this.#otherLeader(shard);
+        if (leader !== null) requestTo(leader).shrink.push([shard, target]);
+      }
+    for (const shard of full ? [] : this.#heldBack) {
+      const leader = this.#otherLeader(shard);
+      if (leader !== null) requestTo(leader).release.push(shard);
+      this.#heldBack.delete(shard);
+    }
+    for (const [shard] of full ? this.held.all() : []) {
+      const leader = this.#otherLeader(shard);
+      if (leader === null) continue;
+      requestTo(leader).hold.push(shard);
+      this.#heldBack.add(shard);
+    }
+    return requests;
+  }
+
+  async #ask(leader: NodeId, request: RoomRequest): Promise<void> {
+    this.#asked.add(leader);
+    this.#counters.asks++;
+    await this.#call(leader, MAKE_ROOM, roomParams(request));
+    this.#asked.delete(leader);
+  }
+
+  /** Shards of this node that hold more than they may, and how much that is. */
+  *#tooLarge(): Generator<readonly [ShardId, Holding]> {
+    const { held } = this;
+    const { limit, target } = this.limits;
+    // Tag records cannot be evicted, so the shards share what these leave of the limit.
+    const all = [...held.all()].map(([shard, size]) => {
+      const pinned = this.#node.shards.machine(shard)?.cache.computed.pinned ?? { bytes: 0, entries: 0 };
+      return { shard, size, pinned };
+    });
+    const level = (unit: keyof Holding): number => {
+      if (held[unit] <= limit[unit]) return Number.POSITIVE_INFINITY;
+      const shared = all.reduce((left, { pinned }) => left - pinned[unit], target[unit]);
+      const amounts = all.map(({ size, pinned }) => Math.max(0, size[unit] - pinned[unit]));
+      return waterLevel(amounts, Math.max(0, shared));
+    };
+    const [bytes, entries] = [level("bytes"), Math.floor(level("entries"))];
+    for (const { shard, size, pinned } of all) {
+      const allowed: Holding = { bytes: bytes + pinned.bytes, entries: entries + pinned.entries };
+      if (size.bytes > allowed.bytes || size.entries > allowed.entries) yield [shard, allowed];
+    }
+  }
+
+  /** Another node is short of room. A leader that removes nothing at least stops growing. */
+  #makeRoomFor({ shrink, hold, release }: RoomRequest, asker: NodeId): null {
+    for (const [shard, target] of shrink) {
+      if (this.#node.shards.group(shard)?.isReadyLeader !== true) continue;
+      if (this.limits.policy === "none") this.gate.hold(shard, asker, HOLD_MS);
+      else this.#evictions.shrink(shard, target);
+    }
+    for (const shard of hold) this.gate.hold(shard, asker, HOLD_MS);
+    for (const shard of release) this.gate.release(shard, asker);
+    return null;
+  }
+
+  #noteUsed(used: UsedKeys): null {
+    for (const [shard, keys] of used) {
+      const cache = this.#node.shards.machine(shard)?.cache;
+      if (cache === undefined) continue;
+      this.#counters.hintsReceived += keys.length;
+      for (const key of keys) cache.noteUse(key);
+    }
+    return null;
+  }
+
+  #sendHints(): void {
+    const nowMs = this.#node.clock.nowMs();
+    if (nowMs - this.#hintsSentAtMs < HINTS_EVERY_MS) return;
+    this.#hintsSentAtMs = nowMs;
+    const batches = new Map<NodeId, (readonly [ShardId, readonly string[]])[]>();
+    for (const [shard, keys] of this.#hints.take()) {
+      const leader = this.#otherLeader(shard);
+      if (leader === null) continue;
+      const batch = batches.get(leader);
+      if (batch === undefined) batches.set(leader, [[shard, keys]]);
+      else batch.push([shard, keys]);
+      this.#counters.hintsSent += keys.length;
+    }
+    for (const [leader, batch] of batches) void this.#call(leader, KEYS_USED, batch);
+  }
+
+  /** Resolves when it has ended, however: the next sweep sees for itself what is still to be done. */
+  async #call(leader: NodeId, method: string, params: unknown): Promise<void> {
+    try {
+      await this.#node.calls.call(leader, method, params, { timeoutMs: CALL_TIMEOUT_MS });
+    } catch {
+      this.#counters.callsFailed++;
+    }
+  }
+
+  #otherLeader(shard: ShardId): NodeId | null {
+    const leader = this.#node.leaderOf(shard);
+    return leader === this.#node.self ? null : leader;
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * Refuses writes that would make a shard grow when some node that holds it has no room and removes nothing: by its
+ * policy, or because it cannot keep up. The leader refuses before it proposes, so a refused write is in no log. Reads,
+ * removals, and writes that add nothing go on.
+ *
+ * With the policy `none` what is proposed and not applied yet counts as held, so that the leader itself never goes
+ * beyond its limit. Other nodes are heard of by holds, a little later.
+ *
+ * Estimates can be wrong, and that of a script says nothing. So each log entry also carries the size that its shard may reach, which
+ * every replica enforces while it applies the entry.
+ */
+
+import type { NodeId, ShardId } from "../../base/ids.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { Growth } from "../../shard/growth.ts";
+import type { EntryLimits } from "../../shard/metering/entry-meter.ts";
+import type { Reply } from "../../shard/reply.ts";
+import { ByteReader } from "../../wire/byte-reader.ts";
+import { decodeSessionCommand } from "../../wire/log-op-codec.ts";
+import type { AttemptSink } from "../../routing/pending-request.ts";
+import type { ShardMachine } from "../shard-machine.ts";
+import type { CapacityLimits } from "./capacity-limits.ts";
+import type { MemoryRoom } from "./memory-headroom.ts";
+import type { ShardHoldings } from "./shard-holdings.ts";
+
+/** The free memory of the process is divided among at most this many shards, and no share is smaller than the minimum. */
+const SHARERS_MAX = 16;
+const SHARE_BYTES_MIN = 4 * 1024 * 1024;
+/** A short key is accounted with several times the bytes that it has in the log. */
+const ACCOUNTED_PER_PENDING_BYTE = 4;
+
+type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
+
+export class GrowthGate {
+  limits: CapacityLimits;
+  readonly #held: ShardHoldings;
+  readonly #memory: MemoryRoom;
+  readonly #processMemory: MemoryRoom;
+  /** Estimated growth of proposed commands that add much more than they carry. */
+  readonly #expected = new Map<ShardId, number>();
+  readonly #nowMs: () => number;
+  /** Shards that other nodes asked not to let grow, and until when. */
+  readonly #holds = new Map<ShardId, Map<NodeId, number>>();
+  /** Growth that was admitted and is not decided yet. */
+  #pendingBytes = 0;
+  #pendingEntries = 0;
+  readonly counters = { refusals: 0 };
+  /** This node itself has no room for a write. */
+  onFull: () => void = () => {};
+
+  /** `memory`: the bounds that are enforced. `processMemory`: those of the process, whether they are enforced or not. */
+  constructor(
+    limits: CapacityLimits,
+    held: ShardHoldings,
+    memory: MemoryRoom,
+    nowMs: () => number,
+    processMemory: MemoryRoom = memory,
+  ) {
+    this.#processMemory = processMemory;
+    this.limits = limits;
+    this.#held = held;
+    this.#memory = memory;
+    this.#nowMs = nowMs;
+  }
+
+  /** `node`, which holds `shard`, is full. */
+  hold(shard: ShardId, node: NodeId, forMs: number): void {
+    const untilMs = this.#nowMs() + forMs;
+    const holders = this.#holds.get(shard);
+    if (holders === undefined) this.#holds.set(shard, new Map([[node, untilMs]]));
+    else holders.set(node, untilMs);
+  }
+
+  /** It has room again. */
+  release(shard: ShardId, node: NodeId): void {
+    const holders = this.#holds.get(shard);
+    holders?.delete(node);
+    if (holders?.size === 0) this.#holds.delete(shard);
+  }
+
+  /** The sink to propose `command` with, or null when it is refused. */
+  admit(shard: ShardId, machine: ShardMachine, command: Uint8Array, sink: AttemptSink): AttemptSink | null {
+    const counts = (this.limits.policy === "none" && this.limits.isLimited) || this.#memory.isNearlyFull;
+    const onHold = this.#isOnHold(shard);
+    if (!counts && !onHold && !this.limits.isBeyondCeiling(this.#held, ANYTHING)) return sink;
+    const growth = machine.cache.growthOf(decodeSessionCommand(new ByteReader(command)).command);
+    if (growth.bytes <= 0 && growth.entries <= 0) return sink;
+    const hasRoom = this.#hasRoom(growth);
+    if (onHold || !hasRoom) {
+      this.counters.refusals++;
+      if (!hasRoom) this.onFull();
+      return null;
+    }
+    return counts ? this.#counted(growth, sink) : sink;
+  }
+
+  /** Notes that a proposed command may add `bytes` to `shard`, until it is decided. Returns the sink to propose it with. */
+  expect(shard: ShardId, bytes: number, sink: AttemptSink): AttemptSink {
+    this.#expected.set(shard, (this.#expected.get(shard) ?? 0) + bytes);
+    return whenDecided(sink, () => {
+      const left = (this.#expected.get(shard) ?? 0) - bytes;
+      if (left > 0) this.#expected.set(shard, left);
+      else this.#expected.delete(shard);
+    });
+  }
+
+  /**
+   * What `shard`, which holds `size` now, may hold after the entries that are proposed next. The limits are absolute, so entries in flight share
+   * them. `pendingBytes`: of its commands that are not applied yet.
+   */
+  limitsOf(shard: ShardId, size: ShardSize, pendingBytes: number): EntryLimits {
+    const { ceiling } = this.limits;
+    // Entries of other shards grow at the same time, under other leaders too. Together they must not end the process.
+    const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.shardCount));
+    const share = Math.max(SHARE_BYTES_MIN, this.#processMemory.freeBytes / sharers);
+    const replyBytesMax = Math.max(SHARE_BYTES_MIN, share / 2);
+    if (this.#isOnHold(shard))
+      return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax };
+    const foreseen = (this.#expected.get(shard) ?? 0) + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
+    const bytes = Math.min(ceiling.bytes - this.#held.bytes, this.#memory.freeBytes, share + foreseen);
+    return {
+      bytesMax: size.accountedBytes + Math.max(0, bytes),
+      keysMax: size.entryCount + Math.max(0, ceiling.entries - this.#held.entries),
+      replyBytesMax,
+    };
+  }
+
+  #isOnHold(shard: ShardId): boolean {
+    if (this.#holds.size === 0) return false;
+    for (const [node, untilMs] of this.#holds.get(shard) ?? []) {
+      if (untilMs > this.#nowMs()) return true;
+      this.release(shard, node);
+    }
+    return false;
+  }
+
+  #hasRoom(growth: Growth): boolean {
+    const withPending = {
+      bytes: this.#held.bytes + this.#pendingBytes,
+      entries: this.#held.entries + this.#pendingEntries,
+    };
+    if (this.limits.isBeyondCeiling(withPending, growth)) return false;
+    return growth.bytes <= 0 || this.#memory.takes(this.#pendingBytes + growth.bytes);
+  }
+
+  #counted({ bytes, entries }: Growth, sink: AttemptSink): AttemptSink {
+    this.#pendingBytes += bytes;
+    this.#pendingEntries += entries;
+    return whenDecided(sink, () => {
+      this.#pendingBytes -= bytes;
+      this.#pendingEntries -= entries;
+    });
+  }
+}
+
+function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
+  return {
+    answered: (reply: Reply, index: number) => {
+      decided();
+      sink.answered(reply, index);
+    },
+    dropped: (why) => {
+      decided();
+      sink.dropped(why);
+    },
+  };
+}
+
+const ANYTHING: Growth = Object.freeze({ bytes: 1, entries: 1 });

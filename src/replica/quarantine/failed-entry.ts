@@ -1,0 +1,72 @@
+/** Describes the commands of a log entry for an operator, and finds the keys that a failed step may have damaged. Values are never shown. */
+import type { Command, SessionCommand } from "../../shard/log-op.ts";
+import { commandSpec } from "../../shard/log-op-table.ts";
+import { STEPS_PER_COMMAND, WHOLE_ENTRY } from "../../shard/entry-steps.ts";
+import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
+import { textFromBinary } from "../../wire/binary-text.ts";
+import { decodeBatch } from "../../wire/log-op-codec.ts";
+import { WireError } from "../../wire/wire-error.ts";
+import type { SetAsideState } from "../shard-machine.ts";
+import type { EntryCommand } from "../../contracts/quarantine.ts";
+
+const COMMANDS_LISTED_MAX = 20;
+/** Keys that are named in a plan, per list. */
+export const KEYS_LISTED_MAX = 10;
+const KEY_BYTES_SHOWN_MAX = 100;
+
+/** Empty for an entry that cannot be decoded. */
+export function commandsIn(data: Uint8Array): readonly SessionCommand[] {
+  try {
+    return isSkipRecord(data) ? [] : decodeBatch(data).commands;
+  } catch (error) {
+    if (error instanceof WireError) return [];
+    throw error;
+  }
+}
+
+/** The first commands of an entry, and the one at which `step` failed. */
+export function describeCommands(commands: readonly SessionCommand[], step: number): readonly EntryCommand[] {
+  const failed = positionOf(step);
+  return commands.flatMap(({ command }, position) => {
+    if (position >= COMMANDS_LISTED_MAX && position !== failed) return [];
+    const keys = namedKeys(command);
+    const isSkipped = step === WHOLE_ENTRY || step === position * STEPS_PER_COMMAND;
+    return { position, name: nameOf(command), keys: shownKeys(keys), keyCount: keys.length, isSkipped };
+  });
+}
+
+/** The keys that a salvage removes: those that the failed step changed or named. */
+export function doubtfulKeys(
+  { cache, changedKeys }: SetAsideState,
+  commands: readonly SessionCommand[],
+  step: number,
+): ReadonlySet<string> {
+  const keys = new Set(changedKeys);
+  const command = commands[positionOf(step)]?.command;
+  // The end of a transaction runs what was prepared, and then what waited behind it.
+  const suspects = command === undefined ? [] : command.type === "end" ? cache.waitingCommands() : [command];
+  for (const suspect of suspects) for (const key of namedKeys(suspect)) keys.add(key);
+  return keys;
+}
+
+export function shownKeys(keys: readonly string[]): readonly string[] {
+  return keys.slice(0, KEYS_LISTED_MAX).map((key) => textFromBinary(key.slice(0, KEY_BYTES_SHOWN_MAX)));
+}
+
+function positionOf(step: number): number {
+  return Math.floor(step / STEPS_PER_COMMAND);
+}
+
+function namedKeys(command: Command): readonly string[] {
+  const keys: string[] = [];
+  commandSpec(command).carry(command, { key: (key) => void keys.push(key), value: () => {} });
+  return keys;
+}
+
+function nameOf(command: Command): string {
+  if (command.type === "call") return command.args[0] ?? command.type;
+  if (command.type === "end") return "end of a transaction";
+  return command.type === "run-script" || command.type === "call-function"
+    ? `${command.type} ${command.order.name.slice(0, KEY_BYTES_SHOWN_MAX)}`
+    : command.type;
+}

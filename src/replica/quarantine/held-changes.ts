@@ -1,0 +1,72 @@
+/** The changes of the entry that is being applied. Watchers get them only once the whole entry has succeeded. */
+import type { Change, KeyNote } from "../../shard/change.ts";
+
+/** What the changes of one entry may hold beyond the entry's own size. Beyond it they are dropped, and watchers catch up from the history. */
+const HELD_BYTES_MAX = 32 * 1024 * 1024;
+const CHANGE_BYTES = 64;
+
+export interface ChangeListeners {
+  readonly onChange: ((change: Change) => void) | null;
+  readonly onNote: ((key: string, note: KeyNote) => void) | null;
+  readonly onReplaced: (() => void) | null;
+}
+
+export class HeldChanges {
+  /** A change, or the key of a note followed by the note: nothing is allocated for either. */
+  readonly #held: (Change | string | null)[] = [];
+  #count = 0;
+  #bytesLeft = 0;
+  /** The changed keys, once the changes were too large to hold. */
+  #overflow: Set<string> | null = null;
+
+  begin(entryBytes: number): void {
+    this.#bytesLeft = HELD_BYTES_MAX + entryBytes;
+  }
+
+  change(change: Change): void {
+    this.#bytesLeft -= CHANGE_BYTES + (change.value?.length ?? 0);
+    if (this.#bytesLeft >= 0) {
+      this.#held[this.#count++] = change;
+      return;
+    }
+    const keys = this.#overflow ?? this.takeKeys(0);
+    this.#overflow = keys.add(change.key);
+  }
+
+  note(key: string, note: KeyNote): void {
+    this.#bytesLeft -= CHANGE_BYTES / 4;
+    if (this.#overflow !== null) return;
+    this.#held[this.#count++] = key;
+    this.#held[this.#count++] = note;
+  }
+
+  /** The entry has succeeded. */
+  release(to: ChangeListeners): void {
+    const held = this.#held;
+    for (let at = 0; at < this.#count; at++) {
+      const next = held[at];
+      if (typeof next === "string") to.onNote?.(next, held[++at] as KeyNote);
+      else to.onChange?.(next as Change);
+    }
+    const hasOverflown = this.#overflow !== null;
+    this.#clear();
+    if (hasOverflown) to.onReplaced?.();
+  }
+
+  /** Drops what is held. Returns the keys that were changed after `revision`; all changed keys after an overflow. */
+  takeKeys(revision: number): Set<string> {
+    const keys = this.#overflow ?? new Set<string>();
+    for (const held of this.#held.slice(0, this.#count))
+      if (typeof held === "object" && held !== null && held.revision > revision) keys.add(held.key);
+    this.#clear();
+    return keys;
+  }
+
+  /** A short list keeps its memory for the next entry. */
+  #clear(): void {
+    if (this.#count > 4_096) this.#held.length = 0;
+    else for (let at = 0; at < this.#count; at++) this.#held[at] = null;
+    this.#count = 0;
+    this.#overflow = null;
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Checks keys and values against the product's limits before anything is sent.
+ */
+import { CremaError } from "../base/errors.ts";
+import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
+import type { Command } from "../shard/log-op.ts";
+import { commandSpec } from "../shard/log-op-table.ts";
+import type { Query } from "../shard/query.ts";
+import { querySpec } from "../shard/query-table.ts";
+
+/** Adds up what a request carries and remembers the first thing that is beyond a limit. One serves all: nothing waits in between. */
+const measure = {
+  bytes: 0,
+  error: null as CremaError | null,
+  begin(): void {
+    this.bytes = 0;
+    this.error = null;
+  },
+  key(key: string): void {
+    this.bytes += key.length;
+    this.error ??= keyError(key);
+  },
+  value(value: string): void {
+    this.bytes += value.length;
+    this.error ??= valueError(value);
+  },
+  end(): CremaError | null {
+    return this.error ?? sizeError(this.bytes);
+  },
+};
+
+/** Why `command` is beyond a limit; null when it is not. */
+export function limitError(command: Command): CremaError | null {
+  measure.begin();
+  commandSpec(command).carry(command, measure);
+  return measure.end() ?? countError(command);
+}
+
+/** Why `query` is beyond a limit; null when it is not. */
+export function queryLimitError(query: Query): CremaError | null {
+  // The commonest one is short, and asked for as often as a Map would be.
+  if (query.type === "get") return null;
+  measure.begin();
+  querySpec(query).carry(query, measure);
+  return sizeError(measure.bytes) ?? countError(query);
+}
+
+/** Bytes of the keys and values that `command` carries. */
+export function commandBytes(command: Command): number {
+  measure.begin();
+  commandSpec(command).carry(command, measure);
+  return measure.bytes;
+}
+
+/** What a caller is told whose answer is too large to travel. `isWrite`: what was asked is done all the same. */
+export function replySizeError(isWrite: boolean): CremaError {
+  return new CremaError(
+    "CREMA_VALUE_TOO_LARGE",
+    `the answer holds more than ${COMMAND_BYTES_MAX} bytes; ask for fewer keys at a time`,
+    { ambiguous: isWrite },
+  );
+}
+
+function sizeError(bytes: number): CremaError | null {
+  if (bytes <= COMMAND_BYTES_MAX) return null;
+  return new CremaError(
+    "CREMA_VALUE_TOO_LARGE",
+    `one request to a shard holds at most ${COMMAND_BYTES_MAX} bytes, this one has ${bytes}; send fewer keys at a time`,
+  );
+}
+
+function countError(asked: Command | Query): CremaError | null {
+  if (asked.type !== "call" || asked.args.length <= ARGUMENTS_MAX) return null;
+  return new CremaError(
+    "CREMA_VALUE_TOO_LARGE",
+    `one command on a collection has at most ${ARGUMENTS_MAX} arguments, this one has ${asked.args.length}; send fewer at a time`,
+  );
+}
+
+/** Why `key` is no key; null when it is one. */
+export function keyError(key: string): CremaError | null {
+  if (key.length >= 1 && key.length <= KEY_BYTES_MAX) return null;
+  return new CremaError(
+    "CREMA_KEY_INVALID",
+    `a key has 1 .. ${KEY_BYTES_MAX} bytes, this one has ${key.length}`,
+  );
+}
+
+/** Why `value` is too large; null when it is not. */
+export function valueError(value: string): CremaError | null {
+  if (value.length <= VALUE_BYTES_MAX) return null;
+  return new CremaError(
+    "CREMA_VALUE_TOO_LARGE",
+    `a value has at most ${VALUE_BYTES_MAX} bytes, this one has ${value.length}`,
+  );
+}

@@ -1,0 +1,204 @@
+/**
+ * The cache machine behind the face a Raft group drives: bytes in, replies out, snapshots as checked bytes.
+ */
+import { assert } from "../base/assert.ts";
+import type { LogIndex } from "../base/ids.ts";
+import { CacheMachine } from "../shard/cache-machine.ts";
+import type { Change, KeyNote } from "../shard/change.ts";
+import type { ClockMarks } from "../store/clock-marks.ts";
+import type { SessionCommand } from "../shard/log-op.ts";
+import { WHOLE_ENTRY } from "../shard/entry-steps.ts";
+import type { HeatMeter } from "../store/heat.ts";
+import type { EntryLimits } from "../shard/metering/entry-meter.ts";
+import type { LateReply, Reply } from "../shard/reply.ts";
+import { NO_RUNNER, type ScriptRunner } from "../shard/scripts/script-runner.ts";
+import type { ShardState } from "../shard/shard-state.ts";
+import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import { ByteWriter } from "../wire/byte-writer.ts";
+import { encodeClockMarks } from "../wire/clock-marks-codec.ts";
+import { type Batch, decodeBatch, encodeLimits } from "../wire/log-op-codec.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../wire/snapshot-codec.ts";
+import { HeldChanges } from "./quarantine/held-changes.ts";
+import { HeldQuestions } from "./long-polls.ts";
+
+const SLICE_BYTES_USUAL = 72 * 1024;
+/** The buffer of a longer slice is not used for the next ones. */
+const SLICE_BYTES_KEPT = 128 * 1024;
+const TRAILER_BYTES_MAX = 32;
+
+/** The state of a machine that was set aside. Only a salvage may read it. */
+export interface SetAsideState {
+  readonly cache: CacheMachine;
+  /** Keys that the failed step had changed. */
+  readonly changedKeys: ReadonlySet<string>;
+}
+
+export class ShardMachine implements StateMachine<Reply> {
+  /** Replaced whole when a snapshot is installed: never keep a reference across turns. */
+  cache: CacheMachine;
+  /** Called for every change in order of revision, when its entry has been applied. */
+  onChange: ((change: Change) => void) | null = null;
+  /** Likewise, for what is no change. */
+  onNote: ((key: string, note: KeyNote) => void) | null = null;
+  /** The state was replaced by a snapshot: revisions may have jumped. */
+  onReplaced: (() => void) | null = null;
+  /** The replica may hold more or less than before: an entry was applied, or a snapshot has replaced it. */
+  onHolding: (() => void) | null = null;
+  /** The limits of the entries that this replica proposes as leader; null while the cluster version allows none. */
+  limitsOf: ((pendingBytes: number) => EntryLimits | null) | null = null;
+  /** The clock marks for those entries; null: the logged ones are recent enough. */
+  marksOf: (() => ClockMarks | null) | null = null;
+  /** @see StateMachine.onLeading */
+  onLeading: (() => void) | null = null;
+  /** Of nodes whose clients wait here. */
+  readonly questions = new HeldQuestions();
+  /** Of processes that wait for locks here. */
+  readonly lockQuestions = new HeldQuestions();
+  /** Commands applied here since the start. */
+  commandsApplied = 0;
+  /** null unless the machine has halted and kept its state. */
+  setAside: SetAsideState | null = null;
+  readonly recovery: MachineRecovery<Reply> = this.#recovery();
+  readonly #held = new HeldChanges();
+  readonly #scripts: ScriptRunner<ShardState>;
+  readonly #meter: HeatMeter | null;
+  readonly #turns: TurnWatch | null;
+  /** What the entry at an index holds, which was looked at before it is applied. */
+  #next: Batch | null = null;
+  #nextIndex = 0;
+  readonly #trailer = new ByteWriter(TRAILER_BYTES_MAX);
+
+  /** `meter`: how the use of keys is noted; null when nobody wants to know. `turns`: likewise what takes long. `scripts`: runs those of clients. */
+  constructor(
+    meter: HeatMeter | null = null,
+    turns: TurnWatch | null = null,
+    scripts: ScriptRunner<ShardState> = NO_RUNNER,
+  ) {
+    this.#scripts = scripts;
+    this.#meter = meter;
+    this.#turns = turns;
+    this.cache = new CacheMachine({}, meter, scripts);
+    this.#listen();
+  }
+
+  get timeMs(): number {
+    return this.cache.machineTimeMs;
+  }
+
+  get sizeBytes(): number {
+    return this.cache.accountedBytes;
+  }
+
+  prepare(index: LogIndex, data: Uint8Array, isTimeUp: () => boolean): boolean {
+    this.#turns?.begins("apply", "");
+    if (this.#next === null || this.#nextIndex !== index) {
+      this.#next = decodeBatch(data);
+      this.#nextIndex = index;
+    }
+    const { stampMs, commands } = this.#next;
+    if (this.cache.prepare(index, stampMs, commands, isTimeUp)) return true;
+    if (this.#turns?.isNotable === true) this.#turns.rename(namesOf(commands));
+    return false;
+  }
+
+  apply(index: LogIndex, data: Uint8Array): readonly (Reply | LateReply)[] {
+    if (this.#next === null) this.#turns?.begins("apply", "");
+    this.#held.begin(data.length);
+    const batch = this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data);
+    this.#next = null;
+    this.commandsApplied += batch.commands.length;
+    if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
+    // A leader that has not heard of cluster version 3 yet stamps by a clock that the logged marks do not describe.
+    else if (batch.limits === null && data.length > 0) this.cache.clockMarks = null;
+    const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.limits);
+    this.#held.release(this);
+    if (this.onHolding !== null) this.onHolding();
+    if (this.questions.size !== 0) this.questions.look(this.cache);
+    if (this.lockQuestions.size !== 0) this.lockQuestions.look(this.cache);
+    if (this.#turns?.isNotable === true) this.#turns.rename(namesOf(batch.commands));
+    return replies;
+  }
+
+  trailer(pendingBytes: number): Uint8Array | null {
+    const limits = this.limitsOf?.(pendingBytes) ?? null;
+    if (limits === null) return null;
+    this.#trailer.reset();
+    encodeLimits(this.#trailer, limits);
+    const marks = this.marksOf?.() ?? null;
+    if (marks !== null) encodeClockMarks(this.#trailer, marks);
+    return this.#trailer.view();
+  }
+
+  beginSnapshot(): SnapshotSource {
+    const source = this.cache.beginSnapshot();
+    const writer = new ByteWriter(SLICE_BYTES_USUAL);
+    return {
+      next: (maxBytes) => {
+        const chunk = source.next(maxBytes);
+        if (chunk === null) return null;
+        encodeSnapshotChunk(writer, chunk);
+        return writer.length > SLICE_BYTES_KEPT ? writer.take() : writer.view();
+      },
+      close: () => source.close(),
+    };
+  }
+
+  beginRestore(): SnapshotSink {
+    const restored = new CacheMachine({}, this.#meter, this.#scripts);
+    const sink = restored.beginRestore();
+    return {
+      write: (slice) => sink.write(decodeSnapshotChunk(slice)),
+      finish: () => sink.finish(),
+      install: () => this.#replace(restored),
+    };
+  }
+
+  #replace(cache: CacheMachine): void {
+    this.cache = cache;
+    this.setAside = null;
+    this.#next = null;
+    this.#listen();
+    this.onReplaced?.();
+    this.onHolding?.();
+  }
+
+  #listen(): void {
+    this.cache.onChange = (change) => this.#held.change(change);
+    this.cache.onNote = (key, note) => this.#held.note(key, note);
+  }
+
+  #recovery(): MachineRecovery<Reply> {
+    return {
+      step: () => this.cache.steps.current,
+      applyGuarded: (index, data, guard) => {
+        const { steps } = this.cache;
+        this.#next = null;
+        steps.current = WHOLE_ENTRY;
+        steps.guard = guard;
+        try {
+          return this.apply(index, data);
+        } finally {
+          steps.guard = null;
+        }
+      },
+      setAside: (keep) => {
+        const state = { cache: this.cache, changedKeys: this.#held.takeKeys(this.cache.steps.revision) };
+        this.#replace(new CacheMachine({}, this.#meter, this.#scripts));
+        if (keep) this.setAside = state;
+      },
+      blank: () => new ShardMachine(this.#meter, null, this.#scripts),
+      adopt: (rebuilt) => {
+        assert(rebuilt instanceof ShardMachine, "a shard is rebuilt in the machine of a shard");
+        this.#replace(rebuilt.cache);
+      },
+    };
+  }
+}
+
+/** Such as `clear, 12 set`: the commands of one entry by their types. */
+function namesOf(commands: readonly SessionCommand[]): string {
+  const counts = new Map<string, number>();
+  for (const { command } of commands) counts.set(command.type, (counts.get(command.type) ?? 0) + 1);
+  return [...counts].map(([type, count]) => (count === 1 ? type : `${count} ${type}`)).join(", ");
+}

@@ -1,0 +1,396 @@
+/**
+ * What a shard's replica on this node does for requests, wherever they came from: proposes commands, answers reads,
+ * and sees to it that an expired key is gone by a committed entry before anybody is told that it is absent.
+ */
+
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
+import { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
+import { groupOfShard, logIndex } from "../base/ids.ts";
+import { type CacheMachine, ExpiredFirst } from "../shard/cache-machine.ts";
+import type { Command } from "../shard/log-op.ts";
+import type { EvictCommand } from "../shard/ops/evict.ts";
+import type { ExpiryItem } from "../store/expiry-index.ts";
+import type { SweepLocksCommand } from "../shard/locks/lock-ops.ts";
+import type { LockNewsQuery } from "../shard/queries/lock-news.ts";
+import type { WaitNewsQuery } from "../shard/queries/wait-news.ts";
+import type { Query } from "../shard/query.ts";
+import type { Reply } from "../shard/reply.ts";
+import type { MultiRaft } from "../host/multi-raft.ts";
+import type { Clock } from "../ports/ports.ts";
+import type { RaftGroup } from "../host/raft-group.ts";
+import type { OutcomeSink, ProposalFailure, ReadSink } from "../host/state-machine.ts";
+import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
+import { FORCED_TERM_STEP } from "../raft/forced.ts";
+import { ByteReader } from "../wire/byte-reader.ts";
+import { ByteWriter } from "../wire/byte-writer.ts";
+import { decodeSessionCommand, encodeSessionCommand, mayTakeLong } from "../wire/log-op-codec.ts";
+import type { GrowthGate } from "./capacity/growth-gate.ts";
+import { LongAnswers } from "./incremental-queries.ts";
+import type { AttemptFailure, AttemptSink } from "../routing/pending-request.ts";
+import { ShardMachine } from "./shard-machine.ts";
+import type { MissedOwner } from "./long-polls.ts";
+
+/** What requests need of the replicas on their way. A client has none. */
+export type Replicas = Pick<
+  ShardService,
+  | "answerHere"
+  | "appliedIndex"
+  | "canReadLocally"
+  | "group"
+  | "machine"
+  | "propose"
+  | "read"
+  | "readIfHere"
+  | "readSoon"
+>;
+
+export class ShardService {
+  readonly #groups: MultiRaft;
+  readonly #clock: Clock;
+  readonly #version: VersionGate | null;
+  readonly #turns: TurnNotes;
+  readonly #writer = new ByteWriter(4_096);
+  readonly #longAnswers: LongAnswers;
+  /** Who says whether a shard may grow. */
+  gate: GrowthGate | null = null;
+  /** Whether expired keys are removed before somebody asks for them. */
+  expiresByItself = true;
+  /** The machine time by this node's wall clock, for a replica whose own clock has missed a restart; otherwise null. */
+  suspectedMs: (cache: CacheMachine) => number | null = () => null;
+  /** Hears of every query that a replica here answered by itself. */
+  onLocalRead: ((shard: ShardId, query: Query) => void) | null = null;
+
+  constructor(
+    groups: MultiRaft,
+    clock: Clock,
+    turns: TurnNotes = NO_TURN_NOTES,
+    version: VersionGate | null = null,
+  ) {
+    this.#clock = clock;
+    this.#version = version;
+    this.#groups = groups;
+    this.#turns = turns;
+    this.#longAnswers = new LongAnswers(clock, turns);
+  }
+
+  /** Gives up what it still works on. */
+  close(): void {
+    this.#longAnswers.close();
+  }
+
+  group(shard: ShardId): RaftGroup<Reply> | undefined {
+    return this.#groups.get(groupOfShard(shard)) as RaftGroup<Reply> | undefined;
+  }
+
+  machine(shard: ShardId): ShardMachine | undefined {
+    const group = this.group(shard);
+    return group?.machine instanceof ShardMachine && !group.isHalted ? group.machine : undefined;
+  }
+
+  /** Proposes an encoded session command; the sink learns the outcome of this attempt only. */
+  propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
+    const group = this.group(shard);
+    if (group === undefined || group.isHalted) {
+      sink.dropped(refusalBy(group));
+      return;
+    }
+    const { machine } = group;
+    if (group.mayNotGrow && machine instanceof ShardMachine && machine.cache.mayGrow(commandIn(command))) {
+      sink.dropped("disk-full");
+      return;
+    }
+    if (group.raft.term >= FORCED_TERM_STEP && this.#version?.allows(SINCE.lockTable) === true)
+      this.#beginTokenEra(group);
+    const asks = this.gate !== null && group.isLeader && machine instanceof ShardMachine;
+    const admitted = asks ? this.gate?.admit(shard, machine, command, sink) : sink;
+    if (admitted == null) sink.dropped("capacity");
+    else if (machine instanceof ShardMachine && mayTakeLong(command)) {
+      const decoded = commandIn(command);
+      if (decoded.type === "acquire-lock") this.#beginTokenEra(group);
+      const amplified = machine.cache.amplifiedBytesOf(decoded);
+      const expected = amplified > 0 ? this.gate?.expect(shard, amplified, admitted) : admitted;
+      group.submit(command, expected ?? admitted, machine.cache.entryShareOf(decoded));
+    } else group.submit(command, admitted);
+  }
+
+  /** The answer to `query` is looked up now. */
+  answers(query: Query): void {
+    this.#turns.begins("query", query.type);
+  }
+
+  /** A linearizable read at the leader: a quorum confirms the leadership first. */
+  read(shard: ShardId, query: Query, sink: AttemptSink): void {
+    const group = this.group(shard);
+    if (group === undefined || group.isHalted) {
+      sink.dropped(refusalBy(group));
+      return;
+    }
+    if (query.type === "wait-news" || query.type === "lock-news") {
+      hold(group, query, sink);
+      return;
+    }
+    group.read(new LeaderRead(this, shard, query, sink));
+  }
+
+  /** Whether this node's replica has ever been filled: before that its state says nothing. */
+  canReadLocally(shard: ShardId): boolean {
+    const group = this.group(shard);
+    return group !== undefined && wasFilled(group);
+  }
+
+  /** The newest entry that this replica has applied; 0 without one. */
+  appliedIndex(shard: ShardId): number {
+    return this.machine(shard)?.cache.appliedIndex ?? 0;
+  }
+
+  /** What this replica holds, as it is; may be stale, never uncommitted. Only if {@link canReadLocally}. */
+  readLocal(shard: ShardId, query: Query): Reply {
+    const reply = this.readIfHere(shard, query, 0);
+    if (reply === undefined) throw new CremaError("CREMA_INTERNAL", `shard ${shard} was never filled here`);
+    return reply;
+  }
+
+  /**
+   * {@link readLocal} if {@link canReadLocally} and the entry at `floor` is applied here, and what its disk held, with one look for the replica;
+   * else undefined. Likewise for a query that takes long: see {@link answerHere}.
+   */
+  readIfHere(shard: ShardId, query: Query, floor: number): Reply | undefined {
+    const group = this.group(shard);
+    const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
+    if (group === undefined || cache === undefined || cache.takesLong(query)) return undefined;
+    return this.#readNow(shard, group, cache, query);
+  }
+
+  /** Answers as {@link readIfHere}, over several turns if that takes long. */
+  answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
+    const group = this.group(shard);
+    const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
+    if (group === undefined || cache === undefined) {
+      sink.dropped(refusalBy(group));
+      return;
+    }
+    const nowMs = group.machineClock.nowMs();
+    const long = cache.longAnswerAt(query, nowMs, this.#doubtedUntilMs(group, cache));
+    if (long !== null) {
+      this.#longAnswers.add(long, sink);
+      if (this.onLocalRead !== null) this.onLocalRead(shard, query);
+      return;
+    }
+    const reply = this.#readNow(shard, group, cache, query);
+    if (reply === undefined) sink.dropped("not-leader");
+    else sink.answered(reply, cache.appliedIndex);
+  }
+
+  /** Answers by the committed entries alone, as a linearizable read must: a key that only a clock hides could return under the next leader. */
+  answerCommitted(shard: ShardId, query: Query, sink: AttemptSink): void {
+    const machine = this.machine(shard);
+    if (machine !== undefined && this.answerLong(machine, query, null, sink)) return;
+    const reply = machine?.cache.query(query, null);
+    if (reply === undefined || reply instanceof ExpiredFirst) sink.dropped(refusalBy(this.group(shard)));
+    else sink.answered(reply, this.appliedIndex(shard));
+  }
+
+  /** A local read. Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
+  #readNow(shard: ShardId, group: RaftGroup<Reply>, cache: CacheMachine, query: Query): Reply | undefined {
+    const reply =
+      cache.nextExpiryMs() === null
+        ? cache.query(query, null)
+        : cache.queryAt(query, group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache));
+    if (reply instanceof ExpiredFirst) return undefined;
+    if (this.onLocalRead !== null) this.onLocalRead(shard, query);
+    return reply;
+  }
+
+  /** After a restart, keys that expire before this machine time may be gone already. null: the replica's clock is not in doubt. */
+  #doubtedUntilMs(group: RaftGroup<Reply>, cache: CacheMachine): number | null {
+    const suspectedMs = this.suspectedMs(cache);
+    return suspectedMs === null || group.isReadyLeader ? null : suspectedMs;
+  }
+
+  /** Begins to answer `query` if that takes long; else returns false, and the sink hears nothing. */
+  answerLong(machine: ShardMachine, query: Query, nowMs: number | null, sink: AttemptSink): boolean {
+    const answer = machine.cache.longAnswer(query, nowMs);
+    if (answer !== null) this.#longAnswers.add(answer, sink);
+    return answer !== null;
+  }
+
+  /**
+   * Answers as {@link readIfHere} once the entry at `floor` is applied here. False, and the sink hears nothing, unless this replica holds
+   * it: then word that it is committed follows at once, as long as there is a leader.
+   */
+  readSoon(shard: ShardId, query: Query, floor: number, sink: AttemptSink): boolean {
+    const group = this.group(shard);
+    if (group === undefined || !wasFilled(group) || group.raft.lastIndex < floor) return false;
+    group.readAfter(logIndex(neededBy(group, floor)), new ReplicaRead(this, shard, query, floor, sink));
+    return true;
+  }
+
+  removeExpired(group: RaftGroup<Reply>, items: readonly ExpiryItem[], sink: OutcomeSink<Reply>): void {
+    this.#submit(group, { type: "remove-expired", items }, sink);
+  }
+
+  /** Has `query` answered in its turn, behind the transactions that claim its keys. The read is lost if the leadership is. */
+  ask(group: RaftGroup<Reply>, query: Query, sink: AttemptSink): void {
+    this.#submit(
+      group,
+      { type: "ask", query },
+      {
+        answered: (reply, index) => sink.answered(reply, index),
+        dropped: (why) => sink.dropped(why === "unknown" ? "not-leader" : why),
+      },
+    );
+  }
+
+  /** Ends the calls that wait on a shard led here for a node that is missed. If that is lost, the leader will miss it again. */
+  dropWaits(shard: ShardId, missed: MissedOwner): void {
+    const group = this.group(shard);
+    if (group !== undefined)
+      this.#submit(group, { type: "drop-waits", ...missed }, { answered: () => {}, dropped: () => {} });
+  }
+
+  sweepLocks(group: RaftGroup<Reply>, command: SweepLocksCommand, sink: OutcomeSink<Reply>): void {
+    this.#beginTokenEra(group);
+    this.#submit(group, command, sink);
+  }
+
+  /**
+   * Before the first token of a shard, and the first after a forced recovery, proposes a new era ahead of the command that may draw it.
+   * If the proposal is refused or lost, so is the command behind it.
+   */
+  #beginTokenEra(group: RaftGroup<Reply>): void {
+    const era = Math.floor(group.raft.term / FORCED_TERM_STEP) + 1;
+    if (!(group.machine instanceof ShardMachine) || group.machine.cache.locks.tokens.era >= era) return;
+    const wallMs = Math.max(0, Math.floor(this.#clock.wallMs()));
+    this.#submit(group, { type: "begin-token-era", era, wallMs }, { answered: () => {}, dropped: () => {} });
+  }
+
+  /** Proposes the removal of keys that were chosen, on a shard led here. */
+  evict(shard: ShardId, command: EvictCommand, sink: OutcomeSink<Reply>): void {
+    const group = this.group(shard);
+    if (group === undefined) sink.dropped("not-leader");
+    else this.#submit(group, command, sink);
+  }
+
+  /** Proposes what needs no session. */
+  #submit(group: RaftGroup<Reply>, command: Command, sink: OutcomeSink<Reply>): void {
+    this.#writer.reset();
+    encodeSessionCommand(this.#writer, { session: 0, sequence: 0, lowWater: 0, command });
+    group.submit(this.#writer.view(), sink);
+  }
+}
+
+/** Has the leader answer when there is news. It needs no majority: news is a hint, and what follows from it goes through the log. */
+function hold(group: RaftGroup<Reply>, query: WaitNewsQuery | LockNewsQuery, sink: AttemptSink): void {
+  const { machine } = group;
+  if (group.isReadyLeader && machine instanceof ShardMachine) {
+    const questions = query.type === "lock-news" ? machine.lockQuestions : machine.questions;
+    questions.ask(machine.cache, query, group.machineClock.nowMs(), sink);
+  } else sink.dropped("not-leader");
+}
+
+/** Why a replica that cannot serve refuses. Only a leader knows that no other replica can. */
+export function refusalBy(group: RaftGroup<Reply> | undefined): "quarantined" | "not-leader" {
+  return group?.isLeader === true && group.guard.isStuck ? "quarantined" : "not-leader";
+}
+
+/** The machine of `group`, if it was filled, and has applied the entry at `floor` and what its disk held. */
+function machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undefined {
+  const { machine } = group;
+  if (!wasFilled(group) || !(machine instanceof ShardMachine)) return undefined;
+  const { appliedIndex } = machine.cache;
+  // Nearly always everything is applied that the disk held: the second question costs nothing then.
+  const isBehind =
+    appliedIndex < floor || (appliedIndex < group.heldAtStart && appliedIndex < neededBy(group, floor));
+  return isBehind ? undefined : machine;
+}
+
+function commandIn(encoded: Uint8Array): Command {
+  return decodeSessionCommand(new ByteReader(encoded)).command;
+}
+
+/** Whether the machine holds what a leader, or the founding of the group, has said that this replica holds. */
+function wasFilled({ raft, isRestoring, isHalted }: RaftGroup<Reply>): boolean {
+  return raft.applied > 0 && raft.configuration.voters.length > 0 && !isRestoring && !isHalted;
+}
+
+/**
+ * What has to be applied for a read by somebody who was told of `floor`. What the disk held when this process began may have been acknowledged
+ * through the one before, unless a leader has replaced it since.
+ */
+function neededBy({ heldAtStart, raft }: RaftGroup<Reply>, floor: number): number {
+  return Math.max(floor, Math.min(heldAtStart, raft.lastIndex));
+}
+
+/** One read that waits for this replica. */
+class ReplicaRead implements ReadSink {
+  readonly #service: ShardService;
+  readonly #shard: ShardId;
+  readonly #query: Query;
+  readonly #floor: number;
+  readonly #sink: AttemptSink;
+
+  constructor(service: ShardService, shard: ShardId, query: Query, floor: number, sink: AttemptSink) {
+    this.#service = service;
+    this.#shard = shard;
+    this.#query = query;
+    this.#floor = floor;
+    this.#sink = sink;
+  }
+
+  granted(): void {
+    this.#service.answers(this.#query);
+    this.#service.answerHere(this.#shard, this.#query, this.#floor, this.#sink);
+  }
+
+  dropped(why: AttemptFailure): void {
+    this.#sink.dropped(why);
+  }
+}
+
+/** One read at the leader, from permission to answer. */
+class LeaderRead implements ReadSink, OutcomeSink<Reply> {
+  readonly #service: ShardService;
+  readonly #shard: ShardId;
+  readonly #query: Query;
+  readonly #sink: AttemptSink;
+
+  constructor(service: ShardService, shard: ShardId, query: Query, sink: AttemptSink) {
+    this.#service = service;
+    this.#shard = shard;
+    this.#query = query;
+    this.#sink = sink;
+  }
+
+  granted(): void {
+    this.#service.answers(this.#query);
+    const group = this.#service.group(this.#shard);
+    const machine = this.#service.machine(this.#shard);
+    if (group === undefined || machine === undefined || !group.isReadyLeader) {
+      this.#sink.dropped("not-leader");
+      return;
+    }
+    if (machine.cache.hasToWait(this.#query)) {
+      this.#service.ask(group, this.#query, this.#sink);
+      return;
+    }
+    const nowMs = group.machineClock.nowMs();
+    if (this.#service.answerLong(machine, this.#query, nowMs, this.#sink)) return;
+    const reply = machine.cache.query(this.#query, nowMs);
+    if (reply instanceof ExpiredFirst) this.#service.removeExpired(group, reply.items, this);
+    else this.#sink.answered(reply, machine.cache.appliedIndex);
+  }
+
+  /**
+   * An entry is committed that was stamped after the read was asked. So machine time has passed all that had expired by then, and what
+   * this replica holds now is newer than the question.
+   */
+  answered(): void {
+    this.#service.answerCommitted(this.#shard, this.#query, this.#sink);
+  }
+
+  /** Whatever became of the removal, the read changed nothing: it can be asked again. */
+  dropped(why: ProposalFailure): void {
+    this.#sink.dropped(why === "unknown" ? "not-leader" : why);
+  }
+}

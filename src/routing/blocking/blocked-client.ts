@@ -1,0 +1,123 @@
+/** One call of a client of this node that waits on a shard, from its beginning to its answer. */
+import { CremaError } from "../../base/errors.ts";
+import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import type { Reply } from "../../shard/reply.ts";
+import { NO_WAIT, type ReplySink, type WaitingCall } from "../../shard/shard-api.ts";
+import { isRepeatable, isReversible } from "../../shard/blocking/blocked-clients.ts";
+import type { Clock, Timer } from "../../ports/ports.ts";
+
+/** Longer times are waited for in parts: a timer cannot take them. */
+const TIMER_MS_MAX = 86_400_000;
+
+/** What the line of its shard does for it. */
+export interface WaitingLine {
+  readonly clock: Clock;
+  /** Sends the call under a new ticket. */
+  begin(client: WaitingClient): void;
+  /** Fetches the answer if there is one, and ends the waiting. */
+  fetch(client: WaitingClient): void;
+  /** Ends the waiting and puts back what was taken. Returns whether the shard still has the answer, and so can do that by itself. */
+  abandon(client: WaitingClient): boolean;
+  putBack(args: readonly string[], answer: Reply): void;
+}
+
+export class WaitingClient implements WaitingCall, ReplySink {
+  readonly call: CallArguments;
+  /** For the shard to answer. */
+  readonly timeoutMs: number;
+  ticket = 0;
+  /** The shard has said that it waits. */
+  waits = false;
+  /** False: it takes what is there and never waits. */
+  readonly mayWait: boolean;
+  /** This node was silent for so long that the shard may have dropped the call together with its answer. */
+  mayBeDropped = false;
+  readonly #line: WaitingLine;
+  readonly #sink: ReplySink;
+  /** On the monotonic clock. */
+  readonly #untilMs: number;
+  #timer: Timer | null = null;
+  #end: "none" | "time" | "left" | "answered" = "none";
+
+  constructor(line: WaitingLine, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink) {
+    this.#line = line;
+    this.call = call;
+    this.timeoutMs = timeoutMs;
+    this.#sink = sink;
+    this.mayWait = forMs !== NO_WAIT;
+    this.#untilMs = forMs > 0 ? line.clock.nowMs() + forMs : Number.POSITIVE_INFINITY;
+    if (forMs > 0) this.#arm();
+  }
+
+  /** Neither its time is over nor its client gone. */
+  get isAwaited(): boolean {
+    return this.#end === "none";
+  }
+
+  stop(): void {
+    if (this.#end !== "none") return;
+    this.#end = "time";
+    this.#timer?.cancel();
+    this.#line.fetch(this);
+  }
+
+  leave(): boolean {
+    if (this.#end === "left" || this.#end === "answered") return false;
+    this.#end = "left";
+    this.#timer?.cancel();
+    return this.#line.abandon(this) && isReversible(this.call.args);
+  }
+
+  /** The shard has answered the call itself; null: it waits. */
+  reply(value: Reply): void {
+    if (value === null && this.mayWait) this.waits = true;
+    else this.answered(value);
+  }
+
+  /** It will not be answered any more. */
+  fail(error: CremaError): void {
+    const isAwaited = this.#end === "none" || this.#end === "time";
+    this.#finish();
+    if (isAwaited) this.#sink.fail(error);
+  }
+
+  answered(value: Reply): void {
+    const end = this.#end;
+    this.#finish();
+    // What comes for a client that has gone, or has heard something else meanwhile, belongs to nobody.
+    if (end === "left" || end === "answered") this.#line.putBack(this.call.args, value);
+    else this.#sink.reply(value);
+  }
+
+  /** The shard had no answer, and it does not wait there any more. `wasKnown`: false if the shard had dropped it before. */
+  endedEmpty(wasKnown: boolean): void {
+    if (!wasKnown && this.mayBeDropped && !isRepeatable(this.call.args)) this.fail(droppedError(this.call));
+    else if (this.#end === "time") this.answered(null);
+    else if (this.#end === "none") this.#line.begin(this);
+  }
+
+  #finish(): void {
+    this.#end = "answered";
+    this.#timer?.cancel();
+  }
+
+  #arm(): void {
+    const { clock } = this.#line;
+    const leftMs = this.#untilMs - clock.nowMs();
+    if (leftMs <= 0) this.stop();
+    else this.#timer = clock.setTimer(Math.min(leftMs, TIMER_MS_MAX), () => this.#arm());
+  }
+}
+
+function droppedError({ args }: CallArguments): CremaError {
+  const ambiguous = !isReversible(args);
+  const advice = ambiguous ? "entries may be pending for this consumer" : "entries may have been added since";
+  return new CremaError(
+    "CREMA_TIMEOUT",
+    `the shard dropped the blocking read while this process was unreachable; ${advice}`,
+    {
+      ambiguous,
+      retryable: !ambiguous,
+    },
+  );
+}

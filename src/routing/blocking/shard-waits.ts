@@ -1,0 +1,316 @@
+/**
+ * The calls of this node's clients that wait on one shard. While there are any, one question for news is always on its way to the shard's leader, who
+ * holds it until there is some. It goes beside the lane of requests: there an answer that takes so long would mean that the leader is dead.
+ *
+ * News is only a hint. A command in the session of this node ends the waiting and brings the answer, so that happens once, whatever becomes of leaders.
+ */
+import { CremaError } from "../../base/errors.ts";
+import { groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
+import { mayHaveChanged } from "../../base/partial-writes.ts";
+import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import type { Command } from "../../shard/log-op.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
+import { isReversible, UNKNOWN_TICKET, undoing } from "../../shard/blocking/blocked-clients.ts";
+import type { Clock, Timer } from "../../ports/ports.ts";
+import type { ByteWriter } from "../../wire/byte-writer.ts";
+import { encodeQuery } from "../../wire/query-codec.ts";
+import type { RequestEncoder } from "../forwarding.ts";
+import { PendingRequest, type RequestOwner } from "../pending-request.ts";
+import { faultError } from "../../contracts/promised-reply.ts";
+import type { LaneSurroundings } from "../shard-lane.ts";
+import type { ShardWrites } from "../transactions/shard-writes.ts";
+import { SILENCE_MS as DROPPED_AFTER_MS } from "../../replica/long-polls.ts";
+import { PutBacks } from "./undo-queue.ts";
+import { WaitingClient, type WaitingLine } from "./blocked-client.ts";
+
+/** After a question that nobody took. */
+const RETRY_MS = 50;
+/** A leader answers within a second. */
+const SILENCE_MS = 3_000;
+/** For fetching an answer that the shard has announced. */
+const PATIENCE_MS = 30_000;
+/** A little less than the silence after which a leader drops all calls of this node. */
+const SUSPECT_AFTER_MS = DROPPED_AFTER_MS - 1_000;
+
+const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
+
+export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
+  readonly clock: Clock;
+  readonly #shard: ShardId;
+  readonly #node: Omit<LaneSurroundings, "finish" | "counters">;
+  readonly #writes: ShardWrites;
+  /** By ticket, the oldest first. */
+  readonly #waiting = new Map<number, WaitingClient>();
+  /** Tickets whose end is on its way. */
+  readonly #ending = new Set<number>();
+  /** Calls for which a command is in flight that may bring an element. */
+  readonly #unanswered = new Set<WaitingClient>();
+  readonly #putBacks: PutBacks;
+  /** When the current question was sent, and when the last one was that a leader answered. */
+  #askedMs = 0;
+  #heardMs = 0;
+  #lastTicket = 0;
+  #question: PendingRequest | null = null;
+  #timer: Timer | null = null;
+  #tries = 0;
+
+  constructor(
+    shard: ShardId,
+    node: Omit<LaneSurroundings, "finish" | "counters">,
+    writes: ShardWrites,
+    clock: Clock,
+  ) {
+    this.#shard = shard;
+    this.#node = node;
+    this.#writes = writes;
+    this.clock = clock;
+    this.#putBacks = new PutBacks(shard, writes, clock);
+  }
+
+  wait(call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingClient {
+    const client = new WaitingClient(this, call, forMs, timeoutMs, sink);
+    this.begin(client);
+    return client;
+  }
+
+  /** Whether something may have been taken for a caller that is gone, and is not back yet. */
+  get owesPutBack(): boolean {
+    return this.#putBacks.isBusy || [...this.#unanswered].some(({ isAwaited }) => !isAwaited);
+  }
+
+  begin(client: WaitingClient): void {
+    client.waits = false;
+    client.mayBeDropped = false;
+    if (!client.mayWait) {
+      this.#send({ type: "call", ...client.call }, [client], client.timeoutMs, {
+        reply: (value) => client.reply(value),
+        fail: (error) => client.fail(error),
+        overdue: (error) => client.fail(error),
+      });
+      return;
+    }
+    const ticket = ++this.#lastTicket;
+    client.ticket = ticket;
+    if (this.#waiting.size === 0) this.#heardMs = this.clock.nowMs();
+    this.#waiting.set(ticket, client);
+    const giveUp = (error: CremaError): void => {
+      // The shard applies this after the call, so the call never stays registered.
+      if (this.#waiting.delete(ticket) && error.ambiguous) this.#giveBack([ticket]);
+      client.fail(error);
+    };
+    const command = { type: "wait", owner: this.#node.boot, ticket, ...client.call } as const;
+    this.#send(command, [client], client.timeoutMs, {
+      reply: (value) => {
+        const isCurrent = this.#waiting.get(ticket) === client;
+        if (value !== null) this.#waiting.delete(ticket);
+        if (value !== null || isCurrent) client.reply(value);
+        // Its time was over before the shard said that it waits, and the shard may not have heard.
+        if (value === null && isCurrent && !client.isAwaited) this.fetch(client);
+        this.#ask();
+      },
+      fail: giveUp,
+      overdue: giveUp,
+    });
+  }
+
+  fetch({ ticket, timeoutMs }: WaitingClient): void {
+    if (this.#waiting.has(ticket) && !this.#ending.has(ticket)) this.#fetch([ticket], timeoutMs);
+  }
+
+  abandon(client: WaitingClient): boolean {
+    const { ticket } = client;
+    if (!this.#waiting.has(ticket) || this.#ending.has(ticket)) return false;
+    this.#waiting.delete(ticket);
+    this.#giveBack([ticket]);
+    return client.waits;
+  }
+
+  putBack(args: readonly string[], answer: Reply): void {
+    const undo = undoing(args, answer);
+    if (undo !== null) this.#putBacks.send({ type: "call", args: undo });
+  }
+
+  /** Sends a command whose reply may carry elements for `clients`. It outlives its deadline, so that a late element can be put back. */
+  #send(
+    command: Command,
+    clients: readonly WaitingClient[],
+    timeoutMs: number,
+    sink: Required<ReplySink>,
+  ): void {
+    const settle = (): void => {
+      for (const client of clients) this.#unanswered.delete(client);
+    };
+    for (const client of clients) this.#unanswered.add(client);
+    this.#writes.send(this.#shard, command, this.#writes.nowMs + timeoutMs, {
+      reply(value) {
+        settle();
+        sink.reply(value);
+      },
+      fail(error) {
+        settle();
+        sink.fail(error);
+      },
+      overdue: sink.overdue,
+    });
+  }
+
+  /** Fails everybody who waits, for the reason that is given. The shard may have taken something for them that nobody fetches any more. */
+  close({ code, message }: CremaError): void {
+    const error = new CremaError(code, `${message}; the call may or may not have been carried out`, {
+      ambiguous: true,
+    });
+    this.#timer?.cancel();
+    this.#putBacks.close();
+    this.#ending.clear();
+    this.#question = null;
+    const clients = [...this.#waiting.values()];
+    this.#waiting.clear();
+    for (const client of clients) client.fail(error);
+  }
+
+  encode({ query }: PendingRequest, to: ByteWriter): void {
+    if (query !== null) encodeQuery(to, query);
+  }
+
+  onReply(request: PendingRequest, reply: Reply): void {
+    if (request !== this.#question) return;
+    this.#question = null;
+    this.#tries = 0;
+    this.#checkSilence();
+    this.#heardMs = Math.max(this.#heardMs, this.#askedMs);
+    const news = (reply as readonly number[]).filter((ticket) => !this.#ending.has(ticket));
+    const awaited = news.filter((ticket) => this.#waiting.has(ticket));
+    // Their clients were told that nobody knows what became of their calls.
+    const strange = news.filter((ticket) => !this.#waiting.has(ticket));
+    if (awaited.length > 0) this.#fetch(awaited, PATIENCE_MS);
+    if (strange.length > 0) this.#giveBack(strange);
+    this.#ask();
+  }
+
+  onAttemptFailed(request: PendingRequest): void {
+    if (request === this.#question) this.#askAgain(RETRY_MS);
+  }
+
+  /** Ends calls whose callers are gone. The shard puts back what it took for them. */
+  #giveBack(tickets: readonly number[]): void {
+    for (const ticket of tickets) this.#ending.add(ticket);
+    this.#putBacks.send({ type: "end-waits", owner: this.#node.boot, tickets, givesBack: true }, () => {
+      for (const ticket of tickets) this.#ending.delete(ticket);
+      this.#ask();
+    });
+  }
+
+  /** Ends calls that wait, and brings their answers. */
+  #fetch(tickets: readonly number[], timeoutMs: number): void {
+    for (const ticket of tickets) this.#ending.add(ticket);
+    const clients = tickets.flatMap((ticket) => this.#waiting.get(ticket) ?? []);
+    const fail = (error: CremaError): void => {
+      for (const ticket of tickets) this.#fetchFailed(ticket, error);
+      this.#ask();
+    };
+    const command = { type: "end-waits", owner: this.#node.boot, tickets, givesBack: false } as const;
+    this.#send(command, clients, timeoutMs, {
+      reply: (replies) => {
+        if (replies instanceof Fault) {
+          fail(faultError(replies));
+          return;
+        }
+        this.#checkSilence();
+        for (const [at, ticket] of tickets.entries())
+          this.#fetched(ticket, clients[at], (replies as readonly Reply[])[at] ?? null);
+        this.#ask();
+      },
+      fail,
+      overdue: (error) => {
+        for (const client of clients) client.fail(error);
+      },
+    });
+  }
+
+  /** `reply`: as `end-waits` tells it. `client` may have given up since the fetch was sent: it then puts the answer back. */
+  #fetched(ticket: number, client: WaitingClient | undefined, reply: Reply): void {
+    this.#ending.delete(ticket);
+    this.#waiting.delete(ticket);
+    if (Array.isArray(reply)) client?.answered((reply as readonly Reply[])[0] ?? null);
+    else client?.endedEmpty(reply !== UNKNOWN_TICKET);
+  }
+
+  /** If the fetch changed nothing, the shard will have news of this ticket again. */
+  #fetchFailed(ticket: number, error: CremaError): void {
+    const client = this.#waiting.get(ticket);
+    this.#ending.delete(ticket);
+    if (client === undefined || (!error.ambiguous && client.isAwaited)) return;
+    // What became of the call itself is still to come, and may be that it took something.
+    if (!client.waits) return;
+    this.#waiting.delete(ticket);
+    this.#giveBack([ticket]);
+    client.fail(
+      isReversible(client.call.args)
+        ? error
+        : mayHaveChanged(error, "entries may be pending for this consumer"),
+    );
+  }
+
+  /** Marks the waiting calls if a leader may have gone without a question for long enough to drop them. */
+  #checkSilence(): void {
+    if (this.clock.nowMs() - this.#heardMs < SUSPECT_AFTER_MS) return;
+    for (const client of this.#waiting.values()) client.mayBeDropped = true;
+  }
+
+  /** Asks for news, unless that is under way or nobody waits. */
+  #ask(): void {
+    if (this.#question !== null || this.#waiting.size === 0) return;
+    const { boot: owner, self, shards, forwarding } = this.#node;
+    const oldest = [...this.#waiting.values()].find(
+      ({ waits, ticket }) => waits && !this.#ending.has(ticket),
+    );
+    const query = {
+      type: "wait-news",
+      owner,
+      oldest: oldest?.ticket ?? 0,
+      ending: [...this.#ending],
+    } as const;
+    const request = new PendingRequest(
+      this,
+      "read",
+      this.#shard,
+      null,
+      query,
+      Number.POSITIVE_INFINITY,
+      NOBODY,
+    );
+    this.#askAgain(SILENCE_MS);
+    this.#question = request;
+    this.#askedMs = this.clock.nowMs();
+    request.inFlight++;
+    request.uncertain++;
+    const leader = this.#leader();
+    if (leader === self) {
+      shards.read(this.#shard, query, request);
+      return;
+    }
+    const channel = leader === null ? null : this.#node.channel(leader);
+    if (channel === null || !forwarding.send(channel, request, this)) this.#askAgain(RETRY_MS);
+  }
+
+  /** Forgets the question that is under way after `delayMs`, or at once if that is short, and then asks anew. */
+  #askAgain(delayMs: number): void {
+    this.#timer?.cancel();
+    if (delayMs === RETRY_MS) this.#tries++;
+    this.#timer = this.clock.setTimer(delayMs, () => {
+      this.#question = null;
+      this.#ask();
+    });
+  }
+
+  /** Whom to ask; where no leader is known, or it does not answer, one replica after the other, for each knows who leads. */
+  #leader(): NodeId | null {
+    const { self, shards, leaders, replicas } = this.#node;
+    if (shards.group(this.#shard)?.isLeader === true) return self;
+    const { leader } = leaders.get(groupOfShard(this.#shard));
+    if (leader !== null && leader !== self && this.#tries % 2 === 0) return leader;
+    const others = replicas(this.#shard).filter((node) => node !== self);
+    return others[(this.#tries >> 1) % Math.max(1, others.length)] ?? null;
+  }
+}

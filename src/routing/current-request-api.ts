@@ -1,0 +1,80 @@
+/**
+ * The request door of whatever node runs behind it now: the doors for users stay open while a node gives up its empty
+ * cluster and comes back under a new id.
+ */
+
+import type { ShardId } from "../base/ids.ts";
+import type { KeyHashName } from "../base/slots.ts";
+import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { Command } from "../shard/log-op.ts";
+import type { Query } from "../shard/query.ts";
+import type {
+  Consistency,
+  KeysQuestion,
+  ReplySink,
+  RequestDoor,
+  TransactionCondition,
+  TransactionStep,
+  WaitingCall,
+} from "../contracts/admin-api.ts";
+
+export class CurrentDoor implements RequestDoor {
+  current: RequestDoor;
+
+  constructor(current: RequestDoor) {
+    this.current = current;
+  }
+
+  get shardCount(): number {
+    return this.current.shardCount;
+  }
+
+  get keyHash(): KeyHashName {
+    return this.current.keyHash;
+  }
+
+  allows(needed: number): boolean {
+    return this.current.allows(needed);
+  }
+
+  shardOf(key: string): ShardId {
+    return this.current.shardOf(key);
+  }
+
+  write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void {
+    this.current.write(shard, command, timeoutMs, sink);
+  }
+
+  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
+    this.current.read(shard, query, consistency, timeoutMs, sink);
+  }
+
+  transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    timeoutMs: number,
+    sink: ReplySink,
+  ): void {
+    this.current.transact(steps, conditions, timeoutMs, sink);
+  }
+
+  readWidely(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
+    this.current.readWidely(questions, timeoutMs, sink);
+  }
+
+  wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+    return this.current.wait(shard, call, forMs, timeoutMs, sink);
+  }
+
+  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
+    this.current.readStats(shard, timeoutMs, sink);
+  }
+
+  wallMs(): number {
+    return this.current.wallMs();
+  }
+
+  randomU32(): number {
+    return this.current.randomU32();
+  }
+}

@@ -1,0 +1,289 @@
+/**
+ * Requests between nodes: one hop from the node that was asked to the shard's leader, and the answer back on the same
+ * connection. A node that does not lead says so, with the best hint it has; it never passes a request on, so a
+ * request cannot wander.
+ */
+import { SINCE } from "../base/cluster-version.ts";
+import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
+import { COMMAND_BYTES_MAX } from "../base/limits.ts";
+import type { Command } from "../shard/log-op.ts";
+import type { Query } from "../shard/query.ts";
+import { type Reply, replyBytes } from "../shard/reply.ts";
+import type { Channel } from "../transport/channel.ts";
+import type { Clock } from "../ports/ports.ts";
+import { ByteReader } from "../wire/byte-reader.ts";
+import type { ByteWriter } from "../wire/byte-writer.ts";
+import { decodeSessionCommand } from "../wire/log-op-codec.ts";
+import { FRAME_REQUESTS, FRAME_RESPONSES } from "../wire/frame-types.ts";
+import { readShardId } from "../wire/id-codec.ts";
+import { decodeQuery } from "../wire/query-codec.ts";
+import { decodeReply, encodeReply } from "../wire/reply-codec.ts";
+import { WireError } from "../wire/wire-error.ts";
+import { type Answer, AnswerLine, LARGE_ANSWER_BYTES_MIN } from "./response-queue.ts";
+import { partsOf } from "./response-parts.ts";
+import type { LeaderTable } from "../cluster/leader-table.ts";
+import { OutstandingRequests } from "./outstanding-requests.ts";
+import type { AttemptFailure, AttemptSink, PendingRequest, RequestKind } from "./pending-request.ts";
+import { NOT_TOLD } from "./read-floor.ts";
+import { commandBytes } from "../replica/request-limits.ts";
+import type { Replicas } from "../replica/shard-service.ts";
+import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
+
+const KINDS: readonly RequestKind[] = ["write", "read", "local-read"];
+/** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */
+const TRACED = 0x80;
+/** Of W3C's `traceparent`. */
+const TRACE_BYTES_MAX = 64;
+/** A write that carries so much is not sent where more waits than this: the small ones of everybody else wait behind it. */
+const LARGE_REQUEST_BYTES_MIN = 64 * 1024;
+const LARGE_REQUESTS_BYTES_MAX = 4 * 1024 * 1024;
+/** Response status bytes. */
+const REPLIED = 0;
+/** Some items of a list, and not the last ones. Only to who asked by a call, which needs `SINCE.collections`. */
+const PART = 0x40;
+const FAILURES: readonly AttemptFailure[] = [
+  "not-leader",
+  "busy",
+  "unknown",
+  "too-large",
+  "disk-full",
+  "capacity",
+  "quarantined",
+];
+
+/** Writes what a request asks, behind the header that is written here. */
+export interface RequestEncoder {
+  encode(request: PendingRequest, to: ByteWriter): void;
+}
+
+export class Forwarding {
+  readonly #shards: Replicas;
+  readonly #leaders: LeaderTable;
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #outstanding = new Map<Channel, OutstandingRequests>();
+  /** Of links that could not take all answers at once. */
+  readonly #lines = new Map<Channel, AnswerLine>();
+  readonly counters = { sent: 0, served: 0, redirected: 0 };
+  /** Draws traces of what is served here; null: nobody does. */
+  tracer: Tracer | null = null;
+
+  constructor(shards: Replicas, leaders: LeaderTable, clock: Pick<Clock, "nowMs">) {
+    this.#shards = shards;
+    this.#leaders = leaders;
+    this.#clock = clock;
+  }
+
+  /** Answers that wait until the links to those who asked have room. */
+  get answersWaiting(): number {
+    let waiting = 0;
+    for (const line of this.#lines.values()) waiting += line.size;
+    return waiting;
+  }
+
+  /** Sends `request` over `channel`; false when the channel cannot take it now. A small one is taken for longer than a large one. */
+  send(channel: Channel, request: PendingRequest, encoder: RequestEncoder): boolean {
+    // On a link with room both travel alike, and nobody has to know which it is.
+    if (channel.bufferedBytes >= LARGE_REQUESTS_BYTES_MAX && isLarge(request)) return false;
+    const writer = channel.beginFrame(FRAME_REQUESTS, "light");
+    if (writer === null) return false;
+    let outstanding = this.#outstanding.get(channel);
+    if (outstanding === undefined) {
+      outstanding = new OutstandingRequests();
+      this.#outstanding.set(channel, outstanding);
+    }
+    try {
+      writer.varint(outstanding.nextNumber);
+      const context = request.span?.context ?? null;
+      writer.u8(KINDS.indexOf(request.sentAs) + (context === null ? 0 : TRACED));
+      if (context !== null) writer.latin1(context);
+      writer.varint(request.shard);
+      encoder.encode(request, writer);
+    } catch (error) {
+      // What cannot be written must not stand in the way of all that follows.
+      channel.cancelFrame();
+      throw error;
+    }
+    outstanding.add(request);
+    channel.endFrame();
+    this.counters.sent++;
+    return true;
+  }
+
+  /** The channel is gone: nobody will hear what became of what was sent over it. */
+  channelClosed(channel: Channel): void {
+    this.#lines.delete(channel);
+    const outstanding = this.#outstanding.get(channel);
+    if (outstanding === undefined) return;
+    this.#outstanding.delete(channel);
+    for (const request of outstanding.takeAll()) request.dropped("unknown");
+  }
+
+  /** A request from another node. Throws `WireError` on damage. */
+  onRequestFrame(channel: Channel, body: Uint8Array): void {
+    const reader = new ByteReader(body);
+    const number = reader.varint();
+    const tag = reader.u8();
+    const kind = KINDS[tag % TRACED];
+    if (kind === undefined) throw new WireError("unknown kind of request", reader.offset);
+    const context = tag >= TRACED ? reader.latin1(TRACE_BYTES_MAX) : null;
+    const shard = readShardId(reader);
+    const payload = reader.raw(reader.remaining);
+    const answer = new RemoteAnswer(this, channel, number, shard, kind !== "write");
+    if (context !== null) answer.span = this.tracer?.served(kind, shard, context) ?? null;
+    if (kind === "write") {
+      answer.isDivisible = checkedCommand(payload).type === "call";
+      this.#shards.propose(shard, payload, answer);
+    } else {
+      const query = decodeQuery(payload);
+      answer.isDivisible = query.type === "call";
+      this.#serveRead(kind, shard, query, answer);
+    }
+    this.counters.served++;
+  }
+
+  onResponseFrame(channel: Channel, body: Uint8Array): void {
+    const reader = new ByteReader(body);
+    const number = reader.varint();
+    const status = reader.u8();
+    const outstanding = this.#outstanding.get(channel);
+    if (outstanding === undefined) return;
+    if (status === PART) {
+      outstanding.arriving.add(number, decodeReply(reader));
+      return;
+    }
+    const request = outstanding.take(number);
+    if (request === null) return;
+    if (status === REPLIED) {
+      const reply = outstanding.arriving.whole(number, decodeReply(reader));
+      request.answered(reply, reader.remaining > 0 ? reader.varint() : NOT_TOLD);
+      return;
+    }
+    outstanding.arriving.forget(number);
+    const failure = FAILURES[status - 1];
+    if (failure === undefined) throw new WireError("unknown status of a response", reader.offset);
+    if (failure === "not-leader") this.#learnHint(request.shard, channel.remote.node, reader);
+    request.dropped(failure);
+  }
+
+  /** Sends one answer, a large one when its turn has come. */
+  respond(channel: Channel, answer: Answer): void {
+    if (answer.bytes < LARGE_ANSWER_BYTES_MIN && this.#write(channel, answer)) return;
+    let line = this.#lines.get(channel);
+    if (line === undefined) {
+      if (!channel.isOpen) return;
+      line = new AnswerLine({
+        get bufferedBytes() {
+          return channel.bufferedBytes;
+        },
+        write: (next) => this.#write(channel, next),
+      });
+      this.#lines.set(channel, line);
+    }
+    for (const part of partsOf(answer)) line.add(part, this.#clock.nowMs());
+  }
+
+  /** `channel` has sent what it had. */
+  channelDrained(channel: Channel): void {
+    if (this.#lines.size > 0) this.#lines.get(channel)?.drained(this.#clock.nowMs());
+  }
+
+  /** False when the channel is full. */
+  #write(channel: Channel, { number, shard, value, index, failure, bytes, hasMore }: Answer): boolean {
+    const writer = channel.beginFrame(FRAME_RESPONSES, bytes < LARGE_ANSWER_BYTES_MIN ? "ahead" : "usual");
+    if (writer === null) return false;
+    writer.varint(number);
+    if (failure === null) {
+      writer.u8(hasMore ? PART : REPLIED);
+      encodeReply(writer, value);
+      // Release 0.1.0 neither writes it nor reads on behind a reply.
+      writer.varint(index);
+    } else {
+      writer.u8(1 + FAILURES.indexOf(failure));
+      if (failure === "not-leader") {
+        this.counters.redirected++;
+        const hint = this.#leaders.get(groupOfShard(shard));
+        writer.varint(hint.term);
+        writer.bool(hint.leader !== null);
+        if (hint.leader !== null) writer.nodeId(hint.leader);
+      }
+    }
+    channel.endFrame();
+    return true;
+  }
+
+  #serveRead(kind: RequestKind, shard: ShardId, query: Query, answer: RemoteAnswer): void {
+    if (kind === "read") {
+      this.#shards.read(shard, query, answer);
+    } else {
+      this.#shards.answerHere(shard, query, 0, answer);
+    }
+  }
+
+  #learnHint(shard: ShardId, from: NodeId, reader: ByteReader): void {
+    const group = groupOfShard(shard);
+    const term = reader.varint();
+    const leader = reader.bool() ? reader.nodeId() : null;
+    this.#leaders.refused(group, from, leader, term);
+  }
+}
+
+function isLarge({ command }: PendingRequest): boolean {
+  return command !== null && commandBytes(command) >= LARGE_REQUEST_BYTES_MIN;
+}
+
+/** What enters the log is applied by every replica: bytes that none of them could read must not get there. */
+function checkedCommand(payload: Uint8Array): Command {
+  const reader = ByteReader.checking(payload);
+  const { command } = decodeSessionCommand(reader);
+  reader.expectEnd();
+  return command;
+}
+
+/** Carries the outcome of a served request back to the node that asked. Once told, it is the answer that is sent. */
+class RemoteAnswer implements AttemptSink, Answer {
+  readonly #forwarding: Forwarding;
+  readonly #channel: Channel;
+  readonly number: number;
+  readonly shard: ShardId;
+  readonly isRead: boolean;
+  value: Reply = null;
+  index = NOT_TOLD;
+  failure: AttemptFailure | null = null;
+  bytes = 0;
+  isDivisible = false;
+  readonly hasMore = false;
+  span: ServedSpan | null = null;
+
+  constructor(forwarding: Forwarding, channel: Channel, number: number, shard: ShardId, isRead: boolean) {
+    this.#forwarding = forwarding;
+    this.#channel = channel;
+    this.number = number;
+    this.shard = shard;
+    this.isRead = isRead;
+  }
+
+  get isGone(): boolean {
+    return !this.#channel.isOpen;
+  }
+
+  answered(reply: Reply, index: number): void {
+    const bytes = replyBytes(reply);
+    if (bytes > COMMAND_BYTES_MAX) {
+      this.dropped("too-large");
+      return;
+    }
+    this.value = reply;
+    this.bytes = bytes;
+    this.index = index;
+    this.span?.ended(null);
+    this.#forwarding.respond(this.#channel, this);
+  }
+
+  dropped(why: AttemptFailure): void {
+    // An older release does not know this failure; `busy` also ends its request at once.
+    const isUnknown = why === "quarantined" && this.#channel.terms.protocol < SINCE.skippedEntries;
+    this.failure = isUnknown ? "busy" : why;
+    this.span?.ended(why);
+    this.#forwarding.respond(this.#channel, this);
+  }
+}

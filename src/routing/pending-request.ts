@@ -1,0 +1,213 @@
+/**
+ * One request on its way: from the door that took it to the shard that decides it, across hops and leader changes.
+ * A plain object that plays every waiting part itself, so that the way of a request needs no closure and no promise.
+ */
+import { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
+import type { Command } from "../shard/log-op.ts";
+import type { Query } from "../shard/query.ts";
+import type { Reply } from "../shard/reply.ts";
+import type { OutcomeSink, ProposalFailure } from "../host/state-machine.ts";
+import type { ReplySink } from "../contracts/admin-api.ts";
+import type { QuorumLoss } from "./group-quorum.ts";
+import type { RequestSpan } from "../contracts/tracing.ts";
+
+/** Which command of which session a write is. */
+export interface CommandNumber {
+  readonly session: number;
+  readonly sequence: number;
+}
+
+export type RequestKind = "write" | "read" | "local-read";
+
+/** How one attempt ended without an answer. */
+export type AttemptFailure =
+  | ProposalFailure
+  /** Not appended, because the shard may not grow now. */
+  | "capacity"
+  /** Not appended, because no replica of the shard can apply its log. */
+  | "quarantined"
+  /** Decided, but the answer cannot travel. */
+  | "too-large";
+
+/** Where the outcome of one attempt goes, on this node or over a link. */
+export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
+  /** Whoever asked will not hear of it. Left out: that cannot be. */
+  readonly isGone?: boolean;
+}
+
+export interface RequestOwner {
+  /** `index`: of the entry that applied a write, or how far the replica was that answered; {@link NOT_TOLD} by a node that does not tell. */
+  onReply(request: PendingRequest, reply: Reply, index: number): void;
+  onAttemptFailed(request: PendingRequest, why: AttemptFailure): void;
+}
+
+export class PendingRequest implements AttemptSink {
+  readonly kind: RequestKind;
+  readonly shard: ShardId;
+  /** Set for a write. */
+  readonly command: Command | null;
+  /** Set for a read. */
+  readonly query: Query | null;
+  /** It is sent as this command of this session or not at all. */
+  readonly isNumbered: boolean;
+  /** On the monotonic clock; whole, for V8 makes an object of each fraction. */
+  deadlineMs: number;
+  readonly #owner: RequestOwner;
+  readonly #sink: ReplySink;
+  session: number;
+  sequence: number;
+  /** Attempts handed out whose end is not known yet. */
+  inFlight = 0;
+  /** Attempts after which the command may have been appended somewhere: those in flight and those that ended `unknown`. */
+  uncertain = 0;
+  finished = false;
+  /** Of a local read that only a leader with a majority behind it can answer: the moment since when. Else 0. @see ReadFloor */
+  confirmedFrom = 0;
+  /** Draws its trace; null: nobody does. */
+  span: RequestSpan | null = null;
+  /** The round of its lane in which it was sent last. Only the lane sets it. */
+  round = 0;
+  /** The list that holds it, and its neighbours there. Only {@link RequestList} sets them. */
+  list: object | null = null;
+  before: PendingRequest | null = null;
+  after: PendingRequest | null = null;
+
+  constructor(
+    owner: RequestOwner,
+    kind: RequestKind,
+    shard: ShardId,
+    command: Command | null,
+    query: Query | null,
+    deadlineMs: number,
+    sink: ReplySink,
+    number: CommandNumber | null = null,
+  ) {
+    this.isNumbered = number !== null;
+    this.session = number?.session ?? 0;
+    this.sequence = number?.sequence ?? 0;
+    this.#owner = owner;
+    this.kind = kind;
+    this.shard = shard;
+    this.command = command;
+    this.query = query;
+    this.deadlineMs = Math.ceil(deadlineMs);
+    this.#sink = sink;
+  }
+
+  /** Answers the caller. Only the first of `complete` and `abandon` has an effect. */
+  complete(reply: Reply): void {
+    if (this.finished) return;
+    this.finished = true;
+    this.#sink.reply(reply);
+  }
+
+  abandon(error: CremaError): void {
+    if (this.finished) return;
+    this.finished = true;
+    this.#sink.fail(error);
+  }
+
+  /** Whether it outlives its deadline while it may have been applied. @see ReplySink.overdue */
+  get isPersistent(): boolean {
+    return this.#sink.overdue !== undefined;
+  }
+
+  /** Reports that the deadline of a persistent request has passed, and removes the deadline. */
+  outliveDeadline(): void {
+    this.deadlineMs = Number.POSITIVE_INFINITY;
+    this.#sink.overdue?.(deadlineError(this));
+  }
+
+  /** What the node is asked that gets it. */
+  get sentAs(): RequestKind {
+    return this.confirmedFrom === 0 ? this.kind : "read";
+  }
+
+  answered(reply: Reply, index: number): void {
+    this.inFlight--;
+    this.#owner.onReply(this, reply, index);
+  }
+
+  dropped(why: AttemptFailure): void {
+    this.inFlight--;
+    if (why !== "unknown") this.uncertain--;
+    this.#owner.onAttemptFailed(this, why);
+  }
+}
+
+/** What a caller is told when its deadline passed. */
+export function deadlineError(request: PendingRequest): CremaError {
+  const what = `${request.kind} on shard ${request.shard}`;
+  if (request.kind === "write" && request.uncertain > 0) {
+    return new CremaError(
+      "CREMA_TIMEOUT",
+      `${what}: no answer within the deadline; the write may or may not have been applied`,
+      { ambiguous: true },
+    );
+  }
+  if (request.uncertain > 0) {
+    return new CremaError("CREMA_TIMEOUT", `${what}: no answer within the deadline`, { retryable: true });
+  }
+  return new CremaError(
+    "CREMA_NO_LEADER",
+    `${what}: no leader could be reached within the deadline; nothing was changed`,
+    { retryable: true },
+  );
+}
+
+export function busyError(shard: ShardId): CremaError {
+  return new CremaError("CREMA_BUSY", `shard ${shard} has too many requests waiting; try again`, {
+    retryable: true,
+    retryAfterMs: 50,
+  });
+}
+
+/** Whoever would have to decide does not answer. */
+export function noQuorumError(shard: ShardId, { voters, answering }: QuorumLoss): CremaError {
+  const who = answering.length === 0 ? "none answers" : `only ${answering.join(" ")} answers`;
+  return new CremaError(
+    "CREMA_NO_QUORUM",
+    `shard ${shard} has no majority: of its voters ${voters.join(" ")} ${who}; nothing was changed, and it goes on ` +
+      "when a majority is back",
+    { retryable: true, retryAfterMs: 1_000 },
+  );
+}
+
+/** Nobody else could lead the shard, and its leader has no space to write to. */
+export function diskFullError(shard: ShardId): CremaError {
+  return new CremaError(
+    "CREMA_DISK_FULL",
+    `the disk of the node that leads shard ${shard} is full, and no other node can take over; nothing was changed`,
+    { retryable: true, retryAfterMs: 1_000 },
+  );
+}
+
+/** `ambiguous`: an earlier attempt of the write may be in the log, and is applied when the shard resumes. */
+export function quarantinedError(shard: ShardId, ambiguous: boolean): CremaError {
+  return new CremaError(
+    "CREMA_QUARANTINED",
+    `shard ${shard} is quarantined, because a log entry cannot be applied; see 'crema status' and 'crema recover'`,
+    ambiguous ? { ambiguous } : { retryable: true, retryAfterMs: 5_000 },
+  );
+}
+
+export function capacityError(shard: ShardId): CremaError {
+  return new CremaError(
+    "CREMA_CAPACITY",
+    `command not allowed: a node that holds shard ${shard} has no room left, and nothing is removed to make some`,
+    { retryable: true, retryAfterMs: 1_000 },
+  );
+}
+
+export function closedError(request: PendingRequest): CremaError {
+  return new CremaError("CREMA_CLOSED", `the node closed while a ${request.kind} was under way`, {
+    ambiguous: request.kind === "write" && request.uncertain > 0,
+  });
+}
+
+/** The node answers nobody for now, and says why. `request`: what was under way; null: it was not taken. */
+export function barredError(reason: string, request: PendingRequest | null): CremaError {
+  const ambiguous = request !== null && request.kind === "write" && request.uncertain > 0;
+  return new CremaError("CREMA_NOT_READY", reason, { retryable: !ambiguous, ambiguous });
+}

@@ -1,0 +1,92 @@
+/**
+ * Answers that wait for the link to one peer. They wait as what they are, references to what the shard holds, and not as bytes of a frame: a
+ * hundred clients that read the same megabyte cost a hundred references, and the link never has much before it.
+ *
+ * A read for which too much waits, or that waited too long, is told to come back. Its asker is about to give up, and what is sent to nobody
+ * makes all others late. What a write answers waits for as long as it takes: it is done, and nobody can be told otherwise.
+ */
+import { BoundedQueue } from "../base/bounded-queue.ts";
+import type { ShardId } from "../base/ids.ts";
+import type { Reply } from "../shard/reply.ts";
+import type { AttemptFailure } from "./pending-request.ts";
+
+/** An answer of so much waits for its turn; a smaller one goes ahead. */
+export const LARGE_ANSWER_BYTES_MIN = 64 * 1024;
+/** A link on which more waits gets no large answer. */
+const LINK_BYTES_MAX = 1024 * 1024;
+/** Answers to reads that wait for one peer. */
+const WAITING_BYTES_MAX = 256 * 1024 * 1024;
+/** Somewhat less than the time that a request has by default. */
+const WAIT_MS_MAX = 4_000;
+/** As many as one node may ask for. */
+const ANSWERS_MAX = 100_000;
+
+export interface Answer {
+  /** Under which the peer knows its request. */
+  readonly number: number;
+  readonly shard: ShardId;
+  /** What is answered, unless there is a failure. */
+  readonly value: Reply;
+  /** Of the log: how far the replica was that answered. */
+  readonly index: number;
+  readonly failure: AttemptFailure | null;
+  /** Of the value. */
+  readonly bytes: number;
+  /** Nothing was changed for it: it may be asked for again. */
+  readonly isRead: boolean;
+  /** Whether a long list may travel in parts. */
+  readonly isDivisible: boolean;
+  /** It is a part of a list, and others follow. */
+  readonly hasMore: boolean;
+}
+
+/** Where answers go. */
+export interface AnswerLink {
+  /** Bytes that wait to be sent. */
+  readonly bufferedBytes: number;
+  /** False when the link takes nothing now. */
+  write(answer: Answer): boolean;
+}
+
+export class AnswerLine {
+  readonly #link: AnswerLink;
+  /** Oldest first. */
+  readonly #waiting = new BoundedQueue<{ readonly answer: Answer; readonly sinceMs: number }>(ANSWERS_MAX);
+  #bytes = 0;
+
+  constructor(link: AnswerLink) {
+    this.#link = link;
+  }
+
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  /** Writes `answer` now, if nothing is before it, or later; or tells that there is too much of them. */
+  add(answer: Answer, nowMs: number): void {
+    if (this.size === 0 && this.#link.bufferedBytes < LINK_BYTES_MAX && this.#link.write(answer)) return;
+    let waits = answer;
+    if (answer.isRead && this.#bytes + answer.bytes > WAITING_BYTES_MAX) {
+      waits = refusalOf(answer);
+      if (this.#link.write(waits)) return;
+    }
+    if (this.#waiting.push({ answer: waits, sinceMs: nowMs })) this.#bytes += waits.bytes;
+  }
+
+  /** The link has sent what it had. */
+  drained(nowMs: number): void {
+    while (this.#link.bufferedBytes < LINK_BYTES_MAX) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      const { answer, sinceMs } = next;
+      this.#bytes -= answer.bytes;
+      const isLate = answer.isRead && nowMs - sinceMs > WAIT_MS_MAX;
+      // A link that takes nothing though nothing waits is closed, and its end answers them all.
+      this.#link.write(isLate ? refusalOf(answer) : answer);
+    }
+  }
+}
+
+function refusalOf(answer: Answer): Answer {
+  return { ...answer, value: null, failure: "busy", bytes: 0, hasMore: false };
+}

@@ -1,0 +1,442 @@
+/**
+ * Takes every request of this node to whoever can decide it. Each shard has its lane, which keeps order and retries;
+ * the router owns what the lanes share: limits, deadlines, and the clock that checks them.
+ */
+
+import { firstRelease, SINCE, type VersionGate } from "../base/cluster-version.ts";
+import { CremaError, type CremaErrorCode } from "../base/errors.ts";
+import { type GroupId, type ShardId, SYSTEM_GROUP, shardId, shardOfGroup } from "../base/ids.ts";
+import type { Random } from "../base/random.ts";
+import type { KeyHashName } from "../base/slots.ts";
+import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { Command } from "../shard/log-op.ts";
+import type { Query } from "../shard/query.ts";
+import type { Reply } from "../shard/reply.ts";
+import type { Clock, Timer } from "../ports/ports.ts";
+import type {
+  Consistency,
+  EmbeddedDoor,
+  KeysQuestion,
+  ReplySink,
+  TransactionCondition,
+  TransactionStep,
+  WaitingCall,
+} from "../contracts/admin-api.ts";
+import { ProcessLocks } from "./locks/process-locks.ts";
+import {
+  barredError,
+  type CommandNumber,
+  closedError,
+  PendingRequest,
+  type RequestKind,
+} from "./pending-request.ts";
+import { limitError, queryLimitError } from "../replica/request-limits.ts";
+import { type LaneSurroundings, ShardLane } from "./shard-lane.ts";
+import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
+import { DoneTransactions } from "./transactions/completed-transactions.ts";
+import { PromisedParts } from "./transactions/promised-parts.ts";
+import { partsOf, type ShardPart } from "./transactions/shard-parts.ts";
+import type { ShardWrites } from "./transactions/shard-writes.ts";
+import { type KnownEntries, WideRead } from "./transactions/cross-shard-read.ts";
+import { WideTransaction } from "./transactions/two-phase-coordinator.ts";
+import { ShardWaits } from "./blocking/shard-waits.ts";
+
+/** How often deadlines are checked and stalled lanes tried again. */
+const SWEEP_MS = 25;
+/** Requests of this node without an answer, at most; more answer busy. */
+export const OUTSTANDING_MAX = 100_000;
+/** What a request fails with when its shard has no leader, or loses it meanwhile. */
+const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
+  "CREMA_NO_QUORUM",
+  "CREMA_NO_LEADER",
+  "CREMA_TIMEOUT",
+]);
+
+const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
+
+/** What the router asks of the rest of the node. */
+export interface RouterSurroundings extends Omit<LaneSurroundings, "finish" | "counters"> {
+  readonly version: VersionGate;
+  /** null until the cluster map is known. */
+  shardCount(): number | null;
+  keyHash(): KeyHashName;
+  /** The shard of a key among `shards`, by that hash. */
+  hash(key: string, shards: number): ShardId;
+  /** A request failed because nobody could decide it, or answered in time. */
+  undecided(shard: ShardId): void;
+}
+
+export class Router implements EmbeddedDoor {
+  readonly #node: RouterSurroundings;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #laneSurroundings: LaneSurroundings;
+  readonly #lanes = new Map<ShardId, ShardLane>();
+  /** Calls of clients that wait until somebody writes. */
+  readonly #waits = new Map<ShardId, ShardWaits>();
+  readonly #knownEntries: KnownEntries = new Map();
+  /** For transactions, which finish what they have begun. */
+  readonly writes: ShardWrites;
+  /** The locks that this process holds or waits for. */
+  readonly locks: ProcessLocks;
+  readonly #done: DoneTransactions;
+  readonly #promised: PromisedParts;
+  /** Requests in all lanes. */
+  #outstanding = 0;
+  #sweepTimer: Timer | null = null;
+  #closed = false;
+  /** Why nobody is answered; null: everybody is. */
+  #barred: string | null = null;
+  #isPrepared = false;
+  readonly counters = {
+    writes: 0,
+    reads: 0,
+    localReads: 0,
+    failures: 0,
+    retries: 0,
+    busy: 0,
+    sessionsOpened: 0,
+  };
+
+  constructor(node: RouterSurroundings, clock: Clock, random: Random) {
+    this.#node = node;
+    this.#clock = clock;
+    this.#random = random;
+    this.writes = {
+      get nowMs() {
+        return clock.nowMs();
+      },
+      send: (shard, command, deadlineMs, sink, number) =>
+        this.#send(shard, command, deadlineMs, sink, number ?? null),
+      reserve: (shard) => this.#lane(shard).reserve(),
+      giveBack: (shard, number) => this.#lane(shard).giveBack(number),
+      done: (transaction) => this.#done.add(transaction),
+      carryOut: (transaction, parts) => this.#promised.carryOut(transaction, parts),
+    };
+    this.locks = new ProcessLocks(node, this.writes, clock);
+    this.#done = new DoneTransactions(this.writes, clock);
+    this.#promised = new PromisedParts(this.writes, clock);
+    this.#laneSurroundings = {
+      self: node.self,
+      boot: node.boot,
+      shards: node.shards,
+      leaders: node.leaders,
+      forwarding: node.forwarding,
+      replicas: (shard) => node.replicas(shard),
+      channel: (peer) => node.channel(peer),
+      leaderSilent: (shard, leader) => node.leaderSilent(shard, leader),
+      quorumLoss: (shard) => node.quorumLoss(shard),
+      finish: (request, reply, error) => this.#finish(request, reply, error),
+      counters: this.counters,
+    };
+  }
+
+  get shardCount(): number {
+    const count = this.#node.shardCount();
+    if (count === null) throw notReady();
+    return count;
+  }
+
+  /** Draws traces of what is asked here, and of what this node serves; null: nobody does. */
+  get tracer(): Tracer | null {
+    return this.#node.forwarding.tracer;
+  }
+
+  set tracer(tracer: Tracer | null) {
+    this.#node.forwarding.tracer = tracer;
+  }
+
+  get keyHash(): KeyHashName {
+    return this.#node.keyHash();
+  }
+
+  allows(needed: number): boolean {
+    return this.#node.version.allows(needed);
+  }
+
+  /** Requests without an answer. */
+  get outstanding(): number {
+    return this.#outstanding;
+  }
+
+  shardOf(key: string): ShardId {
+    return this.#node.hash(key, this.shardCount);
+  }
+
+  nowMs(): number {
+    return this.#clock.nowMs();
+  }
+
+  wallMs(): number {
+    return this.#clock.wallMs();
+  }
+
+  randomU32(): number {
+    return this.#random.nextU32();
+  }
+
+  write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void {
+    this.counters.writes++;
+    const refused = this.#refusal() ?? limitError(command);
+    if (refused !== null) {
+      this.#refuse(refused, sink);
+      return;
+    }
+    this.#send(shard, command, this.#clock.nowMs() + timeoutMs, sink, null);
+  }
+
+  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
+    this.counters.reads++;
+    const refused = this.#refusal() ?? queryLimitError(query);
+    if (refused !== null) {
+      this.#refuse(refused, sink);
+      return;
+    }
+    const isLocal = consistency === "local" && !this.#promised.concerns(query);
+    if (isLocal) {
+      const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
+      if (reply !== undefined) {
+        this.counters.localReads++;
+        if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
+        sink.reply(reply);
+        return;
+      }
+    }
+    this.#ask(shard, query, isLocal ? "local-read" : "read", timeoutMs, sink);
+  }
+
+  transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    timeoutMs: number,
+    sink: ReplySink,
+  ): void {
+    const refused = this.#refusal() ?? (this.allows(SINCE.transactions) ? null : needsUpgrade());
+    const parts = partsOf(steps, conditions);
+    const [first, second] = parts;
+    if (refused !== null) this.#refuse(refused, sink);
+    else if (first === undefined) sink.reply([]);
+    else if (second === undefined) this.write(first.shard, wholeOf(first), timeoutMs, sink);
+    else this.#transactWidely(steps, parts, this.#clock.nowMs() + timeoutMs, sink);
+  }
+
+  #transactWidely(
+    steps: readonly TransactionStep[],
+    parts: readonly ShardPart[],
+    deadlineMs: number,
+    sink: ReplySink,
+  ): void {
+    for (const part of parts) {
+      const refused = limitError(wholeOf(part));
+      if (refused === null) continue;
+      this.#refuse(refused, sink);
+      return;
+    }
+    this.counters.writes++;
+    new WideTransaction(this.writes, steps, parts, deadlineMs, sink).begin();
+  }
+
+  readWidely(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
+    new WideRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin();
+  }
+
+  wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+    this.counters.writes++;
+    const refused = this.#refusal() ?? limitError({ type: "call", ...call });
+    if (refused === null) return this.#waitsOf(shard).wait(call, forMs, timeoutMs, sink);
+    this.#refuse(refused, sink);
+    return NOT_WAITING;
+  }
+
+  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
+    this.counters.reads++;
+    const refused = this.#barred === null || this.#closed ? this.#refusal() : null;
+    if (refused === null) this.#ask(shard, { type: "stats" }, "read", timeoutMs, sink);
+    else this.#refuse(refused, sink);
+  }
+
+  readHere(shard: ShardId, query: Query): Reply | undefined {
+    const refused = this.#refusal() ?? queryLimitError(query);
+    if (refused !== null) {
+      this.counters.reads++;
+      this.counters.failures++;
+      throw refused;
+    }
+    if (this.#promised.concerns(query)) return undefined;
+    const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
+    if (reply === undefined) return undefined;
+    this.counters.reads++;
+    this.counters.localReads++;
+    if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
+    return reply;
+  }
+
+  /** Makes this node known to every shard that it may write to. To be called until it is, which it remembers. */
+  prepare(): void {
+    if (this.#isPrepared) return;
+    let open = 0;
+    for (let shard = 0; shard < this.shardCount; shard++) if (this.#lane(shardId(shard)).prepare()) open++;
+    this.#isPrepared = open === this.shardCount;
+  }
+
+  /** Resolves when everything that aborted calls took has been put back, or after `timeoutMs`. For an orderly close. */
+  async finishPutBacks(timeoutMs: number): Promise<void> {
+    const deadlineMs = this.nowMs() + timeoutMs;
+    while (this.nowMs() < deadlineMs && [...this.#waits.values()].some(({ owesPutBack }) => owesPutBack))
+      await new Promise<void>((resolve) => this.#clock.setTimer(SWEEP_MS, resolve));
+  }
+
+  /** The sessions that are open, by shard. */
+  sessions(): readonly (readonly [ShardId, number])[] {
+    return [...this.#lanes.values()].flatMap(({ shard, session }) =>
+      session === 0 ? [] : [[shard, session]],
+    );
+  }
+
+  /** Something changed that may let requests to `group` go on. */
+  routeChanged(group: GroupId): void {
+    if (group === SYSTEM_GROUP) return;
+    this.#lanes.get(shardOfGroup(group))?.routeChanged();
+    this.locks.routeChanged(shardOfGroup(group));
+  }
+
+  /** Answers nobody from now on, those who wait included, and tells them `reason`; null: answers again. */
+  bar(reason: string | null): void {
+    this.#barred = reason;
+    if (reason === null) return;
+    this.locks.giveUpAll(barredError(reason, null));
+    for (const waits of this.#waits.values()) waits.close(barredError(reason, null));
+    for (const lane of this.#lanes.values()) lane.close((request) => barredError(reason, request));
+  }
+
+  /** Fails everything that waits: the node closes. */
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#sweepTimer?.cancel();
+    this.locks.close();
+    this.#done.close();
+    this.#promised.close();
+    for (const waits of this.#waits.values())
+      waits.close(new CremaError("CREMA_CLOSED", "the node is closed"));
+    for (const lane of this.#lanes.values()) lane.close(closedError);
+  }
+
+  /** The newest log index of `shard` that was acknowledged to callers of this node. */
+  floorOf(shard: ShardId): number {
+    const lane = this.#lanes.get(shard);
+    return lane === undefined ? 0 : lane.localReads.floor.index;
+  }
+
+  #ask(shard: ShardId, query: Query, kind: RequestKind, timeoutMs: number, sink: ReplySink): void {
+    const lane = this.#lane(shard);
+    const request = new PendingRequest(lane, kind, shard, null, query, this.#clock.nowMs() + timeoutMs, sink);
+    request.span = this.#spanOf(query.type, shard);
+    this.#outstanding++;
+    this.#armSweep();
+    lane.add(request);
+  }
+
+  /** Without a look at limits: what was begun is to be finished. */
+  #send(
+    shard: ShardId,
+    command: Command,
+    deadlineMs: number,
+    sink: ReplySink,
+    number: CommandNumber | null,
+  ): void {
+    if (this.#closed || this.#barred !== null) {
+      sink.fail(new CremaError("CREMA_CLOSED", "the node is closed"));
+      return;
+    }
+    const lane = this.#lane(shard);
+    this.#outstanding++;
+    this.#armSweep();
+    const request = new PendingRequest(lane, "write", shard, command, null, deadlineMs, sink, number);
+    request.span = this.#spanOf(command.type, shard);
+    lane.add(request);
+  }
+
+  #spanOf(what: string, shard: ShardId): RequestSpan | null {
+    return this.tracer?.asked(what, shard, this.allows(SINCE.tracing)) ?? null;
+  }
+
+  #refuse(error: CremaError, sink: ReplySink): void {
+    this.counters.failures++;
+    sink.fail(error);
+  }
+
+  #lane(shard: ShardId): ShardLane {
+    let lane = this.#lanes.get(shard);
+    if (lane === undefined) {
+      lane = new ShardLane(shard, this.#laneSurroundings);
+      this.#lanes.set(shard, lane);
+    }
+    return lane;
+  }
+
+  #waitsOf(shard: ShardId): ShardWaits {
+    let waits = this.#waits.get(shard);
+    if (waits === undefined) {
+      waits = new ShardWaits(shard, this.#node, this.writes, this.#clock);
+      this.#waits.set(shard, waits);
+    }
+    return waits;
+  }
+
+  #finish(request: PendingRequest, reply: Reply, error: CremaError | null): void {
+    if (request.finished) return;
+    this.#outstanding--;
+    request.span?.ended(error);
+    if (error === null) {
+      request.complete(reply);
+    } else {
+      this.counters.failures++;
+      if (UNDECIDED.has(error.code)) this.#node.undecided(request.shard);
+      request.abandon(error);
+    }
+  }
+
+  #armSweep(): void {
+    if (this.#sweepTimer !== null || this.#closed) return;
+    this.#sweepTimer = this.#clock.setTimer(SWEEP_MS, () => {
+      this.#sweepTimer = null;
+      this.#sweep();
+      if (this.#outstanding > 0) this.#armSweep();
+    });
+  }
+
+  #sweep(): void {
+    const nowMs = this.#clock.nowMs();
+    for (const lane of this.#lanes.values()) lane.sweep(nowMs);
+  }
+
+  #refusal(): CremaError | null {
+    if (this.#closed) return new CremaError("CREMA_CLOSED", "the node is closed");
+    if (this.#node.shardCount() === null) return notReady();
+    if (this.#barred !== null) return barredError(this.#barred, null);
+    if (this.#outstanding < OUTSTANDING_MAX) return null;
+    this.counters.busy++;
+    return new CremaError("CREMA_BUSY", `${OUTSTANDING_MAX} requests of this node wait for an answer`, {
+      retryable: true,
+      retryAfterMs: 100,
+    });
+  }
+}
+
+/** `part` as a transaction of its own. */
+function wholeOf({ steps, conditions }: ShardPart): Command {
+  return { type: "transaction", steps, conditions };
+}
+
+function needsUpgrade(): CremaError {
+  const release = firstRelease(SINCE.transactions);
+  return new CremaError(
+    "CREMA_NOT_READY",
+    `transactions need a cluster whose members all run ${release}, see crema upgrade`,
+  );
+}
+
+function notReady(): CremaError {
+  return new CremaError("CREMA_NOT_READY", "this node has not joined a cluster yet", { retryable: true });
+}

@@ -1,0 +1,486 @@
+/**
+ * The requests of this node to one shard, in order. The lane sends each to the shard's leader as it comes; when an attempt
+ * fails it stalls, finds the leader, and sends everything unanswered again, oldest first.
+ *
+ * Three promises are kept here:
+ *  - Order: what was asked first is decided first, also across a change of leaders, so a pipeline of SET and GET on one
+ *    connection behaves as on a single server.
+ *  - Own writes: a local read sees what callers of this node were told before. It waits a moment for the replica here, or goes to the leader.
+ *  - Once: a write keeps its session and sequence over all attempts, and the shard applies a sequence once. It goes on
+ *    under another session only when no earlier attempt can have been applied.
+ */
+import { CremaError } from "../base/errors.ts";
+import { type BootNonce, type GroupId, groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
+import { FAULTS, Fault, type Reply } from "../shard/reply.ts";
+import type { Channel } from "../transport/channel.ts";
+import { ByteWriter } from "../wire/byte-writer.ts";
+import { encodeSessionCommand } from "../wire/log-op-codec.ts";
+import { encodeQuery } from "../wire/query-codec.ts";
+import type { Forwarding, RequestEncoder } from "./forwarding.ts";
+import type { QuorumLoss } from "./group-quorum.ts";
+import type { LeaderTable } from "../cluster/leader-table.ts";
+import { LocalReads } from "./local-reads.ts";
+import {
+  type AttemptFailure,
+  busyError,
+  type CommandNumber,
+  capacityError,
+  deadlineError,
+  diskFullError,
+  noQuorumError,
+  PendingRequest,
+  quarantinedError,
+  type RequestOwner,
+} from "./pending-request.ts";
+import { replySizeError } from "../replica/request-limits.ts";
+import { RequestList } from "./request-list.ts";
+import { SenderSession } from "./sender-session.ts";
+import type { Replicas } from "../replica/shard-service.ts";
+
+/** Routes tried at once one after the other; then the lane waits for news or the next sweep. */
+const HOPS_AT_ONCE_MAX = 3;
+
+/** Sweeps without any answer, while requests are in flight, until the leader is doubted. */
+const SILENT_SWEEPS_MAX = 12;
+/** After so many, and again and again, another replica is asked who leads: a node without one hears of a new leader late. */
+const CALM_SWEEPS = 4;
+
+/** What a lane needs of its node. */
+export interface LaneSurroundings {
+  readonly self: NodeId;
+  readonly boot: BootNonce;
+  readonly shards: Replicas;
+  readonly leaders: LeaderTable;
+  readonly forwarding: Forwarding;
+  /** The replicas the map wants for `shard`: whom to ask when no leader is known. */
+  replicas(shard: ShardId): readonly NodeId[];
+  /** The link to `node` when it is up; asking for it makes the node dial. */
+  channel(node: NodeId): Channel | null;
+  /** `node` took requests of `shard` and answers none: somebody should find out whether it still leads. */
+  leaderSilent(shard: ShardId, node: NodeId): void;
+  /** What is missing for `shard` to decide anything, as gossip sees its voters; null while a majority may answer. */
+  quorumLoss(shard: ShardId): QuorumLoss | null;
+  /** `request` leaves the lane: with a reply, or with an error. */
+  finish(request: PendingRequest, reply: Reply, error: CremaError | null): void;
+  readonly counters: { retries: number; busy: number; sessionsOpened: number };
+}
+
+const writer = new ByteWriter(4_096);
+
+export class ShardLane implements RequestOwner, RequestEncoder {
+  readonly shard: ShardId;
+  readonly localReads: LocalReads;
+  readonly #group: GroupId;
+  readonly #node: LaneSurroundings;
+  readonly #session = new SenderSession();
+  #opening: PendingRequest | null = null;
+  /** Unanswered requests, oldest first. */
+  readonly #pending = new RequestList();
+  #stalled = false;
+  /** It stalled only because the link had no room: what was sent in this round is on its way. */
+  #lacksRoom = false;
+  /** Counts how often everything unanswered was sent from the beginning. */
+  #round = 0;
+  #hopsAtOnce = 0;
+  #silentSweeps = 0;
+  #probes = 0;
+  /** Where the requests in flight went. */
+  #target: NodeId | null = null;
+
+  constructor(shard: ShardId, node: LaneSurroundings) {
+    this.shard = shard;
+    this.#group = groupOfShard(shard);
+    this.#node = node;
+    this.localReads = new LocalReads(node.shards);
+  }
+
+  /** Of this node in the shard; 0: none is open. */
+  get session(): number {
+    return this.#session.id;
+  }
+
+  add(request: PendingRequest): void {
+    if (request.kind === "write" && this.#session.isFull && !request.isNumbered) {
+      this.#node.counters.busy++;
+      this.#node.finish(request, null, busyError(this.shard));
+      return;
+    }
+    this.#pending.append(request);
+    if (request.kind === "write" && !this.#session.isOpen) {
+      this.#openSession();
+      return;
+    }
+    if (request.kind === "local-read" && this.localReads.awaitReplica(request)) return;
+    this.#dispatch(request);
+  }
+
+  /**
+   * Opens the session before there is anything to write, if that is possible now: the first write is spared a round. It also keeps its place
+   * when the leader dies: with a session it reaches the next one as soon as that leads, without one later than others who ask about it.
+   * Whether it is open.
+   */
+  prepare(): boolean {
+    if (this.#session.isOpen) return true;
+    if (this.#pending.size > 0) return false;
+    if (this.#opening === null) this.#openSession();
+    else if (this.#opening.inFlight === 0) this.#resume();
+    return this.#session.isOpen;
+  }
+
+  /** The number of a command that is sent later; null: no session is open. */
+  reserve(): CommandNumber | null {
+    if (!this.#session.isOpen) return null;
+    return { session: this.#session.id, sequence: this.#session.take() };
+  }
+
+  /** Nothing was sent under `number`, and nothing will be. */
+  giveBack({ session, sequence }: CommandNumber): void {
+    this.#session.answered(session, sequence);
+  }
+
+  /** Sends it where the others went. If somebody else leads by now, all go there, oldest first. */
+  #dispatch(request: PendingRequest): void {
+    if (this.#stalled || this.#opening !== null) return;
+    const target = this.#route();
+    if (target === null || (this.#target !== null && target !== this.#target && this.#pending.size > 1)) {
+      this.#resume();
+    } else if (!this.#send(request, target)) {
+      this.#stallForRoom();
+    }
+  }
+
+  /**
+   * Somebody new may lead. Everything unanswered goes there: what the old leader already applied is not applied again. That includes a session that is
+   * being opened before anybody writes.
+   */
+  routeChanged(): void {
+    if (this.#pending.size === 0 && this.#opening === null) return;
+    const target = this.#route();
+    if (target === null || (target === this.#target && !this.#stalled)) return;
+    if (this.#hopsAtOnce++ < HOPS_AT_ONCE_MAX) this.#resume();
+    else this.#stall();
+  }
+
+  /** Called every few milliseconds while requests are outstanding: those whose deadline has passed are given up. */
+  sweep(nowMs: number): void {
+    for (const request of this.#pending.select(({ deadlineMs }) => deadlineMs <= nowMs)) {
+      if (request.finished) continue;
+      if (request.isPersistent && request.uncertain > 0) request.outliveDeadline();
+      else this.#finish(request, null, this.#lateError(request));
+    }
+    this.#hopsAtOnce = 0;
+    for (const request of this.localReads.takeLate()) this.#dispatch(request);
+    if (this.#stalled) this.#tryAgain();
+    else if (this.#pending.size > 0 && this.#target !== null) this.#noticeSilence(this.#target);
+  }
+
+  /** `leader` has answered nothing since the last sweep. */
+  #noticeSilence(leader: NodeId): void {
+    if (++this.#silentSweeps % CALM_SWEEPS === 0) this.#askBeside(leader);
+    if (this.#silentSweeps < SILENT_SWEEPS_MAX) return;
+    this.#silentSweeps = 0;
+    this.#node.leaderSilent(this.shard, leader);
+  }
+
+  /** One that was never sent because others filled the link has not missed a leader. */
+  #lateError(request: PendingRequest): CremaError {
+    return this.#lacksRoom && request.uncertain === 0 ? busyError(this.shard) : deadlineError(request);
+  }
+
+  onReply(request: PendingRequest, reply: Reply, index: number): void {
+    if (request.finished) return;
+    this.#hopsAtOnce = 0;
+    this.#silentSweeps = 0;
+    if (request === this.#opening) {
+      this.#opened(reply);
+    } else if (reply instanceof Fault && reply.code === "session-expired") {
+      this.#sessionForgotten(request);
+    } else if (reply instanceof Fault && reply.code === "already-acknowledged") {
+      this.#finish(
+        request,
+        null,
+        new CremaError("CREMA_INTERNAL", "a command was sent again after its answer", { ambiguous: true }),
+      );
+    } else if (request.kind === "local-read" && !this.localReads.admits(request, index)) {
+      this.#askLeader(request);
+    } else {
+      if (request.kind === "write") this.localReads.floor.acknowledged(index);
+      this.#finish(request, reply, null);
+    }
+  }
+
+  /** The replica that answered lacks what callers of this node were told. A leader with a majority behind it does not. */
+  #askLeader(request: PendingRequest): void {
+    this.#node.counters.retries++;
+    if (request.inFlight > 0) {
+      // Another replica may yet answer, and that must not be taken for such a leader.
+      this.#stall();
+      return;
+    }
+    request.confirmedFrom = this.localReads.floor.moment;
+    this.#dispatch(request);
+  }
+
+  onAttemptFailed(request: PendingRequest, why: AttemptFailure): void {
+    if (request.finished) return;
+    if (why === "too-large") {
+      this.#finish(request, null, replySizeError(request.kind === "write"));
+      return;
+    }
+    if (request.inFlight > 0) return;
+    if (why === "quarantined" && this.#pending.size > 0) {
+      const refused = request === this.#opening ? this.#pending.select(() => true) : [request];
+      for (const each of refused)
+        this.#finish(each, null, quarantinedError(this.shard, each.kind === "write" && each.uncertain > 0));
+      return;
+    }
+    if (request === this.#opening && this.#pending.size === 0) {
+      // Nobody waits for it: the first write will ask again.
+      request.finished = true;
+      this.#opening = null;
+      return;
+    }
+    if (why === "busy" && request.uncertain === 0 && request !== this.#opening) {
+      this.#node.counters.busy++;
+      this.#finish(request, null, busyError(this.shard));
+      return;
+    }
+    if (why === "disk-full" && request.uncertain === 0) {
+      this.#refused(request);
+      return;
+    }
+    // An attempt before this one may have been applied: that must be found out, room or not.
+    if (why === "capacity" && request.uncertain === 0 && request !== this.#opening) {
+      this.#finish(request, null, capacityError(this.shard));
+      return;
+    }
+    this.#node.counters.retries++;
+    this.#stall();
+  }
+
+  /** The leader takes no writes. Without a session all those that wait for one are refused. */
+  #refused(request: PendingRequest): void {
+    const error = diskFullError(this.shard);
+    if (request !== this.#opening) {
+      this.#finish(request, null, error);
+      return;
+    }
+    request.finished = true;
+    this.#opening = null;
+    for (const waiting of this.#pending.select(() => true))
+      if (waiting.kind === "write" && waiting.session === 0) this.#finish(waiting, null, error);
+    this.#resume();
+  }
+
+  /** Nobody to send to, and nobody can be elected: whoever asked is better told now than at the deadline. */
+  #tryAgain(): void {
+    const loss = this.#route() === null ? this.#node.quorumLoss(this.shard) : null;
+    if (loss === null) this.#resume();
+    else this.#refuseWithoutQuorum(noQuorumError(this.shard, loss));
+  }
+
+  /**
+   * Refuses all that certainly changed nothing. A write that may have been appended somewhere keeps waiting: it may yet be
+   * answered, and is ambiguous if it is not. A local read needs one replica only, and goes on looking for it; unless there is one here, which
+   * then lacks what callers of this node were told.
+   */
+  #refuseWithoutQuorum(error: CremaError): void {
+    if (this.#opening !== null) this.#opening.finished = true;
+    this.#opening = null;
+    // Each is judged when its turn comes: what those before it are told may make somebody send it.
+    for (const request of this.#pending.select(() => true)) {
+      const isBehind = request.kind === "local-read" && this.#node.shards.canReadLocally(this.shard);
+      const changedNothing =
+        request.kind === "read" || isBehind || (request.kind === "write" && request.uncertain === 0);
+      // A put-back has no deadline and must stay ahead of later commands.
+      const staysInLine = request.isPersistent && request.deadlineMs === Number.POSITIVE_INFINITY;
+      if (changedNothing && !staysInLine) this.#finish(request, null, error);
+    }
+    if (this.#pending.size > 0) this.#resume();
+  }
+
+  /** Fails everything with what `errorFor` says. */
+  close(errorFor: (request: PendingRequest) => CremaError): void {
+    for (const request of this.#pending.select(() => true)) this.#finish(request, null, errorFor(request));
+  }
+
+  #stall(): void {
+    this.#stalled = true;
+    this.#lacksRoom = false;
+  }
+
+  #stallForRoom(): void {
+    this.#stalled = true;
+    this.#lacksRoom = true;
+  }
+
+  /** Whom to send to: this node when it leads, else the leader it has heard of when the link is up. */
+  #route(): NodeId | null {
+    if (this.#node.shards.group(this.shard)?.isLeader === true) return this.#node.self;
+    const { leader } = this.#node.leaders.get(this.#group);
+    if (leader === null || leader === this.#node.self) return null;
+    return this.#node.channel(leader) === null ? null : leader;
+  }
+
+  /**
+   * Sends everything unanswered again, in order, to the leader, or the rest of it, if only the link was full; or asks one replica after the
+   * other who leads.
+   */
+  #resume(): void {
+    const target = this.#route();
+    if (target === null) {
+      this.#stall();
+      this.#probe();
+      return;
+    }
+    if (!this.#lacksRoom || target !== this.#target) this.#round++;
+    this.#stalled = false;
+    this.#lacksRoom = false;
+    this.#target = target;
+    if (this.#opening !== null) {
+      if (!this.#send(this.#opening, target)) this.#stall();
+      return;
+    }
+    const round = this.#round;
+    for (const request of this.#pending.select(
+      ({ inFlight, round: sent }) => inFlight === 0 || sent !== round,
+    )) {
+      if (this.#stalled) return;
+      if (!request.finished && !this.#send(request, target)) this.#stallForRoom();
+    }
+  }
+
+  /**
+   * No leader is known: the oldest request goes to some replica, whose refusal tells who leads. Without a majority nobody
+   * does, and a write sent to a replica that does not answer would be uncertain for nothing.
+   */
+  #probe(): void {
+    const isLost = this.#node.quorumLoss(this.shard) !== null;
+    const request = isLost ? this.#localRead() : (this.#opening ?? this.#pending.first);
+    if (request === null || request.inFlight > 0) return;
+    // No majority can confirm anything: some replica may be new enough by itself.
+    if (isLost) request.confirmedFrom = 0;
+    const others = this.#node.replicas(this.shard).filter((node) => node !== this.#node.self);
+    const target = others[this.#probes++ % Math.max(1, others.length)];
+    if (target !== undefined) this.#send(request, target);
+  }
+
+  /** The oldest request goes to another replica as well: it tells who leads, or does so itself. Where the others went stays what it is. */
+  #askBeside(leader: NodeId): void {
+    const request = this.#opening ?? this.#pending.first;
+    const others = this.#node
+      .replicas(this.shard)
+      .filter((node) => node !== this.#node.self && node !== leader);
+    const asked = others[this.#probes++ % Math.max(1, others.length)];
+    if (request === null || asked === undefined) return;
+    this.#send(request, asked);
+    this.#target = leader;
+  }
+
+  /** The oldest request that any replica can answer. */
+  #localRead(): PendingRequest | null {
+    const [oldest] = this.#pending.select(({ kind, inFlight }) => kind === "local-read" && inFlight === 0);
+    return oldest ?? null;
+  }
+
+  /** One attempt. False when the way is closed now. */
+  #send(request: PendingRequest, target: NodeId): boolean {
+    if (request.kind === "write" && request !== this.#opening && request.session === 0) this.#number(request);
+    const { self, shards } = this.#node;
+    if (target === self && request.query !== null) {
+      this.#begin(request, target);
+      shards.read(this.shard, request.query, request);
+      return true;
+    }
+    if (target === self) {
+      this.#begin(request, target);
+      writer.reset();
+      this.encode(request, writer);
+      // A copy: whoever is told something before the shard has taken this one may ask again, and that writes here.
+      shards.propose(this.shard, writer.copy(), request);
+      return true;
+    }
+    const channel = this.#node.channel(target);
+    if (channel === null || !this.#node.forwarding.send(channel, request, this)) return false;
+    this.#begin(request, target);
+    return true;
+  }
+
+  #begin(request: PendingRequest, target: NodeId): void {
+    this.#target = target;
+    request.round = this.#round;
+    request.inFlight++;
+    request.uncertain++;
+    request.span?.sent(target, target !== this.#node.self);
+  }
+
+  #number(request: PendingRequest): void {
+    request.session = this.#session.id;
+    request.sequence = this.#session.take();
+  }
+
+  /**
+   * The session command or query, written straight to where it leaves: most requests are sent once, and bytes kept for the
+   * others cost more than all else about a request. Session and sequence stay; the low-water mark may be a newer one.
+   */
+  encode(request: PendingRequest, to: ByteWriter): void {
+    if (request.query !== null) {
+      encodeQuery(to, request.query);
+    } else if (request.command !== null) {
+      const { session, sequence, command } = request;
+      const lowWater = session === 0 ? 0 : this.#session.lowWater;
+      encodeSessionCommand(to, { session, sequence, lowWater, command });
+    }
+  }
+
+  /** Opening twice by a retry leaves an idle session behind, which does no harm. */
+  #openSession(): void {
+    if (this.#opening !== null) return;
+    const { self, boot } = this.#node;
+    const command = { type: "open-session", node: self, boot } as const;
+    this.#opening = new PendingRequest(this, "write", this.shard, command, null, Number.POSITIVE_INFINITY, {
+      reply: () => {},
+      fail: () => {},
+    });
+    this.#resume();
+  }
+
+  #opened(reply: Reply): void {
+    if (typeof reply !== "number")
+      throw new CremaError("CREMA_INTERNAL", "the answer to open-session is no session id");
+    if (this.#opening !== null) this.#opening.finished = true;
+    this.#opening = null;
+    this.#node.counters.sessionsOpened++;
+    this.#session.open(reply);
+    this.#resume();
+  }
+
+  #sessionForgotten(request: PendingRequest): void {
+    if (request.session === this.#session.id) this.#session.close();
+    if (request.uncertain > 1) {
+      this.#finish(request, null, deadlineError(request));
+      return;
+    }
+    if (request.isNumbered) {
+      this.#finish(request, FAULTS["session-expired"], null);
+      return;
+    }
+    request.uncertain = 0;
+    request.session = 0;
+    request.sequence = 0;
+    if (!this.#session.isOpen) this.#openSession();
+    else this.#resume();
+  }
+
+  #finish(request: PendingRequest, reply: Reply, error: CremaError | null): void {
+    this.#pending.remove(request);
+    if (request.session !== 0) this.#session.answered(request.session, request.sequence);
+    if (this.#pending.size === 0) {
+      this.#stalled = false;
+      this.#target = null;
+      if (this.#opening !== null) this.#opening.finished = true;
+      this.#opening = null;
+    }
+    this.#node.finish(request, reply, error);
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Reads from several shards that never show half of a transaction. It is an ordinary read of each, as long as no transaction over several
+ * shards interferes: nobody is locked, and nothing is written.
+ *
+ * Each shard says since which entry no such transaction has changed it. Was that entry applied before this read began, then every transaction
+ * whose effects are in the answers had been decided before, and from its decision on a shard answers with its effects or lets who asks wait:
+ * so the others show them, too. Else all are asked once more, and in the end they are read by a transaction.
+ */
+import { CremaError } from "../../base/errors.ts";
+import type { ShardId } from "../../base/ids.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { KeysQuestion } from "../../shard/shard-api.ts";
+import type { ReplySink, RequestDoor } from "../../contracts/admin-api.ts";
+
+/** Each is cheaper than to hold all keys. */
+const ROUNDS = 4;
+const MARKED = Object.freeze({ "get-many": "marked-get-many", exists: "marked-exists" } as const);
+
+export interface WideReadDoor extends Pick<RequestDoor, "read" | "transact"> {
+  nowMs(): number;
+}
+
+/** By shard, an entry that it had applied when it was last asked. */
+export type KnownEntries = Map<ShardId, number>;
+
+export class WideRead {
+  readonly #door: WideReadDoor;
+  readonly #known: KnownEntries;
+  readonly #questions: readonly KeysQuestion[];
+  readonly #deadlineMs: number;
+  readonly #sink: ReplySink;
+  #rounds = 0;
+
+  constructor(
+    door: WideReadDoor,
+    known: KnownEntries,
+    questions: readonly KeysQuestion[],
+    deadlineMs: number,
+    sink: ReplySink,
+  ) {
+    this.#door = door;
+    this.#known = known;
+    this.#questions = questions;
+    this.#deadlineMs = deadlineMs;
+    this.#sink = sink;
+  }
+
+  begin(): void {
+    this.#rounds++;
+    const known = this.#questions.map(({ shard }) => this.#known.get(shard) ?? 0);
+    const answers = new Array<Reply>(known.length).fill(null);
+    let left = answers.length;
+    let failure: CremaError | null = null;
+    let isWhole = true;
+    const answered = (): void => {
+      if (--left > 0) return;
+      if (failure !== null) this.#sink.fail(failure);
+      else if (isWhole) this.#sink.reply(answers);
+      else if (this.#rounds < ROUNDS) this.begin();
+      else this.#transact();
+    };
+    for (const [at, { shard, query }] of this.#questions.entries()) {
+      const before = known[at] ?? 0;
+      const question = { type: MARKED[query.type], keys: query.keys };
+      this.#door.read(shard, question, "linearizable", this.#leftMs, {
+        reply: (reply) => {
+          const [applied, changed, answer] = reply as readonly [number, number, Reply];
+          answers[at] = answer;
+          // After a recovery by force a shard may number its entries from an earlier one on.
+          if (changed > before || applied < before) isWhole = false;
+          this.#known.set(shard, applied);
+          answered();
+        },
+        fail: (error) => {
+          failure ??= error;
+          answered();
+        },
+      });
+    }
+  }
+
+  #transact(): void {
+    const steps = this.#questions.map(({ shard, query }) => ({ shard, command: null, query }));
+    this.#door.transact(steps, [], this.#leftMs, {
+      reply: (replies) => this.#sink.reply(replies),
+      fail: (error) => this.#sink.fail(error.ambiguous ? unanswered(error) : error),
+    });
+  }
+
+  get #leftMs(): number {
+    return Math.max(1, this.#deadlineMs - this.#door.nowMs());
+  }
+}
+
+/** Whatever became of the transaction, it has changed nothing. */
+function unanswered(cause: CremaError): CremaError {
+  return new CremaError(cause.code, "the keys were in use all the time", { retryable: true, cause });
+}

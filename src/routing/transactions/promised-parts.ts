@@ -1,0 +1,72 @@
+/**
+ * Parts of transactions whose callers have been answered, until their shards have done them. No replica shows yet what callers were told, so whoever
+ * wants to read such a key from one has to ask the leader, where he waits for the part.
+ */
+import type { ShardId } from "../../base/ids.ts";
+import type { Query } from "../../shard/query.ts";
+import { Fault } from "../../shard/reply.ts";
+import { keysOfSteps } from "../../shard/transactions/step.ts";
+import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
+import type { Clock } from "../../ports/ports.ts";
+import type { ShardPart } from "./shard-parts.ts";
+import type { ShardWrites } from "./shard-writes.ts";
+
+const PATIENCE_MS = 5_000;
+const AGAIN_MS = 250;
+
+export class PromisedParts {
+  readonly #writes: Pick<ShardWrites, "send" | "nowMs" | "done">;
+  readonly #clock: Pick<Clock, "setTimer">;
+  /** By key, how many parts concern it. */
+  readonly #keys = new Map<string, number>();
+  #closed = false;
+
+  constructor(writes: Pick<ShardWrites, "send" | "nowMs" | "done">, clock: Pick<Clock, "setTimer">) {
+    this.#writes = writes;
+    this.#clock = clock;
+  }
+
+  /** Whether a replica may lack what callers of this node were told of the keys in `query`. */
+  concerns(query: Query): boolean {
+    if (this.#keys.size === 0) return false;
+    if (query.type === "get") return this.#keys.has(query.key);
+    const keys = keysOfSteps([{ command: null, query }]);
+    return keys === null || keys.some((key) => this.#keys.has(key));
+  }
+
+  /** `transaction` has committed: its other shards do their `parts`, however long it takes to reach them. */
+  carryOut(transaction: TransactionId, parts: readonly ShardPart[]): void {
+    let left = parts.length;
+    for (const { shard, steps } of parts) {
+      const keys = keysOfSteps(steps) ?? [];
+      this.#count(keys, 1);
+      this.#end(shard, transaction, () => {
+        this.#count(keys, -1);
+        if (--left === 0) this.#writes.done(transaction);
+      });
+    }
+  }
+
+  close(): void {
+    this.#closed = true;
+  }
+
+  #end(shard: ShardId, id: TransactionId, ended: () => void): void {
+    const again = (): void => {
+      if (!this.#closed) this.#clock.setTimer(AGAIN_MS, () => this.#end(shard, id, ended));
+    };
+    this.#writes.send(shard, { type: "end", id, commits: true }, this.#writes.nowMs + PATIENCE_MS, {
+      // null: somebody else has ended it.
+      reply: (reply) => (reply instanceof Fault ? again() : ended()),
+      fail: again,
+    });
+  }
+
+  #count(keys: readonly string[], by: 1 | -1): void {
+    for (const key of keys) {
+      const count = (this.#keys.get(key) ?? 0) + by;
+      if (count === 0) this.#keys.delete(key);
+      else this.#keys.set(key, count);
+    }
+  }
+}

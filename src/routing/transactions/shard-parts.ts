@@ -1,0 +1,50 @@
+/** Takes a transaction apart, a part for each shard, and puts the replies together again. */
+import type { ShardId } from "../../base/ids.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { Step } from "../../shard/transactions/step.ts";
+import type { Condition, Part } from "../../shard/transactions/transaction.ts";
+import type { TransactionCondition, TransactionStep } from "../../contracts/admin-api.ts";
+
+export interface ShardPart extends Part {
+  readonly shard: ShardId;
+  readonly steps: Step[];
+  readonly conditions: Condition[];
+}
+
+/** The parts by ascending shards. */
+export function partsOf(
+  steps: readonly TransactionStep[],
+  conditions: readonly TransactionCondition[],
+): readonly ShardPart[] {
+  const shard = steps[0]?.shard;
+  const isThere = (each: { readonly shard: ShardId }): boolean => each.shard === shard;
+  if (shard !== undefined && steps.every(isThere) && conditions.every(isThere))
+    return [{ shard, steps: [...steps], conditions: [...conditions] }];
+  const parts = new Map<ShardId, ShardPart>();
+  let latest: ShardPart | undefined;
+  const partOf = (shard: ShardId): ShardPart => {
+    if (latest?.shard === shard) return latest;
+    latest = parts.get(shard);
+    if (latest === undefined) {
+      latest = { shard, steps: [], conditions: [] };
+      parts.set(shard, latest);
+    }
+    return latest;
+  };
+  for (const step of steps) partOf(step.shard).steps.push(step);
+  for (const condition of conditions) partOf(condition.shard).conditions.push(condition);
+  return [...parts.values()].sort((one, other) => one.shard - other.shard);
+}
+
+/** The replies in the order of `steps`. `replies`: by shard, in the order that they have there. */
+export function inOrderOf(
+  steps: readonly TransactionStep[],
+  replies: ReadonlyMap<ShardId, readonly Reply[]>,
+): readonly Reply[] {
+  const taken = new Map<ShardId, number>();
+  return steps.map(({ shard }) => {
+    const at = taken.get(shard) ?? 0;
+    taken.set(shard, at + 1);
+    return replies.get(shard)?.[at] ?? null;
+  });
+}

@@ -1,0 +1,306 @@
+/**
+ * One transaction over several shards, from the node that was asked. Every shard but the lowest prepares: it holds the keys and has changed
+ * nothing. Then the lowest one decides, and the others end what they have prepared.
+ *
+ * All are asked to prepare at once, without waiting for keys that others hold. If that fails they are asked one after the other, from the
+ * highest down, and wait. So whoever waits for a shard holds only higher ones, and no two ever wait for each other.
+ *
+ * If all that prepare can foretell what they will answer, the caller is answered when the transaction is decided, and not when all is done.
+ * @see docs/decisions/0033-transactions.md
+ */
+import { CremaError } from "../../base/errors.ts";
+import type { ShardId } from "../../base/ids.ts";
+import type { Command } from "../../shard/log-op.ts";
+import { Fault, type Reply } from "../../shard/reply.ts";
+import { VOTE } from "../../shard/transactions/prepare.ts";
+import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
+import type { ReplySink, TransactionStep } from "../../contracts/admin-api.ts";
+import type { CommandNumber } from "../pending-request.ts";
+import { inOrderOf, type ShardPart } from "./shard-parts.ts";
+import type { ShardWrites } from "./shard-writes.ts";
+
+/** How long keys are freed for that a transaction holds whose caller has been answered. Who is left then is found by {@link LeftTransactions}. */
+const FREEING_MS = 5_000;
+
+/** What one shard said when it was asked to prepare. */
+type Vote = number | CremaError;
+
+export class WideTransaction {
+  readonly #writes: ShardWrites;
+  readonly #steps: readonly TransactionStep[];
+  readonly #deciding: ShardPart;
+  /** The other parts, by ascending shards. */
+  readonly #others: readonly ShardPart[];
+  readonly #deadlineMs: number;
+  readonly #sink: ReplySink;
+  #id: TransactionId | null = null;
+  /** Shards that may hold keys for this transaction. */
+  readonly #prepared = new Set<ShardId>();
+  /** What shards that are prepared will answer, where they know it. */
+  readonly #foretold = new Map<ShardId, readonly Reply[]>();
+  readonly #foretells: boolean;
+
+  /** `parts`: two at least, by ascending shards. */
+  constructor(
+    writes: ShardWrites,
+    steps: readonly TransactionStep[],
+    parts: readonly ShardPart[],
+    deadlineMs: number,
+    sink: ReplySink,
+  ) {
+    const [deciding, ...others] = parts;
+    if (deciding === undefined) throw new CremaError("CREMA_INTERNAL", "a transaction has a shard");
+    this.#writes = writes;
+    this.#steps = steps;
+    this.#deciding = deciding;
+    this.#others = others;
+    this.#deadlineMs = deadlineMs;
+    this.#sink = sink;
+    this.#foretells = steps.every(
+      ({ command, ignoresVersion }) => command?.type !== "set" || ignoresVersion === true,
+    );
+  }
+
+  begin(): void {
+    const { shard } = this.#deciding;
+    const number = this.#writes.reserve(shard);
+    if (number !== null) {
+      this.#id = { shard, ...number };
+      if (this.#others.length === 1) this.#prepareFrom(0);
+      else this.#prepareAll();
+      return;
+    }
+    // Any command opens a session.
+    const opening: Command = { type: "forget", session: 0, sequences: [] };
+    this.#send(shard, opening, {
+      reply: () => this.begin(),
+      fail: (error) => this.#sink.fail(unchanged(error)),
+    });
+  }
+
+  #prepareAll(): void {
+    const votes: Vote[] = [];
+    for (const part of this.#others)
+      this.#prepare(part, false, (vote) => {
+        votes.push(vote);
+        if (votes.length === this.#others.length) this.#count(votes);
+      });
+  }
+
+  #count(votes: readonly Vote[]): void {
+    const failure = votes.find((vote) => typeof vote !== "number");
+    if (failure !== undefined) this.#giveUp(failure);
+    else if (votes.includes(VOTE.no)) this.#refuse();
+    else if (!votes.includes(VOTE.claimed)) this.#commit();
+    else this.#beginAgain();
+  }
+
+  /** Some shard would have had to wait. First all others let go, and say so: what comes late must not free keys that are held anew. */
+  #beginAgain(): void {
+    const held = [...this.#prepared];
+    let left = held.length;
+    let failure: CremaError | null = null;
+    const freed = (): void => {
+      if (--left > 0) return;
+      if (failure === null) this.#prepareFrom(this.#others.length - 1);
+      else this.#giveUp(failure);
+    };
+    if (held.length === 0) this.#prepareFrom(this.#others.length - 1);
+    for (const shard of held)
+      this.#send(
+        shard,
+        { type: "end", id: this.#name, commits: false },
+        {
+          reply: () => {
+            this.#prepared.delete(shard);
+            freed();
+          },
+          fail: (error) => {
+            failure ??= error;
+            freed();
+          },
+        },
+      );
+  }
+
+  /** Prepares the part at `at`, and then those below it. */
+  #prepareFrom(at: number): void {
+    const part = this.#others[at];
+    if (part === undefined) {
+      this.#commit();
+      return;
+    }
+    this.#prepare(part, true, (vote) => {
+      if (vote === VOTE.yes) this.#prepareFrom(at - 1);
+      else if (vote === VOTE.no) this.#refuse();
+      else this.#giveUp(typeof vote === "number" ? inUse() : vote);
+    });
+  }
+
+  #prepare({ shard, steps, conditions }: ShardPart, waits: boolean, voted: (vote: Vote) => void): void {
+    this.#prepared.add(shard);
+    this.#send(
+      shard,
+      { type: "prepare", id: this.#name, waits, foretells: this.#foretells, steps, conditions },
+      {
+        reply: (reply) => {
+          const foretold = Array.isArray(reply) ? (reply as readonly Reply[]) : null;
+          const vote = foretold === null ? reply : VOTE.yes;
+          // It may be asked again, and have changed meanwhile.
+          if (foretold === null) this.#foretold.delete(shard);
+          else this.#foretold.set(shard, foretold);
+          if (vote !== VOTE.yes) this.#prepared.delete(shard);
+          // In cluster version 2 a part that was ended while it waited also votes "no".
+          const wasEnded = vote instanceof Fault || (vote === VOTE.no && conditions.length === 0);
+          voted(wasEnded ? inUse() : (vote as number));
+        },
+        fail: voted,
+      },
+    );
+  }
+
+  #commit(): void {
+    const { shard, steps, conditions } = this.#deciding;
+    const participants = this.#others.map((part) => part.shard);
+    this.#send(
+      shard,
+      { type: "commit", participants, steps, conditions },
+      {
+        reply: (reply) => {
+          // Somebody found it old and decided against it, or its session is forgotten.
+          if (reply instanceof Fault) this.#fail(inUse());
+          else if (reply === null) this.#answerNothing();
+          else if (this.#foretold.size === this.#others.length) this.#promise(reply as readonly Reply[]);
+          else this.#end(reply as readonly Reply[]);
+        },
+        fail: (error) => {
+          if (error.ambiguous) this.#findOut(error);
+          else this.#fail(error);
+        },
+      },
+      this.#name,
+    );
+  }
+
+  /** It has committed, and what the others will answer is known. Whoever asks for their keys from now on comes behind their parts. */
+  #promise(own: readonly Reply[]): void {
+    this.#foretold.set(this.#deciding.shard, own);
+    this.#writes.carryOut(this.#name, this.#others);
+    this.#sink.reply(inOrderOf(this.#steps, this.#foretold));
+  }
+
+  /** It has committed: the others do their parts, and their replies make the answer whole. */
+  #end(own: readonly Reply[]): void {
+    const replies = new Map([[this.#deciding.shard, own]]);
+    let left = this.#others.length;
+    let lost: CremaError | null = null;
+    const ended = (): void => {
+      if (--left > 0) return;
+      if (lost === null) this.#sink.reply(inOrderOf(this.#steps, replies));
+      else this.#sink.fail(lost);
+    };
+    for (const { shard } of this.#others)
+      this.#send(
+        shard,
+        { type: "end", id: this.#name, commits: true },
+        {
+          reply: (reply) => {
+            if (Array.isArray(reply)) replies.set(shard, reply as readonly Reply[]);
+            else lost ??= repliesLost();
+            ended();
+            if (left === 0 && lost === null) this.#writes.done(this.#name);
+          },
+          fail: () => {
+            lost ??= repliesLost();
+            ended();
+          },
+        },
+      );
+  }
+
+  /** The caller is told that nobody knows. The keys are freed as soon as somebody does. */
+  #findOut(error: CremaError): void {
+    this.#sink.fail(error);
+    const { shard, session, sequence } = this.#name;
+    this.#writes.send(shard, { type: "decide", session, sequence }, this.#freeingDeadlineMs, {
+      // If it has committed, the leader of the deciding shard sees to the others.
+      reply: (reply) => {
+        if (reply === 0) this.#free();
+      },
+      fail: () => {},
+    });
+  }
+
+  /** A condition does not hold. */
+  #refuse(): void {
+    this.#writes.giveBack(this.#deciding.shard, this.#name);
+    this.#answerNothing();
+  }
+
+  #answerNothing(): void {
+    this.#free();
+    this.#sink.reply(null);
+  }
+
+  /** Nothing was sent to the deciding shard: it can never commit. */
+  #giveUp(error: CremaError): void {
+    this.#writes.giveBack(this.#deciding.shard, this.#name);
+    this.#fail(error);
+  }
+
+  #fail(error: CremaError): void {
+    this.#free();
+    this.#sink.fail(unchanged(error));
+  }
+
+  /** It does not commit: whoever holds keys lets them go. */
+  #free(): void {
+    for (const shard of this.#prepared)
+      this.#writes.send(
+        shard,
+        { type: "end", id: this.#name, commits: false },
+        this.#freeingDeadlineMs,
+        NOBODY,
+      );
+    this.#prepared.clear();
+  }
+
+  get #freeingDeadlineMs(): number {
+    return this.#writes.nowMs + FREEING_MS;
+  }
+
+  get #name(): TransactionId {
+    if (this.#id === null) throw new CremaError("CREMA_INTERNAL", "a transaction has a name when it begins");
+    return this.#id;
+  }
+
+  #send(shard: ShardId, command: Command, sink: ReplySink, number?: CommandNumber): void {
+    this.#writes.send(shard, command, this.#deadlineMs, sink, number);
+  }
+}
+
+const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
+
+/** Whatever became of a part that was to be prepared: nothing has committed, so nothing has changed. */
+function unchanged(error: CremaError): CremaError {
+  if (!error.ambiguous) return error;
+  return new CremaError(error.code, "the transaction was not decided in time; nothing was changed", {
+    retryable: true,
+  });
+}
+
+function inUse(): CremaError {
+  return new CremaError("CREMA_BUSY", "the transaction waited too long for its keys; nothing was changed", {
+    retryable: true,
+  });
+}
+
+function repliesLost(): CremaError {
+  return new CremaError(
+    "CREMA_TIMEOUT",
+    "the transaction is carried out, but not all of its answers arrived",
+    {
+      ambiguous: true,
+    },
+  );
+}

@@ -1,0 +1,54 @@
+/** What CONFIG SET has changed of a node. It holds for whatever life the node has. */
+import type { ClusterNode } from "../node/cluster-node.ts";
+import type { TuningDoor } from "../contracts/admin-api.ts";
+
+type Limits = Pick<TuningDoor, "maxMemoryBytes" | "evictionPolicy">;
+
+export class Tuning implements TuningDoor {
+  #node: ClusterNode;
+  #limits: Limits;
+  #isChanged = false;
+  limitKnown: Promise<void> = Promise.resolve();
+
+  constructor(node: ClusterNode) {
+    this.#node = node;
+    const { isLimited, policy } = node.capacity.limits;
+    // Who gave no limit has not asked for eviction, and does not by giving one later.
+    this.#limits = {
+      maxMemoryBytes: node.options.maxMemoryBytes,
+      evictionPolicy: isLimited ? policy : "none",
+    };
+  }
+
+  get maxMemoryBytes(): number {
+    return this.#limits.maxMemoryBytes;
+  }
+
+  set maxMemoryBytes(maxMemoryBytes: number) {
+    this.#change({ maxMemoryBytes });
+  }
+
+  get evictionPolicy(): Limits["evictionPolicy"] {
+    return this.#limits.evictionPolicy;
+  }
+
+  set evictionPolicy(evictionPolicy: Limits["evictionPolicy"]) {
+    this.#change({ evictionPolicy });
+  }
+
+  get isFull(): boolean {
+    return this.#node.capacity.isFull;
+  }
+
+  /** `node` is the next life. */
+  adopt(node: ClusterNode): void {
+    this.#node = node;
+    if (this.#isChanged) this.#change({});
+  }
+
+  #change(changed: Partial<Limits>): void {
+    this.#isChanged = true;
+    this.#limits = { ...this.#limits, ...changed };
+    this.limitKnown = this.#node.capacity.changeLimits(this.#limits);
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * Where users come in: the Redis door and the HTTP door. They stay open over all lives of a node, and are loaded only when they are wanted.
+ */
+import { hostname } from "node:os";
+import { type Address, parseAddress } from "../base/address.ts";
+import type { MessageDoor } from "../pubsub/pubsub-api.ts";
+import type { ChangeDoor } from "../changes/change-tap.ts";
+import type { AdminDoor, RequestDoor, TuningDoor } from "../contracts/admin-api.ts";
+import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
+import { BoundKeys, bindingOf } from "../node/keyspaces/bound-keys.ts";
+import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
+import type { NodeOptions } from "../config/options.ts";
+import { RequestLog } from "../node/logging/request-log.ts";
+import type { HttpServer } from "../http/http-server.ts";
+import { lineLogger } from "../server/logger.ts";
+import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
+import type { RespServer } from "../server/resp-server.ts";
+import type { Access } from "./access.ts";
+import { CertificateFiles } from "./certificate-files.ts";
+import { fsyncPolicy } from "./fsync-policy.ts";
+import { processFacts } from "./process-facts.ts";
+import { VERSION } from "./version.ts";
+import type { World } from "./world.ts";
+
+export interface DoorsParts {
+  readonly world: World;
+  readonly options: NodeOptions;
+  readonly door: RequestDoor;
+  readonly messages: MessageDoor;
+  readonly changes: ChangeDoor;
+  readonly keyspaceEvents: KeyspaceEvents;
+  readonly admin: AdminDoor;
+  readonly tuning: TuningDoor;
+  readonly keyspaces: KeyspaceDoor;
+  readonly durable: boolean;
+}
+
+export class Doors {
+  #resp: RespServer | null = null;
+  #http: HttpServer | null = null;
+  #requests: RequestLog | null = null;
+  /** Who may come in; null: there is no door. */
+  #access: Access | null = null;
+  /** null: the Redis door does not encrypt. */
+  #certificate: CertificateFiles | null = null;
+
+  /** null: closed. */
+  get respAddress(): Address | null {
+    return this.#resp?.address ?? null;
+  }
+
+  get httpAddress(): Address | null {
+    return this.#http?.address ?? null;
+  }
+
+  /** Opens those that have a port. */
+  async open({
+    world,
+    options,
+    door,
+    messages,
+    changes,
+    keyspaceEvents,
+    admin,
+    tuning,
+    keyspaces,
+    durable,
+  }: DoorsParts): Promise<void> {
+    const { host, respPort, httpPort, requestTimeoutMs, slowRequestMs, slowRequestsKept } = options;
+    const { clock, connections, turns, log } = world;
+    if (respPort === null && httpPort === null) return;
+    const { Access } = await import("./access.ts");
+    const access = await Access.open(options, world);
+    this.#access = access;
+    const requests = new RequestLog(clock, (line) => log("warn", line));
+    this.#requests = requests;
+    const shared = {
+      host,
+      door,
+      admin,
+      logger: lineLogger(log),
+      requestTimeoutMs,
+      turns: turns.watch,
+      requests,
+      slowRequestMs,
+    };
+    if (respPort !== null) {
+      const { pipelineOrder, fsync } = options;
+      const { openRespServer } = await import("../server/resp-server.ts");
+      const certificate = await CertificateFiles.open(
+        { cert: options.respTlsCert, key: options.respTlsKey, ca: options.respTlsCa },
+        log,
+      );
+      this.#certificate = certificate;
+      const bindings = options.eventualKeys.map(bindingOf);
+      this.#resp = await openRespServer({
+        ...shared,
+        door: bindings.length === 0 ? door : new BoundKeys(door, keyspaces, bindings),
+        ...(certificate === null ? {} : { certificate: certificate.current }),
+        port: respPort,
+        messages,
+        changes,
+        keyspaceEvents,
+        tuning,
+        limits: { clientsMax: Math.min(DEFAULT_RESP_LIMITS.clientsMax, connections.redis) },
+        clientsPossible: connections.redis,
+        cremaVersion: VERSION,
+        facts: { durable, fsync: fsyncPolicy(fsync).type },
+        pipelineOrder,
+        users: access.users,
+        userStore: access.store,
+        slowRequestsKept,
+      });
+      certificate?.follow(this.#resp);
+    }
+    if (httpPort !== null) {
+      const { openHttpServer } = await import("../http/http-server.ts");
+      this.#http = await openHttpServer({
+        ...shared,
+        keyspaces,
+        port: httpPort,
+        users: access.users,
+        names: { own: ownNames(options), added: options.httpNames },
+        connectionsMax: connections.http,
+        dataDir: options.dataDir,
+        respStats: this.#resp?.stats ?? null,
+        slowCommands: () => this.#resp?.slowCommands() ?? [],
+        processFacts: () => ({
+          ...processFacts(options, world.recent),
+          slowRequests: this.#resp?.slowCommands() ?? [],
+        }),
+      });
+    }
+  }
+
+  /** What other members hear of the last hour; null: the HTTP door is closed. */
+  figures(question: unknown): unknown {
+    return this.#http?.figures(question) ?? null;
+  }
+
+  /** Takes no new requests; what was read is answered. */
+  async closeInOrder(): Promise<void> {
+    await this.#resp?.close({ graceful: true });
+    await this.closeHttp();
+  }
+
+  /** Redis clients lose their connections at once. */
+  async cutRedis(): Promise<void> {
+    await this.#resp?.close({ graceful: false });
+  }
+
+  async closeHttp(): Promise<void> {
+    await this.#http?.close();
+    this.#requests?.close();
+    this.#access?.close();
+    this.#certificate?.close();
+  }
+}
+
+/** What this node knows itself to be called. */
+function ownNames({ host, advertise }: NodeOptions): readonly string[] {
+  const advertised = advertise === null ? null : parseAddress(advertise, 1);
+  return [host, hostname(), ...(advertised === null ? [] : [advertised.host])];
+}

@@ -1,0 +1,149 @@
+/**
+ * Notices turns of the event loop that take too long, and what they were spent on. While one lasts nobody is
+ * answered, and other nodes may think that this one is dead.
+ *
+ * Whoever begins a piece of work names it; the piece lasts until the next one begins or the turn ends. Names are those
+ * of commands, routes and jobs, never keys or values: they end up in logs.
+ */
+import type { Clock } from "../ports/ports.ts";
+
+/** A turn that took longer than the limit. */
+export interface LongTurn {
+  /** On the monotonic clock. */
+  readonly beganMs: number;
+  readonly tookMs: number;
+  /** What took longest in it, how often in a row, and how long that was. */
+  readonly work: string;
+  readonly times: number;
+  readonly workMs: number;
+}
+
+/** What is said of each piece of work. */
+export interface TurnNotes {
+  /**
+   * Work called `kind name` begins. Both are constants: they are only put together when somebody has to be told. Costs a look at the clock, and
+   * nothing when the same work was begun before.
+   */
+  begins(kind: string, name: string): void;
+  /** What begins from here on is deferred work at the end of a turn, up to {@link endsDeferred}. That saves a look for where the turn ends. */
+  beginsDeferred(): void;
+  endsDeferred(): void;
+  /** Calls `listener` for every long turn from now on. Absent: nobody watches. */
+  onLong?(listener: (turn: LongTurn) => void): void;
+}
+
+/** Nobody watches. */
+export const NO_TURN_NOTES: TurnNotes = Object.freeze({
+  begins() {},
+  beginsDeferred() {},
+  endsDeferred() {},
+});
+
+/** Of a piece of work, as a share of the limit, before its exact name is worth finding out. */
+const NOTABLE_SHARE = 0.2;
+
+export class TurnWatch implements TurnNotes {
+  /** Long turns so far. */
+  count = 0;
+  readonly #clock: Clock;
+  readonly #limitMs: number;
+  readonly #listeners: ((turn: LongTurn) => void)[];
+  readonly #onTurnEnd = (): void => {
+    this.#endAwaited = false;
+    this.#endTurn();
+  };
+  #inTurn = false;
+  #inDeferred = false;
+  #endAwaited = false;
+  #turnBeganMs = 0;
+  #kind = "";
+  #name = "";
+  #times = 0;
+  #beganMs = 0;
+  #longestKind = "";
+  #longestName = "";
+  #longestTimes = 0;
+  #longestMs = 0;
+
+  /** `limitMs`: 0 watches nothing. */
+  constructor(clock: Clock, limitMs: number, onLong: (turn: LongTurn) => void) {
+    this.#clock = clock;
+    this.#limitMs = limitMs;
+    this.#listeners = [onLong];
+  }
+
+  onLong(listener: (turn: LongTurn) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  begins(kind: string, name: string): void {
+    if (this.#inTurn && name === this.#name && kind === this.#kind) {
+      this.#times++;
+      return;
+    }
+    if (this.#limitMs === 0) return;
+    const nowMs = this.#clock.nowMs();
+    if (this.#inTurn) this.#endPiece(nowMs);
+    else this.#beginTurn(nowMs);
+    this.#kind = kind;
+    this.#name = name;
+    this.#times = 1;
+    this.#beganMs = nowMs;
+  }
+
+  beginsDeferred(): void {
+    this.#inDeferred = true;
+  }
+
+  endsDeferred(): void {
+    this.#inDeferred = false;
+    if (this.#inTurn && !this.#endAwaited) this.#endTurn();
+  }
+
+  /** Whether the present piece of work has taken so long that {@link rename} is worth its while. */
+  get isNotable(): boolean {
+    return this.#limitMs > 0 && this.#clock.nowMs() - this.#beganMs > this.#limitMs * NOTABLE_SHARE;
+  }
+
+  /** What the present piece of work was is known better now. */
+  rename(name: string): void {
+    this.#name = name;
+    this.#times = 1;
+  }
+
+  /** The loop does not wait for anything before deferred work, so no idle time is counted. */
+  #beginTurn(nowMs: number): void {
+    this.#inTurn = true;
+    this.#turnBeganMs = nowMs;
+    this.#longestMs = 0;
+    if (this.#inDeferred) return;
+    this.#endAwaited = true;
+    this.#clock.defer(this.#onTurnEnd);
+  }
+
+  #endPiece(nowMs: number): void {
+    const tookMs = nowMs - this.#beganMs;
+    if (tookMs <= this.#longestMs) return;
+    this.#longestMs = tookMs;
+    this.#longestKind = this.#kind;
+    this.#longestName = this.#name;
+    this.#longestTimes = this.#times;
+  }
+
+  #endTurn(): void {
+    const nowMs = this.#clock.nowMs();
+    this.#endPiece(nowMs);
+    this.#inTurn = false;
+    const tookMs = nowMs - this.#turnBeganMs;
+    if (tookMs <= this.#limitMs) return;
+    this.count++;
+    const turn: LongTurn = {
+      beganMs: this.#turnBeganMs,
+      tookMs,
+      work: `${this.#longestKind} ${this.#longestName}`.trimEnd(),
+      times: this.#longestTimes,
+      workMs: this.#longestMs,
+    };
+    for (const listener of this.#listeners) listener(turn);
+  }
+}

@@ -1,0 +1,143 @@
+/** The door that the commands of a script find: to the shard that it runs on, which answers at once. */
+
+import { SINCE } from "../base/cluster-version.ts";
+import { type ShardId, shardId } from "../base/ids.ts";
+import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, SCRIPT_MEMBERS_MAX } from "../base/limits.ts";
+import { Random } from "../base/random.ts";
+import type { KeyHashName } from "../base/slots.ts";
+import { effortOf } from "../shard/execution/effort.ts";
+import type { Command } from "../shard/log-op.ts";
+import { commandSpec } from "../shard/log-op-table.ts";
+import { amplifies } from "../shard/metering/amplifiers.ts";
+import type { Query } from "../shard/query.ts";
+import { type Fault, refusal } from "../shard/reply.ts";
+import { ScanCursors } from "../shard/queries/scan-cursors.ts";
+import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
+import type { Consistency, ReplySink, ShardDoor } from "../shard/shard-api.ts";
+import type { ShardState } from "../shard/shard-state.ts";
+import { runStep, type SingleCommand } from "../shard/transactions/step.ts";
+import type { Interpreter } from "../lua/runtime/interpreter.ts";
+
+/** 64 bytes of a value that is written anew for a change of a part of it. */
+const REWRITTEN_PER_STEP_SHIFT = 6;
+
+/** With this much left, a command is not checked: its arguments would take at most about as much. */
+const CARRIED_GROWTH_BYTES_MAX = 3 * COMMAND_BYTES_MAX;
+
+const TOO_LONG = refusal(
+  `ERR one command of a script tells up to ${SCRIPT_MEMBERS_MAX} members, and looks for or changes a quarter of that: use ranges, or call it outside of the script`,
+);
+
+/** Finds the shard of a key among so many. */
+export type FindShard = (key: string, shardCount: number, keyHash: KeyHashName) => ShardId;
+
+export class ScriptDoor implements ShardDoor {
+  readonly shard: ShardState;
+  readonly shardCount: number;
+  readonly keyHash: KeyHashName;
+  /** All of a script happens at one moment. */
+  readonly transact = null;
+  readonly readWidely = null;
+  readonly wait = null;
+  readonly #findShard: FindShard;
+  readonly #index: number;
+  readonly #seed: number;
+  #random: Random | null = null;
+  readonly #interpreter: Interpreter;
+  /** What a replica remembers of earlier scans would show in its answers. */
+  #cursors: ScanCursors | null = null;
+  /** The key that was looked for last: a script names the same one again and again. */
+  #lastKey: string | undefined;
+  #lastShard: ShardId;
+  readonly #atMs: number;
+
+  constructor(
+    shard: ShardState,
+    command: ScriptOrder,
+    index: number,
+    findShard: FindShard,
+    interpreter: Interpreter,
+  ) {
+    this.#interpreter = interpreter;
+    this.shard = shard;
+    this.shardCount = command.shardCount;
+    this.keyHash = command.keyHash ?? "xxhash64";
+    this.#index = index;
+    this.#findShard = findShard;
+    this.#seed = command.seed;
+    this.#atMs = command.atMs;
+    // Whoever was asked has found the shard by the keys that are declared.
+    this.#lastKey = command.keys[0];
+    this.#lastShard = shardId(command.shard);
+  }
+
+  /** Takes steps off those that the script has left. */
+  spend(steps: number): void {
+    this.#interpreter.spend(steps);
+  }
+
+  /** Pays for work of a command outside of the shard, which had no price in release 0.2.0. */
+  chargeExpansion(steps: number): void {
+    this.#interpreter.charge(steps);
+  }
+
+  shardOf(key: string): ShardId {
+    if (key !== this.#lastKey) {
+      this.#lastShard = this.#findShard(key, this.shardCount, this.keyHash);
+      this.#lastKey = key;
+    }
+    return this.#lastShard;
+  }
+
+  /** What a script does must not depend on when a replica hears of a new cluster version. */
+  allows(needed: number): boolean {
+    return needed <= (this.shard.entryMeter.limits === null ? SINCE.scripts : SINCE.meteredEntries);
+  }
+
+  write(_shard: ShardId, command: Command, _timeoutMs: number, sink: ReplySink): void {
+    if (this.#isTooLong(command)) {
+      sink.reply(TOO_LONG);
+      return;
+    }
+    const rewritten = commandSpec(command).rewrites?.(this.shard, command) ?? 0;
+    if (rewritten > 0) this.spend(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
+    this.shard.entryMeter.prepay(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
+    const step = { command: command as SingleCommand, query: null };
+    sink.reply(this.#refusalOfGrowth(step.command) ?? runStep(this, step, this.#index));
+  }
+
+  /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
+  #refusalOfGrowth(command: SingleCommand): Fault | null {
+    const { entryMeter } = this.shard;
+    if (entryMeter.limits === null) return null;
+    const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
+    if (isFarFromLimit || amplifies(command)) return null;
+    const { bytes, entries } = commandSpec(command).growth(this.shard, command);
+    return entryMeter.refusalOfGrowth(bytes, entries);
+  }
+
+  read(_shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
+    if (this.#isTooLong(query)) sink.reply(TOO_LONG);
+    else sink.reply(runStep(this, { command: null, query }, this.#index));
+  }
+
+  /** A script cannot pause, so what would take long has to come from elsewhere. */
+  #isTooLong(asked: Command | Query): boolean {
+    return asked.type === "call" && effortOf(this.shard, asked) > SCRIPT_MEMBERS_MAX;
+  }
+
+  get cursors(): ScanCursors {
+    this.#cursors ??= new ScanCursors();
+    return this.#cursors;
+  }
+
+  /** The moment at which the script was sent: equal on all replicas, and it does not pass. */
+  wallMs(): number {
+    return this.#atMs;
+  }
+
+  randomU32(): number {
+    this.#random ??= new Random(1, this.#seed);
+    return this.#random.nextU32();
+  }
+}

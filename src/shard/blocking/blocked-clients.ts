@@ -1,0 +1,263 @@
+/**
+ * Calls such as BLPOP that wait until somebody writes. They are part of the shard's state: every replica knows who waits, in which order, and what
+ * each was answered, so a new leader goes on where the old one stopped.
+ *
+ * When a command, a transaction or a script is done, those that wait for the keys it changed are served, the oldest first. An answer is kept until
+ * its owner has fetched it.
+ */
+
+import type { BootNonce } from "../../base/ids.ts";
+import { type CallSpec, keyPositions, type Waiting } from "../execution/shard-command.ts";
+import { checkedCall } from "../execution/command-table.ts";
+import { runCall } from "../execution/run-command.ts";
+import { ShardCall } from "../execution/shard-call.ts";
+import { Fault, type Reply, refusal } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import type { NewsWanted, WaitLine, WaitRecord } from "./wait-line.ts";
+
+/** What `end` answers for a ticket that is not known. */
+export const UNKNOWN_TICKET = 0;
+
+interface Waiter {
+  readonly record: WaitRecord;
+  readonly spec: CallSpec;
+  readonly waiting: Waiting;
+  readonly keys: readonly string[];
+}
+
+export class Waits implements WaitLine {
+  readonly #shard: ShardState;
+  /** Both by owner and ticket, in their order. */
+  #waiting = new Map<string, Waiter>();
+  #answered = new Map<string, WaitRecord>();
+  #byKey = new Map<string, Set<Waiter>>();
+  /** Keys that have changed since their waiters were last looked at. */
+  #changed = new Set<string>();
+  count = 0;
+  /** Answered after they had waited, on this replica. */
+  served = 0;
+
+  constructor(shard: ShardState) {
+    this.#shard = shard;
+  }
+
+  get isBusy(): boolean {
+    return this.count > 0 || this.#answered.size > 0;
+  }
+
+  /** Whose calls wait, or were answered and not fetched. */
+  owners(): ReadonlySet<BootNonce> {
+    return new Set(this.records().map(({ owner }) => owner));
+  }
+
+  changed(key: string | null): void {
+    if (key === null) for (const each of this.#byKey.keys()) this.#changed.add(each);
+    else if (this.#byKey.has(key)) this.#changed.add(key);
+  }
+
+  begin({ owner, ticket, args, atMs }: Parameters<WaitLine["begin"]>[0]): Reply {
+    const spec = checkedCall(args);
+    if (spec instanceof Fault) return spec;
+    const { waits } = spec;
+    if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
+    const call = new ShardCall(this.#shard, { args, atMs }, true);
+    const answer = this.#recorded(args, runCall(this.#shard, spec, { args, atMs }, true));
+    if (answer !== null) return answer;
+    const sinceMs = this.#shard.machineTimeMs;
+    const kept = waits.kept?.(call) ?? args;
+    this.#add({ type: "wait", owner, ticket, args: kept, atMs, sinceMs, answer: null });
+    return null;
+  }
+
+  /** Serves whoever waits for what has changed. To be called between two commands. */
+  serve(): void {
+    const claimed: string[] = [];
+    // What is served may fill other keys: those are looked at within the same loop.
+    for (const key of this.#changed) {
+      this.#changed.delete(key);
+      if (!this.#serveKey(key)) claimed.push(key);
+    }
+    for (const key of claimed.sort()) this.#changed.add(key);
+  }
+
+  end(owner: BootNonce, tickets: readonly number[], givesBack: boolean): Reply[] {
+    const all = tickets.length === 0 ? this.#ticketsOf(owner) : tickets;
+    const answers = all.map((ticket) => this.#end(nameOf(owner, ticket)));
+    if (givesBack) this.#giveBack(answers);
+    return answers.map((answered) => {
+      if (answered === undefined) return UNKNOWN_TICKET;
+      return answered.answer === null ? null : [answered.answer];
+    });
+  }
+
+  drop(owner: BootNonce, mayLive: boolean): number {
+    const ended = this.records().filter(
+      (record) => record.owner === owner && (!mayLive || canBeginAnew(record)),
+    );
+    this.#giveBack(ended.map(({ ticket }) => this.#end(nameOf(owner, ticket))));
+    return ended.length;
+  }
+
+  news({ owner, oldest, ending }: NewsWanted): number[] {
+    const news: number[] = [];
+    for (const record of this.#answered.values())
+      if (record.owner === owner && !ending.includes(record.ticket)) news.push(record.ticket);
+    const name = nameOf(owner, oldest);
+    if (oldest !== 0 && !this.#waiting.has(name) && !this.#answered.has(name)) news.push(oldest);
+    return news;
+  }
+
+  records(): readonly WaitRecord[] {
+    return [...[...this.#waiting.values()].map(({ record }) => record), ...this.#answered.values()];
+  }
+
+  restore(records: readonly WaitRecord[]): void {
+    this.#waiting = new Map();
+    this.#answered = new Map();
+    this.#byKey = new Map();
+    this.#changed = new Set();
+    this.count = 0;
+    for (const record of records) {
+      if (record.answer === null) this.#add(record);
+      else this.#answered.set(nameOf(record.owner, record.ticket), record);
+    }
+    // Nobody waits for what is there, unless a transaction claims it.
+    const claimed = [...this.#byKey].filter(([key, waiters]) =>
+      [...waiters].some((waiter) => waiter.waiting.isServed(this.#callOf(waiter, key, false), key)),
+    );
+    for (const key of claimed.map(([key]) => key).sort()) this.#changed.add(key);
+  }
+
+  #add(record: WaitRecord): void {
+    const spec = checkedCall(record.args);
+    if (spec instanceof Fault || spec.waits === undefined) return;
+    const positions = spec.waits.keys?.(record.args) ?? keyPositions(spec, record.args);
+    const keys = [...new Set(positions.map((at) => record.args[at] as string))];
+    const waiter: Waiter = { record, spec, waiting: spec.waits, keys };
+    this.#waiting.set(nameOf(record.owner, record.ticket), waiter);
+    for (const key of keys) {
+      const line = this.#byKey.get(key);
+      if (line === undefined) this.#byKey.set(key, new Set([waiter]));
+      else line.add(waiter);
+    }
+    this.count++;
+  }
+
+  #remove(waiter: Waiter): void {
+    this.#waiting.delete(nameOf(waiter.record.owner, waiter.record.ticket));
+    for (const key of waiter.keys) {
+      const line = this.#byKey.get(key);
+      line?.delete(waiter);
+      if (line?.size === 0) this.#byKey.delete(key);
+    }
+    this.count--;
+  }
+
+  /** False when an undecided transaction claims what would be changed: then they are served after it. */
+  #serveKey(key: string): boolean {
+    for (const waiter of this.#byKey.get(key) ?? []) {
+      const call = this.#callOf(waiter, key, true);
+      if (!waiter.waiting.isServed(call, key)) continue;
+      const { args } = call;
+      if (
+        this.#shard.claimed.count !== 0 &&
+        keyPositions(waiter.spec, args).some((at) => this.#shard.isClaimed(args[at] as string))
+      )
+        return false;
+      this.#shard.entryMeter.beginAccepted();
+      const answer = this.#recorded(
+        args,
+        runCall(this.#shard, waiter.spec, { args, atMs: call.nowMs }, true),
+      );
+      this.#shard.effects?.ended();
+      if (answer === null) continue;
+      this.#remove(waiter);
+      this.served++;
+      const { record } = waiter;
+      this.#answered.set(nameOf(record.owner, record.ticket), { ...record, answer });
+    }
+    return true;
+  }
+
+  /** Reports the effects of the command `args`, which has just run, and returns its `answer`. */
+  #recorded(args: readonly string[], answer: Reply): Reply {
+    const command = { type: "call", args };
+    this.#shard.effects?.applied(command, answer);
+    return answer;
+  }
+
+  /** What `waiter` asks of `key` now. */
+  #callOf({ record, waiting }: Waiter, key: string, writes: boolean): ShardCall {
+    const { args, sinceMs } = record;
+    const atMs = record.atMs === 0 ? 0 : record.atMs + Math.floor(this.#shard.machineTimeMs - sinceMs);
+    return new ShardCall(this.#shard, { args: waiting.ofKey(args, key), atMs }, writes);
+  }
+
+  #end(name: string): WaitRecord | undefined {
+    const waiter = this.#waiting.get(name);
+    if (waiter !== undefined) {
+      this.#remove(waiter);
+      return waiter.record;
+    }
+    const answered = this.#answered.get(name);
+    this.#answered.delete(name);
+    return answered;
+  }
+
+  /** What was taken last is put back first, so all is in its old order again. */
+  #giveBack(ended: readonly (WaitRecord | undefined)[]): void {
+    for (const record of [...ended].reverse()) {
+      if (record === undefined) continue;
+      const { args, answer } = record;
+      if (typeof answer === "string") {
+        waitingOf(args)?.moveBack?.(new ShardCall(this.#shard, { args }, true), answer);
+        this.#shard.effects?.applied(null, null);
+      }
+      const undo = undoing(args, answer);
+      const spec = undo === null ? null : checkedCall(undo);
+      if (undo === null || spec === null || spec instanceof Fault) continue;
+      this.#recorded(undo, spec.run(new ShardCall(this.#shard, { args: undo }, true)));
+    }
+  }
+
+  /** Those that have their answer last, in the order in which they got it. */
+  #ticketsOf(owner: BootNonce): number[] {
+    return this.records().flatMap((record) => (record.owner === owner ? [record.ticket] : []));
+  }
+}
+
+/** The call that puts back what the call `args` took with its `answer`; null when there is nothing to put back. */
+export function undoing(args: readonly string[], answer: Reply): readonly string[] | null {
+  return Array.isArray(answer) ? (waitingOf(args)?.undo?.(args, answer) ?? null) : null;
+}
+
+/**
+ * Whether the call `args` may be sent again after the shard has dropped it, possibly together with its answer. False for XREADGROUP, whose
+ * entries would stay pending unseen, and for XREAD from `$`, which would skip what was added in between.
+ */
+export function isRepeatable(args: readonly string[]): boolean {
+  return isReversible(args) && !(waitingOf(args)?.kept !== undefined && args.includes("$"));
+}
+
+/** Whether the shard can put back everything that the call `args` takes. True for calls that only read. */
+export function isReversible(args: readonly string[]): boolean {
+  const spec = checkedCall(args);
+  if (spec instanceof Fault || !spec.flags.includes("write")) return true;
+  return (spec.waits?.undo ?? spec.waits?.moveBack) !== undefined;
+}
+
+/** Whether it misses nothing when it is ended, and made once more with the same arguments. */
+function canBeginAnew({ args, answer }: WaitRecord): boolean {
+  const waiting = waitingOf(args);
+  if (answer === null) return waiting?.kept === undefined;
+  return (waiting?.undo ?? waiting?.moveBack) !== undefined;
+}
+
+function waitingOf(args: readonly string[]): Waiting | undefined {
+  const spec = checkedCall(args);
+  return spec instanceof Fault ? undefined : spec.waits;
+}
+
+function nameOf(owner: BootNonce, ticket: number): string {
+  return `${owner}:${ticket}`;
+}

@@ -1,0 +1,490 @@
+/**
+ * The state machine of one shard: log entries in, replies out. Given the same entries in the same order,
+ * every replica reaches the same state. Time comes from the entries, and nothing here is random.
+ *
+ * This is the public face of the room. Nothing in it knows about Raft, sockets or clients.
+ */
+
+import { assert } from "../base/assert.ts";
+import type { LogIndex, NodeId } from "../base/ids.ts";
+import { listFor } from "../base/short-list.ts";
+import { applyCommand } from "./apply-log-op.ts";
+import { type CacheOptions, resolveCacheOptions } from "./options.ts";
+import type { CacheStatistics } from "./statistics.ts";
+import { isLong } from "./execution/effort.ts";
+import type { Change, KeyNote } from "./change.ts";
+import { ChunkSink } from "./snapshot/snapshot-sink.ts";
+import { ChunkSource } from "./snapshot/snapshot-source.ts";
+import type { ClockMarks } from "../store/clock-marks.ts";
+import type { Command, SessionCommand } from "./log-op.ts";
+import { type AnyCommandSpec, commandSpec } from "./log-op-table.ts";
+import type { EvictItem } from "./ops/evict.ts";
+import type { ComputedIndex } from "../store/computed-index.ts";
+import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
+import { EntrySteps, SKIPPED } from "./entry-steps.ts";
+import type { ExpiredFirst } from "./expired-first.ts";
+import type { ExpiryItem } from "../store/expiry-index.ts";
+import { type Growth, neverGrows } from "./growth.ts";
+import type { HeatMeter } from "../store/heat.ts";
+import type { LockTable } from "./locks/lock-table.ts";
+import { LongAnswer } from "./execution/incremental-query.ts";
+import type { EntryLimits } from "./metering/entry-meter.ts";
+import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
+import { getQuery } from "./queries/get.ts";
+import type { Query } from "./query.ts";
+import type { Asked } from "./query-spec.ts";
+import { querySpec } from "./query-table.ts";
+import { Rehearsals } from "./execution/precomputations.ts";
+import { FAULTS, type LateReply, type Reply } from "./reply.ts";
+import { ScanCursors } from "./queries/scan-cursors.ts";
+import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
+import type { Session } from "./sessions/session.ts";
+import { ShardState } from "./shard-state.ts";
+import { stateDigest } from "./snapshot/state-digest.ts";
+import { keysOf } from "./transactions/keys-of.ts";
+import type { PrepareCommand } from "./transactions/prepare.ts";
+import { ShardTransactions } from "./transactions/two-phase-participant.ts";
+import type { DecisionRecord } from "./transactions/transaction-records.ts";
+import { Victims, type Wanted } from "./eviction/victims.ts";
+import { Waits } from "./blocking/blocked-clients.ts";
+
+export type { CacheStatistics } from "./statistics.ts";
+export { ExpiredFirst } from "./expired-first.ts";
+
+export class CacheMachine {
+  readonly #shard: ShardState;
+  readonly #cursors = new ScanCursors();
+  readonly #asked: Asked;
+  readonly #victims: Victims;
+  readonly #transactions: ShardTransactions;
+  readonly #rehearsals: Rehearsals;
+  /** Calls that wait until somebody writes. */
+  readonly waits: Waits;
+  /** Which command of an entry is running, and which are skipped. */
+  readonly steps = new EntrySteps();
+  #commandsApplied = 0;
+  #commandsChanging = 0;
+  #commandsReplayed = 0;
+  #commandsRefused = 0;
+  #sessionsOpened = 0;
+
+  /**
+   * `meter` notes the use of keys, for a replica that may have to choose what to evict. It affects nothing
+   * that replicas share. `runner` runs scripts.
+   */
+  constructor(
+    options: Partial<CacheOptions> = {},
+    meter: HeatMeter | null = null,
+    runner: ScriptRunner<ShardState> = NO_RUNNER,
+  ) {
+    this.#shard = new ShardState(resolveCacheOptions(options), meter, runner);
+    this.#asked = { shard: this.#shard, cursors: this.#cursors, isAlone: true };
+    this.#victims = new Victims(this.#shard);
+    this.#transactions = new ShardTransactions(this.#shard, this.steps);
+    this.waits = new Waits(this.#shard);
+    this.#shard.waits = this.waits;
+    this.#rehearsals = new Rehearsals(this.#shard);
+    this.#shard.rehearsed = this.#rehearsals;
+  }
+
+  /**
+   * Works ahead for the next entry until `isTimeUp` says so, if any of its commands takes long. Returns whether it can be applied now in little
+   * time. Changes nothing, and need not be called: what {@link CacheMachine.apply} does is the same. To be called again with the same
+   * commands until then.
+   */
+  prepare(
+    index: LogIndex,
+    stampMs: number,
+    commands: readonly SessionCommand[],
+    isTimeUp: () => boolean,
+  ): boolean {
+    return this.#rehearsals.prepare(index, stampMs, commands, this.#transactions, isTimeUp);
+  }
+
+  /**
+   * Applies one committed entry. `stampMs` is the leader's time when it proposed it; machine time rises to it and never
+   * goes back. Answers one reply per command, in order; one that waits behind a transaction has its reply later. An entry without commands moves the applied index.
+   * `limits`: null for an entry of cluster version 1 or 2. Invariant: indices ascend.
+   */
+  apply(
+    index: LogIndex,
+    stampMs: number,
+    commands: readonly SessionCommand[],
+    limits: EntryLimits | null = null,
+  ): (Reply | LateReply)[] {
+    const shard = this.#shard;
+    assert(index > shard.appliedIndex, "entries are applied in order", {
+      index,
+      applied: shard.appliedIndex,
+    });
+    shard.appliedIndex = index;
+    if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;
+    const replies = listFor<Reply | LateReply>(commands.length);
+    shard.entryMeter.beginEntry(limits);
+    for (let at = 0; at < commands.length; at++) {
+      const { revision } = shard;
+      shard.entryMeter.beginCommand();
+      const sent = commands[at] as SessionCommand;
+      replies[at] = this.steps.command(at, revision) ? this.#applyOne(index, sent) : this.#skip(index, sent);
+      if (shard.revision !== revision) this.#commandsChanging++;
+      if (shard.effects !== null) shard.effects.ended();
+      if (this.waits.count !== 0) this.waits.serve();
+      shard.removeDroppedGuards();
+    }
+    this.steps.end(shard.revision);
+    shard.entryMeter.endEntry();
+    this.#rehearsals.forget();
+    this.#cursors.sweep(shard.keyspace, shard.revision);
+    this.#victims.sweep();
+    return replies;
+  }
+
+  /**
+   * Answers a query. `nowMs` is the asking leader's estimate of machine time. A key that has expired by then
+   * must first be removed by a committed entry, and the answer says so. With null the answer
+   * follows the committed entries, and keys that have expired by machine time count as absent.
+   */
+  query(query: Query, nowMs: number | null): Reply | ExpiredFirst {
+    // Skipping the look-up saves a fifth of the commonest query, which programs compare with a `Map`.
+    if (query.type === "get") return getQuery.answer(this.#asked, query, nowMs);
+    return querySpec(query).answer(this.#asked, query, nowMs);
+  }
+
+  /** {@link CacheMachine.query} for a local read: keys that have expired by `clockMs` are absent although no entry says so yet. */
+  queryAt(query: Query, clockMs: number, nowMs: number | null): Reply | ExpiredFirst {
+    return this.#shard.readAt(clockMs, () => this.query(query, nowMs));
+  }
+
+  /** {@link CacheMachine.longAnswer} for a local read. @see queryAt */
+  longAnswerAt(query: Query, clockMs: number, nowMs: number | null): LongAnswer | null {
+    return this.#shard.readAt(clockMs, () => this.longAnswer(query, nowMs));
+  }
+
+  /** The newest marks in the log. To be set before the entry that carries them is applied. */
+  get clockMarks(): ClockMarks | null {
+    return this.#shard.clockMarks;
+  }
+
+  set clockMarks(marks: ClockMarks | null) {
+    this.#shard.clockMarks = marks;
+  }
+
+  /** Whether `query` goes through so many members that others should have their turn meanwhile. */
+  takesLong(query: Query): boolean {
+    return query.type === "call" && isLong(this.#shard, query);
+  }
+
+  /** The answer to a query that takes long, to be worked out a piece at a time; null: ask {@link CacheMachine.query}. */
+  longAnswer(query: Query, nowMs: number | null): LongAnswer | null {
+    return query.type === "call" ? LongAnswer.begin(this.#shard, query, nowMs) : null;
+  }
+
+  /** Whether `query` concerns keys that an undecided transaction claims: then its answer has to wait, behind an `ask`. */
+  hasToWait(query: Query): boolean {
+    const { claims } = this.#transactions;
+    return claims.count !== 0 && claims.blocks(keysOf({ type: "ask", query }));
+  }
+
+  /** Whether transactions over several shards are under way here. Nearly never. */
+  get hasTransactions(): boolean {
+    return this.#transactions.isBusy;
+  }
+
+  /** Parts of transactions and other commands that hold keys or wait for them, in order of arrival. */
+  waitingCommands(): readonly Command[] {
+    return this.#transactions.waitingCommands();
+  }
+
+  /** Parts of transactions that hold their keys since `machineMs` or longer. */
+  preparedSince(machineMs: number): readonly PrepareCommand[] {
+    return this.#transactions.heldSince(machineMs);
+  }
+
+  /** Parts of transactions that wait for their keys and came from the same process as `part`. */
+  queuedWith(part: PrepareCommand): readonly PrepareCommand[] {
+    return this.#transactions.queuedWith(part);
+  }
+
+  /** Parts of transactions whose process has ended, whether they hold their keys or wait for them. */
+  preparedByEnded(isDead: (node: NodeId) => boolean): readonly PrepareCommand[] {
+    return this.#transactions.leftBehind(isDead);
+  }
+
+  /** Transactions that this shard committed at `machineMs` or before, and that are not known to be done everywhere. */
+  decidedSince(machineMs: number): readonly DecisionRecord[] {
+    return this.#transactions.decidedSince(machineMs);
+  }
+
+  /** Up to `max` keys to be removed by `nowMs`. They stay until a committed `remove-expired` takes them. */
+  dueExpiries(nowMs: number, max: number): ExpiryItem[] {
+    return this.#shard.keyspace.expiries.due(nowMs, max);
+  }
+
+  /** The earliest expiry, or null. */
+  nextExpiryMs(): number | null {
+    return this.#shard.keyspace.expiries.nextMs();
+  }
+
+  /**
+   * Keys to evict so that `wanted` becomes free, up to `keysMax`. They stay until a committed `evict` removes
+   * them.
+   */
+  coldest(wanted: Wanted, keysMax: number): EvictItem[] {
+    return this.#victims.coldest(wanted, keysMax);
+  }
+
+  /**
+   * Keys that were not used on this replica for `idleMs`, among the next `stepsMax` keys; up to `keysMax`.
+   * Repeated calls reach all keys. They stay until a committed `evict` removes them.
+   */
+  idle(idleMs: number, stepsMax: number, keysMax: number): EvictItem[] {
+    const { meter } = this.#shard;
+    return meter === null ? [] : this.#victims.idle(meter, idleMs, stepsMax, keysMax);
+  }
+
+  /** `key` was used at another replica. */
+  noteUse(key: string): void {
+    const entry = this.#shard.keyspace.entries.get(key);
+    if (entry !== undefined) this.#shard.touch(entry);
+  }
+
+  /** By how much `command` would make this shard grow if it were applied now. */
+  growthOf(command: Command): Growth {
+    return commandSpec(command).growth(this.#shard, command);
+  }
+
+  /** The share of a log entry that `command` is expected to take. @see entryShareOf */
+  entryShareOf(command: Command): number {
+    return entryShareOf(this.#shard, this.#transactions.appliedBy(command));
+  }
+
+  /** @see amplifiedBytesOf */
+  amplifiedBytesOf(command: Command): number {
+    return amplifiedBytesOf(this.#shard, command);
+  }
+
+  /** Weighted steps that the last entry was charged. */
+  get lastEntrySteps(): number {
+    return this.#shard.entryMeter.steps;
+  }
+
+  /** Whether `command` may add something. One that cannot is as short in the log as the keys that it names. */
+  mayGrow(command: Command): boolean {
+    const spec = commandSpec(command);
+    return spec.mayGrow?.(command) ?? spec.growth !== neverGrows;
+  }
+
+  /** Every change after `revision`, or "compacted" if some of them are no longer kept. */
+  changesSince(revision: number): readonly Change[] | "compacted" {
+    return this.#shard.history.since(revision);
+  }
+
+  /** Called for every change while it is applied, in order. It must not call back into this machine. */
+  get onChange(): ((change: Change) => void) | null {
+    return this.#shard.onChange;
+  }
+
+  set onChange(listener: ((change: Change) => void) | null) {
+    this.#shard.onChange = listener;
+  }
+
+  /** Likewise, for what is no change. */
+  set onNote(listener: ((key: string, note: KeyNote) => void) | null) {
+    this.#shard.onNote = listener;
+  }
+
+  /** Tells `listener` the effects of all that is applied from now on. Answers how to stop. All listeners have the same `setting`. */
+  followEffects(setting: EffectSetting, listener: EffectListener): () => void {
+    const shard = this.#shard;
+    const recorder =
+      shard.effects instanceof EffectRecorder ? shard.effects : new EffectRecorder(shard, setting);
+    shard.effects = recorder;
+    recorder.listeners.add(listener);
+    return () => {
+      if (recorder.listeners.delete(listener) && recorder.listeners.size === 0) shard.effects = null;
+    };
+  }
+
+  /** Revision of the last change; 0 before the first. */
+  get revision(): number {
+    return this.#shard.revision;
+  }
+
+  get locks(): LockTable {
+    return this.#shard.locks;
+  }
+
+  get entryCount(): number {
+    return this.#shard.keyspace.size;
+  }
+
+  get computed(): ComputedIndex {
+    return this.#shard.keyspace.computed;
+  }
+
+  get keyBytes(): number {
+    return this.#shard.keyspace.keyBytes;
+  }
+
+  get valueBytes(): number {
+    return this.#shard.keyspace.valueBytes;
+  }
+
+  /** Bytes as limits count them: keys, values and overhead. @see memory-cost.ts */
+  get accountedBytes(): number {
+    return this.#shard.keyspace.accountedBytes;
+  }
+
+  /** What the accounted bytes take of V8's heap. */
+  get heapBytes(): number {
+    return this.#shard.keyspace.heapBytes;
+  }
+
+  get machineTimeMs(): number {
+    return this.#shard.machineTimeMs;
+  }
+
+  /** Index of the last entry applied, by itself or within a snapshot. */
+  get appliedIndex(): number {
+    return this.#shard.appliedIndex;
+  }
+
+  get sessionCount(): number {
+    return this.#shard.sessions.size;
+  }
+
+  /** Snapshots that are being read. While there are any, changes keep what they replace. */
+  get snapshotsOpen(): number {
+    return this.#shard.keepers.length;
+  }
+
+  get statistics(): CacheStatistics {
+    return {
+      hits: this.#shard.hits,
+      misses: this.#shard.misses,
+      expirations: this.#shard.expirations,
+      evictions: this.#shard.evictions,
+      idleExpirations: this.#shard.idleExpirations,
+      commandsApplied: this.#commandsApplied,
+      commandsChanging: this.#commandsChanging + this.waits.served,
+      commandsReplayed: this.#commandsReplayed,
+      commandsRefused: this.#commandsRefused,
+      sessionsOpened: this.#sessionsOpened,
+    };
+  }
+
+  /**
+   * Starts a snapshot of this moment, which is read in slices while more entries are applied. Several may run
+   * at once. `isPlain`: it has nothing that only spares a replica work.
+   */
+  beginSnapshot(isPlain = false): ChunkSource {
+    return new ChunkSource(this.#shard, this.#transactions.records(), isPlain);
+  }
+
+  /** Likewise, but a collection of any size is one record: for a reader in this process. */
+  beginWholeSnapshot(): ChunkSource {
+    return new ChunkSource(this.#shard, [], true, Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Starts to receive a snapshot. Its `finish` replaces everything that this machine holds, including its
+   * change history.
+   */
+  beginRestore(): ChunkSink {
+    return new ChunkSink(this.#shard, this.#transactions);
+  }
+
+  /** Equal on all replicas that applied the same entries. Costs O(keys). */
+  digest(): string {
+    return stateDigest(this.#shard, this.#transactions.records());
+  }
+
+  /**
+   * For a copy of a machine that failed within the entry at `index`: removes `keys`, which may be half changed, and lets that entry be applied
+   * again. Its finished commands are then answered from their sessions.
+   */
+  discardFailed(index: LogIndex, keys: Iterable<string>): void {
+    const shard = this.#shard;
+    for (const key of keys) {
+      const entry = shard.keyspace.entries.get(key);
+      if (entry !== undefined) shard.remove(key, entry);
+    }
+    shard.appliedIndex = Math.min(shard.appliedIndex, index - 1);
+  }
+
+  /** Refuses a command instead of running it. The end of a transaction still releases its keys, without its writes. */
+  #skip(index: LogIndex, sent: SessionCommand): Reply | LateReply {
+    const { command, sequence } = sent;
+    const isInSession = commandSpec(command).applied !== "idempotent" && command.type !== "ask";
+    const session = isInSession ? this.#shard.sessions.find(sent.session) : undefined;
+    const known = session === undefined ? undefined : this.#knownReply(index, session, sent);
+    if (known !== undefined) return known;
+    if (command.type === "end")
+      this.#transactions.take(sent.session, sequence, { ...command, commits: false }, index);
+    session?.remember(sequence, SKIPPED);
+    this.#commandsApplied++;
+    return SKIPPED;
+  }
+
+  #applyOne(index: LogIndex, sent: SessionCommand): Reply | LateReply {
+    const shard = this.#shard;
+    const { command } = sent;
+    const spec = commandSpec(command);
+    if (spec.applied !== "once") return this.#applyOther(index, sent, spec);
+    const session = shard.sessions.find(sent.session);
+    if (session === undefined) return this.#refuse("session-expired");
+    const known = this.#knownReply(index, session, sent);
+    if (known !== undefined) return known;
+    shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
+    const reply =
+      shard.claimed.count === 0 || spec.ignoresClaims === true
+        ? applyCommand(spec, shard, command, index)
+        : this.#transactions.take(sent.session, sent.sequence, command, index);
+    session.remember(sent.sequence, reply);
+    this.#commandsApplied++;
+    return reply;
+  }
+
+  #applyOther(index: LogIndex, sent: SessionCommand, spec: AnyCommandSpec): Reply | LateReply {
+    const { session: id, sequence, command } = sent;
+    if (spec.applied !== "staged") {
+      if (command.type === "open-session") this.#sessionsOpened++;
+      if (command.type === "evict" && command.reason === "memory")
+        this.#victims.keepPace(command.items.length);
+      this.#commandsApplied++;
+      return applyCommand(spec, this.#shard, command, index);
+    }
+    const session = this.#shard.sessions.find(id);
+    if (command.type !== "ask") {
+      if (session === undefined) return this.#refuse("session-expired");
+      const known = this.#knownReply(index, session, sent);
+      if (known !== undefined) return known;
+    }
+    const reply = this.#transactions.take(id, sequence, command, index);
+    session?.remember(sequence, reply);
+    this.#commandsApplied++;
+    return reply;
+  }
+
+  /** What a command is answered that must not be applied, or not again; undefined: it is to be applied. */
+  #knownReply(
+    index: LogIndex,
+    session: Session,
+    { sequence, lowWater }: SessionCommand,
+  ): Reply | LateReply | undefined {
+    if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
+    session.lastUsedIndex = index;
+    session.acknowledge(lowWater);
+    if (sequence < session.lowWater) return this.#refuse("already-acknowledged");
+    if (sequence - session.lowWater >= this.#shard.options.sessionWindowMax)
+      return this.#refuse("session-overrun");
+    const stored = session.replyTo(sequence);
+    if (stored !== undefined) this.#commandsReplayed++;
+    return stored;
+  }
+
+  #refuse(code: "session-expired" | "already-acknowledged" | "session-overrun"): Reply {
+    this.#commandsRefused++;
+    return FAULTS[code];
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * Tells listeners the effects of all that a replica applies. It only reads, so replicas with and without one stay equal.
+ *
+ * Nothing can be missed: the shard names every key whose value or expiry changes, and a key that no shorter form accounts for is
+ * told whole. Where that would hold the turn up, listeners are told to begin anew instead.
+ */
+import { databaseOf } from "../../base/databases.ts";
+import type { Change } from "../change.ts";
+import type { Command } from "../log-op.ts";
+import { dumpOfLibraries } from "../rdb/libraries-dump.ts";
+import { Fault, type Reply } from "../reply.ts";
+import type { LibraryStore } from "../scripts/library-store.ts";
+import type { ShardState } from "../shard-state.ts";
+import { commandEffects } from "./command-effects.ts";
+import { Aftermath, type Effect, onKey } from "./effect.ts";
+import type { EffectNotes } from "./effect-notes.ts";
+
+/** Keys of a shard that are told one by one, for a command that names none. */
+export const KEYS_TOLD_MAX = 10_000;
+
+/** Neither method may call back into the machine. */
+export interface EffectListener {
+  /** Effects that belong together: nobody should see only some of them. */
+  take(effects: readonly Effect[]): void;
+  /** Something happened that cannot be told. */
+  lost(reason: string): void;
+}
+
+/** The place of a shard in its cluster. */
+export interface EffectSetting {
+  /** Whether all keys are here: else those of other shards must survive when this one is emptied. */
+  readonly isOnlyShard: boolean;
+  /** All shards have the same libraries of functions, and one tells them. */
+  readonly tellsLibraries: boolean;
+  /** A machine time in milliseconds since 1970. */
+  readonly wallMsOf: (machineMs: number) => number;
+}
+
+export class EffectRecorder implements EffectNotes {
+  readonly listeners = new Set<EffectListener>();
+  readonly #setting: EffectSetting;
+  readonly #after: Aftermath;
+  /** Keys that the command under way has changed. */
+  readonly #changed = new Set<string>();
+  #effects: Effect[] = [];
+  /** How many of these only remove a key that has expired or is evicted. */
+  #removals = 0;
+  #libraries: LibraryStore;
+
+  constructor(shard: ShardState, setting: EffectSetting) {
+    this.#setting = setting;
+    this.#after = new Aftermath(shard, setting.wallMsOf);
+    this.#libraries = shard.libraries;
+  }
+
+  changed(name: string, type: Change["type"]): void {
+    if (type === "expire" || type === "evict") {
+      // In front of the command that has found it expired: a replica of Redis lets nothing expire by itself.
+      this.#effects.push(onKey("DEL", name));
+      this.#removals++;
+    } else if (type !== "clear") {
+      this.#changed.add(name);
+    }
+  }
+
+  clearing(database: number | null): void {
+    const { keyspace } = this.#after.shard;
+    if (this.#setting.isOnlyShard) {
+      this.#effects.push({ database: database ?? 0, args: [database === null ? "FLUSHALL" : "FLUSHDB"] });
+    } else if (keyspace.size > KEYS_TOLD_MAX) {
+      this.#lose(`a shard with more than ${KEYS_TOLD_MAX} keys was flushed`);
+    } else {
+      for (const name of keyspace.entries.keys())
+        if (database === null || databaseOf(name) === database) this.#changed.add(name);
+    }
+  }
+
+  applied(command: Command | null, reply: Reply): void {
+    if (this.#libraries !== this.#after.shard.libraries) this.#tellLibraries();
+    if (this.#changed.size === 0) return;
+    const after = this.#after;
+    if (command?.type === "swap-databases" && this.#changed.size > KEYS_TOLD_MAX) {
+      this.#lose(`more than ${KEYS_TOLD_MAX} keys of a shard changed their database`);
+    } else {
+      const short = command === null || reply instanceof Fault ? null : commandEffects(after, command, reply);
+      for (const effect of short ?? Array.from(this.#changed, (name) => after.whole(name)))
+        this.#effects.push(effect);
+    }
+    this.#changed.clear();
+  }
+
+  ended(): void {
+    this.applied(null, null);
+    const effects = this.#effects;
+    if (effects.length === 0) return;
+    const groups = this.#removals === effects.length ? effects.map((effect) => [effect]) : [effects];
+    this.#effects = [];
+    this.#removals = 0;
+    for (const listener of this.listeners) for (const group of groups) listener.take(group);
+  }
+
+  #tellLibraries(): void {
+    this.#libraries = this.#after.shard.libraries;
+    if (!this.#setting.tellsLibraries) return;
+    const dump = dumpOfLibraries(this.#libraries.all().map(({ source }) => source));
+    this.#effects.push({ database: 0, args: ["FUNCTION", "RESTORE", dump, "FLUSH"] });
+  }
+
+  #lose(reason: string): void {
+    for (const listener of this.listeners) listener.lost(reason);
+  }
+}

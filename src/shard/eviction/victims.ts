@@ -1,0 +1,147 @@
+/**
+ * Which keys a leader proposes to remove: the least used ones if memory is short, and those that were not
+ * used for the idle time. Choosing changes no state that replicas share.
+ *
+ * The first is CLOCK with a counter. A hand walks over the keys. If a key was used since the last pass, its
+ * counter is lowered and it stays; otherwise it is a victim. With a counter of one bit (`lru`) the result
+ * matches exact LRU; with three bits (`lfu`) it prefers keys that are used often. A victim costs 1.2 to 1.6
+ * steps on average, and at most 32.
+ * @see docs/decisions/0012-eviction.md for the measurements
+ */
+
+import { type CacheEntry, NO_EXPIRY_SLOT } from "../../store/entry.ts";
+import type { EvictItem } from "../ops/evict.ts";
+import { cooled, type HeatMeter, usesOf } from "../../store/heat.ts";
+import { KeyspaceWalk } from "./clock-hand.ts";
+import { entryBytes } from "../../store/memory-cost.ts";
+import { retentionOf } from "./retention.ts";
+import type { ShardState } from "../shard-state.ts";
+
+/** Keys looked at for one victim. If all were used, the least used one is taken. */
+const STEPS_PER_VICTIM_MAX = 32;
+/** What a hand walks for one victim on average, rounded up. */
+const STEPS_PER_VICTIM = 2;
+/** Pinned and spared keys that the hand passes for one proposal. */
+const SKIPS_MAX = 20_000;
+/** Spared keys are evicted like others when they hold more than this many times the bytes of those. */
+const SPARED_RATIO_MAX = 8;
+/** Bytes of keys in one proposal: keys can be long. */
+const ITEM_BYTES_MAX = 256 * 1024;
+
+/** What is to be freed: accounted bytes and keys. */
+export interface Wanted {
+  readonly bytes: number;
+  readonly entries: number;
+}
+
+export class Victims {
+  readonly #shard: ShardState;
+  readonly #hand: KeyspaceWalk;
+  readonly #idleHand: KeyspaceWalk;
+  /** Victims that were chosen here and are not known to be removed yet. */
+  #chosenHere = 0;
+  #skipsLeft = 0;
+  /** What the hand has passed since it last decided on `#evictsSpared`, which it does once per lap. */
+  #passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };
+  #evictsSpared = false;
+
+  constructor(shard: ShardState) {
+    this.#shard = shard;
+    this.#hand = new KeyspaceWalk(shard);
+    this.#idleHand = new KeyspaceWalk(shard);
+  }
+
+  /** Keys whose removal frees what is `wanted`, up to `keysMax` of them. Costs O(answer). */
+  coldest(wanted: Wanted, keysMax: number): EvictItem[] {
+    const chosen = new Map<string, number>();
+    this.#skipsLeft = Math.min(SKIPS_MAX, this.#shard.keyspace.size * STEPS_PER_VICTIM_MAX);
+    let bytes = 0;
+    let itemBytes = 0;
+    while (bytes < wanted.bytes || chosen.size < wanted.entries) {
+      if (chosen.size >= keysMax || itemBytes >= ITEM_BYTES_MAX) break;
+      const key = this.#nextVictim(chosen);
+      const entry = key === null ? undefined : this.#shard.keyspace.entries.get(key);
+      if (key === null || entry === undefined) break;
+      chosen.set(key, entry.version);
+      bytes += entryBytes(key, entry.value, entry.expirySlot !== NO_EXPIRY_SLOT);
+      itemBytes += key.length;
+    }
+    this.#chosenHere += chosen.size;
+    return [...chosen].map(([key, version]) => ({ key, version }));
+  }
+
+  /**
+   * Keys that were not used for at least `idleMs`, among the next `stepsMax` of a hand of its own; up to
+   * `keysMax`. Costs O(steps).
+   */
+  idle(meter: HeatMeter, idleMs: number, stepsMax: number, keysMax: number): EvictItem[] {
+    const items: EvictItem[] = [];
+    let itemBytes = 0;
+    const steps = Math.min(stepsMax, this.#shard.keyspace.size);
+    for (let step = 0; step < steps && items.length < keysMax && itemBytes < ITEM_BYTES_MAX; step++) {
+      const hand = this.#idleHand;
+      if (!hand.next() || hand.entry === undefined) break;
+      if (meter.idleMs(hand.entry.heat) < idleMs) continue;
+      if (retentionOf(hand.key, hand.entry) !== "evictable") continue;
+      items.push({ key: hand.key, version: hand.entry.version });
+      itemBytes += hand.key.length;
+    }
+    return items;
+  }
+
+  /**
+   * This many victims were removed. If another replica chose them, this replica's hand walks as far as the
+   * other's must have. So uses fade here as well, and if this replica leads one day, it knows which keys were
+   * used recently.
+   */
+  keepPace(victims: number): void {
+    const own = Math.min(this.#chosenHere, victims);
+    this.#chosenHere -= own;
+    if (this.#shard.meter?.isNeeded !== true) return;
+    const hand = this.#hand;
+    for (let step = (victims - own) * STEPS_PER_VICTIM; step > 0 && hand.next(); step--) {
+      const { entry } = hand;
+      if (entry !== undefined && usesOf(entry.heat) > 0) entry.heat = cooled(entry.heat);
+    }
+  }
+
+  /** @see KeyspaceWalk.sweep */
+  sweep(): void {
+    this.#hand.sweep();
+    this.#idleHand.sweep();
+  }
+
+  #nextVictim(chosen: ReadonlyMap<string, number>): string | null {
+    const hand = this.#hand;
+    let coldest: string | null = null;
+    let coldestUses = Number.POSITIVE_INFINITY;
+    for (let step = 0; step < STEPS_PER_VICTIM_MAX && hand.next(); step++) {
+      const { key, entry } = hand;
+      if (entry === undefined || chosen.has(key)) continue;
+      if (!this.#mayEvict(key, entry)) {
+        if (this.#skipsLeft-- > 0) step--;
+        continue;
+      }
+      const uses = usesOf(entry.heat);
+      if (uses === 0) return key;
+      entry.heat = cooled(entry.heat);
+      if (uses >= coldestUses) continue;
+      coldest = key;
+      coldestUses = uses;
+    }
+    return coldest;
+  }
+
+  /** Counts a key that the hand passes, and returns whether it can be a victim. */
+  #mayEvict(key: string, entry: CacheEntry): boolean {
+    const retention = retentionOf(key, entry);
+    const passed = this.#passed;
+    if (retention === "evictable") passed.evictableBytes += entryBytes(key, entry.value, false);
+    else if (retention === "spared") passed.sparedBytes += entryBytes(key, entry.value, false);
+    if (++passed.keys >= this.#shard.keyspace.size) {
+      this.#evictsSpared = passed.sparedBytes > passed.evictableBytes * SPARED_RATIO_MAX;
+      this.#passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };
+    }
+    return retention === "evictable" || (retention === "spared" && this.#evictsSpared);
+  }
+}

@@ -1,0 +1,64 @@
+/** The arguments of a call as a command and a query carry them. */
+import { LIST_DEPTH_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { listFor } from "../../base/short-list.ts";
+import type { Payload } from "../log-op-spec.ts";
+import { type FieldReader, type FieldWriter, readValue, writeValue } from "../../base/field-codec.ts";
+import { keyPositions } from "./shard-command.ts";
+import { callSpec } from "./command-table.ts";
+import type { CallArguments } from "./shard-call.ts";
+
+export function writeArguments(writer: FieldWriter, call: CallArguments): void {
+  const { args, atMs = 0, packedBytesMax, compressDepth } = call;
+  const isPlain = packedBytesMax === undefined && compressDepth === undefined;
+  writer.varint(atMs);
+  // Nearly no call says how to pack: that must not cost a byte.
+  writer.varint(args.length * 2 + (isPlain ? 0 : 1));
+  if (!isPlain) {
+    writer.varint(packedBytesMax ?? 0);
+    writer.varint(compressDepth ?? 0);
+  }
+  for (const arg of args) writeValue(writer, arg);
+}
+
+export function readArguments(reader: FieldReader): CallArguments {
+  const { type: _, ...call } = readCall(reader);
+  return call;
+}
+
+/** The same as a command or query. Every replica does this for each call, and to spread an object would take longest. */
+export function readCall(reader: FieldReader): CallArguments & { readonly type: "call" } {
+  const atMs = reader.varint();
+  const both = reader.varint();
+  const packing = both % 2 === 0 ? null : readPacking(reader);
+  const count = Math.floor(both / 2);
+  const args = listFor<string>(count);
+  for (let at = 0; at < count; at++) args[at] = at === 0 ? reader.name(VALUE_BYTES_MAX) : readValue(reader);
+  const call = atMs === 0 ? { type: "call" as const, args } : { type: "call" as const, args, atMs };
+  return packing === null ? call : { ...call, ...packing };
+}
+
+function readPacking(reader: FieldReader): Pick<CallArguments, "packedBytesMax" | "compressDepth"> {
+  const packedBytesMax = reader.varint();
+  const compressDepth = reader.varint();
+  if (compressDepth > LIST_DEPTH_MAX) reader.fail(`a list with ${compressDepth} plain pages at each end`);
+  return {
+    ...(packedBytesMax === 0 ? {} : { packedBytesMax }),
+    ...(compressDepth === 0 ? {} : { compressDepth }),
+  };
+}
+
+/** Names the keys among `args`, and everything else as values. */
+export function carryCall(args: readonly string[], payload: Payload): void {
+  const spec = callSpec(args[0] ?? "");
+  const keys = spec === undefined ? [] : keyPositions(spec, args);
+  let next = 0;
+  for (let at = 0; at < args.length; at++) {
+    const arg = args[at] as string;
+    if (next < keys.length && at === keys[next]) {
+      payload.key(arg);
+      next++;
+    } else {
+      payload.value(arg);
+    }
+  }
+}

@@ -1,0 +1,33 @@
+/** The calls among what a command does. Every entry is searched for those that take long, and most have none. */
+import type { CallArguments } from "./shard-call.ts";
+import type { Command } from "../log-op.ts";
+import type { Step } from "../transactions/step.ts";
+
+/** Not frozen: V8 walks frozen lists slowly. */
+const NONE: readonly CallArguments[] = [];
+
+export function callsIn(command: Command): readonly CallArguments[] {
+  switch (command.type) {
+    case "call":
+      return [command];
+    case "ask":
+      return command.query.type === "call" ? [command.query] : NONE;
+    case "transaction":
+    case "prepare":
+    case "commit":
+      return callsAmong(command.steps);
+    default:
+      return NONE;
+  }
+}
+
+function callsAmong(steps: readonly Step[]): readonly CallArguments[] {
+  let calls: CallArguments[] | null = null;
+  for (const { command, query } of steps) {
+    const called = command ?? query;
+    if (called?.type !== "call") continue;
+    calls ??= [];
+    calls.push(called);
+  }
+  return calls ?? NONE;
+}

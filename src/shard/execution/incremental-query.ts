@@ -1,0 +1,57 @@
+/** The answer to a query that goes through many members: worked out a piece at a time, for the moment at which it began. */
+
+import { keyPositions } from "./shard-command.ts";
+import { callSpec } from "./command-table.ts";
+import { isLong } from "./effort.ts";
+import { ReadView } from "./read-view.ts";
+import { priceOf } from "./run-command.ts";
+import { ShardCall } from "./shard-call.ts";
+import { ExpiredFirst } from "../expired-first.ts";
+import { lookUpMany } from "../key-lookup.ts";
+import { DeferredCharges } from "../metering/call-charges.ts";
+import type { CallQuery } from "../queries/call.ts";
+import type { Reply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import type { Work } from "../../store/work.ts";
+
+export class LongAnswer {
+  /** Of the last entry that it shows. */
+  readonly index: number;
+  readonly #work: Work<Reply>;
+  readonly #view: ReadView;
+
+  private constructor(index: number, work: Work<Reply>, view: ReadView) {
+    this.index = index;
+    this.#work = work;
+    this.#view = view;
+  }
+
+  /** Begins to answer `query`; null when it takes little or too much, or a key has to expire first: then it is asked as any other. */
+  static begin(shard: ShardState, query: CallQuery, nowMs: number | null): LongAnswer | null {
+    if (!isLong(shard, query)) return null;
+    const { args } = query;
+    const spec = callSpec(args[0] ?? "");
+    if (spec?.work === undefined || !spec.flags.includes("readonly")) return null;
+    const keys = keyPositions(spec, args).map((at) => args[at] as string);
+    if (lookUpMany(shard, keys, nowMs) instanceof ExpiredFirst) return null;
+    const charges = new DeferredCharges(shard.entryMeter);
+    if (charges.spend(priceOf(spec, new ShardCall(shard, query, false)), 0) !== null) return null;
+    const view = new ReadView(shard, keys, (spec.findPatterns?.(args).length ?? 0) > 0);
+    const call = new ShardCall(shard, query, false, charges);
+    call.enter(view);
+    return new LongAnswer(shard.appliedIndex, spec.work(call), view);
+  }
+
+  /** Does the next piece; undefined when there are more. */
+  next(): Reply | undefined {
+    const { done, value } = this.#work.next();
+    if (done !== true) return undefined;
+    this.close();
+    return value;
+  }
+
+  /** Nobody wants it any more. Idempotent. */
+  close(): void {
+    this.#view.close();
+  }
+}

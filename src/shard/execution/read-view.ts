@@ -1,0 +1,63 @@
+/**
+ * A shard as it was at one moment, for a query that pauses while entries are applied. The keys that it names are frozen
+ * at once. If it may find further ones, the view hears of each change in advance, like a running snapshot, and keeps
+ * what it may still be asked for.
+ */
+import { assert } from "../../base/assert.ts";
+import type { CacheEntry } from "../../store/entry.ts";
+import type { Keyspace } from "../../store/keyspace.ts";
+import type { PreImageKeeper, ShardState } from "../shard-state.ts";
+import { kindOf, type StoredValue } from "../../store/value-table.ts";
+import type { CallStage } from "./shard-call.ts";
+
+/** Close it: until then it may slow every change down a little. */
+export class ReadView implements CallStage, PreImageKeeper {
+  readonly #shard: ShardState;
+  readonly #keyspace: Keyspace;
+  readonly #revision: number;
+  readonly #timeMs: number;
+  /** What was read, or changed since. undefined: the key was absent. */
+  readonly #kept = new Map<string, StoredValue | undefined>();
+
+  /** `findsOthers`: the query may read other keys than `keys`. */
+  constructor(shard: ShardState, keys: readonly string[], findsOthers: boolean) {
+    this.#shard = shard;
+    this.#keyspace = shard.keyspace;
+    this.#revision = shard.revision;
+    this.#timeMs = shard.machineTimeMs;
+    for (const key of keys) this.valueOf(key);
+    if (findsOthers) shard.keepers.push(this);
+  }
+
+  valueOf(key: string): StoredValue | undefined {
+    if (!this.#kept.has(key)) this.#keep(key, this.#keyspace.entries.get(key));
+    return this.#kept.get(key);
+  }
+
+  nextSeed(): number {
+    return this.#shard.nextSeed();
+  }
+
+  change(): void {
+    assert(false, "a query changes nothing");
+  }
+
+  keepEntry(keyspace: Keyspace, key: string, entry: CacheEntry): void {
+    if (keyspace === this.#keyspace && !this.#kept.has(key)) this.#keep(key, entry);
+  }
+
+  keepSession(): void {}
+
+  close(): void {
+    const at = this.#shard.keepers.indexOf(this);
+    if (at >= 0) this.#shard.keepers.splice(at, 1);
+  }
+
+  #keep(key: string, entry: CacheEntry | undefined): void {
+    const wasThere =
+      entry !== undefined &&
+      entry.createdRevision <= this.#revision &&
+      this.#keyspace.expiryOf(entry) > this.#timeMs;
+    this.#kept.set(key, wasThere ? kindOf(entry.value).freeze(entry.value) : undefined);
+  }
+}

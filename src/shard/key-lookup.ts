@@ -1,0 +1,94 @@
+/**
+ * How a query sees a key: present, absent, or present only until its expiry is committed.
+ */
+import { type CacheEntry, NO_EXPIRY_SLOT } from "../store/entry.ts";
+import { EXPIRED_FIRST_MAX, ExpiredFirst } from "./expired-first.ts";
+import { NEVER_MS } from "../store/keyspace.ts";
+import type { ShardState } from "./shard-state.ts";
+
+/**
+ * Whether `entry` has expired for a query at `nowMs`; null means machine time. If the asker's clock is behind
+ * machine time, machine time counts, because expired keys never return.
+ */
+export function isExpired(shard: ShardState, entry: CacheEntry, nowMs: number | null): boolean {
+  if (entry.expirySlot === NO_EXPIRY_SLOT) return false;
+  return shard.keyspace.expiryOf(entry) <= askedAtMs(shard, nowMs);
+}
+
+/** The time a query is answered for. */
+export function askedAtMs(shard: ShardState, nowMs: number | null): number {
+  return nowMs !== null && nowMs > shard.machineTimeMs ? nowMs : shard.machineTimeMs;
+}
+
+/** How long `entry` lives on for somebody who asks at `nowMs`; -1 without expiry. */
+export function remainingMs(shard: ShardState, entry: CacheEntry, nowMs: number | null): number {
+  const expiresAtMs = shard.keyspace.expiryOf(entry);
+  return expiresAtMs === NEVER_MS ? -1 : expiresAtMs - askedAtMs(shard, nowMs);
+}
+
+/**
+ * Looks `key` up without counting. A key that has expired at machine time is absent. One that has expired at
+ * `nowMs` needs a committed entry first.
+ */
+export function peek(
+  shard: ShardState,
+  key: string,
+  nowMs: number | null,
+): CacheEntry | undefined | ExpiredFirst {
+  const entry = shard.keyspace.entries.get(key);
+  if (entry === undefined || !isExpired(shard, entry, nowMs)) return entry;
+  if (isExpired(shard, entry, null)) return undefined;
+  return new ExpiredFirst([{ key, expiresAtMs: shard.keyspace.expiryOf(entry) }]);
+}
+
+/** Looks `key` up and counts a hit or a miss. */
+export function lookUp(
+  shard: ShardState,
+  key: string,
+  nowMs: number | null,
+): CacheEntry | undefined | ExpiredFirst {
+  const found = peek(shard, key, nowMs);
+  if (found === undefined) shard.misses++;
+  else if (!(found instanceof ExpiredFirst)) used(shard, found);
+  return found;
+}
+
+/** Looks several keys up without counting. */
+export function peekMany(
+  shard: ShardState,
+  keys: readonly string[],
+  nowMs: number | null,
+): (CacheEntry | undefined)[] | ExpiredFirst {
+  const found: (CacheEntry | undefined)[] = [];
+  const expired = new Map<string, number>();
+  for (const key of keys) {
+    const entry = peek(shard, key, nowMs);
+    if (entry instanceof ExpiredFirst)
+      for (const item of entry.items) expired.set(item.key, item.expiresAtMs);
+    else found.push(entry);
+    if (expired.size >= EXPIRED_FIRST_MAX) break;
+  }
+  if (expired.size > 0)
+    return new ExpiredFirst([...expired].map(([key, expiresAtMs]) => ({ key, expiresAtMs })));
+  return found;
+}
+
+/** Looks several keys up and counts. */
+export function lookUpMany(
+  shard: ShardState,
+  keys: readonly string[],
+  nowMs: number | null,
+): (CacheEntry | undefined)[] | ExpiredFirst {
+  const found = peekMany(shard, keys, nowMs);
+  if (found instanceof ExpiredFirst) return found;
+  for (const entry of found) {
+    if (entry === undefined) shard.misses++;
+    else used(shard, entry);
+  }
+  return found;
+}
+
+function used(shard: ShardState, entry: CacheEntry): void {
+  shard.hits++;
+  shard.touch(entry);
+}

@@ -1,0 +1,49 @@
+/**
+ * The locks of release 0.2.0, and of clusters below `SINCE.lockTable`: keys with a time to live whose value is a random owner id. The lock
+ * table honours them, so that old and new clients exclude each other. A key with such a name and any other value is user data.
+ */
+import { type CacheEntry, NO_EXPIRY_SLOT } from "../../store/entry.ts";
+import type { Keyspace } from "../../store/keyspace.ts";
+
+const LOCK_PREFIX = "lock:";
+const SEMAPHORE_PREFIX = "{semaphore:";
+const OWNER = /^[0-9a-z]{1,7}(?:-[0-9a-z]{1,7}){3}$/;
+
+/** The table name of a lock or election, which is also its lease key. */
+export function lockName(name: string): string {
+  return LOCK_PREFIX + name;
+}
+
+/** The table name of a semaphore. Its lease keys are this name followed by the number of the permit. */
+export function semaphoreName(name: string): string {
+  return `${SEMAPHORE_PREFIX}${name}}:`;
+}
+
+/** The key of the sorted set in which key-based clients queue for the lock with table name `name`. */
+export function lineKeyOf(name: string): string {
+  return name.startsWith(LOCK_PREFIX) ? `line:{${name}}` : `line:${name.slice(0, -1)}`;
+}
+
+/** The table name of the lock that is taken by storing `value` at `key`; null for user data. */
+export function leasedName(key: string, value: unknown): string | null {
+  const isLock = key.startsWith(LOCK_PREFIX);
+  if (!isLock && !key.startsWith(SEMAPHORE_PREFIX)) return null;
+  if (typeof value !== "string" || !OWNER.test(value)) return null;
+  return isLock ? key : key.slice(0, key.lastIndexOf(":") + 1);
+}
+
+export function isKeyLease(key: string, entry: CacheEntry): boolean {
+  return entry.expirySlot !== NO_EXPIRY_SLOT && leasedName(key, entry.value) !== null;
+}
+
+/** Counts the lease keys of `name` that have not expired at `nowMs`. Costs one look-up per permit. */
+export function countKeyLeases(keyspace: Keyspace, name: string, permits: number, nowMs: number): number {
+  const isLeased = (key: string): boolean => {
+    const entry = keyspace.entries.get(key);
+    return entry !== undefined && isKeyLease(key, entry) && keyspace.expiryOf(entry) > nowMs;
+  };
+  if (name.startsWith(LOCK_PREFIX)) return isLeased(name) ? 1 : 0;
+  let count = 0;
+  for (let permit = 0; permit < permits; permit++) if (isLeased(name + permit)) count++;
+  return count;
+}

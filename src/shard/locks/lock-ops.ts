@@ -1,0 +1,194 @@
+/**
+ * The commands of the lock table; every export is one. All need `SINCE.lockTable`. They name no keys, so they do not wait for transactions,
+ * cannot be part of one, and are accepted at the memory limit: the table has a limit of its own.
+ */
+import type { BootNonce } from "../../base/ids.ts";
+import { LOCK_PERMITS_MAX } from "../../base/limits.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import {
+  type FieldReader,
+  type FieldWriter,
+  readKey,
+  readKeys,
+  readList,
+  writeKey,
+  writeKeys,
+} from "../../base/field-codec.ts";
+import { neverGrows } from "../growth.ts";
+import { copySteps, STEPS_PER_LOOKUP } from "../metering/prices.ts";
+import type { ShardState } from "../shard-state.ts";
+import { type LockRequest, SWEEP_ITEMS_MAX, type TicketName } from "./lock-table.ts";
+
+/** @see LockTable.acquire */
+export interface AcquireLockCommand extends LockRequest {
+  readonly type: "acquire-lock";
+}
+
+/** @see LockTable.renew */
+export interface RenewLockCommand extends TicketName {
+  readonly type: "renew-lock";
+}
+
+/** Reply: 1 if the ticket was a holder, else 0. */
+export interface ReleaseLockCommand extends TicketName {
+  readonly type: "release-lock";
+}
+
+/** Proposed only by the leader. Its work is bounded by the size of the table. @see LockTable.sweep */
+export interface SweepLocksCommand {
+  readonly type: "sweep-locks";
+  readonly names: readonly string[];
+  readonly absent: readonly BootNonce[];
+}
+
+/** Proposed only by the leader, ahead of the first command that may draw a token. @see FencingTokens.beginEra */
+export interface BeginTokenEraCommand {
+  readonly type: "begin-token-era";
+  readonly era: number;
+  readonly wallMs: number;
+}
+
+/** Part of a restore: later versions are above `revision`, and later tokens above those drawn until `wallMs`. */
+export interface RaiseCountersCommand {
+  readonly type: "raise-counters";
+  readonly revision: number;
+  readonly wallMs: number;
+}
+
+const ACQUIRE = 80;
+const RENEW = 81;
+const RELEASE = 82;
+const SWEEP = 83;
+const BEGIN_ERA = 84;
+const RAISE = 85;
+const REFERENCE_BYTES = 8;
+const NONCE_BYTES = 8;
+/** Leaves enough safe integers to count on. */
+const REVISION_MAX = 2 ** 52;
+
+const KEYLESS = { carry: (): void => {}, growth: neverGrows, ignoresClaims: true } as const;
+
+export const acquireLockCommand: CommandSpec<AcquireLockCommand> = {
+  ...KEYLESS,
+  type: "acquire-lock",
+  tags: [ACQUIRE],
+  applied: "once",
+  write(writer, command) {
+    writeTicket(writer, ACQUIRE, command);
+    writeKey(writer, command.name);
+    writer.varint(command.permits);
+    writer.varint(command.ttlMs);
+    writer.varint(command.place);
+    writer.bool(command.waits);
+  },
+  read(reader) {
+    const { owner, id } = readTicket(reader);
+    const name = readKey(reader);
+    const permits = reader.varint();
+    if (permits > LOCK_PERMITS_MAX) reader.fail(`a semaphore with ${permits} permits`);
+    const [ttlMs, place] = [reader.varint(), reader.varint()];
+    return { type: "acquire-lock", owner, id, name, permits, ttlMs, place, waits: reader.bool() };
+  },
+  price: (shard, { name, permits }) => priceOfServing(shard, name, permits),
+  apply: (shard, command) => shard.locks.acquire(command),
+};
+
+export const renewLockCommand: CommandSpec<RenewLockCommand> = {
+  ...KEYLESS,
+  type: "renew-lock",
+  tags: [RENEW],
+  applied: "once",
+  write: (writer, command) => writeTicket(writer, RENEW, command),
+  read: (reader) => ({ type: "renew-lock", ...readTicket(reader) }),
+  apply: (shard, command) => shard.locks.renew(command),
+};
+
+export const releaseLockCommand: CommandSpec<ReleaseLockCommand> = {
+  ...KEYLESS,
+  type: "release-lock",
+  tags: [RELEASE],
+  applied: "once",
+  write: (writer, command) => writeTicket(writer, RELEASE, command),
+  read: (reader) => ({ type: "release-lock", ...readTicket(reader) }),
+  price(shard, command) {
+    const ticket = shard.locks.find(command);
+    return ticket === undefined ? 0 : priceOfServing(shard, ticket.lock.name, ticket.permits);
+  },
+  apply: (shard, command) => (shard.locks.release(command) ? 1 : 0),
+};
+
+export const sweepLocksCommand: CommandSpec<SweepLocksCommand> = {
+  ...KEYLESS,
+  type: "sweep-locks",
+  tags: [SWEEP],
+  applied: "idempotent",
+  write(writer, { names, absent }) {
+    writer.u8(SWEEP);
+    writeKeys(writer, names);
+    writer.varint(absent.length);
+    for (const owner of absent) writer.hex64(owner);
+  },
+  read(reader) {
+    const names = readKeys(reader);
+    const absent = readList(reader, NONCE_BYTES, () => reader.bootNonce());
+    if (Math.max(names.length, absent.length) > SWEEP_ITEMS_MAX) reader.fail("a sweep of too many locks");
+    return { type: "sweep-locks", names, absent };
+  },
+  apply(shard, { names, absent }) {
+    shard.locks.sweep(names, absent);
+    return null;
+  },
+};
+
+export const beginTokenEraCommand: CommandSpec<BeginTokenEraCommand> = {
+  ...KEYLESS,
+  type: "begin-token-era",
+  tags: [BEGIN_ERA],
+  applied: "idempotent",
+  write(writer, { era, wallMs }) {
+    writer.u8(BEGIN_ERA);
+    writer.varint(era);
+    writer.varint(wallMs);
+  },
+  read: (reader) => ({ type: "begin-token-era", era: reader.varint(), wallMs: reader.varint() }),
+  apply(shard, { era, wallMs }) {
+    shard.locks.tokens.beginEra(era, wallMs);
+    return null;
+  },
+};
+
+export const raiseCountersCommand: CommandSpec<RaiseCountersCommand> = {
+  ...KEYLESS,
+  type: "raise-counters",
+  tags: [RAISE],
+  applied: "once",
+  write(writer, { revision, wallMs }) {
+    writer.u8(RAISE);
+    writer.varint(revision);
+    writer.varint(wallMs);
+  },
+  read: (reader) => ({ type: "raise-counters", revision: reader.varint(), wallMs: reader.varint() }),
+  apply(shard, { revision, wallMs }) {
+    shard.raiseRevision(Math.min(revision, REVISION_MAX));
+    shard.locks.tokens.raiseTo(wallMs);
+    return null;
+  },
+};
+
+function writeTicket(writer: FieldWriter, tag: number, { owner, id }: TicketName): void {
+  writer.u8(tag);
+  writer.hex64(owner);
+  writer.varint(id);
+}
+
+function readTicket(reader: FieldReader): TicketName {
+  const owner = reader.bootNonce();
+  const id = reader.varint();
+  return id === 0 ? reader.fail("a lock ticket with id 0") : { owner, id };
+}
+
+/** Looking for lease keys, and moving the queue. Each grant was paid for by the request that queued its ticket. */
+function priceOfServing(shard: ShardState, name: string, permits: number): number {
+  const perKey = STEPS_PER_LOOKUP + copySteps(name.length * REFERENCE_BYTES);
+  return permits * perKey + copySteps(shard.locks.waitersOf(name) * REFERENCE_BYTES);
+}

@@ -1,0 +1,65 @@
+/**
+ * What a command declares. Each has one declaration in `commands/`, and the compiler refuses an incomplete
+ * one. The codec, the state machine, the limits of requests and nodes, and the simulator all use it.
+ */
+import type { FieldReader, FieldWriter } from "../base/field-codec.ts";
+import type { Growth } from "./growth.ts";
+import type { Reply } from "./reply.ts";
+import type { ShardState } from "./shard-state.ts";
+
+/** Receives the keys and values of a command or query. */
+export interface Payload {
+  key(key: string): void;
+  value(value: string): void;
+}
+
+/** What every command declares. */
+export interface CommandDeclaration<Command extends { readonly type: string }> {
+  readonly type: Command["type"];
+  /**
+   * The first byte of this command on the wire; a second one if it has two encodings. Part of the log and of
+   * the protocol, so never changed and never reused.
+   */
+  readonly tags: readonly number[];
+  /** Writes tag and fields. */
+  readonly write: (writer: FieldWriter, command: Command) => void;
+  /** Reads the fields behind `tag`. */
+  readonly read: (reader: FieldReader, tag: number) => Command;
+  /** Names every key it touches and every value it carries. */
+  readonly carry: (command: Command, payload: Payload) => void;
+  /** By how much the shard would grow if the command were applied now, assuming that its condition holds. */
+  readonly growth: (shard: ShardState, command: Command) => Growth;
+  /** Whether it may make the shard grow at all. Left out: unless `growth` is `neverGrows`. */
+  readonly mayGrow?: (command: Command) => boolean;
+  /** It changes no key, so it never waits behind a transaction. */
+  readonly ignoresClaims?: true;
+  /**
+   * For commands that change a part of a value and write all of it anew: the bytes of that value. A short command may be much work.
+   */
+  readonly rewrites?: (shard: ShardState, command: Command) => number;
+  /** Steps that the meter is charged before the command is applied. Left out: its work is proportional to its own size. @see metering/prices.ts */
+  readonly price?: (shard: ShardState, command: Command) => number;
+}
+
+/** A command that changes the shard by itself. */
+export interface CommandSpec<Command extends { readonly type: string }> extends CommandDeclaration<Command> {
+  /**
+   * `once`: it is sent in a session, so a repeated command is answered and not applied again. `idempotent`:
+   * applying it twice has no further effect, so it needs no session.
+   */
+  readonly applied: "once" | "idempotent";
+  /**
+   * Applies the command, in the same way on every replica; `index` is that of the log entry. A refused
+   * command changes nothing.
+   */
+  readonly apply: (shard: ShardState, command: Command, index: number) => Reply;
+}
+
+/** A command about transactions, which `transactions/shard-transactions.ts` carries out. It is sent in a session, like `once`. */
+export interface StagedCommandSpec<Command extends { readonly type: string }>
+  extends CommandDeclaration<Command> {
+  readonly applied: "staged";
+}
+
+/** The command that a declaration is of. */
+export type CommandOf<Spec> = Spec extends CommandDeclaration<infer Command> ? Command : never;

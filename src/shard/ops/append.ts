@@ -1,0 +1,46 @@
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
+import { flatConcat } from "../../store/flat-string.ts";
+import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import { copySteps } from "../metering/prices.ts";
+import { FAULTS } from "../reply.ts";
+import { store } from "../store-value.ts";
+
+/** Appends; the expiry stays. Reply: the new length in bytes, or a fault. */
+export interface AppendCommand {
+  readonly type: "append";
+  readonly key: string;
+  readonly value: string;
+}
+
+const APPEND = 12;
+
+export const appendCommand: CommandSpec<AppendCommand> = {
+  type: "append",
+  tags: [APPEND],
+  applied: "once",
+  write(writer, { key, value }) {
+    writer.u8(APPEND);
+    writeKey(writer, key);
+    writeValue(writer, value);
+  },
+  read: (reader) => ({ type: "append", key: readKey(reader), value: readValue(reader) }),
+  carry({ key, value }, payload) {
+    payload.key(key);
+    payload.value(value);
+  },
+  growth: (shard, { key, value }) => growthOfValue(shard, key, valueBytes(shard, key) + value.length),
+  rewrites: (shard, { key }) => valueBytes(shard, key),
+  price: (shard, { key }) => copySteps(stringBytes(shard, key)),
+  apply(shard, { key, value }) {
+    const entry = shard.live(key);
+    const old = entry === undefined ? "" : entry.value;
+    if (typeof old !== "string") return FAULTS["wrong-type"];
+    const length = old.length + value.length;
+    if (length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
+    if (entry === undefined && shard.full) return FAULTS["shard-full"];
+    store(shard, key, entry, flatConcat(old, value), "append");
+    return length;
+  },
+};

@@ -1,0 +1,110 @@
+import { carryCall, readCall, writeArguments } from "../execution/command-codec.ts";
+import { type CallSpec, keyPositions, type MadeValue } from "../execution/shard-command.ts";
+import { callSpec, checkedCall } from "../execution/command-table.ts";
+import { effortOf } from "../execution/effort.ts";
+import { runCall } from "../execution/run-command.ts";
+import type { CallArguments } from "../execution/shard-call.ts";
+import { packingUpTo } from "../../store/collections/packed-texts.ts";
+import { bytesInSortedSet } from "../../store/collections/sorted-set.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import { growthOfValue, NO_GROWTH } from "../growth.ts";
+import { overheadOf } from "../../store/memory-cost.ts";
+import { Fault } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { bytesOf, type StoredValue } from "../../store/value-table.ts";
+import { setKind } from "../../store/values/set.ts";
+
+/**
+ * One of Redis' commands on collections, with its own arguments, name first. Reply: as it declares, or a fault. Needs
+ * `SINCE.collections`.
+ */
+export interface CallCommand extends CallArguments {
+  readonly type: "call";
+}
+
+const CALL = 30;
+/** What a new collection takes at most besides its members. */
+const COLLECTION_BYTES = 500;
+/** What a text takes besides itself, with its share of a page. */
+const TEXT_BYTES = 6;
+/** What a member takes in a sorted set more than twice what it takes in a plain one. */
+const ORDERED_BYTES = 16;
+/** To change a member takes as long as to copy so many bytes. */
+const REWRITTEN_BYTES = 512;
+/** Likewise in a sorted set, which has two places for it. In one of millions neither is in the processor's cache. */
+const REORDERED_BYTES = 2_048;
+/** Likewise for a member that is only told. */
+const EFFORT_BYTES = 128;
+
+export const callCommand: CommandSpec<CallCommand> = {
+  type: "call",
+  tags: [CALL],
+  applied: "once",
+  write(writer, command) {
+    writer.u8(CALL);
+    writeArguments(writer, command);
+  },
+  read: readCall,
+  carry: ({ args }, payload) => carryCall(args, payload),
+  mayGrow,
+  /** At most: who gives a member another value may add less. */
+  growth(shard, command) {
+    const { args } = command;
+    const spec = callSpec(args[0] ?? "");
+    if (spec === undefined || !mayGrow(command)) return NO_GROWTH;
+    const made = madeBy(shard, args);
+    if (made !== undefined) return growthOfValue(shard, made.key, made.bytes);
+    let bytes = 0;
+    let entries = 0;
+    const isInOrder = isOrdered(spec);
+    // Behind the name and a key.
+    for (let at = 2; at < args.length; at++) {
+      const arg = args[at] as string;
+      bytes += isInOrder ? bytesInSortedSet(arg) : arg.length + TEXT_BYTES;
+    }
+    for (const at of keyPositions(spec, args)) {
+      const key = args[at] as string;
+      const entry = shard.keyspace.entries.get(key);
+      if (entry !== undefined && spec.copies) bytes += copiedBytes(entry.value, isInOrder);
+      if (entry !== undefined) continue;
+      bytes += COLLECTION_BYTES + overheadOf(key);
+      entries++;
+    }
+    return { bytes, entries };
+  },
+  /** Each member that it names means to write the texts around it anew. A long call has much more, and so an entry of its own. */
+  rewrites(shard, call) {
+    const { args } = call;
+    const made = madeBy(shard, args)?.bytes;
+    if (made !== undefined) return made;
+    const bytes = isOrdered(callSpec(args[0] ?? "")) ? REORDERED_BYTES : REWRITTEN_BYTES;
+    return args.length * bytes + effortOf(shard, call) * EFFORT_BYTES;
+  },
+  apply(shard, command) {
+    const { args, packedBytesMax } = command;
+    const spec = checkedCall(args);
+    if (spec instanceof Fault) return spec;
+    if (packedBytesMax === undefined) return runCall(shard, spec, command, true);
+    return packingUpTo(packedBytesMax, () => runCall(shard, spec, command, true));
+  },
+};
+
+/** Whether it is about members with scores. */
+function isOrdered(spec: CallSpec | undefined): boolean {
+  return spec?.group === "sorted-set" || spec?.group === "geo";
+}
+
+/** What a result with all members of `value` takes. */
+function copiedBytes(value: StoredValue, isInOrder: boolean): number {
+  const bytes = bytesOf(value);
+  return isInOrder && setKind.is(value) ? 2 * bytes + ORDERED_BYTES * setKind.sizeOf(value) : bytes;
+}
+
+function madeBy(shard: ShardState, args: readonly string[]): MadeValue | undefined {
+  const spec = checkedCall(args);
+  return spec instanceof Fault ? undefined : spec.makes?.(shard, args);
+}
+
+function mayGrow({ args }: CallCommand): boolean {
+  return callSpec(args[0] ?? "")?.flags.includes("denyoom") ?? false;
+}

@@ -1,0 +1,64 @@
+import type { CommandSpec } from "../log-op-spec.ts";
+import { choiceAt, readKey, writeKey } from "../../base/field-codec.ts";
+import { neverGrows } from "../growth.ts";
+import type { EvictionReason } from "../shard-state.ts";
+
+/**
+ * Proposed only by the leader: removes each key that still has exactly this version. The leader chooses the
+ * keys by what it knows about their use. Once committed, the removal is the same on every replica. Reply: how
+ * many were removed.
+ */
+export interface EvictCommand {
+  readonly type: "evict";
+  readonly reason: EvictionReason;
+  readonly items: readonly EvictItem[];
+}
+
+export interface EvictItem {
+  readonly key: string;
+  readonly version: number;
+}
+
+const EVICT = 18;
+const REASONS: readonly EvictionReason[] = ["memory", "idle"];
+
+export const evictCommand: CommandSpec<EvictCommand> = {
+  type: "evict",
+  tags: [EVICT],
+  applied: "idempotent",
+  write(writer, { reason, items }) {
+    writer.u8(EVICT);
+    writer.u8(REASONS.indexOf(reason));
+    writer.varint(items.length);
+    for (const { key, version } of items) {
+      writeKey(writer, key);
+      writer.varint(version);
+    }
+  },
+  read(reader) {
+    const reason = choiceAt(reader, REASONS, reader.u8());
+    const items: EvictItem[] = [];
+    const count = reader.count(2);
+    for (let done = 0; done < count; done++) items.push({ key: readKey(reader), version: reader.varint() });
+    return { type: "evict", reason, items };
+  },
+  carry({ items }, payload) {
+    for (const { key } of items) payload.key(key);
+  },
+  growth: neverGrows,
+  /**
+   * A key that was written since it was chosen has another version and stays. A key that has expired at this
+   * entry is already absent, as for every command.
+   */
+  apply(shard, { reason, items }) {
+    let removed = 0;
+    for (const { key, version } of items) {
+      if (shard.isClaimed(key)) continue;
+      const entry = shard.live(key);
+      if (entry === undefined || entry.version !== version) continue;
+      shard.evict(key, entry, reason);
+      removed++;
+    }
+    return removed;
+  },
+};

@@ -1,0 +1,47 @@
+import type { CommandSpec } from "../log-op-spec.ts";
+import { readKey, writeKey } from "../../base/field-codec.ts";
+import { growthOfNumber } from "../growth.ts";
+import { addInt64, parseInt64 } from "../../base/integer-text.ts";
+import { FAULTS } from "../reply.ts";
+import { store } from "../store-value.ts";
+
+/** Adds to a 64-bit signed integer, absent = 0; the expiry stays. Reply: the sum (bigint beyond 2^53), or a fault. */
+export interface IncrementCommand {
+  readonly type: "increment";
+  readonly key: string;
+  readonly by: number | bigint;
+}
+
+const INCREMENT = 9;
+/** `by` is a bigint. */
+const INCREMENT_LARGE = 10;
+
+export const incrementCommand: CommandSpec<IncrementCommand> = {
+  type: "increment",
+  tags: [INCREMENT, INCREMENT_LARGE],
+  applied: "once",
+  write(writer, { key, by }) {
+    writer.u8(typeof by === "number" ? INCREMENT : INCREMENT_LARGE);
+    writeKey(writer, key);
+    if (typeof by === "number") writer.signed(by);
+    else writer.int64(by);
+  },
+  read(reader, tag) {
+    const key = readKey(reader);
+    return { type: "increment", key, by: tag === INCREMENT ? reader.signed() : reader.int64() };
+  },
+  carry: ({ key }, payload) => payload.key(key),
+  growth: (shard, { key }) => growthOfNumber(shard, key),
+  apply(shard, { key, by }) {
+    const entry = shard.live(key);
+    const text = entry === undefined ? "0" : entry.value;
+    if (typeof text !== "string") return FAULTS["wrong-type"];
+    const old = parseInt64(text);
+    if (old === null) return FAULTS["not-an-integer"];
+    const sum = addInt64(old, by);
+    if (sum === null) return FAULTS["increment-overflow"];
+    if (entry === undefined && shard.full) return FAULTS["shard-full"];
+    store(shard, key, entry, sum.toString(), "incrby");
+    return sum;
+  },
+};

@@ -1,0 +1,51 @@
+import type { CommandSpec } from "../log-op-spec.ts";
+import type { ExpiryItem } from "../../store/expiry-index.ts";
+import { readKey, writeKey } from "../../base/field-codec.ts";
+import { neverGrows } from "../growth.ts";
+
+/**
+ * Proposed only by the leader: removes each key that still has exactly this expiry, if that is not after the
+ * entry's stamp. Reply: how many were removed.
+ */
+export interface RemoveExpiredCommand {
+  readonly type: "remove-expired";
+  readonly items: readonly ExpiryItem[];
+}
+
+const REMOVE_EXPIRED = 16;
+
+export const removeExpiredCommand: CommandSpec<RemoveExpiredCommand> = {
+  type: "remove-expired",
+  tags: [REMOVE_EXPIRED],
+  applied: "idempotent",
+  write(writer, { items }) {
+    writer.u8(REMOVE_EXPIRED);
+    writer.varint(items.length);
+    for (const { key, expiresAtMs } of items) {
+      writeKey(writer, key);
+      writer.f64(expiresAtMs);
+    }
+  },
+  read(reader) {
+    const items: ExpiryItem[] = [];
+    const count = reader.count(9);
+    for (let done = 0; done < count; done++) items.push({ key: readKey(reader), expiresAtMs: reader.f64() });
+    return { type: "remove-expired", items };
+  },
+  carry({ items }, payload) {
+    for (const { key } of items) payload.key(key);
+  },
+  growth: neverGrows,
+  apply(shard, { items }) {
+    let removed = 0;
+    for (const { key, expiresAtMs } of items) {
+      if (shard.isClaimed(key)) continue;
+      const entry = shard.keyspace.entries.get(key);
+      if (entry === undefined || expiresAtMs > shard.machineTimeMs) continue;
+      if (shard.keyspace.expiryOf(entry) !== expiresAtMs) continue;
+      shard.expire(key, entry);
+      removed++;
+    }
+    return removed;
+  },
+};

@@ -1,0 +1,99 @@
+import { UNTOLD } from "../change.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import { type WithMoment, withMoment } from "../expiry-moment.ts";
+import { readKey, writeKey } from "../../base/field-codec.ts";
+import { growthOfValue, NO_GROWTH } from "../growth.ts";
+import { NEVER_MS } from "../../store/keyspace.ts";
+import { FAULTS } from "../reply.ts";
+import { store } from "../store-value.ts";
+import { NO_TTL } from "../time-to-live.ts";
+import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../../store/value-table.ts";
+import { finish, type Work } from "../../store/work.ts";
+
+/**
+ * Stores a collection from a backup. A large one comes in several commands. Reply: the new version, or null when nothing was done.
+ * Needs `SINCE.collections`.
+ */
+export interface RestoreCommand extends WithMoment {
+  readonly type: "restore";
+  readonly key: string;
+  readonly value: Collection;
+  /**
+   * Members that came before. 0 makes the key. Otherwise these are added only if the key has exactly so many, so that what came already,
+   * or belongs to a key that was kept, is not added again.
+   */
+  readonly from: number;
+  /** As in `set`; only for the command that makes the key. */
+  readonly ttlMs: number;
+  /** Whether a key that exists is replaced. */
+  readonly overwrites: boolean;
+}
+
+const RESTORE = 31;
+const RESTORE_WITH_MOMENT = 93;
+
+export const restoreCommand: CommandSpec<RestoreCommand> = withMoment<RestoreCommand>(RESTORE_WITH_MOMENT, {
+  type: "restore",
+  tags: [RESTORE],
+  applied: "once",
+  write(writer, { key, value, from, ttlMs, overwrites }) {
+    const kind = collectionKindOf(value);
+    writer.u8(RESTORE);
+    writeKey(writer, key);
+    writer.u8(kind.tags[0]);
+    kind.write(writer, value);
+    writer.varint(from);
+    writer.varint(ttlMs);
+    writer.bool(overwrites);
+  },
+  read(reader) {
+    const key = readKey(reader);
+    const kind = kindOfTag(reader.u8());
+    const value = reader.reading(() => kind?.read(reader));
+    if (value === undefined || typeof value === "string") return reader.fail("a collection of unknown kind");
+    return {
+      type: "restore",
+      key,
+      value,
+      from: reader.varint(),
+      ttlMs: reader.varint(),
+      overwrites: reader.bool(),
+    };
+  },
+  // Its members are no larger than the commands that made them, and come one by one if they are large.
+  carry: ({ key }, payload) => payload.key(key),
+  growth(shard, { key, value, from }) {
+    return from === 0 ? growthOfValue(shard, key, bytesOf(value)) : { ...NO_GROWTH, bytes: bytesOf(value) };
+  },
+  apply(shard, { key, value, from, ttlMs, overwrites, momentMs }) {
+    const kind = collectionKindOf(value);
+    const entry = shard.live(key);
+    if (from === 0) {
+      if (entry !== undefined && !overwrites) return null;
+      if (entry === undefined && shard.full) return FAULTS["shard-full"];
+      const restored = shard.rehearsed.restored(value) ?? copyOf(value, shard.nextSeed());
+      const stored = store(shard, key, entry, restored, "restore");
+      shard.setExpiry(key, stored, ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + ttlMs, momentMs);
+      shard.keyspace.computed.restored(stored, shard.machineTimeMs);
+      return stored.version;
+    }
+    if (entry === undefined || !kind.is(entry.value) || kind.sizeOf(entry.value) !== from) return null;
+    const bytesBefore = kind.bytesOf(entry.value);
+    shard.willChange(key, entry);
+    finish(kind.merge(entry.value, value));
+    shard.changed(key, entry, bytesBefore, UNTOLD);
+    return entry.version;
+  },
+});
+
+function copyOf(value: Collection, seed: number): Collection {
+  return finish(restoring(value, seed));
+}
+
+/** A collection with the members of `value`, which comes from elsewhere: its places are made anew. */
+export function* restoring(value: Collection, seed: number): Work<Collection> {
+  const kind = collectionKindOf(value);
+  const restored = kind.create(seed);
+  yield* kind.merge(restored, value);
+  return restored;
+}

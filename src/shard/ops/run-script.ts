@@ -1,0 +1,57 @@
+import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import { compileSteps } from "../metering/prices.ts";
+import { refusal } from "../reply.ts";
+import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
+import type { ScriptOrder } from "../scripts/script-runner.ts";
+
+/**
+ * Runs a script with all replicas of a shard. Reply: as the runner encodes its result. A script that fails has done what it did until then.
+ * Needs `SINCE.scripts`.
+ */
+export interface RunScriptCommand {
+  readonly type: "run-script";
+  /** null: the shard should know it. */
+  readonly source: string | null;
+  readonly order: ScriptOrder;
+}
+
+const RUN_SCRIPT = 44;
+
+export const NO_SCRIPT = refusal("NOSCRIPT No matching script. Please use EVAL.");
+
+export const runScriptCommand: CommandSpec<RunScriptCommand> = {
+  type: "run-script",
+  tags: [RUN_SCRIPT],
+  applied: "once",
+  write(writer, { source, order }) {
+    writer.u8(RUN_SCRIPT);
+    writer.latin1(order.name);
+    writer.bool(source !== null);
+    if (source !== null) writer.latin1(source);
+    writeOrder(writer, order);
+  },
+  read(reader) {
+    const name = reader.name();
+    const source = reader.bool() ? reader.latin1(SCRIPT_BYTES_MAX) : null;
+    return { type: "run-script", source, order: readOrder(reader, name) };
+  },
+  carry({ source, order }, payload) {
+    if (source !== null) payload.value(source);
+    carryOrder(order, payload);
+  },
+  growth: (shard, { order }) => growthOfOrder(shard, order),
+  mayGrow: ({ order }) => !order.isReadOnly,
+  price: ({ scripts }, { source, order }) =>
+    source === null || scripts.has(order.name) ? 0 : compileSteps(source),
+  apply(shard, { source: sent, order }, index) {
+    const { name } = order;
+    const { scripts, runner } = shard;
+    const source = sent ?? scripts.use(name);
+    if (source === undefined) return NO_SCRIPT;
+    const fault = runner.check(name, source, shard.entryMeter.limits !== null);
+    if (fault !== null) return fault;
+    if (sent !== null) scripts.add(name, source);
+    return runner.run(shard, order, source, index);
+  },
+};

@@ -1,0 +1,70 @@
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
+import { growthOfValue } from "../growth.ts";
+import { NEVER_MS } from "../../store/keyspace.ts";
+import { FAULTS } from "../reply.ts";
+import { storeCarried } from "../store-value.ts";
+
+/** Stores all pairs, clearing their expiries. Reply: 1, or 0 when `onlyIfAllAbsent` and one key exists (nothing stored then). */
+export interface SetManyCommand {
+  readonly type: "set-many";
+  readonly pairs: readonly (readonly [key: string, value: string])[];
+  readonly onlyIfAllAbsent: boolean;
+}
+
+const SET_MANY = 2;
+
+export const setManyCommand: CommandSpec<SetManyCommand> = {
+  type: "set-many",
+  tags: [SET_MANY],
+  applied: "once",
+  write(writer, { pairs, onlyIfAllAbsent }) {
+    writer.u8(SET_MANY);
+    writer.bool(onlyIfAllAbsent);
+    writer.varint(pairs.length);
+    for (const [key, value] of pairs) {
+      writeKey(writer, key);
+      writeValue(writer, value);
+    }
+  },
+  read(reader) {
+    const onlyIfAllAbsent = reader.bool();
+    const pairs: [key: string, value: string][] = [];
+    const count = reader.count(2);
+    for (let done = 0; done < count; done++) pairs.push([readKey(reader), readValue(reader)]);
+    return { type: "set-many", pairs, onlyIfAllAbsent };
+  },
+  carry({ pairs }, payload) {
+    for (const [key, value] of pairs) {
+      payload.key(key);
+      payload.value(value);
+    }
+  },
+  growth(shard, { pairs }) {
+    let bytes = 0;
+    let entries = 0;
+    for (const [key, value] of pairs) {
+      const growth = growthOfValue(shard, key, value.length);
+      bytes += growth.bytes;
+      entries += growth.entries;
+    }
+    return { bytes, entries };
+  },
+  apply(shard, { pairs, onlyIfAllAbsent }) {
+    let added = 0;
+    for (const [key, value] of pairs) {
+      if (value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
+      if (shard.live(key) === undefined) added++;
+      else if (onlyIfAllAbsent) return 0;
+    }
+    // A key that is named twice is counted twice. So close to the limit the command is refused a little
+    // early, equally on every replica.
+    if (added > 0 && !shard.hasRoomFor(added)) return FAULTS["shard-full"];
+    for (const [key, value] of pairs) {
+      const stored = storeCarried(shard, key, shard.live(key), value);
+      shard.setExpiry(key, stored, NEVER_MS);
+    }
+    return 1;
+  },
+};

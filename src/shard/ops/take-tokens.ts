@@ -1,0 +1,112 @@
+import type { CommandSpec } from "../log-op-spec.ts";
+import { readKey, writeKey } from "../../base/field-codec.ts";
+import { growthOfValue } from "../growth.ts";
+import { FAULTS } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { store } from "../store-value.ts";
+
+/**
+ * Takes `count` tokens from a limit if there are so many, by the time of the shard: clocks of those who ask do not matter. Reply: [1 or 0,
+ * whole tokens left, milliseconds until there are enough], or a fault. What is refused changes nothing.
+ */
+export interface TakeTokensCommand {
+  readonly type: "take-tokens";
+  readonly key: string;
+  /** `bucket`: `limit` tokens come back within `periodMs`, evenly. `window`: at most `limit` are taken within any `periodMs`, nearly. */
+  readonly way: (typeof WAYS)[number];
+  readonly count: number;
+  readonly limit: number;
+  readonly periodMs: number;
+  /** What a bucket holds when it is full. */
+  readonly burst: number;
+}
+
+/** What is left to do after a request. */
+interface Outcome {
+  /** null: it is refused. */
+  readonly state: string | null;
+  readonly left: number;
+  readonly waitMs: number;
+  /** After so long the key says no more than none would. */
+  readonly ttlMs: number;
+}
+
+const TAKE_TOKENS = 60;
+/** Only extended at the end, because a position is an encoding. */
+const WAYS = ["bucket", "window"] as const;
+/** Three numbers with all their digits. */
+const STATE_BYTES = 60;
+
+export const takeTokensCommand: CommandSpec<TakeTokensCommand> = {
+  type: "take-tokens",
+  tags: [TAKE_TOKENS],
+  applied: "once",
+  write(writer, { key, way, count, limit, periodMs, burst }) {
+    writer.u8(TAKE_TOKENS);
+    writeKey(writer, key);
+    writer.u8(WAYS.indexOf(way));
+    for (const number of [count, limit, periodMs, burst]) writer.varint(number);
+  },
+  read(reader) {
+    const key = readKey(reader);
+    const way = WAYS[reader.u8()] ?? reader.fail("unknown kind of limit");
+    const [count, limit, periodMs] = [reader.varint(), reader.varint(), reader.varint()];
+    if (limit === 0 || periodMs === 0) reader.fail("a limit of nothing");
+    return { type: "take-tokens", key, way, count, limit, periodMs, burst: reader.varint() };
+  },
+  carry: ({ key }, payload) => payload.key(key),
+  growth: (shard, { key }) => growthOfValue(shard, key, STATE_BYTES),
+  apply(shard, command) {
+    const { key } = command;
+    const entry = shard.live(key);
+    if (entry === undefined && shard.full) return FAULTS["shard-full"];
+    const value = entry === undefined ? "" : entry.value;
+    if (typeof value !== "string") return FAULTS["wrong-type"];
+    const numbers = value === "" ? [] : value.split(" ").map(Number);
+    if (numbers.some(Number.isNaN)) return FAULTS["wrong-type"];
+    const take = command.way === "bucket" ? takeFromBucket : takeFromWindow;
+    const { state, left, waitMs, ttlMs } = take(command, numbers, shard.machineTimeMs);
+    if (state !== null) keep(shard, key, state, ttlMs);
+    return [state === null ? 0 : 1, Math.max(0, Math.floor(left)), Math.ceil(waitMs)];
+  },
+};
+
+/** `numbers`: what has to come back until the bucket is full, in tokens times `periodMs`, which is a whole number, and when that was so. */
+function takeFromBucket(command: TakeTokensCommand, numbers: readonly number[], nowMs: number): Outcome {
+  const { count, limit, periodMs, burst } = command;
+  const [missingThen = 0, atMs = nowMs] = numbers;
+  const missing = Math.max(0, missingThen - (nowMs - atMs) * limit);
+  const full = burst * periodMs;
+  const after = missing + count * periodMs;
+  if (after > full)
+    return { state: null, left: (full - missing) / periodMs, waitMs: (after - full) / limit, ttlMs: 0 };
+  return { state: `${after} ${nowMs}`, left: (full - after) / periodMs, waitMs: 0, ttlMs: after / limit };
+}
+
+/** `numbers`: a period of the shard's time, and what was taken in the one before and in it. */
+function takeFromWindow(command: TakeTokensCommand, numbers: readonly number[], nowMs: number): Outcome {
+  const { count, limit, periodMs } = command;
+  const period = Math.floor(nowMs / periodMs);
+  const pastMs = nowMs - period * periodMs;
+  const [then = period, earlier = 0, later = 0] = numbers;
+  const before = then === period ? earlier : then === period - 1 ? later : 0;
+  const now = then === period ? later : 0;
+  // What was taken in the period before counts as if it had been taken evenly.
+  const left = limit - now - (before * (periodMs - pastMs)) / periodMs;
+  if (left >= count)
+    return {
+      state: `${period} ${before} ${now + count}`,
+      left: left - count,
+      waitMs: 0,
+      ttlMs: 2 * periodMs,
+    };
+  const room = limit - count;
+  const passesMs =
+    now <= room ? (periodMs * (before + now - room)) / before : periodMs + (periodMs * (now - room)) / now;
+  return { state: null, left, waitMs: passesMs - pastMs, ttlMs: 0 };
+}
+
+function keep(shard: ShardState, key: string, state: string, ttlMs: number): void {
+  const entry = store(shard, key, shard.live(key), state);
+  shard.setExpiry(key, entry, shard.machineTimeMs + Math.ceil(ttlMs));
+}

@@ -1,0 +1,188 @@
+/**
+ * Queries about many unnamed keys: counting, listing, scanning, and choosing a random one. Each concerns one database, and tells keys without its mark.
+ */
+
+import { databaseOf, keyOf } from "../../base/databases.ts";
+import { Glob, type GlobPayer } from "../../base/glob.ts";
+import type { CacheEntry } from "../../store/entry.ts";
+import { EXPIRED_FIRST_MAX, ExpiredFirst } from "../expired-first.ts";
+import type { ExpiryItem } from "../../store/expiry-index.ts";
+import { isExpired } from "../key-lookup.ts";
+import { MeteredCharges } from "../metering/call-charges.ts";
+import { affordableOnce } from "../metering/prices.ts";
+import { Fault, type Reply } from "../reply.ts";
+import { ScanCursor, type ScanCursors } from "./scan-cursors.ts";
+import type { ShardState } from "../shard-state.ts";
+import { kindOf } from "../../store/value-table.ts";
+
+/** Up to this size a random key is chosen exactly. In larger shards a cursor moves on a little instead. */
+const EXACT_PICK_MAX = 4_096;
+const WANDER_STEPS_MAX = 64;
+const WANDER_START_MAX = 65_536;
+/** Where the wandering cursor is parked: no scan has a negative position. */
+const WANDERER = -1;
+/** A scan looks at no more keys when they had so many bytes: to compare long keys takes long. */
+const SCAN_KEY_BYTES_MAX = 1024 * 1024;
+/** Nor when a pattern with stars took so many steps to compare. */
+const SCAN_GLOB_STEPS_MAX = 2 * 1024 * 1024;
+/** Nor when it has met so many keys of other databases. */
+const SCAN_OTHERS_MAX = 20_000;
+
+/** Passing one key, and how many keys a search for a random one passes between two charges. */
+const STEPS_PER_KEY = 4;
+const KEYS_PER_CHARGE = 32;
+
+interface Listing {
+  readonly pattern: string;
+  readonly limit: number;
+}
+
+interface Scan {
+  readonly position: number;
+  readonly count: number;
+  readonly pattern: string | null;
+  readonly kind?: string;
+}
+
+export function answerCount(shard: ShardState, nowMs: number | null, database = 0): Reply | ExpiredFirst {
+  return dueFirst(shard, nowMs) ?? shard.keyspace.countLiving(database, shard.machineTimeMs);
+}
+
+/** Of database 0. */
+export function answerKeys(shard: ShardState, query: Listing, nowMs: number | null): Reply | ExpiredFirst {
+  const due = dueFirst(shard, nowMs);
+  if (due !== null) return due;
+  const glob = query.pattern === "*" ? null : new Glob(query.pattern);
+  const keys: string[] = [];
+  if (query.limit <= 0) return keys;
+  const pay = payerOf(shard);
+  const refused = pay(affordableOnce(shard.keyspace.size * STEPS_PER_KEY), 0);
+  if (refused !== null) return refused;
+  for (const [key, entry] of shard.keyspace.entries) {
+    if (databaseOf(key) !== 0) continue;
+    const matches = glob?.matchesPaying(key, pay) ?? true;
+    if (matches instanceof Fault) return matches;
+    if (!matches || isExpired(shard, entry, null)) continue;
+    keys.push(key);
+    if (keys.length >= query.limit) break;
+  }
+  return keys;
+}
+
+export function answerScan(
+  shard: ShardState,
+  cursors: ScanCursors,
+  query: Scan,
+  nowMs: number | null,
+  database = 0,
+): Reply | ExpiredFirst {
+  const { keyspace } = shard;
+  const cursor = cursors.take(keyspace, query.position, database);
+  const end = cursors.endOf(query.position, shard.revision);
+  const glob = query.pattern === null || query.pattern === "*" ? null : new Glob(query.pattern);
+  const pay = payerOf(shard);
+  const walkedBefore = cursor.walked;
+  const looked: string[] = [];
+  const keys: string[] = [];
+  const expired: ExpiryItem[] = [];
+  const count = Math.max(1, query.count);
+  let position = 0;
+  let bytes = 0;
+  let others = 0;
+  while (
+    looked.length < count &&
+    bytes < SCAN_KEY_BYTES_MAX &&
+    (glob?.steps ?? 0) < SCAN_GLOB_STEPS_MAX &&
+    others < SCAN_OTHERS_MAX
+  ) {
+    position = 0;
+    if (!cursor.next(end) || cursor.entry === undefined) break;
+    const { key, entry } = cursor;
+    position = entry.createdRevision;
+    if (databaseOf(key) !== database) {
+      others++;
+      continue;
+    }
+    looked.push(key);
+    bytes += key.length;
+    if (isExpired(shard, entry, null)) continue;
+    if (isExpired(shard, entry, nowMs)) {
+      expired.push({ key, expiresAtMs: keyspace.expiryOf(entry) });
+      if (expired.length >= EXPIRED_FIRST_MAX) break;
+    } else if (isOfKind(entry, query.kind)) {
+      const told = database === 0 ? key : keyOf(key);
+      const matches = glob?.matchesPaying(told, pay) ?? true;
+      if (matches instanceof Fault) return matches;
+      if (matches) keys.push(told);
+    }
+  }
+  // One walk is limited by the size of the shard. The charge keeps a script or a transaction from repeating it.
+  const refused = pay((cursor.walked - walkedBefore) * STEPS_PER_KEY, 0);
+  if (refused !== null) return refused;
+  if (expired.length > 0) {
+    cursor.goBackTo(looked);
+    cursors.park(query.position, cursor, shard.revision);
+    return new ExpiredFirst(expired);
+  }
+  if (position !== 0) {
+    cursors.stands(position, end);
+    cursors.park(position, cursor, shard.revision);
+  }
+  return [position, keys];
+}
+
+function payerOf(shard: ShardState): GlobPayer<Fault> {
+  const charges = new MeteredCharges(shard.entryMeter, 1, false);
+  return (steps, bytes) => charges.spend(steps, bytes);
+}
+
+/** The price of counting keys, which visits those that have expired and are not removed yet. */
+export function countPrice({ keyspace, machineTimeMs }: ShardState): number {
+  return affordableOnce(keyspace.expiries.countDue(machineTimeMs) * STEPS_PER_KEY);
+}
+
+function isOfKind({ value }: CacheEntry, kind: string | undefined): boolean {
+  return kind === undefined || kindOf(value).name === kind;
+}
+
+/**
+ * Exactly `pick % keys` in a small shard. In a large one only roughly uniform: a cursor moves on by a random
+ * step.
+ */
+export function answerRandomKey(
+  shard: ShardState,
+  cursors: ScanCursors,
+  pick: number,
+  nowMs: number | null,
+  database = 0,
+): Reply | ExpiredFirst {
+  const due = dueFirst(shard, nowMs);
+  if (due !== null) return due;
+  const { keyspace } = shard;
+  const size = keyspace.sizeOf(database);
+  if (size === 0) return null;
+  const exact = size <= EXACT_PICK_MAX;
+  let cursor = exact ? new ScanCursor(keyspace, 0, database) : cursors.take(keyspace, WANDERER, database);
+  let steps = exact ? pick % size : pick % (cursor.entry === undefined ? WANDER_START_MAX : WANDER_STEPS_MAX);
+  const pay = payerOf(shard);
+  // Two turns: behind an expired key or the end there is always another to be met, unless all are expired.
+  for (let looked = 0; looked <= 2 * keyspace.size; looked++) {
+    const refused = looked % KEYS_PER_CHARGE === 0 ? pay(KEYS_PER_CHARGE * STEPS_PER_KEY, 0) : null;
+    if (refused !== null) return refused;
+    if (!cursor.next(shard.revision)) cursor = new ScanCursor(keyspace, 0, database);
+    else if (databaseOf(cursor.key) !== database) continue;
+    else if (steps > 0) steps--;
+    else if (cursor.entry !== undefined && !isExpired(shard, cursor.entry, null)) {
+      if (!exact) cursors.park(WANDERER, cursor, shard.revision);
+      return keyOf(cursor.key);
+    }
+  }
+  return null;
+}
+
+/** What must be committed before keys are counted or left out at `nowMs`; null if nothing has expired since machine time. */
+function dueFirst(shard: ShardState, nowMs: number | null): ExpiredFirst | null {
+  if (nowMs === null || nowMs <= shard.machineTimeMs) return null;
+  const due = shard.keyspace.expiries.due(nowMs, EXPIRED_FIRST_MAX);
+  return due.length === 0 ? null : new ExpiredFirst(due);
+}

@@ -1,0 +1,28 @@
+/** What every dump ends with: the version of the format, and a checksum. */
+import { finish, type Work } from "../../store/work.ts";
+import { crc64InPieces } from "./crc64.ts";
+
+/** What Redis 7.0 writes. It reads what is older, but nothing newer. */
+const VERSION = "\x0a\0";
+const VERSION_BYTES = 2;
+const CHECKSUM_BYTES = 8;
+
+export function sealed(text: string): string {
+  return finish(sealing(text));
+}
+
+export function* sealing(text: string): Work<string> {
+  const whole = text + VERSION;
+  return whole + (yield* crc64InPieces(whole));
+}
+
+/** What was sealed, by any version; null: it is no dump, or was changed on its way. */
+export function unsealed(dump: string): string | null {
+  return finish(unsealing(dump));
+}
+
+export function* unsealing(dump: string): Work<string | null> {
+  const end = dump.length - CHECKSUM_BYTES;
+  if (end < VERSION_BYTES || (yield* crc64InPieces(dump.slice(0, end))) !== dump.slice(end)) return null;
+  return dump.slice(0, end - VERSION_BYTES);
+}

@@ -1,0 +1,114 @@
+/** How shards are asked by whoever has a door to them: without promises on the way of a request. */
+
+import type { VersionGate } from "../base/cluster-version.ts";
+import type { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
+import type { KeyHashName } from "../base/slots.ts";
+import type { CallArguments } from "./execution/shard-call.ts";
+import type { Command } from "./log-op.ts";
+import type { ExistsQuery } from "./queries/exists.ts";
+import type { GetManyQuery } from "./queries/get-many.ts";
+import type { Query } from "./query.ts";
+import type { Reply } from "./reply.ts";
+import type { Step } from "./transactions/step.ts";
+import type { Condition } from "./transactions/transaction.ts";
+
+export type { CallArguments };
+
+/** Where one answer goes. Exactly one of the two is called, exactly once, possibly before the request call returns. */
+export interface ReplySink {
+  reply(value: Reply): void;
+  fail(error: CremaError): void;
+  /**
+   * For a write whose outcome must not get lost. If its deadline passes while it may have been applied, this is called once with the ambiguous
+   * error, and the write stays in line until `reply` or `fail` reports the outcome.
+   */
+  overdue?(error: CremaError): void;
+}
+
+/**
+ * `linearizable`: never stale. `local`: this node's replica, else the nearest one; may be stale, never uncommitted, and never older than what
+ * callers of this node were told.
+ */
+export type Consistency = "linearizable" | "local";
+
+/** One step of a transaction: exactly one of `command` and `query` is set. */
+export interface TransactionStep extends Step {
+  readonly shard: ShardId;
+  /** Its caller does not look at the version that `set` answers, and may be answered sooner for it. */
+  readonly ignoresVersion?: boolean;
+}
+
+/** `key` still has the version that `get-versioned` told; 0: it is absent. */
+export interface TransactionCondition extends Condition {
+  readonly shard: ShardId;
+}
+
+/**
+ * All steps in their order at one moment, or none. Answers their replies as an array, where a refused step has its fault and the others are
+ * carried out; or null when a condition does not hold. Needs `SINCE.transactions`.
+ */
+export type Transact = (
+  steps: readonly TransactionStep[],
+  conditions: readonly TransactionCondition[],
+  timeoutMs: number,
+  sink: ReplySink,
+) => void;
+
+export interface KeysQuestion {
+  readonly shard: ShardId;
+  readonly query: GetManyQuery | ExistsQuery;
+}
+
+/**
+ * The answers to `questions` in an array. Never stale, and none of them shows a transaction that another one does not show yet; single writes
+ * may come between them. Needs `SINCE.transactions`.
+ */
+export type ReadWidely = (questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink) => void;
+
+/** A call that waits until somebody writes. Its sink is answered once, whatever ends it, unless it was left. */
+export interface WaitingCall {
+  /** Its time is over: it is answered null, or what has come for it meanwhile. */
+  stop(): void;
+  /**
+   * Nobody wants its answer any more: what was taken for it is put back. Returns whether that is certain even if this process ends now;
+   * otherwise the outcome is ambiguous.
+   */
+  leave(): boolean;
+}
+
+/** `forMs` of a call that is answered null at once if it finds nothing. */
+export const NO_WAIT = -1;
+
+/**
+ * Does `call`, and waits for up to `forMs` (0: as long as it takes, or {@link NO_WAIT}) if it finds nothing. `timeoutMs`: for the shard to answer. Needs `SINCE.blocking`.
+ */
+export type Wait = (
+  shard: ShardId,
+  call: CallArguments,
+  forMs: number,
+  timeoutMs: number,
+  sink: ReplySink,
+) => WaitingCall;
+
+/** What commands about keys need. */
+export interface ShardDoor extends VersionGate {
+  readonly shardCount: number;
+  /** How {@link shardOf} finds the shard of a key. */
+  readonly keyHash: KeyHashName;
+  /** The shard of `key` (a binary string), honouring {hash tags}. */
+  shardOf(key: string): ShardId;
+  /** Applies `command` exactly once on `shard`, wherever its leader is. `timeoutMs` covers every hop and retry. */
+  write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void;
+  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void;
+  /** null: all that is asked through this door happens at one moment. */
+  readonly transact: Transact | null;
+  /** null: likewise. */
+  readonly readWidely: ReadWidely | null;
+  /** null: nothing that is asked through this door waits. */
+  readonly wait: Wait | null;
+  /** Wall-clock milliseconds, for absolute expiry times. */
+  wallMs(): number;
+  /** An integer 0 .. 2^32-1 for RANDOMKEY and the like. */
+  randomU32(): number;
+}

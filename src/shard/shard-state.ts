@@ -1,0 +1,350 @@
+/**
+ * The complete state of one shard, and the only ways to change it. Each method keeps everything consistent:
+ * the keyspace, the revision and history for watchers, and the former values that running snapshots need.
+ * Commands change a shard only through these methods.
+ */
+
+import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
+import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
+import { type CacheEntry, NO_EXPIRY_SLOT } from "../store/entry.ts";
+import type { CacheOptions } from "./options.ts";
+import { Chance } from "../store/deterministic-random.ts";
+import { type Change, type KeyNote, UNTOLD } from "./change.ts";
+import { ChangeHistory } from "./change-history.ts";
+import { type ClaimedKeys, NOTHING_CLAIMED } from "./transactions/locked-keys.ts";
+import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
+import type { EffectNotes } from "./effects/effect-notes.ts";
+import type { HeatMeter } from "../store/heat.ts";
+import { Keyspace } from "../store/keyspace.ts";
+import { LockTable } from "./locks/lock-table.ts";
+import { EntryMeter } from "./metering/entry-meter.ts";
+import { ScriptCosts } from "./metering/script-costs.ts";
+import { NOTHING_REHEARSED, type RehearsedCalls } from "./execution/precomputed-results.ts";
+import { LibraryStore } from "./scripts/library-store.ts";
+import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
+import { ScriptStore } from "./scripts/script-store.ts";
+import type { Session } from "./sessions/session.ts";
+import { SessionTable } from "./sessions/session-table.ts";
+import type { StoredValue } from "../store/value-table.ts";
+import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
+
+/** A node that holds the shard is at its memory limit, or the key was not used for long. */
+export type EvictionReason = "memory" | "idle";
+
+/** A running snapshot. It hears of each change in advance, and keeps what it has not returned yet. */
+export interface PreImageKeeper {
+  keepEntry(keyspace: Keyspace, key: string, entry: CacheEntry): void;
+  keepSession(session: Session): void;
+}
+
+export class ShardState {
+  readonly options: CacheOptions;
+  /** Notes how much keys are used; null if nobody needs it. */
+  readonly meter: HeatMeter | null;
+  keyspace = new Keyspace();
+  /** Limits the work and growth of the entry that is being applied. */
+  readonly entryMeter: EntryMeter = new EntryMeter(this);
+  readonly scriptCosts = new ScriptCosts();
+  sessions: SessionTable;
+  locks: LockTable = new LockTable(this);
+  scripts = new ScriptStore();
+  libraries = new LibraryStore();
+  /** Runs them. */
+  readonly runner: ScriptRunner<ShardState>;
+  history: ChangeHistory;
+  /** Never goes back: the highest stamp of any applied entry. */
+  machineTimeMs = 0;
+  /** null until an entry of cluster version 3 has carried some. */
+  clockMarks: ClockMarks | null = null;
+  appliedIndex = 0;
+  /** Since this entry, or an earlier one, no transaction over several shards has changed this one. A replica's own. */
+  widelyChangedIndex = 0;
+  /** No tag mark that was set after this machine time has been evicted. Each replica has its own value. */
+  marksCompleteSinceMs = Number.NEGATIVE_INFINITY;
+  /** Keys removed because their time was over, on this replica since it started. */
+  expirations = 0;
+  /** Keys removed because memory was short, and because nobody used them, likewise. */
+  evictions = 0;
+  idleExpirations = 0;
+  /** Reads that found their key, and reads that did not, on this replica. */
+  hits = 0;
+  misses = 0;
+  onChange: ((change: Change) => void) | null = null;
+  onNote: ((key: string, note: KeyNote) => void) | null = null;
+  /** null: nobody follows what commands do. */
+  effects: EffectNotes | null = null;
+  readonly keepers: PreImageKeeper[] = [];
+  /** Set by whoever carries out transactions. */
+  claimed: ClaimedKeys = NOTHING_CLAIMED;
+  /** Likewise: a caller has been told that the keys are added. */
+  mayOverfill = false;
+  /** Set by whoever serves those that wait. */
+  waits: WaitLine = NOBODY_WAITS;
+  /** Set by whoever goes through long calls before their entry is applied. */
+  rehearsed: RehearsedCalls = NOTHING_REHEARSED;
+  readonly #chance = new Chance();
+  readonly #droppedGuards: string[] = [];
+  /** Strings of which a part was written last. This replica's own: as in Redis, who reads a snapshot looks at them anew. */
+  readonly #writtenInPlace = new WeakSet<CacheEntry>();
+  #hasWrittenInPlace = false;
+
+  constructor(
+    options: CacheOptions,
+    meter: HeatMeter | null = null,
+    runner: ScriptRunner<ShardState> = NO_RUNNER,
+  ) {
+    this.runner = runner;
+    this.options = options;
+    this.meter = meter;
+    this.sessions = new SessionTable(options.sessionsMax);
+    this.history = new ChangeHistory(options.changeHistoryMax, options.changeHistoryBytesMax, 0);
+  }
+
+  /** Whether an undecided transaction concerns `key`: then a leader must not remove it by itself. */
+  isClaimed(key: string): boolean {
+    const { claimed } = this;
+    if (claimed.count === 0) return false;
+    return claimed.has(key) || (this.entryMeter.limits !== null && claimed.holdsAll);
+  }
+
+  get revision(): number {
+    return this.history.lastRevision;
+  }
+
+  /** No key can be added. */
+  get full(): boolean {
+    return !this.hasRoomFor(1);
+  }
+
+  /** Whether so many keys can be added. */
+  hasRoomFor(keys: number): boolean {
+    return this.keyspace.size + keys <= this.options.keysMax || this.mayOverfill;
+  }
+
+  /**
+   * The entry of a key that exists at machine time, and counts as used now. An expired key is removed and
+   * absent.
+   */
+  live(key: string): CacheEntry | undefined {
+    const entry = this.keyspace.entries.get(key);
+    if (entry === undefined) return undefined;
+    if (entry.expirySlot !== NO_EXPIRY_SLOT && this.keyspace.expiryOf(entry) <= this.machineTimeMs) {
+      this.expire(key, entry);
+      return undefined;
+    }
+    this.touch(entry);
+    return entry;
+  }
+
+  /** Runs `read`, which must change nothing, as if machine time had reached `timeMs`. */
+  readAt<Result>(timeMs: number, read: () => Result): Result {
+    const committedMs = this.machineTimeMs;
+    if (timeMs > committedMs) this.machineTimeMs = timeMs;
+    try {
+      return read();
+    } finally {
+      this.machineTimeMs = committedMs;
+    }
+  }
+
+  /** Notes that the key was read or written. Only this replica knows. */
+  touch(entry: CacheEntry): void {
+    if (this.meter?.isNeeded === true) entry.heat = this.meter.touched(entry.heat);
+  }
+
+  /** Adds an absent key, without expiry. Here and below `event` is that of the change. */
+  insert(key: string, value: StoredValue, event?: string): CacheEntry {
+    if (event !== UNTOLD) this.note(key, "new");
+    const revision = this.#recordValue(key, value, event);
+    const heat = this.meter === null ? 0 : this.meter.fresh();
+    const entry = this.keyspace.insert(key, value, revision, revision, heat);
+    if (event !== undefined && event !== "append") this.#noteWay(entry, event);
+    return entry;
+  }
+
+  /** Overwrites a present key; its expiry stays. */
+  replace(key: string, entry: CacheEntry, value: StoredValue, event?: string): void {
+    if (this.keepers.length !== 0) this.#keep(key, entry);
+    // Who follows strings alone must learn that this one is gone.
+    if (typeof value !== "string" && typeof entry.value === "string")
+      this.#record("delete", key, null, UNTOLD);
+    this.keyspace.replace(entry, value, this.#recordValue(key, value, event));
+    this.#noteWay(entry, event);
+  }
+
+  /** A number that looks random, 31 bits. In an entry that is being applied it is equal on all replicas. */
+  nextSeed(): number {
+    return this.#chance.next(this.appliedIndex, this.machineTimeMs);
+  }
+
+  /** How many of these the entry that is being applied has drawn. */
+  get seedsDrawn(): number {
+    return this.#chance.drawnFor(this.appliedIndex);
+  }
+
+  /** Passes over `count` of them, which were drawn in advance. */
+  skipSeeds(count: number): void {
+    this.#chance.skip(this.appliedIndex, count);
+  }
+
+  /** To be called before the collection of a present key is changed in place. */
+  willChange(key: string, entry: CacheEntry): void {
+    if (this.keepers.length !== 0) this.#keep(key, entry);
+  }
+
+  /** The collection of a present key was changed in place. It took `bytesBefore`. */
+  changed(key: string, entry: CacheEntry, bytesBefore: number, event: string): void {
+    this.keyspace.changed(entry, bytesBefore, this.#record("update", key, null, event));
+  }
+
+  /** Tells who listens what is no change. */
+  note(key: string, note: KeyNote): void {
+    if (this.onNote !== null) this.onNote(key, note);
+  }
+
+  /** Machine time `machineMs` in milliseconds since 1970; {@link NO_MOMENT} without clock marks. */
+  momentAt(machineMs: number): number {
+    const momentMs = this.clockMarks === null ? NO_MOMENT : machineMs + this.clockMarks.epochMs;
+    return Number.isSafeInteger(momentMs) && momentMs > 0 ? momentMs : NO_MOMENT;
+  }
+
+  /**
+   * Changes when a present key expires; `NEVER_MS` for never. Not a change that watchers see. `momentMs`: the same time since 1970, as
+   * it is reported and compared.
+   */
+  setExpiry(
+    key: string,
+    entry: CacheEntry,
+    expiresAtMs: number,
+    momentMs = this.momentAt(expiresAtMs),
+  ): void {
+    if (this.keepers.length !== 0) this.#keep(key, entry);
+    if (this.effects !== null && this.keyspace.expiryOf(entry) !== expiresAtMs)
+      this.effects.changed(key, "update");
+    this.keyspace.setExpiry(key, entry, expiresAtMs, momentMs);
+  }
+
+  remove(key: string, entry: CacheEntry, event?: string): void {
+    this.#remove(key, entry, "delete", event);
+  }
+
+  /** Removes an expired key. */
+  expire(key: string, entry: CacheEntry): void {
+    this.expirations++;
+    this.#remove(key, entry, "expire");
+  }
+
+  /** Removes a key that a leader chose, because memory is short or nobody uses it. */
+  evict(key: string, entry: CacheEntry, reason: EvictionReason): void {
+    if (reason === "memory") this.evictions++;
+    else this.idleExpirations++;
+    if (key.startsWith(TAG_MARK_PREFIX)) {
+      const setAtMs = Math.min(this.machineTimeMs, this.keyspace.expiryOf(entry) - TAG_MARK_MS);
+      this.marksCompleteSinceMs = Math.max(this.marksCompleteSinceMs, setAtMs);
+    }
+    this.#remove(key, entry, "evict");
+  }
+
+  /**
+   * Ends the load guard of `key`, which cancels a load in flight or forgets a remembered miss. Every write does this by itself; a command calls
+   * it when it deletes an absent key. Entries without limits are of cluster version 1 or 2, whose replicas do not know guards.
+   */
+  dropGuard(key: string): void {
+    const { guards } = this.keyspace.computed;
+    const guard = guards.size === 0 || this.entryMeter.limits === null ? undefined : guards.get(key);
+    if (guard !== undefined) this.#droppedGuards.push(guard);
+  }
+
+  /** Removes the guards that a command has dropped. Called after the command, which may itself have been working on them. */
+  removeDroppedGuards(): void {
+    if (this.#droppedGuards.length === 0) return;
+    for (const guard of this.#droppedGuards.splice(0)) {
+      const entry = this.keyspace.entries.get(guard);
+      // As an expiry, so that replicas of Redis are told although the command does not name the guard.
+      if (entry !== undefined) this.#remove(guard, entry, "expire", UNTOLD);
+    }
+  }
+
+  /** Removes every key of every database, in O(1): running snapshots keep the old keyspace. */
+  clear(): void {
+    this.effects?.clearing(null);
+    this.#record("clear", "", null);
+    this.keyspace = new Keyspace();
+  }
+
+  /** Removes every key of one database. It takes as long as there are some, unless the shard has no others. */
+  clearDatabase(database: number): void {
+    const { keyspace } = this;
+    this.effects?.clearing(database);
+    this.#record("clear", nameIn(database, ""), null);
+    if (keyspace.sizeOf(database) === keyspace.size) {
+      this.keyspace = new Keyspace();
+      return;
+    }
+    for (const [key, entry] of keyspace.entriesFor(database)) {
+      if (databaseOf(key) !== database) continue;
+      if (this.keepers.length !== 0) this.#keep(key, entry);
+      keyspace.remove(key, entry);
+    }
+  }
+
+  /** Makes later revisions higher than `revision`. Connected watchers continue; earlier changes can no longer be replayed. */
+  raiseRevision(revision: number): void {
+    if (revision <= this.revision) return;
+    const { changeHistoryMax, changeHistoryBytesMax } = this.options;
+    this.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, revision);
+    // Followers of all changes wait to hear the newest revision. Watches of programs skip other databases.
+    const change = { type: "update", key: nameIn(DATABASES - 1, ""), value: null, event: UNTOLD } as const;
+    const raised = this.history.record(change.type, change.key, change.value, change.event);
+    this.onChange?.({ ...change, revision: raised });
+  }
+
+  /** To be called before a session is changed. */
+  touchSession(session: Session): void {
+    for (const keeper of this.keepers) keeper.keepSession(session);
+  }
+
+  isWrittenInPlace(entry: CacheEntry): boolean {
+    return this.#hasWrittenInPlace && this.#writtenInPlace.has(entry);
+  }
+
+  #noteWay(entry: CacheEntry, event: string | undefined): void {
+    if (event === "append" || event === "setrange" || event === "setbit") {
+      this.#hasWrittenInPlace = true;
+      this.#writtenInPlace.add(entry);
+    } else if (this.#hasWrittenInPlace) {
+      this.#writtenInPlace.delete(entry);
+    }
+  }
+
+  #remove(key: string, entry: CacheEntry, type: "delete" | "expire" | "evict", event?: string): void {
+    if (this.keepers.length !== 0) this.#keep(key, entry);
+    this.#record(type, key, null, event);
+    this.keyspace.remove(key, entry);
+  }
+
+  /** Likewise, but it has no members left: the key disappears. */
+  emptied(key: string, entry: CacheEntry, bytesBefore: number, event: string): void {
+    this.keyspace.changed(entry, bytesBefore, entry.version);
+    this.#remove(key, entry, "delete", event);
+  }
+
+  #recordValue(key: string, value: StoredValue, event?: string): number {
+    return typeof value === "string"
+      ? this.#record("put", key, value, event)
+      : this.#record("update", key, null, event);
+  }
+
+  #record(type: Change["type"], key: string, value: string | null, event?: string): number {
+    if (type === "put" || type === "update" || type === "delete") this.dropGuard(key);
+    const revision = this.history.record(type, key, value, event);
+    if (this.waits.count !== 0) this.waits.changed(type === "clear" ? null : key);
+    if (this.effects !== null) this.effects.changed(key, type);
+    if (this.onChange !== null) this.onChange({ revision, type, key, value, event });
+    return revision;
+  }
+
+  #keep(key: string, entry: CacheEntry): void {
+    for (const keeper of this.keepers) keeper.keepEntry(this.keyspace, key, entry);
+  }
+}

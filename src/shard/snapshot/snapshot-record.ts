@@ -1,0 +1,104 @@
+/**
+ * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
+ * header; clock marks; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
+ * revisions, which is the order of the map), a large collection followed by the rest of it; end.
+ */
+import type { BootNonce, NodeId } from "../../base/ids.ts";
+import type { ClockMarks } from "../../store/clock-marks.ts";
+import type { LockTableRecord } from "../locks/lock-records.ts";
+import type { Reply } from "../reply.ts";
+import type { ClaimRecord, DecisionRecord } from "../transactions/transaction-records.ts";
+import type { Collection, StoredValue } from "../../store/value-table.ts";
+import type { WaitRecord } from "../blocking/wait-line.ts";
+
+export interface SnapshotHeader {
+  readonly type: "header";
+  readonly appliedIndex: number;
+  readonly revision: number;
+  readonly machineTimeMs: number;
+  readonly lastSessionId: number;
+}
+
+/** Only where there are any, which needs `SINCE.wallClockExpiry`. */
+export interface SnapshotClock {
+  readonly type: "clock";
+  readonly marks: ClockMarks;
+}
+
+export interface SnapshotSession {
+  readonly type: "session";
+  readonly id: number;
+  readonly node: NodeId;
+  readonly boot: BootNonce;
+  readonly lowWater: number;
+  readonly lastUsedIndex: number;
+}
+
+/** A stored reply of the session before it. */
+export interface SnapshotReply {
+  readonly type: "reply";
+  readonly sequence: number;
+  readonly reply: Reply;
+}
+
+/** A script that the shard knows, in the order of their last use. Only where there are any, which needs `SINCE.scripts`. */
+export interface SnapshotScript {
+  readonly type: "script";
+  readonly name: string;
+  readonly source: string;
+}
+
+/** A library of functions, in the order in which they came. Only where there are any, which needs `SINCE.functions`. */
+export interface SnapshotLibrary {
+  readonly type: "library";
+  readonly source: string;
+}
+
+export interface SnapshotEntry {
+  readonly type: "entry";
+  readonly key: string;
+  readonly value: StoredValue;
+  readonly version: number;
+  readonly createdRevision: number;
+  /** Null when the key never expires. */
+  readonly expiresAtMs: number | null;
+  /** The same in milliseconds since 1970. Only where it is known, which needs `SINCE.wallClockExpiry`. */
+  readonly momentMs?: number;
+}
+
+/** Members that belong to the entry before it, because a large collection is told in parts. */
+export interface SnapshotMore {
+  readonly type: "more";
+  readonly value: Collection;
+}
+
+/** Shows that nothing is missing. */
+export interface SnapshotEnd {
+  readonly type: "end";
+  readonly sessions: number;
+  readonly entries: number;
+}
+
+/** Only where there is such a thing, which needs `SINCE.transactions`. */
+export type TransactionRecord = ClaimRecord | DecisionRecord;
+
+export type SnapshotRecord =
+  | SnapshotHeader
+  | SnapshotClock
+  | SnapshotSession
+  | SnapshotReply
+  | TransactionRecord
+  | WaitRecord
+  | LockTableRecord
+  | SnapshotScript
+  | SnapshotLibrary
+  | SnapshotEntry
+  | SnapshotMore
+  | SnapshotEnd;
+
+/** A slice of a snapshot, small enough to be one message. */
+export interface SnapshotChunk {
+  /** 0, 1, 2, ... */
+  readonly sequence: number;
+  readonly records: readonly SnapshotRecord[];
+}

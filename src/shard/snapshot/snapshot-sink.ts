@@ -1,0 +1,230 @@
+/**
+ * Builds a shard from the chunks of a snapshot, beside the current one, and replaces that when it is
+ * complete. The chunks come from another node, so anything out of order is an error of that snapshot and
+ * leaves the shard unchanged.
+ */
+import { unreachable } from "../../base/assert.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { CacheEntry } from "../../store/entry.ts";
+import type { CacheOptions } from "../options.ts";
+import { ChangeHistory } from "../change-history.ts";
+import type { ClockMarks } from "../../store/clock-marks.ts";
+import { Keyspace } from "../../store/keyspace.ts";
+import { LockTable } from "../locks/lock-table.ts";
+import { Fault } from "../reply.ts";
+import { LibraryStore } from "../scripts/library-store.ts";
+import type { Library } from "../scripts/script-runner.ts";
+import { ScriptStore } from "../scripts/script-store.ts";
+import { Session } from "../sessions/session.ts";
+import { SessionTable } from "../sessions/session-table.ts";
+import type { ShardState } from "../shard-state.ts";
+import type {
+  SnapshotChunk,
+  SnapshotEnd,
+  SnapshotEntry,
+  SnapshotHeader,
+  SnapshotLibrary,
+  SnapshotMore,
+  SnapshotRecord,
+  SnapshotReply,
+  SnapshotSession,
+  TransactionRecord,
+} from "./snapshot-record.ts";
+import type { ShardTransactions } from "../transactions/two-phase-participant.ts";
+import { bytesOf, collectionKindOf, kindOf } from "../../store/value-table.ts";
+import type { WaitRecord } from "../blocking/wait-line.ts";
+
+/** Takes the chunks of one snapshot in order. Without `finish` it changes nothing. */
+export class ChunkSink {
+  readonly #shard: ShardState;
+  readonly #transactions: ShardTransactions;
+  readonly #options: CacheOptions;
+  readonly #keyspace = new Keyspace();
+  readonly #sessions: SessionTable;
+  readonly #underWay: TransactionRecord[] = [];
+  readonly #waits: WaitRecord[] = [];
+  readonly #locks: LockTable;
+  readonly #scripts = new ScriptStore();
+  readonly #libraries: Library[] = [];
+  #chunks = 0;
+  #header: SnapshotHeader | null = null;
+  #marks: ClockMarks | null = null;
+  #session: Session | null = null;
+  #lastSequence = 0;
+  #lastCreated = 0;
+  /** The entry that came last, for what may follow of it. */
+  #entry: CacheEntry | null = null;
+  #ended = false;
+
+  constructor(shard: ShardState, transactions: ShardTransactions) {
+    this.#shard = shard;
+    this.#transactions = transactions;
+    this.#options = shard.options;
+    this.#locks = new LockTable(shard);
+    this.#sessions = new SessionTable(shard.options.sessionsMax);
+  }
+
+  /** Takes the next chunk. Throws `CREMA_PROTOCOL` if it does not follow the previous one. */
+  write(chunk: SnapshotChunk): void {
+    if (chunk.sequence !== this.#chunks) {
+      throw damaged(`chunk ${chunk.sequence} came where ${this.#chunks} was due`);
+    }
+    this.#chunks++;
+    for (const record of chunk.records) this.#take(record);
+  }
+
+  /** Replaces the shard's whole state. Throws `CREMA_PROTOCOL` when the snapshot is not complete. */
+  finish(): void {
+    const header = this.#header;
+    if (header === null || !this.#ended) throw damaged("it ends too early");
+    const shard = this.#shard;
+    shard.keyspace = this.#keyspace;
+    shard.sessions = this.#sessions;
+    this.#transactions.restore(this.#underWay);
+    shard.locks = this.#locks;
+    shard.scripts = this.#scripts;
+    shard.libraries = new LibraryStore(this.#libraries);
+    shard.machineTimeMs = header.machineTimeMs;
+    shard.clockMarks = this.#marks;
+    shard.appliedIndex = header.appliedIndex;
+    shard.widelyChangedIndex = header.appliedIndex;
+    shard.marksCompleteSinceMs = header.machineTimeMs;
+    shard.waits.restore(this.#waits);
+    const { changeHistoryMax, changeHistoryBytesMax } = this.#options;
+    shard.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, header.revision);
+  }
+
+  #take(record: SnapshotRecord): void {
+    if (this.#ended) throw damaged("records follow its end");
+    if ((this.#header === null) !== (record.type === "header")) throw damaged("its header is not first");
+    switch (record.type) {
+      case "header":
+        this.#header = record;
+        this.#sessions.restoreLastId(record.lastSessionId);
+        return;
+      case "clock":
+        this.#marks = record.marks;
+        return;
+      case "script":
+        this.#scripts.add(record.name, record.source);
+        return;
+      case "library":
+        this.#takeLibrary(record);
+        return;
+      case "session":
+        this.#takeSession(record);
+        return;
+      case "reply":
+        this.#takeReply(record);
+        return;
+      case "claim":
+      case "decision":
+        if (this.#keyspace.size > 0) throw damaged("a transaction follows an entry");
+        this.#underWay.push(record);
+        return;
+      case "wait":
+        if (this.#keyspace.size > 0) throw damaged("who waits follows an entry");
+        this.#waits.push(record);
+        return;
+      case "tokens":
+      case "lock":
+        this.#locks.restore(record);
+        return;
+      case "entry":
+        this.#takeEntry(record);
+        return;
+      case "more":
+        this.#takeMore(record);
+        return;
+      case "end":
+        this.#takeEnd(record);
+        return;
+      default:
+        unreachable(record);
+    }
+  }
+
+  #takeLibrary({ source }: SnapshotLibrary): void {
+    const library = this.#shard.runner.readLibrary(source);
+    if (library instanceof Fault) throw damaged(`a library of functions is none: ${library.text}`);
+    this.#libraries.push(library);
+  }
+
+  #takeSession(record: SnapshotSession): void {
+    if (this.#keyspace.size > 0) throw damaged("a session follows an entry");
+    if (record.id <= (this.#session?.id ?? 0) || record.id > this.#sessions.lastId) {
+      throw damaged(`session ${record.id} is out of order`);
+    }
+    const session = new Session(record.id, record.node, record.boot, record.lastUsedIndex);
+    session.acknowledge(record.lowWater);
+    this.#sessions.restore(session);
+    this.#session = session;
+    this.#lastSequence = record.lowWater - 1;
+  }
+
+  #takeReply(record: SnapshotReply): void {
+    const session = this.#session;
+    if (session === null || this.#keyspace.size > 0) throw damaged("a reply belongs to no session");
+    if (
+      record.sequence <= this.#lastSequence ||
+      record.sequence - session.lowWater >= this.#options.sessionWindowMax
+    ) {
+      throw damaged(`reply ${record.sequence} of session ${session.id} is out of order`);
+    }
+    this.#lastSequence = record.sequence;
+    session.remember(record.sequence, record.reply);
+  }
+
+  #takeEntry(record: SnapshotEntry): void {
+    this.#checkLast();
+    const { key, value, version, createdRevision, expiresAtMs } = record;
+    if (createdRevision <= this.#lastCreated || createdRevision > (this.#header?.revision ?? 0)) {
+      throw damaged(`the key created at revision ${createdRevision} is out of order`);
+    }
+    if (this.#keyspace.entries.has(key)) throw damaged("a key comes twice");
+    this.#lastCreated = createdRevision;
+    const entry = this.#keyspace.insert(
+      key,
+      // What follows of a collection is added to it, not to the record.
+      kindOf(value).freeze(value),
+      version,
+      createdRevision,
+      this.#shard.meter?.fresh() ?? 0,
+    );
+    this.#keyspace.markOffHeap(entry);
+    if (expiresAtMs !== null) this.#keyspace.setExpiry(key, entry, expiresAtMs, record.momentMs);
+    this.#entry = entry;
+  }
+
+  #takeMore({ value }: SnapshotMore): void {
+    const before = this.#entry;
+    const kind = collectionKindOf(value);
+    if (before === null || !kind.is(before.value)) throw damaged("members belong to no collection");
+    const bytesBefore = bytesOf(before.value);
+    kind.join(before.value, value);
+    this.#keyspace.changed(before, bytesBefore, before.version);
+  }
+
+  /** What follows the last entry does not belong to it. */
+  #checkLast(): void {
+    const value = this.#entry?.value;
+    if (value === undefined || typeof value === "string") return;
+    if (collectionKindOf(value).isWhole?.(value) === false)
+      throw damaged("members of a collection are missing");
+  }
+
+  #takeEnd(record: SnapshotEnd): void {
+    this.#checkLast();
+    if (record.sessions !== this.#sessions.size || record.entries !== this.#keyspace.size) {
+      throw damaged(
+        `it announces ${record.sessions} sessions and ${record.entries} keys, ` +
+          `and holds ${this.#sessions.size} and ${this.#keyspace.size}`,
+      );
+    }
+    this.#ended = true;
+  }
+}
+
+function damaged(how: string): CremaError {
+  return new CremaError("CREMA_PROTOCOL", `the snapshot cannot be restored: ${how}`, { retryable: true });
+}

@@ -1,0 +1,257 @@
+/**
+ * A snapshot of a shard at one moment, read in slices while the shard continues to change.
+ *
+ * It walks the live keyspace. If an entry changes before the walk reaches it, its former state (the
+ * pre-image) is kept and returned in its place. So a snapshot costs memory only for what changes while it
+ * runs.
+ */
+import type { CacheEntry } from "../../store/entry.ts";
+import { type ClockMarks, NO_MOMENT } from "../../store/clock-marks.ts";
+import { type Keyspace, NEVER_MS } from "../../store/keyspace.ts";
+import { type LockTableRecord, TICKET_RECORD_BYTES } from "../locks/lock-records.ts";
+import { MinHeap } from "../sessions/min-heap.ts";
+import { type Reply, replyBytes } from "../reply.ts";
+import type { Library } from "../scripts/script-runner.ts";
+import type { Session } from "../sessions/session.ts";
+import type { PreImageKeeper, ShardState } from "../shard-state.ts";
+import type {
+  SnapshotChunk,
+  SnapshotEntry,
+  SnapshotHeader,
+  SnapshotRecord,
+  SnapshotSession,
+  TransactionRecord,
+} from "./snapshot-record.ts";
+import { payloadBytes } from "../transactions/keys-of.ts";
+import { collectionKindOf, kindOf, plainBytesOf } from "../../store/value-table.ts";
+import type { WaitRecord } from "../blocking/wait-line.ts";
+
+/** Bytes of a record besides its text. */
+const RECORD_BYTES = 32;
+/** A larger collection is told in parts of so many bytes. */
+const PART_BYTES = 64 * 1024;
+
+/** A session as it was, detached from the live one. */
+interface FrozenSession {
+  readonly record: SnapshotSession;
+  readonly replies: readonly (readonly [sequence: number, reply: Reply])[];
+}
+
+/**
+ * One running snapshot. Close it or read it to its end, because until then it slows every change down a
+ * little.
+ */
+export class ChunkSource implements PreImageKeeper {
+  readonly #shard: ShardState;
+  readonly #keyspace: Keyspace;
+  readonly #header: SnapshotHeader;
+  readonly #marks: ClockMarks | null;
+  readonly #transactions: readonly TransactionRecord[];
+  readonly #waits: readonly WaitRecord[];
+  readonly #locks: readonly LockTableRecord[];
+  readonly #scripts: readonly (readonly [name: string, source: string])[];
+  readonly #libraries: readonly Library[];
+  readonly #isPlain: boolean;
+  readonly #partBytes: number;
+  readonly #walk: Generator<undefined, void>;
+  #slice: SnapshotRecord[] = [];
+  /** Bytes that the slice may still take. */
+  #room = 0;
+  #chunks = 0;
+  #open = true;
+
+  /** Sessions that are not handed out yet, by ascending id. */
+  readonly #sessionsLeft: Set<Session>;
+  readonly #frozen = new Map<Session, FrozenSession>();
+
+  /** Pre-images by creation revision, and those revisions in order. */
+  readonly #kept = new Map<number, SnapshotEntry>();
+  readonly #keptOrder = new MinHeap();
+  /** Entries created up to this revision have been handed out. */
+  #entriesDone = 0;
+
+  /** `transactions`: what is to be told of them. `isPlain`: each record of an entry has whole members. */
+  constructor(
+    shard: ShardState,
+    transactions: readonly TransactionRecord[],
+    isPlain: boolean,
+    partBytes = PART_BYTES,
+  ) {
+    this.#shard = shard;
+    this.#isPlain = isPlain;
+    this.#partBytes = partBytes;
+    this.#transactions = transactions;
+    this.#waits = shard.waits.records();
+    this.#marks = shard.clockMarks;
+    this.#locks = shard.locks.records();
+    this.#keyspace = shard.keyspace;
+    this.#scripts = shard.scripts.entries();
+    this.#libraries = shard.libraries.all();
+    this.#sessionsLeft = new Set(shard.sessions.values());
+    this.#header = {
+      type: "header",
+      appliedIndex: shard.appliedIndex,
+      revision: shard.revision,
+      machineTimeMs: shard.machineTimeMs,
+      lastSessionId: shard.sessions.lastId,
+    };
+    this.#walk = this.#records();
+    shard.keepers.push(this);
+  }
+
+  /** Index of the last entry whose effects it holds. */
+  get appliedIndex(): number {
+    return this.#header.appliedIndex;
+  }
+
+  /** Pre-images held at the moment. */
+  get keptCount(): number {
+    return this.#kept.size + this.#frozen.size;
+  }
+
+  /** The next slice of about `maxBytes` (one record at least, whatever its size), or null after the last one. */
+  next(maxBytes: number): SnapshotChunk | null {
+    if (!this.#open) return null;
+    const records: SnapshotRecord[] = [];
+    this.#slice = records;
+    this.#room = maxBytes;
+    if (this.#walk.next().done === true) this.close();
+    return records.length === 0 ? null : { sequence: this.#chunks++, records };
+  }
+
+  /** Ends the snapshot and lets go of everything it kept. */
+  close(): void {
+    if (!this.#open) return;
+    this.#open = false;
+    this.#shard.keepers.splice(this.#shard.keepers.indexOf(this), 1);
+    this.#kept.clear();
+    this.#keptOrder.clear();
+    this.#frozen.clear();
+    this.#sessionsLeft.clear();
+  }
+
+  keepEntry(keyspace: Keyspace, key: string, entry: CacheEntry): void {
+    const created = entry.createdRevision;
+    if (keyspace !== this.#keyspace || created > this.#header.revision || created <= this.#entriesDone)
+      return;
+    if (this.#kept.has(created)) return;
+    this.#kept.set(created, entryRecord(keyspace, key, entry));
+    this.#keptOrder.push(created);
+  }
+
+  keepSession(session: Session): void {
+    if (!this.#sessionsLeft.has(session) || this.#frozen.has(session)) return;
+    this.#frozen.set(session, freeze(session));
+  }
+
+  /** Yields when a slice is full, not for each record, because resuming costs as much as making a record. */
+  *#records(): Generator<undefined, void> {
+    if (this.#add(this.#header)) yield;
+    if (this.#marks !== null && this.#add({ type: "clock", marks: this.#marks })) yield;
+    for (const [name, source] of this.#scripts) if (this.#add({ type: "script", name, source })) yield;
+    for (const { source } of this.#libraries) if (this.#add({ type: "library", source })) yield;
+    const sessions = this.#sessionsLeft.size;
+    for (const session of this.#sessionsLeft) {
+      const { record, replies } = this.#frozen.get(session) ?? freeze(session);
+      this.#frozen.delete(session);
+      this.#sessionsLeft.delete(session);
+      if (this.#add(record)) yield;
+      for (const [sequence, reply] of replies) if (this.#add({ type: "reply", sequence, reply })) yield;
+    }
+    for (const record of this.#transactions) if (this.#add(record)) yield;
+    for (const record of this.#waits) if (this.#add(record)) yield;
+    for (const record of this.#locks) if (this.#add(record)) yield;
+    let entries = 0;
+    for (const [key, entry] of this.#keyspace.entries) {
+      if (entry.createdRevision > this.#header.revision) break;
+      // Usually there are none, and then no generator is needed per key.
+      if (this.#kept.size > 0)
+        for (const kept of this.#keptUpTo(entry.createdRevision)) {
+          entries++;
+          yield* this.#addEntry(kept);
+        }
+      if (entry.createdRevision <= this.#entriesDone) continue;
+      entries++;
+      this.#entriesDone = entry.createdRevision;
+      const record = entryRecord(this.#keyspace, key, entry);
+      if (typeof record.value !== "string") yield* this.#addEntry(record);
+      else if (this.#add(record)) yield;
+    }
+    for (const kept of this.#keptUpTo(this.#header.revision)) {
+      entries++;
+      yield* this.#addEntry(kept);
+    }
+    this.#entriesDone = this.#header.revision;
+    if (this.#add({ type: "end", sessions, entries })) yield;
+  }
+
+  /** Adds an entry, in parts if it is large. */
+  *#addEntry(record: SnapshotEntry): Generator<undefined, void> {
+    const { value } = record;
+    if (typeof value === "string" || plainBytesOf(value) <= this.#partBytes) {
+      if (this.#add(record)) yield;
+      return;
+    }
+    let isFirst = true;
+    for (const part of collectionKindOf(value).split(value, this.#partBytes, this.#isPlain)) {
+      if (this.#add(isFirst ? { ...record, value: part } : { type: "more", value: part })) yield;
+      isFirst = false;
+    }
+  }
+
+  /** Returns whether the slice is full now. */
+  #add(record: SnapshotRecord): boolean {
+    this.#slice.push(record);
+    this.#room -= recordBytes(record);
+    return this.#room <= 0;
+  }
+
+  /**
+   * Removes and returns the pre-images of entries created up to `revision`, in order. More may arrive
+   * meanwhile.
+   */
+  *#keptUpTo(revision: number): Generator<SnapshotEntry, void> {
+    for (let created = this.#keptOrder.peek(); created !== undefined; created = this.#keptOrder.peek()) {
+      if (created > revision) return;
+      this.#keptOrder.pop();
+      const kept = this.#kept.get(created);
+      this.#kept.delete(created);
+      this.#entriesDone = created;
+      if (kept !== undefined) yield kept;
+    }
+  }
+}
+
+function entryRecord(keyspace: Keyspace, key: string, entry: CacheEntry): SnapshotEntry {
+  const expiresAtMs = keyspace.expiryOf(entry);
+  const momentMs = keyspace.momentOf(entry);
+  const record: { -readonly [Field in keyof SnapshotEntry]: SnapshotEntry[Field] } = {
+    type: "entry",
+    key,
+    value: kindOf(entry.value).freeze(entry.value),
+    version: entry.version,
+    createdRevision: entry.createdRevision,
+    expiresAtMs: expiresAtMs === NEVER_MS ? null : expiresAtMs,
+  };
+  if (momentMs !== NO_MOMENT) record.momentMs = momentMs;
+  return record;
+}
+
+function freeze(session: Session): FrozenSession {
+  const { id, node, boot, lowWater, lastUsedIndex } = session;
+  return {
+    record: { type: "session", id, node, boot, lowWater, lastUsedIndex },
+    replies: [...session.replies()],
+  };
+}
+
+function recordBytes(record: SnapshotRecord): number {
+  if (record.type === "entry") return RECORD_BYTES + record.key.length + plainBytesOf(record.value);
+  if (record.type === "script" || record.type === "library") return RECORD_BYTES + record.source.length;
+  if (record.type === "more") return RECORD_BYTES + plainBytesOf(record.value);
+  if (record.type === "reply") return RECORD_BYTES + replyBytes(record.reply);
+  if (record.type === "wait") return RECORD_BYTES + replyBytes(record.args) + replyBytes(record.answer);
+  if (record.type === "lock") return record.name.length + record.tickets.length * TICKET_RECORD_BYTES;
+  if (record.type === "claim") return RECORD_BYTES + payloadBytes(record.command);
+  return RECORD_BYTES;
+}

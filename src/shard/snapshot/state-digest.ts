@@ -1,0 +1,117 @@
+/**
+ * A fingerprint of everything that must be equal on all replicas of a shard at one log index, however they
+ * were built (by entries or by a snapshot). Its 64 bits detect accidents, not attacks.
+ */
+import { NO_MOMENT } from "../../store/clock-marks.ts";
+import type { Reply } from "../reply.ts";
+import { Fault } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import type { TransactionRecord } from "./snapshot-record.ts";
+import { TextHash } from "../../store/text-hash.ts";
+import { keysOf } from "../transactions/keys-of.ts";
+import { kindOf } from "../../store/value-table.ts";
+
+/** Sixteen hexadecimal digits. Costs O(keys + stored replies). */
+export function stateDigest(shard: ShardState, transactions: readonly TransactionRecord[]): string {
+  const sums = new DigestSums();
+  const hash = new TextHash();
+  hash.number(shard.revision);
+  hash.number(shard.machineTimeMs);
+  hash.number(shard.appliedIndex);
+  hash.number(shard.sessions.lastId);
+  if (shard.clockMarks !== null) hash.text(JSON.stringify(shard.clockMarks));
+  sums.add(hash);
+  for (const [at, [name]] of shard.scripts.entries().entries()) {
+    hash.number(at);
+    hash.text(name);
+    sums.add(hash);
+  }
+  for (const [at, { source }] of shard.libraries.all().entries()) {
+    hash.number(at);
+    hash.text(source);
+    sums.add(hash);
+  }
+  for (const session of shard.sessions.values()) {
+    hash.number(session.id);
+    hash.text(session.node);
+    hash.text(session.boot);
+    hash.number(session.lowWater);
+    hash.number(session.lastUsedIndex);
+    for (const [sequence, reply] of session.replies()) {
+      hash.number(sequence);
+      hashReply(hash, reply);
+    }
+    sums.add(hash);
+  }
+  for (const [at, record] of transactions.entries()) {
+    hashTransaction(hash, record, at);
+    sums.add(hash);
+  }
+  for (const [at, { owner, ticket, args, atMs, sinceMs, answer }] of shard.waits.records().entries()) {
+    for (const number of [at, ticket, atMs, sinceMs]) hash.number(number);
+    hash.text(owner);
+    hashReply(hash, args);
+    hashReply(hash, answer);
+    sums.add(hash);
+  }
+  for (const record of shard.locks.records()) {
+    hash.text(JSON.stringify(record));
+    sums.add(hash);
+  }
+  for (const [key, entry] of shard.keyspace.entries) {
+    hash.text(key);
+    kindOf(entry.value).digest(hash, entry.value);
+    hash.number(entry.version);
+    hash.number(entry.createdRevision);
+    hash.number(shard.keyspace.expiryOf(entry));
+    const momentMs = shard.keyspace.momentOf(entry);
+    if (momentMs !== NO_MOMENT) hash.number(momentMs);
+    sums.add(hash);
+  }
+  return sums.digest();
+}
+
+/** `at`: its place among them, which decides who is served first. */
+function hashTransaction(hash: TextHash, record: TransactionRecord, at: number): void {
+  hash.text(record.type);
+  hash.number(record.session);
+  hash.number(record.sequence);
+  if (record.type === "claim") {
+    hash.number(at);
+    hash.number(record.heldSinceMs ?? -1);
+    hash.number((record.isSettled ? 1 : 0) + (record.isForetold ? 2 : 0));
+    hash.text(record.command.type);
+    for (const key of keysOf(record.command) ?? []) hash.text(key);
+  } else {
+    hash.number(record.sinceMs);
+    for (const shard of record.participants) hash.number(shard);
+  }
+}
+
+function hashReply(hash: TextHash, reply: Reply): void {
+  if (reply === null) hash.text("null");
+  else if (typeof reply === "number") hash.number(reply);
+  else if (typeof reply === "bigint") hash.text(`n${reply}`);
+  else if (typeof reply === "string") hash.text(`s${reply}`);
+  else if (reply instanceof Fault) hash.text(`f${reply.code}${reply.text}`);
+  else {
+    hash.number(reply.length);
+    for (const part of reply) hashReply(hash, part);
+  }
+}
+
+/** Sums of the parts' hashes, so their order does not matter. */
+class DigestSums {
+  #first = 0;
+  #second = 0;
+
+  add(hash: TextHash): void {
+    const [first, second] = hash.take();
+    this.#first = (this.#first + first) >>> 0;
+    this.#second = (this.#second + second) >>> 0;
+  }
+
+  digest(): string {
+    return this.#first.toString(16).padStart(8, "0") + this.#second.toString(16).padStart(8, "0");
+  }
+}

@@ -1,0 +1,45 @@
+/** Gives a key a value, whether or not it exists. */
+
+import type { CacheEntry } from "../store/entry.ts";
+import { OUTSIDE_HEAP_BYTES_MIN, overheadOf } from "../store/memory-cost.ts";
+import { FAULTS, type Fault } from "./reply.ts";
+import type { ShardState } from "./shard-state.ts";
+import { bytesOf, type StoredValue } from "../store/value-table.ts";
+
+/** Why `key` cannot get a value of `bytes` that the command computes itself; null if it can. `entry` as in {@link store}. */
+export function refusalOfValue(
+  shard: ShardState,
+  key: string,
+  entry: CacheEntry | undefined,
+  bytes: number,
+): Fault | null {
+  if (entry !== undefined) return shard.entryMeter.refusalOfGrowth(bytes - bytesOf(entry.value), 0);
+  if (shard.full) return FAULTS["shard-full"];
+  return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(key), 1);
+}
+
+/** As {@link store}, for a string that the command carries. */
+export function storeCarried(
+  shard: ShardState,
+  key: string,
+  entry: CacheEntry | undefined,
+  value: string,
+): CacheEntry {
+  const stored = store(shard, key, entry, value);
+  if (value.length >= OUTSIDE_HEAP_BYTES_MIN && !shard.entryMeter.isInScript)
+    shard.keyspace.markOffHeap(stored);
+  return stored;
+}
+
+/** `entry` is what `shard.live(key)` returned. The caller has checked that a new key fits. `event`: of the change. */
+export function store(
+  shard: ShardState,
+  key: string,
+  entry: CacheEntry | undefined,
+  value: StoredValue,
+  event?: string,
+): CacheEntry {
+  if (entry === undefined) return shard.insert(key, value, event);
+  shard.replace(key, entry, value, event);
+  return entry;
+}

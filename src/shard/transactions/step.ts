@@ -1,0 +1,164 @@
+/**
+ * One step of a transaction: a command or a query, encoded as it is anywhere else.
+ */
+
+import { assert } from "../../base/assert.ts";
+import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
+import { listFor } from "../../base/short-list.ts";
+import { applyCommand } from "../apply-log-op.ts";
+import { callSpec } from "../execution/command-table.ts";
+import { CommandIndex } from "../log-op-index.ts";
+import type { CommandOf, CommandSpec, Payload } from "../log-op-spec.ts";
+import * as all from "../ops/all-ops.ts";
+import { ExpiredFirst } from "../expired-first.ts";
+import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import { type Growth, NO_GROWTH, neverGrows } from "../growth.ts";
+import type { Query } from "../query.ts";
+import type { Asked } from "../query-spec.ts";
+import { querySpec, querySpecOfTag } from "../query-table.ts";
+import { FAULTS, type Reply, replyBytes, replyMemoryBytes } from "../reply.ts";
+import { ScanCursors } from "../queries/scan-cursors.ts";
+import type { ShardState } from "../shard-state.ts";
+
+/** A command that is no transaction itself. */
+export type SingleCommand = CommandOf<(typeof all)[keyof typeof all]>;
+
+/** Exactly one of both is set. */
+export interface Step {
+  readonly command: SingleCommand | null;
+  readonly query: Query | null;
+}
+
+const specs: readonly unknown[] = Object.values(all);
+const commands = new CommandIndex(specs as readonly CommandSpec<SingleCommand>[]);
+
+/** Whether `command` can be a step. */
+export function isSingle(command: { readonly type: string }): command is SingleCommand {
+  return commands.has(command);
+}
+
+export function writeStep(writer: FieldWriter, { command, query }: Step): void {
+  writer.bool(command !== null);
+  if (command !== null) {
+    commands.of(command).write(writer, command);
+  } else if (query !== null) {
+    const spec = querySpec(query);
+    writer.u8(spec.tag);
+    spec.write(writer, query);
+  }
+}
+
+export function readStep(reader: FieldReader): Step {
+  const isCommand = reader.bool();
+  const tag = reader.u8();
+  if (!isCommand) {
+    const spec = querySpecOfTag(tag) ?? reader.fail(`query with unknown tag ${tag}`);
+    return { command: null, query: spec.read(reader) };
+  }
+  const spec = commands.ofTag(tag) ?? reader.fail(`command with unknown tag ${tag}`);
+  if (spec.applied !== "once") reader.fail(`a transaction cannot hold the command with tag ${tag}`);
+  return { command: spec.read(reader, tag), query: null };
+}
+
+/** Names the keys and values of the step. */
+export function carryStep({ command, query }: Step, payload: Payload): void {
+  if (command !== null) commands.of(command).carry(command, payload);
+  else if (query !== null) querySpec(query).carry(query, payload);
+}
+
+/** By how much the shard would grow by the step. */
+export function growthOfStep(shard: ShardState, { command }: Step): Growth {
+  return command === null ? NO_GROWTH : commands.of(command).growth(shard, command);
+}
+
+export function mayStepGrow({ command }: Step): boolean {
+  if (command === null) return false;
+  const spec = commands.of(command);
+  return spec.mayGrow?.(command) ?? spec.growth !== neverGrows;
+}
+
+/** Bytes of the value that the step writes anew to change a part of it. */
+export function rewrittenByStep(shard: ShardState, { command }: Step): number {
+  return command === null ? 0 : (commands.of(command).rewrites?.(shard, command) ?? 0);
+}
+
+/** A replica that does what all others do. What it remembers of earlier scans would show in its answers. */
+class Applying implements Asked {
+  readonly shard: ShardState;
+  #cursors: ScanCursors | null = null;
+
+  constructor(shard: ShardState) {
+    this.shard = shard;
+  }
+
+  get cursors(): ScanCursors {
+    this.#cursors ??= new ScanCursors();
+    return this.#cursors;
+  }
+}
+
+/**
+ * Does all steps in their order, and answers their replies. A query is answered at machine time, equally on every replica. What was read
+ * last is refused first where the replies together are too large to travel: it can be asked for again.
+ */
+export function runSteps(shard: ShardState, steps: readonly Step[], index: number): Reply[] {
+  const asked = new Applying(shard);
+  const replies = listFor<Reply>(steps.length);
+  let bytes = 0;
+  let firstDropped = steps.length;
+  for (let at = 0; at < steps.length; at++) {
+    const step = steps[at] as Step;
+    const reply = runStep(asked, step, index);
+    // The loop below would drop this reply anyway.
+    const isDropped = step.query !== null && bytes > COMMAND_BYTES_MAX;
+    replies[at] = isDropped ? FAULTS["value-too-large"] : reply;
+    if (isDropped) {
+      firstDropped = Math.min(firstDropped, at);
+      continue;
+    }
+    const size = replyBytes(reply);
+    bytes += size;
+    // Strings that a query returns belong to the shard, and their total is limited above.
+    shard.entryMeter.retainReply(replyMemoryBytes(reply) - (step.query === null ? 0 : size));
+  }
+  for (let at = steps.length - 1; at >= 0 && bytes > COMMAND_BYTES_MAX; at--) {
+    if (steps[at]?.query == null) continue;
+    if (at < firstDropped) bytes -= replyBytes(replies[at] ?? null);
+    replies[at] = FAULTS["value-too-large"];
+  }
+  return replies;
+}
+
+/** Does one step. What it asks is answered at machine time. */
+export function runStep(asked: Asked, { command, query }: Step, index: number): Reply {
+  if (command !== null) return applyCommand(commands.of(command), asked.shard, command, index);
+  if (query === null) return null;
+  const spec = querySpec(query);
+  const refused =
+    spec.price === undefined ? null : asked.shard.entryMeter.charge(spec.price(asked.shard, query));
+  if (refused !== null) return refused;
+  const reply = spec.answer(asked, query, null);
+  assert(!(reply instanceof ExpiredFirst), "at machine time nothing is left to expire first");
+  return reply;
+}
+
+/** The keys that `steps` concern; null: all of the shard, because one names none, or does not name all. */
+export function keysOfSteps(steps: readonly Step[]): string[] | null {
+  const keys: string[] = [];
+  const payload = { key: (key: string) => keys.push(key), value: () => {} };
+  for (const step of steps) {
+    const before = keys.length;
+    carryStep(step, payload);
+    if (keys.length === before || mayTouchOthers(step)) return null;
+  }
+  return keys;
+}
+
+/** A script finds further keys of its shard while it runs, and so do patterns. */
+function mayTouchOthers({ command, query }: Step): boolean {
+  if (command?.type === "run-script" || command?.type === "call-function") return true;
+  const called = command ?? query;
+  return (
+    called?.type === "call" && (callSpec(called.args[0] ?? "")?.findPatterns?.(called.args).length ?? 0) > 0
+  );
+}

@@ -1,0 +1,27 @@
+/** What a snapshot tells of undecided and unfinished transactions. */
+import type { ShardId } from "../../base/ids.ts";
+import type { Command } from "../log-op.ts";
+
+/** Something that claims keys. They come in their order. @see claims.ts */
+export interface ClaimRecord {
+  readonly type: "claim";
+  readonly session: number;
+  readonly sequence: number;
+  readonly command: Command;
+  /** Machine time since when a prepared transaction holds its keys; null: it waits. */
+  readonly heldSinceMs: number | null;
+  /** What its steps will answer was told. */
+  readonly isForetold: boolean;
+  /** It has its reply. Of one that waits: it does nothing when its turn comes. */
+  readonly isSettled: boolean;
+}
+
+/** A transaction that was committed here and is not done by all participants yet. */
+export interface DecisionRecord {
+  readonly type: "decision";
+  readonly session: number;
+  readonly sequence: number;
+  readonly participants: readonly ShardId[];
+  /** Machine time. */
+  readonly sinceMs: number;
+}

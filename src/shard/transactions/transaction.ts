@@ -1,0 +1,134 @@
+import type { CommandSpec, Payload } from "../log-op-spec.ts";
+import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import { readKey, readList, writeKey } from "../../base/field-codec.ts";
+import { type Growth, NO_GROWTH } from "../growth.ts";
+import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
+import type { Reply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { watchedExpiryOf } from "../watched-expiry.ts";
+import {
+  carryStep,
+  growthOfStep,
+  mayStepGrow,
+  readStep,
+  rewrittenByStep,
+  runSteps,
+  type Step,
+  writeStep,
+} from "./step.ts";
+
+/** `key` still has the version that `get-versioned` told; 0: it is absent. */
+export interface Condition {
+  readonly key: string;
+  readonly version: number;
+  /** It still expires at this machine time, or never (0). Absent: whenever it does. */
+  readonly expiresAtMs?: number;
+}
+
+/** What a transaction does on one shard. */
+export interface Part {
+  readonly steps: readonly Step[];
+  readonly conditions: readonly Condition[];
+}
+
+/**
+ * All steps at one moment, in their order, or none. Reply: theirs in an array, where a refused step has its fault and the others are
+ * carried out; null when a condition does not hold. Needs `SINCE.transactions`.
+ */
+export interface TransactionCommand extends Part {
+  readonly type: "transaction";
+}
+
+const TRANSACTION = 32;
+
+export const transactionCommand: CommandSpec<TransactionCommand> = {
+  type: "transaction",
+  tags: [TRANSACTION],
+  applied: "once",
+  write(writer, part) {
+    writer.u8(TRANSACTION);
+    writePart(writer, part);
+  },
+  read(reader) {
+    const { steps, conditions } = readPart(reader);
+    return { type: "transaction", steps, conditions };
+  },
+  carry: carryPart,
+  growth: growthOfPart,
+  mayGrow: mayPartGrow,
+  rewrites: rewrittenByPart,
+  apply(shard, part, index) {
+    if (!conditionsHold(shard, part)) return null;
+    const meter = shard.entryMeter;
+    if (meter.busy !== null) return meter.busy;
+    // A transaction that is known not to fit is refused as a whole, instead of step by step.
+    const { bytes, entries } = meter.limits === null ? NO_GROWTH : certainGrowthOf(shard, part.steps);
+    return meter.refusalOfGrowth(bytes, entries) ?? runSteps(shard, part.steps, index);
+  },
+};
+
+/** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated. */
+export function runCommittedPart(shard: ShardState, part: Part, index: number): Reply[] {
+  shard.entryMeter.beginAccepted(shard.mayOverfill);
+  if (part.steps.some(({ command }) => command !== null && amplifies(command))) {
+    const { bytes, entries } = growthOfPart(shard, part);
+    shard.entryMeter.reserve(bytes, entries);
+  }
+  return runSteps(shard, part.steps, index);
+}
+
+export function conditionsHold(shard: ShardState, { conditions }: Part): boolean {
+  return conditions.every(({ key, version, expiresAtMs }) => {
+    const entry = shard.live(key);
+    if ((entry?.version ?? 0) !== version) return false;
+    return expiresAtMs === undefined || watchedExpiryOf(shard.keyspace, entry) === expiresAtMs;
+  });
+}
+
+export function writePart(writer: FieldWriter, { steps, conditions }: Part): void {
+  writer.varint(conditions.length);
+  for (const { key, version, expiresAtMs } of conditions) {
+    writeKey(writer, key);
+    writer.varint(version);
+    writer.bool(expiresAtMs !== undefined);
+    if (expiresAtMs !== undefined) writer.f64(expiresAtMs);
+  }
+  writer.varint(steps.length);
+  for (const step of steps) writeStep(writer, step);
+}
+
+export function readPart(reader: FieldReader): Part {
+  const conditions = readList(reader, 2, readCondition);
+  return { steps: readList(reader, 2, readStep), conditions };
+}
+
+function readCondition(reader: FieldReader): Condition {
+  const key = readKey(reader);
+  const version = reader.varint();
+  return reader.bool() ? { key, version, expiresAtMs: reader.f64() } : { key, version };
+}
+
+export function carryPart({ steps, conditions }: Part, payload: Payload): void {
+  for (const { key } of conditions) payload.key(key);
+  for (const step of steps) carryStep(step, payload);
+}
+
+/** A key that several steps name is counted for each. */
+export function growthOfPart(shard: ShardState, { steps }: Part): Growth {
+  let bytes = 0;
+  let entries = 0;
+  for (const step of steps) {
+    const growth = growthOfStep(shard, step);
+    bytes += growth.bytes;
+    entries += growth.entries;
+  }
+  return { bytes, entries };
+}
+
+export function mayPartGrow({ steps }: Part): boolean {
+  return steps.some(mayStepGrow);
+}
+
+export function rewrittenByPart(shard: ShardState, { steps }: Part): number {
+  return steps.reduce((bytes, step) => bytes + rewrittenByStep(shard, step), 0);
+}

@@ -1,0 +1,322 @@
+/**
+ * The part that one shard has in transactions over several: what is prepared here and waits for its decision, what waits behind that, and what
+ * was decided here and is not done everywhere yet. All of it is state that replicas share, moved by log entries alone.
+ * @see docs/decisions/0033-transactions.md for why nothing is lost, done twice or seen by half
+ */
+
+import { assert } from "../../base/assert.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { LateResult } from "../../base/late-result.ts";
+import { applyCommand } from "../apply-log-op.ts";
+import type { Command } from "../log-op.ts";
+import { commandSpec } from "../log-op-table.ts";
+import { EntrySteps, SKIPPED } from "../entry-steps.ts";
+import type { WaitingCalls } from "../execution/precomputations.ts";
+import { FAULTS, type LateReply, type Reply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { Claim, Claims } from "./key-locks.ts";
+import type { CommitCommand } from "./commit.ts";
+import type { DecideCommand } from "./decide.ts";
+import type { EndCommand } from "./end.ts";
+import { Foretelling } from "./prediction.ts";
+import { keysOf } from "./keys-of.ts";
+import { type PrepareCommand, VOTE } from "./prepare.ts";
+import { runSteps } from "./step.ts";
+import { conditionsHold, type Part, runCommittedPart } from "./transaction.ts";
+import { nameOfTransaction } from "./transaction-id.ts";
+import type { ClaimRecord, DecisionRecord } from "./transaction-records.ts";
+
+export class ShardTransactions implements WaitingCalls {
+  readonly #shard: ShardState;
+  readonly #steps: EntrySteps;
+  claims = new Claims();
+  /** Parts that wait for their keys or hold them, by the names of their transactions. */
+  #prepared = new Map<string, Claim>();
+  /** Committed here, and not known to be done by all others. */
+  #decisions = new Map<string, DecisionRecord>();
+  /** Made for the first transaction. */
+  #foretelling: Foretelling | null = null;
+
+  constructor(shard: ShardState, steps = new EntrySteps()) {
+    this.#steps = steps;
+    this.#shard = shard;
+    shard.claimed = this.claims;
+  }
+
+  get isBusy(): boolean {
+    return this.claims.count > 0 || this.#decisions.size > 0;
+  }
+
+  /** Does `command`, which came as `sequence` of `session`, or lets it wait for its turn. */
+  take(session: number, sequence: number, command: Command, index: number): Reply | LateReply {
+    switch (command.type) {
+      case "prepare":
+        return this.#prepare(session, sequence, command, index);
+      case "end":
+        return this.#end(command, index);
+      case "decide":
+        return this.#decide(command);
+      case "forget":
+        for (const done of command.sequences)
+          this.#decisions.delete(decisionName({ session: command.session, sequence: done }));
+        return null;
+      default:
+        return this.#takeInLine(session, sequence, command, index);
+    }
+  }
+
+  get haveCalls(): boolean {
+    return this.claims.withCalls > 0;
+  }
+
+  /** Of all who hold keys or wait for them, in order of arrival. */
+  waitingCommands(): readonly Command[] {
+    return [...this.claims.values()].map(({ command }) => command);
+  }
+
+  /** The command whose work is done when `command` is applied: for the end of a transaction, its prepared part. */
+  appliedBy(command: Command): Command {
+    if (command.type !== "end") return command;
+    return this.#prepared.get(nameOfTransaction(command.id))?.command ?? command;
+  }
+
+  /** Transactions whose keys are held here since `machineMs` or longer: whoever leads them may be dead. */
+  heldSince(machineMs: number): PrepareCommand[] {
+    const held: PrepareCommand[] = [];
+    for (const { heldSinceMs, command } of this.#prepared.values())
+      if (heldSinceMs !== null && heldSinceMs <= machineMs && command.type === "prepare") held.push(command);
+    return held;
+  }
+
+  /** The parts that wait for their keys and came in the same session as `part`. */
+  queuedWith(part: PrepareCommand): PrepareCommand[] {
+    const own = this.#prepared.get(nameOfTransaction(part.id))?.session;
+    const queued: PrepareCommand[] = [];
+    for (const { session, heldSinceMs, command } of this.#prepared.values())
+      if (session === own && heldSinceMs === null && command.type === "prepare") queued.push(command);
+    return queued;
+  }
+
+  /** Transactions of processes that have ended, which hold keys here or wait for them. `isDead`: what is known of a node. */
+  leftBehind(isDead: (node: NodeId) => boolean): PrepareCommand[] {
+    const { sessions } = this.#shard;
+    const newest = sessions.newestByNode();
+    const left: PrepareCommand[] = [];
+    for (const { session: id, command } of this.#prepared.values()) {
+      const session = sessions.find(id);
+      if (session === undefined || command.type !== "prepare") continue;
+      if (newest.get(session.node) !== session.boot || isDead(session.node)) left.push(command);
+    }
+    return left;
+  }
+
+  /** Transactions that were committed here at `machineMs` or before, and that somebody has not done yet. */
+  decidedSince(machineMs: number): DecisionRecord[] {
+    return [...this.#decisions.values()].filter(({ sinceMs }) => sinceMs <= machineMs);
+  }
+
+  /** Everything that replicas must know, for a snapshot; nearly always nothing. */
+  records(): (ClaimRecord | DecisionRecord)[] {
+    const claims = [...this.claims.values()].map(
+      ({ session, sequence, command, heldSinceMs, isForetold, reply }): ClaimRecord => ({
+        type: "claim",
+        session,
+        sequence,
+        command,
+        heldSinceMs,
+        isForetold,
+        isSettled: reply.isSettled,
+      }),
+    );
+    return [...claims, ...this.#decisions.values()];
+  }
+
+  /** Replaces everything by what a snapshot told. The sessions of the shard must be there. */
+  restore(records: readonly (ClaimRecord | DecisionRecord)[]): void {
+    this.claims = new Claims();
+    this.#shard.claimed = this.claims;
+    this.#prepared = new Map();
+    this.#decisions = new Map();
+    for (const record of records) {
+      if (record.type === "claim") this.#restoreClaim(record);
+      else this.#decisions.set(decisionName(record), record);
+    }
+  }
+
+  #restoreClaim({ session, sequence, command, heldSinceMs, isForetold, isSettled }: ClaimRecord): void {
+    const claim = new Claim(session, sequence, command, keysOf(command));
+    claim.heldSinceMs = heldSinceMs;
+    claim.isForetold = isForetold;
+    this.claims.add(claim);
+    if (isSettled) claim.reply.settle(null);
+    else this.#remember(claim, claim.reply);
+    if (command.type === "prepare" && (heldSinceMs !== null || !isSettled))
+      this.#prepared.set(nameOfTransaction(command.id), claim);
+  }
+
+  #takeInLine(session: number, sequence: number, command: Command, index: number): Reply | LateReply {
+    const keys = this.claims.count === 0 ? null : keysOf(command);
+    if (!this.claims.blocks(keys)) return this.#run(session, sequence, command, index);
+    const claim = new Claim(session, sequence, command, keys);
+    if (this.claims.bytes + claim.bytes > this.#shard.options.waitingBytesMax) return FAULTS["queue-full"];
+    this.claims.add(claim);
+    return claim.reply;
+  }
+
+  #prepare(session: number, sequence: number, command: PrepareCommand, index: number): Reply | LateReply {
+    const keys = keysOf(command);
+    const name = nameOfTransaction(command.id);
+    if (this.#prepared.has(name) || (!command.waits && this.claims.blocks(keys))) return VOTE.claimed;
+    const claim = new Claim(session, sequence, command, keys);
+    this.claims.add(claim);
+    this.#prepared.set(name, claim);
+    if (claim.blockers > 0) return claim.reply;
+    const vote = this.#vote(claim, command, index);
+    claim.reply.settle(vote);
+    return vote;
+  }
+
+  /** It is the turn of `claim`: its keys are held from now on, unless a condition does not hold. */
+  #vote(claim: Claim, command: PrepareCommand, index: number): Reply {
+    if (conditionsHold(this.#shard, command)) {
+      claim.heldSinceMs = this.#shard.machineTimeMs;
+      if (!command.foretells || claim.keys === null) return VOTE.yes;
+      this.#foretelling ??= new Foretelling(this.#shard);
+      const foretold = this.#foretelling.replies(command.steps, claim.keys, index);
+      claim.isForetold = foretold !== null;
+      return foretold ?? VOTE.yes;
+    }
+    this.#prepared.delete(nameOfTransaction(command.id));
+    this.claims.release(claim);
+    return VOTE.no;
+  }
+
+  #end({ id, commits }: EndCommand, index: number): Reply {
+    const name = nameOfTransaction(id);
+    const claim = this.#prepared.get(name);
+    if (claim?.command.type !== "prepare") return null;
+    this.#prepared.delete(name);
+    // For the garbage collector, as in `Claims.release`.
+    if (this.#prepared.size === 0) this.#prepared = new Map();
+    if (claim.heldSinceMs === null) {
+      assert(!commits, "a transaction commits when all its shards are prepared", { ...id });
+      // A "no" would mean that a condition failed. Release 0.2.0 answers so, and entries of its version must too.
+      this.#settle(claim, this.#shard.entryMeter.limits === null ? VOTE.no : FAULTS["transaction-ended"]);
+      return [];
+    }
+    // Others may have filled the shard since.
+    this.#shard.mayOverfill = claim.isForetold;
+    const replies = commits ? this.#doPart(claim.command, index) : [];
+    this.#shard.mayOverfill = false;
+    this.claims.release(claim);
+    this.#advance(index);
+    return replies;
+  }
+
+  #decide(command: DecideCommand): Reply {
+    if (this.#decisions.has(decisionName(command))) return 1;
+    const { session: id, sequence } = command;
+    const session = this.#shard.sessions.find(id);
+    // Nothing of this session, or so old, is applied any more.
+    if (session === undefined || sequence < session.lowWater) return 0;
+    // So far ahead nothing can be remembered: whoever asks again will be told.
+    if (sequence - session.lowWater >= this.#shard.options.sessionWindowMax) return null;
+    const stored = session.replyTo(sequence);
+    if (stored !== undefined && !(stored instanceof LateResult)) return 0;
+    if (stored !== undefined && !this.#isCommit(stored)) return null;
+    if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
+    session.remember(sequence, FAULTS["transaction-ended"]);
+    stored?.settle(FAULTS["transaction-ended"]);
+    return 0;
+  }
+
+  #isCommit(awaited: LateReply): boolean {
+    for (const { reply, command } of this.claims.values())
+      if (reply === awaited) return command.type === "commit";
+    return false;
+  }
+
+  /** Serves all whose turn has come, the oldest first. */
+  #advance(index: number): void {
+    for (let claim = this.claims.takeFree(); claim !== null; claim = this.claims.takeFree())
+      this.#serve(claim, index);
+  }
+
+  #serve(claim: Claim, index: number): void {
+    const { session, sequence, command } = claim;
+    this.#shard.entryMeter.beginCommand();
+    if (claim.reply.isSettled) {
+      this.claims.release(claim);
+    } else if (!this.#steps.waiter(this.#shard.revision)) {
+      if (command.type === "prepare") this.#prepared.delete(nameOfTransaction(command.id));
+      this.#settle(claim, SKIPPED);
+      this.claims.release(claim);
+    } else if (command.type === "prepare") {
+      this.#settle(claim, this.#vote(claim, command, index));
+    } else {
+      const isLate = command.type === "commit" && !this.#isAwaited(claim);
+      this.#settle(
+        claim,
+        isLate ? FAULTS["transaction-ended"] : this.#run(session, sequence, command, index),
+      );
+      this.claims.release(claim);
+    }
+  }
+
+  /** Whether the session still waits for the reply: if not, others may have been told that the transaction does not commit. */
+  #isAwaited({ session: id, sequence, reply }: Claim): boolean {
+    const session = this.#shard.sessions.find(id);
+    return session !== undefined && sequence >= session.lowWater && session.replyTo(sequence) === reply;
+  }
+
+  #run(session: number, sequence: number, command: Command, index: number): Reply {
+    if (command.type === "ask")
+      return runSteps(this.#shard, [{ command: null, query: command.query }], index)[0] ?? null;
+    if (command.type === "commit") return this.#commit(session, sequence, command, index);
+    const spec = commandSpec(command);
+    assert(spec.applied !== "staged", "a staged command is carried out here", { type: command.type });
+    return applyCommand(spec, this.#shard, command, index);
+  }
+
+  #commit(session: number, sequence: number, command: CommitCommand, index: number): Reply {
+    if (!conditionsHold(this.#shard, command)) return null;
+    const { participants } = command;
+    const decision: DecisionRecord = {
+      type: "decision",
+      session,
+      sequence,
+      participants,
+      sinceMs: this.#shard.machineTimeMs,
+    };
+    this.#decisions.set(decisionName(decision), decision);
+    return this.#doPart(command, index);
+  }
+
+  #doPart(part: Part, index: number): Reply[] {
+    this.#shard.widelyChangedIndex = index;
+    return runCommittedPart(this.#shard, part, index);
+  }
+
+  #settle(claim: Claim, reply: Reply): void {
+    this.#remember(claim, reply);
+    claim.reply.settle(reply);
+  }
+
+  /** For a repeated command. A session that is gone, or has been told that nobody asks any more, needs nothing. */
+  #remember({ session: id, sequence }: Claim, reply: Reply | LateReply): void {
+    const session = id === 0 ? undefined : this.#shard.sessions.find(id);
+    if (session === undefined || sequence < session.lowWater) return;
+    if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
+    session.remember(sequence, reply);
+  }
+}
+
+function decisionName({
+  session,
+  sequence,
+}: {
+  readonly session: number;
+  readonly sequence: number;
+}): string {
+  return `${session}:${sequence}`;
+}

@@ -1,0 +1,83 @@
+/**
+ * An index of the load guards and tag records in one keyspace. It is derived from the keys, so snapshots and digests do not contain it.
+ * @see src/base/computed-keys.ts
+ */
+import { guardedKeyOf, TAG_RECORD_PREFIX, TAG_SCORE_MAX, TAG_SCORE_MIN } from "../base/computed-keys.ts";
+import type { CacheEntry } from "./entry.ts";
+import { SortedSet } from "./collections/sorted-set.ts";
+import { entryBytes } from "./memory-cost.ts";
+
+const RECORD_START = TAG_RECORD_PREFIX.charCodeAt(0);
+
+/** A key that is named like a tag record. It is one if {@link isTagRecord} says so. */
+export interface TagCandidate {
+  readonly key: string;
+  readonly entry: CacheEntry;
+  /** Machine time at which a restore wrote it. Known to this replica only. */
+  restoredAtMs: number;
+  /** Its part of {@link ComputedIndex.pinned}. */
+  pinnedBytes: number;
+}
+
+/** Whether the key lists values that `invalidateTag` has to find. */
+export function isTagRecord(key: string, { value }: CacheEntry): boolean {
+  return (
+    value instanceof SortedSet &&
+    key.startsWith(TAG_RECORD_PREFIX) &&
+    value.countBelow(TAG_SCORE_MAX, false) > value.countBelow(TAG_SCORE_MIN, false)
+  );
+}
+
+export class ComputedIndex {
+  /** The name of each guard, by the key that it guards. */
+  readonly guards = new Map<string, string>();
+  readonly candidates = new Map<CacheEntry, TagCandidate>();
+  /** Candidates that changed since {@link pinned} was last read. */
+  readonly #changed = new Set<TagCandidate>();
+  #pinnedBytes = 0;
+  #pinnedEntries = 0;
+
+  /** Accounted size of the tag records, which eviction cannot free. */
+  get pinned(): { readonly bytes: number; readonly entries: number } {
+    for (const candidate of this.#changed) {
+      const { key, entry } = candidate;
+      this.#pin(candidate, isTagRecord(key, entry) ? entryBytes(key, entry.value, false) : 0);
+    }
+    this.#changed.clear();
+    return { bytes: this.#pinnedBytes, entries: this.#pinnedEntries };
+  }
+
+  added(key: string, entry: CacheEntry): void {
+    const guarded = guardedKeyOf(key);
+    if (guarded !== null) this.guards.set(guarded, key);
+    if (key.charCodeAt(0) !== RECORD_START || !key.startsWith(TAG_RECORD_PREFIX)) return;
+    this.candidates.set(entry, { key, entry, restoredAtMs: Number.NEGATIVE_INFINITY, pinnedBytes: 0 });
+    this.changed(entry);
+  }
+
+  changed(entry: CacheEntry): void {
+    const candidate = this.candidates.size === 0 ? undefined : this.candidates.get(entry);
+    if (candidate !== undefined) this.#changed.add(candidate);
+  }
+
+  restored(entry: CacheEntry, nowMs: number): void {
+    const candidate = this.candidates.get(entry);
+    if (candidate !== undefined) candidate.restoredAtMs = nowMs;
+  }
+
+  removed(key: string, entry: CacheEntry): void {
+    const guarded = this.guards.size === 0 ? null : guardedKeyOf(key);
+    if (guarded !== null) this.guards.delete(guarded);
+    const candidate = this.candidates.size === 0 ? undefined : this.candidates.get(entry);
+    if (candidate === undefined) return;
+    this.#pin(candidate, 0);
+    this.candidates.delete(entry);
+    this.#changed.delete(candidate);
+  }
+
+  #pin(candidate: TagCandidate, bytes: number): void {
+    this.#pinnedBytes += bytes - candidate.pinnedBytes;
+    this.#pinnedEntries += Math.sign(bytes) - Math.sign(candidate.pinnedBytes);
+    candidate.pinnedBytes = bytes;
+  }
+}

@@ -1,0 +1,33 @@
+/** What programs that watch are told, and what those inside a node are. */
+import { expect, test } from "vitest";
+import { nameIn } from "../../src/base/databases.ts";
+import { shardId } from "../../src/base/ids.ts";
+import type { Change } from "../../src/shard/change.ts";
+import { Watches, type WatchSurroundings } from "../../src/changes/watches.ts";
+
+const SHARD = shardId(0);
+
+test("programs hear of database 0 alone, and sinks of all", async () => {
+  const surroundings = {
+    clock: { defer: (callback: () => void) => setImmediate(callback) },
+    shards: { machine: () => ({ cache: { revision: 0 } }), canReadLocally: () => true },
+    shardCount: () => 1,
+  };
+  const watches = new Watches(surroundings as unknown as WatchSurroundings);
+  const heard: string[] = [];
+  watches.flowTo({ changed: ({ revision }) => void heard.push(`${revision}`), ended: () => {} });
+  const watch = watches.watch("");
+  const changes: readonly Pick<Change, "type" | "key">[] = [
+    { type: "delete", key: nameIn(1, "a") },
+    { type: "clear", key: nameIn(1, "") },
+    { type: "delete", key: "a" },
+    { type: "clear", key: "" },
+  ];
+  for (const [at, change] of changes.entries())
+    watches.onLocalChange(SHARD, { ...change, revision: at + 1, value: null });
+  watches.finish();
+  const told: number[] = [];
+  for await (const { revision } of watch) told.push(revision);
+  expect(told).toEqual([3, 4]);
+  expect(heard).toEqual(["1", "2", "3", "4"]);
+});

@@ -1,0 +1,58 @@
+/**
+ * `crema` and a real node that has users: each of them can do what their rules say, and hears what is missing for the rest.
+ */
+import { statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { cremaWith, testFolder } from "../durability/backup-process.ts";
+import { NodeProcess } from "../node-process.ts";
+
+const USERS = `
+user default on >general ~* &* +@all
+user app on >app's ~app:* +get +set
+user keeper on >keeper's +crema|backup
+user watcher on >watcher's +crema|status
+`;
+
+test("users of the crema program do what their rules say, and nobody else does anything", async () => {
+  const folder = await testFolder();
+  const path = (name: string): string => join(folder, name);
+  writeFileSync(path("users.acl"), USERS, { mode: 0o600 });
+  writeFileSync(path("password"), "general\n", { mode: 0o600 });
+  const node = new NodeProcess("node", { shards: "2", "acl-file": path("users.acl") });
+  onTestFinished(() => node.kill());
+  await node.untilReady();
+  /** What a command ends with, as `user`; null: as nobody. */
+  const as = async (user: string | null, ...argv: readonly string[]): Promise<string> => {
+    const environment = user === null ? {} : { CREMA_USER: user, CREMA_PASSWORD: `${user}'s` };
+    const { code, output, errors } = await cremaWith(environment, node, ...argv);
+    return `${code} ${output}${errors}`;
+  };
+
+  expect(await as(null, "health")).toBe("0 ready\n");
+  expect(await as(null, "get", "app:1")).toMatch(
+    /^1 crema: \S+ wants the password of user default\.\nGive it in /,
+  );
+  expect(await as("app", "set", "app:1", "Alice")).toBe("0 OK\n");
+  expect(await as("app", "get", "app:1")).toBe("0 Alice\n");
+  expect(await as("app", "get", "other")).toContain(
+    "user app may not do this: it takes the access rule ~other",
+  );
+  expect(await as("watcher", "status")).toMatch(/^0 cluster /);
+  expect(await as("watcher", "debug", "--out", path("a.tgz"))).toMatch(/^0 1 of 1 node answered: [^\n]*\n$/);
+  expect(await as("watcher", "rebalance", "pause")).toContain("takes the access rule +crema|manage");
+  expect(await as("watcher", "backup", "--out", path("b.crema"))).toContain(
+    "takes the access rule +crema|backup",
+  );
+  expect(await as("keeper", "backup", "--out", path("b.crema"))).toMatch(/^0 2 shards, 1 key /);
+  expect(statSync(path("b.crema")).mode & 0o777).toBe(0o600);
+
+  const general = { CREMA_PASSWORD_FILE: path("password") };
+  const restored = await cremaWith(general, node, "restore", "--merge", path("b.crema"));
+  expect(restored).toMatchObject({ code: 0, errors: "" });
+  const wrong = await cremaWith({ ...general, CREMA_USER: "app" }, node, "status");
+  expect(wrong.errors).toContain(`does not know user app with the password in ${path("password")}`);
+  expect(node.lines.join("\n")).toContain(
+    "not let in: wrong password of user app in a request over HTTP from 127.0.0.1:",
+  );
+});

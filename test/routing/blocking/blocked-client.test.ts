@@ -1,0 +1,42 @@
+import { expect, test, vi } from "vitest";
+import { CremaError } from "../../../src/base/errors.ts";
+import { WaitingClient, type WaitingLine } from "../../../src/routing/blocking/blocked-client.ts";
+import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
+
+const TAKEN = ["list", "element"];
+
+function waiting() {
+  const line = {
+    clock: new VirtualClock(),
+    begin: vi.fn(),
+    fetch: vi.fn(),
+    abandon: vi.fn(),
+    putBack: vi.fn(),
+  };
+  const sink = { reply: vi.fn(), fail: vi.fn() };
+  const call = { args: ["blpop", "list", "0"] };
+  return { line, sink, client: new WaitingClient(line satisfies WaitingLine, call, 0, 1_000, sink) };
+}
+
+test("what comes for a client that was refused meanwhile is put back", () => {
+  const { line, sink, client } = waiting();
+  client.stop();
+  client.fail(new CremaError("CREMA_NO_QUORUM", "the end of its time could not be told"));
+  client.reply(TAKEN);
+  expect(sink.fail).toHaveBeenCalledOnce();
+  expect(sink.reply).not.toHaveBeenCalled();
+  expect(line.putBack.mock.calls).toEqual([[["blpop", "list", "0"], TAKEN]]);
+});
+
+test("of two answers a client gets the first, and the other is put back", () => {
+  const { line, sink, client } = waiting();
+  client.reply(TAKEN);
+  client.reply(["list", "another"]);
+  expect(sink.reply.mock.calls).toEqual([[TAKEN]]);
+  expect(line.putBack.mock.calls).toEqual([
+    [
+      ["blpop", "list", "0"],
+      ["list", "another"],
+    ],
+  ]);
+});

@@ -1,0 +1,121 @@
+/**
+ * What a lane hands to the shard it leads, when the shard's refusal of others makes their clients ask for more within the call; and what it
+ * sends to another node whose link is full.
+ */
+import { expect, test } from "vitest";
+import type { CremaError } from "../../src/base/errors.ts";
+import { bootNonce, nodeId, type ShardId, shardId } from "../../src/base/ids.ts";
+import type { Command } from "../../src/shard/log-op.ts";
+import { PendingRequest } from "../../src/routing/pending-request.ts";
+import { type LaneSurroundings, ShardLane } from "../../src/routing/shard-lane.ts";
+import { ByteReader } from "../../src/wire/byte-reader.ts";
+import { decodeSessionCommand } from "../../src/wire/log-op-codec.ts";
+
+const DEADLINE_MS = 5_000;
+
+function keyOf(bytes: Uint8Array): string {
+  const { command } = decodeSessionCommand(new ByteReader(bytes));
+  return command.type === "persist" ? command.key : command.type;
+}
+
+test("a command stays what it is while another one is asked within its proposal", () => {
+  const proposed: string[] = [];
+  let within: (() => void) | null = null;
+  const shards = {
+    group: () => ({ isLeader: true }),
+    propose: (_shard: ShardId, command: Uint8Array, sink: PendingRequest) => {
+      if (keyOf(command) === "open-session") {
+        sink.answered(1, 1);
+        return;
+      }
+      const ask = within;
+      within = null;
+      ask?.();
+      proposed.push(keyOf(command));
+    },
+  };
+  const surroundings = {
+    self: nodeId("00000000000000aa"),
+    boot: bootNonce("00000000000000bb"),
+    shards,
+    finish: () => {},
+    counters: { retries: 0, busy: 0, sessionsOpened: 0 },
+  } as unknown as LaneSurroundings;
+  const lanes = [0, 1].map((shard) => new ShardLane(shardId(shard), surroundings));
+  const write = (at: number, key: string): void => {
+    const lane = lanes[at] as ShardLane;
+    const command: Command = { type: "persist", key };
+    const sink = { reply: () => {}, fail: () => {} };
+    lane.add(new PendingRequest(lane, "write", shardId(at), command, null, Number.POSITIVE_INFINITY, sink));
+  };
+  write(1, "opens its session");
+  within = () => write(1, "inner");
+  write(0, "outer");
+  expect(proposed).toEqual(["opens its session", "inner", "outer"]);
+});
+
+test("what is on its way is not sent again when the link has room for more, and all of it when the way broke", () => {
+  const leader = nodeId("00000000000000cc");
+  const sent: number[] = [];
+  const told: string[] = [];
+  let room = 0;
+  const surroundings = {
+    self: nodeId("00000000000000aa"),
+    shards: { group: () => undefined },
+    leaders: { get: () => ({ leader, term: 1 }) },
+    channel: () => ({}),
+    quorumLoss: () => null,
+    forwarding: {
+      send: (_channel: unknown, request: PendingRequest) => {
+        if (room === 0) return false;
+        room--;
+        sent.push(requests.indexOf(request));
+        return true;
+      },
+    },
+    finish: (_request: PendingRequest, _reply: unknown, error: CremaError) => void told.push(error.code),
+    counters: { retries: 0, busy: 0, sessionsOpened: 0 },
+  } as unknown as LaneSurroundings;
+  const lane = new ShardLane(shardId(0), surroundings);
+  const sink = { reply: () => {}, fail: () => {} };
+  const query = { type: "get", key: "k" } as const;
+  const requests = Array.from(
+    { length: 5 },
+    () => new PendingRequest(lane, "read", shardId(0), null, query, DEADLINE_MS, sink),
+  );
+  const roomFor = (count: number): readonly number[] => {
+    room = count;
+    lane.sweep(0);
+    return sent.splice(0);
+  };
+  room = 2;
+  for (const request of requests) lane.add(request);
+  expect(sent.splice(0)).toEqual([0, 1]);
+  expect(roomFor(0)).toEqual([]);
+  expect(roomFor(2)).toEqual([2, 3]);
+  for (const request of requests.slice(0, 4)) request.dropped("unknown");
+  expect(roomFor(3)).toEqual([0, 1, 2]);
+  expect(roomFor(1)).toEqual([3]);
+  // Who was never sent has missed no leader, and may ask again.
+  lane.sweep(DEADLINE_MS);
+  expect(told).toEqual(["CREMA_TIMEOUT", "CREMA_TIMEOUT", "CREMA_TIMEOUT", "CREMA_TIMEOUT", "CREMA_BUSY"]);
+});
+
+test("a session that is opened before anybody writes follows the leadership", () => {
+  const [self, first, second] = ["aa", "bb", "cc"].map((end) => nodeId(`00000000000000${end}`));
+  let leader = first;
+  const asked: unknown[] = [];
+  const surroundings = {
+    self,
+    boot: bootNonce("00000000000000dd"),
+    shards: { group: () => undefined },
+    leaders: { get: () => ({ leader, term: 1 }) },
+    channel: (peer: unknown) => peer,
+    forwarding: { send: (channel: unknown) => asked.push(channel) > 0 },
+  } as unknown as LaneSurroundings;
+  const lane = new ShardLane(shardId(0), surroundings);
+  expect(lane.prepare()).toBe(false);
+  leader = second;
+  lane.routeChanged();
+  expect(asked).toEqual([first, second]);
+});

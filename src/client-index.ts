@@ -1,12 +1,9 @@
 /**
  * The entry `crema-node/client`: what a program needs that uses a cluster without being part of it.
  */
-export type { Address } from "./base/address.ts";
-export { CremaError, type CremaErrorCode } from "./base/errors.ts";
-export type { GivenClientOptions } from "./client/client-options.ts";
-export type { RejoinedEvent } from "./client/rejoining-client.ts";
-export type { CremaCache } from "./crema-cache.ts";
-export { CremaClient } from "./crema-client.ts";
+
+export type { CacheStats, Codec } from "./api/cache-api.ts";
+export type { CacheValue, Versioned } from "./api/cache-values.ts";
 export type { CollectionOptions, TakeOptions } from "./api/collections/collection.ts";
 export type { Hash } from "./api/collections/hash.ts";
 export type { List } from "./api/collections/list.ts";
@@ -28,21 +25,24 @@ export type { Lock, LockOptions, TryLockOptions } from "./api/locks/lock.ts";
 export type { Namespace, NamespaceOptions, TypedValue } from "./api/namespace.ts";
 export type { NearOptions, NearStats } from "./api/near/near-cache.ts";
 export type { RateLimit, RateLimitOptions, RateLimitResult } from "./api/rate-limit.ts";
+export type { Operation, ResultOf, ResultsOf } from "./api/transaction-operations.ts";
+export type { Address } from "./base/address.ts";
+export { CremaError, type CremaErrorCode } from "./base/errors.ts";
+export type { WatchChange } from "./changes/watch-feed.ts";
+export type { Watch, WatchOptions } from "./changes/watch-reader.ts";
+export type { GivenClientOptions } from "./client/client-options.ts";
+export type { RejoinedEvent } from "./client/rejoining-client.ts";
+export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
+export type { CremaCache } from "./crema-cache.ts";
+export { CremaClient } from "./crema-client.ts";
 export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";
 export type { KeyspaceSettings } from "./eventual/settings.ts";
-export type { CacheStats, Codec } from "./api/cache-api.ts";
-export type { CacheValue, Versioned } from "./api/cache-values.ts";
-export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
 export type { EventualCounter } from "./node/keyspaces/eventual-counter.ts";
 export type {
   EventualChange,
   EventualKeyspace,
   EventualPutOptions,
 } from "./node/keyspaces/eventual-keyspace.ts";
-export type { EventualOptions } from "./node/keyspaces/eventual-options.ts";
 export type { EventualSet } from "./node/keyspaces/eventual-set.ts";
-export type { KeyspaceStatus } from "./node/keyspaces/keyspace-api.ts";
+export type { EventualOptions, KeyspaceStatus } from "./node/keyspaces/keyspace-api.ts";
 export type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
-export type { Operation, ResultOf, ResultsOf } from "./api/transaction-operations.ts";
-export type { WatchChange } from "./changes/watch-feed.ts";
-export type { Watch, WatchOptions } from "./changes/watch-reader.ts";

@@ -2,32 +2,25 @@
  * One node of a cluster inside a program: what it can be asked. The code that runs it is loaded when the first node is opened, so a program
  * that only might need one starts as fast as before.
  */
+
+import type { CacheValue } from "./api/cache-values.ts";
+import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { Address } from "./base/address.ts";
 import { CremaError } from "./base/errors.ts";
 import { type ClusterId, groupId, type NodeId } from "./base/ids.ts";
+import type { RecoveryPlan } from "./cluster/recovery/recovery-plan.ts";
+import type { UpgradePlan } from "./cluster/upgrade.ts";
+import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
+import type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
+import type { LogLevel, NodeEvent } from "./contracts/node-events.ts";
+import type { SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
+import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./contracts/status.ts";
 import { CremaCache } from "./crema-cache.ts";
 import type { EventualStorage } from "./eventual/storage.ts";
-import type { CacheValue } from "./api/cache-values.ts";
-import type {
-  ClusterStatus,
-  JoinOptions,
-  LeaveOptions,
-  LogLevel,
-  MemberStatus,
-  NodeEvent,
-  NodeMetrics,
-  RebalanceStatus,
-  RecoveryPlan,
-  SkipOrder,
-  SkipPlan,
-  UpgradePlan,
-} from "./contracts/admin-api.ts";
 import { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
 import { Keyspaces } from "./node/keyspaces/keyspaces.ts";
-import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
 import { Service } from "./node/services/service.ts";
 import type { ServiceHandlers, UnknownHandlers } from "./node/services/service-types.ts";
-import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { RunningNode } from "./run/running-node.ts";
 
 export interface OpenHooks {

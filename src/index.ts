@@ -1,20 +1,9 @@
 /**
  * The front door of the package: what a program may use. Everything else may change without notice.
  */
-export type { Address } from "./base/address.ts";
-export { formatAddress, parseAddress } from "./base/address.ts";
-export { CremaError, type CremaErrorCode } from "./base/errors.ts";
-export { parseFsync } from "./base/fsync-policy.ts";
-export type { ClusterId, NodeId, ShardId } from "./base/ids.ts";
-export type {
-  GroupMove,
-  MovePhase,
-  MoveState,
-  NodeShare,
-  RebalanceProgress,
-} from "./cluster/rebalancing/rebalance-progress.ts";
-export type { CremaCache } from "./crema-cache.ts";
-export { CremaNode, type OpenHooks } from "./crema-node.ts";
+
+export type { CacheStats, Codec } from "./api/cache-api.ts";
+export type { CacheValue, Versioned } from "./api/cache-values.ts";
 export type { CollectionOptions, TakeOptions } from "./api/collections/collection.ts";
 export type { Hash } from "./api/collections/hash.ts";
 export type { List } from "./api/collections/list.ts";
@@ -36,45 +25,24 @@ export type { Lock, LockOptions, TryLockOptions } from "./api/locks/lock.ts";
 export type { Namespace, NamespaceOptions, TypedValue } from "./api/namespace.ts";
 export type { NearOptions, NearStats } from "./api/near/near-cache.ts";
 export type { RateLimit, RateLimitOptions, RateLimitResult } from "./api/rate-limit.ts";
-export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";
-export type { KeyspaceSettings } from "./eventual/settings.ts";
-export type { EventualStorage, StoredChange } from "./eventual/storage.ts";
-export type { CacheStats, Codec } from "./api/cache-api.ts";
-export type { CacheValue, Versioned } from "./api/cache-values.ts";
-export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
+export type { ReceivedMessage, SubscribeOptions, Subscription } from "./api/subscription.ts";
+export type { Operation, ResultOf, ResultsOf } from "./api/transaction-operations.ts";
+export type { Address } from "./base/address.ts";
+export { formatAddress, parseAddress } from "./base/address.ts";
+export { CremaError, type CremaErrorCode } from "./base/errors.ts";
+export { parseFsync } from "./base/fsync-policy.ts";
+export type { ClusterId, NodeId, ShardId } from "./base/ids.ts";
+export type { WatchChange } from "./changes/watch-feed.ts";
+export type { Watch, WatchOptions } from "./changes/watch-reader.ts";
 export type {
-  ClusterStatus,
-  EntryCommand,
-  GroupStatus,
-  JoinOptions,
-  LeaveOptions,
-  MemberState,
-  MemberStatus,
-  MemberTrouble,
-  MemberTroubleKind,
-  NodeEvent,
-  NodeMetrics,
-  OldMember,
-  QuarantinedReplica,
-  RebalanceStatus,
-  RecoveryPlan,
-  RecoveryStep,
-  ShardStatus,
-  SkipOrder,
-  SkipPlan,
-  UpgradePlan,
-} from "./contracts/admin-api.ts";
-export { describeEvent } from "./node/logging/event-text.ts";
-export type { EventualCounter } from "./node/keyspaces/eventual-counter.ts";
-export type {
-  EventualChange,
-  EventualKeyspace,
-  EventualPutOptions,
-} from "./node/keyspaces/eventual-keyspace.ts";
-export type { EventualOptions } from "./node/keyspaces/eventual-options.ts";
-export type { EventualSet } from "./node/keyspaces/eventual-set.ts";
-export type { KeyspaceStatus } from "./node/keyspaces/keyspace-api.ts";
-export type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
+  GroupMove,
+  MovePhase,
+  MoveState,
+  NodeShare,
+  RebalanceProgress,
+} from "./cluster/rebalancing/rebalance-progress.ts";
+export type { RecoveryPlan, RecoveryStep } from "./cluster/recovery/recovery-plan.ts";
+export type { OldMember, UpgradePlan } from "./cluster/upgrade.ts";
 export {
   DEFAULT_CLUSTER_PORT,
   DEFAULT_HTTP_PORT,
@@ -86,6 +54,36 @@ export {
   MEMORY_BYTES_MIN,
   type NodeOptions,
 } from "./config/options.ts";
+export type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
+export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
+export type { NodeEvent } from "./contracts/node-events.ts";
+export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
+export type {
+  ClusterStatus,
+  GroupStatus,
+  MemberState,
+  MemberStatus,
+  MemberTrouble,
+  MemberTroubleKind,
+  NodeMetrics,
+  RebalanceStatus,
+  ShardStatus,
+} from "./contracts/status.ts";
+export type { CremaCache } from "./crema-cache.ts";
+export { CremaNode, type OpenHooks } from "./crema-node.ts";
+export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";
+export type { KeyspaceSettings } from "./eventual/settings.ts";
+export type { EventualStorage, StoredChange } from "./eventual/storage.ts";
+export type { EventualCounter } from "./node/keyspaces/eventual-counter.ts";
+export type {
+  EventualChange,
+  EventualKeyspace,
+  EventualPutOptions,
+} from "./node/keyspaces/eventual-keyspace.ts";
+export type { EventualSet } from "./node/keyspaces/eventual-set.ts";
+export type { EventualOptions, KeyspaceStatus } from "./node/keyspaces/keyspace-api.ts";
+export type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
+export { describeEvent } from "./node/logging/event-text.ts";
 export type { Service } from "./node/services/service.ts";
 export {
   type MemberAnswer,
@@ -95,7 +93,3 @@ export {
   type ServiceOptions,
   type ServiceTarget,
 } from "./node/services/service-types.ts";
-export type { ReceivedMessage, SubscribeOptions, Subscription } from "./api/subscription.ts";
-export type { Operation, ResultOf, ResultsOf } from "./api/transaction-operations.ts";
-export type { WatchChange } from "./changes/watch-feed.ts";
-export type { Watch, WatchOptions } from "./changes/watch-reader.ts";

@@ -4,9 +4,26 @@
  */
 import { type ShardId, shardId } from "../base/ids.ts";
 import { allWrites, mayHaveChanged } from "../base/partial-writes.ts";
+import {
+  CALL_OPTIONS,
+  CAS_OPTIONS,
+  type CallOptions,
+  type CasOptions,
+  checkOptions,
+  NO_OPTIONS,
+  PUT_OPTIONS,
+  type PutOptions,
+  SHARED_OPTIONS,
+  TRANSACTION_OPTIONS,
+  type TransactionOptions,
+} from "../contracts/call-options.ts";
+import { faultError, promisedReply, promisedResult } from "../contracts/promised-reply.ts";
+import type { EmbeddedDoor, RequestDoor } from "../contracts/request-api.ts";
+import { keyError } from "../replica/request-limits.ts";
 import { type Command, clearing, KEEP_TTL } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import { Fault, type Reply } from "../shard/reply.ts";
+import type { Consistency, TransactionStep } from "../shard/shard-api.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { packValue, unpackValue } from "../wire/packed-values.ts";
 import {
@@ -25,31 +42,9 @@ import {
   versionedOrNull,
   versionOrNull,
 } from "./cache-values.ts";
-import {
-  CALL_OPTIONS,
-  CAS_OPTIONS,
-  type CallOptions,
-  type CasOptions,
-  checkOptions,
-  NO_OPTIONS,
-  PUT_OPTIONS,
-  type PutOptions,
-  SHARED_OPTIONS,
-  TRANSACTION_OPTIONS,
-  type TransactionOptions,
-} from "../contracts/call-options.ts";
 import { CollectionCalls } from "./collections/collection-commands.ts";
-import type { Consistency, EmbeddedDoor, RequestDoor, TransactionStep } from "../contracts/admin-api.ts";
 import { guardRemovals, removesGuards, writeWithGuard } from "./guard-removal.ts";
-import { faultError, promisedReply, promisedResult } from "../contracts/promised-reply.ts";
-import { keyError } from "../replica/request-limits.ts";
-import {
-  conditionsOf,
-  type Operation,
-  type ResultsOf,
-  resultsOf,
-  stepOf,
-} from "./transaction-operations.ts";
+import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
 
 /** Between what a program works with and what is stored. */
 export interface Codec<Value> {

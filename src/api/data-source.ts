@@ -1,9 +1,10 @@
 /** What everything that is built on keys needs of a node or a client. */
-import type { Clock } from "../ports/ports.ts";
-import type { CacheApi } from "./cache-api.ts";
-import type { RequestDoor } from "../contracts/admin-api.ts";
-import type { ProcessLocks } from "../routing/locks/process-locks.ts";
+
 import type { Watches } from "../changes/watches.ts";
+import type { RequestDoor } from "../contracts/request-api.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { ProcessLocks } from "../routing/locks/process-locks.ts";
+import type { CacheApi } from "./cache-api.ts";
 
 export interface DataSource {
   readonly cache: CacheApi;

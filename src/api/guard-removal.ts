@@ -6,9 +6,10 @@ import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { GUARD_NAME_BYTES, guardKeyOf } from "../base/computed-keys.ts";
 import type { ShardId } from "../base/ids.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
+import type { RequestDoor } from "../contracts/request-api.ts";
 import type { Command } from "../shard/log-op.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { ReplySink, RequestDoor, TransactionStep } from "../contracts/admin-api.ts";
+import type { ReplySink, TransactionStep } from "../shard/shard-api.ts";
 
 /** Whether writers have to remove guards. Cluster version 1 has no transactions to do it with. */
 export function removesGuards(gate: VersionGate): boolean {

@@ -2,14 +2,14 @@
 import { firstRelease, SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
-import type { Clock } from "../ports/ports.ts";
+import { WatchPace } from "../changes/watch-pace.ts";
+import { checkOptions } from "../contracts/call-options.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { MessageDoor } from "../pubsub/pubsub-api.ts";
 import type { Topic } from "../pubsub/topic-table.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";
-import { checkOptions } from "../contracts/call-options.ts";
 import { type SubscribeOptions, type Subscription, SubscriptionReader } from "./subscription.ts";
-import { WatchPace } from "../changes/watch-pace.ts";
 
 const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object.freeze({ signal: true });
 

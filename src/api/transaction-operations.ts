@@ -3,8 +3,11 @@
  */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
+import type { PutOptions } from "../contracts/call-options.ts";
+import { faultError } from "../contracts/promised-reply.ts";
 import type { Query } from "../shard/query.ts";
 import { Fault, type Reply } from "../shard/reply.ts";
+import type { TransactionCondition, TransactionStep } from "../shard/shard-api.ts";
 import type { SingleCommand } from "../shard/transactions/step.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import {
@@ -20,9 +23,6 @@ import {
   versionedOrNull,
   versionOrNull,
 } from "./cache-values.ts";
-import type { PutOptions } from "../contracts/call-options.ts";
-import type { TransactionCondition, TransactionStep } from "../contracts/admin-api.ts";
-import { faultError } from "../contracts/promised-reply.ts";
 
 /** Each is called as the method that does the same alone. */
 export type Operation =

@@ -4,9 +4,9 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { type ShardId, shardId } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
-import type { RequestDoor } from "../contracts/admin-api.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
+import type { RequestDoor } from "../contracts/request-api.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { ChangeFlow } from "./watches.ts";
 
 /** The longest time for which a missed change goes unreported. */

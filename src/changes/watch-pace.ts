@@ -2,7 +2,7 @@
  * How many changes all watchers of a node read in one turn of the event loop. A program that reads what is there goes on without a pause, so
  * a burst of changes to a thousand watchers would keep everybody else waiting.
  */
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 
 /** A few milliseconds, if the programs do little with each. */
 export const CHANGES_PER_TURN_MAX = 2_000;

@@ -9,18 +9,18 @@
 import { databaseOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
 import { type NodeId, type ShardId, shardId } from "../base/ids.ts";
+import { checkOptions, SHARED_OPTIONS } from "../contracts/call-options.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { Replicas } from "../replica/shard-service.ts";
+import { barredError } from "../routing/pending-request.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
 import type { Channel } from "../transport/channel.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
 import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
-import { checkOptions, SHARED_OPTIONS } from "../contracts/call-options.ts";
-import { barredError } from "../routing/pending-request.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import { ServedWatches } from "./served-watches.ts";
-import type { Replicas } from "../replica/shard-service.ts";
 import { SourcePositions } from "./source-positions.ts";
 import { type WatchChange, WatchFeed } from "./watch-feed.ts";
 import {

@@ -2,6 +2,8 @@
  * A program that uses the cache without being a member, on ports: what the simulator can run and what `src/run` plugs sockets into. It is a
  * node's router without a node's replicas: it asks each shard's leader directly, and keeps a session in each shard that it writes to.
  */
+
+import { CacheApi } from "../api/cache-api.ts";
 import type { Address } from "../base/address.ts";
 import { ClusterVersion } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
@@ -14,26 +16,26 @@ import {
   shardId,
 } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
+import { Watches } from "../changes/watches.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
-import { Calls } from "../transport/rpc.ts";
-import type { Channel } from "../transport/channel.ts";
-import { PeerLinks } from "../transport/peer-links.ts";
-import type { Clock, Streams } from "../ports/ports.ts";
-import { CacheApi } from "../api/cache-api.ts";
-import { Forwarding } from "../routing/forwarding.ts";
-import { distantKeyspaces } from "../node/keyspaces/remote-keyspaces.ts";
+import { LeaderTable } from "../cluster/leader-table.ts";
+import { promisedReply } from "../contracts/promised-reply.ts";
 import { EventualKeyspace } from "../node/keyspaces/eventual-keyspace.ts";
 import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
 import { Keyspaces } from "../node/keyspaces/keyspaces.ts";
-import { LeaderTable } from "../cluster/leader-table.ts";
-import { promisedReply } from "../contracts/promised-reply.ts";
-import { Router } from "../routing/router.ts";
-import { Watches } from "../changes/watches.ts";
+import { distantKeyspaces } from "../node/keyspaces/remote-keyspaces.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Streams } from "../ports/network.ts";
+import type { Replicas } from "../replica/shard-service.ts";
+import { Forwarding } from "../routing/forwarding.ts";
+import { Router } from "../routing/router.ts";
+import type { Channel } from "../transport/channel.ts";
+import { PeerLinks } from "../transport/peer-links.ts";
+import { Calls } from "../transport/rpc.ts";
 import { FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-types.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { MapFollower } from "./map-follower.ts";
-import { NO_REPLICAS } from "./no-replicas.ts";
 
 /** Nobody dials a client. */
 const NOWHERE: Address = Object.freeze({ host: "0.0.0.0", port: 0 });
@@ -245,3 +247,15 @@ export class ClusterClient {
     };
   }
 }
+
+export const NO_REPLICAS: Replicas = Object.freeze({
+  answerHere: (_shard, _query, _floor, sink) => sink.dropped("not-leader"),
+  appliedIndex: () => 0,
+  canReadLocally: () => false,
+  group: () => undefined,
+  machine: () => undefined,
+  propose: (_shard, _command, sink) => sink.dropped("not-leader"),
+  read: (_shard, _query, sink) => sink.dropped("not-leader"),
+  readIfHere: () => undefined,
+  readSoon: () => false,
+} satisfies Replicas);

@@ -10,9 +10,9 @@ import type { Random } from "../base/random.ts";
 import { decodeMap } from "../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Calls } from "../transport/rpc.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { findSuccessor } from "./successor.ts";
 

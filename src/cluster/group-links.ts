@@ -5,9 +5,9 @@
  * one a node has as many links as its groups have other members.
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
-import type { PeerLinks } from "../transport/peer-links.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { PeerLinks } from "../transport/peer-links.ts";
 
 /** How often all groups are looked at: nothing depends on a change being seen. */
 const ROUND_MS = 2_000;

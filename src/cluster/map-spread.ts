@@ -11,8 +11,8 @@
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Gossip } from "../host/gossip.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { Calls } from "../transport/rpc.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, sameNodes } from "./cluster-map.ts";

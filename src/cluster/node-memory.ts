@@ -6,7 +6,7 @@
  */
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
 import { FORMER_BOOTS_MAX } from "../base/limits.ts";
-import type { LogStore, NodeRecord } from "../ports/ports.ts";
+import type { LogStore, NodeRecord } from "../ports/log-store.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember } from "./cluster-map.ts";
 import type { AcceptorState } from "./founding/acceptor.ts";

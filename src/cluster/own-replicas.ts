@@ -4,8 +4,9 @@
 import { CremaError } from "../base/errors.ts";
 import { type GroupId, groupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
-import type { Clock, DamagedGroup, StoredGroup } from "../ports/ports.ts";
 import type { StateMachine } from "../host/state-machine.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
 import type { RaftMessage } from "../raft/messages.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import { SystemMachine } from "./system-machine.ts";

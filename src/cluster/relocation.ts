@@ -4,7 +4,7 @@
  */
 import { sameAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import { findMember, type MemberIdentity } from "./cluster-map.ts";
 import type { ControlPlane } from "./control-plane.ts";
 

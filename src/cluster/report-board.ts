@@ -3,10 +3,10 @@
  * something changed, and now and then for good measure; that leader plans with them.
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
-import type { Calls } from "../transport/rpc.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import { SoonestTimer } from "../scheduler/soonest-timer.ts";
+import type { Calls } from "../transport/rpc.ts";
 import { decodeReport, encodeReport, type GroupReport, reportOf } from "./group-report.ts";
 
 const METHOD_REPORT = "cluster.report";

@@ -7,7 +7,7 @@
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { Random } from "../base/random.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import { findMember, type MemberIdentity } from "./cluster-map.ts";
 import type { ControlPlane } from "./control-plane.ts";
 

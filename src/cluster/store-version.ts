@@ -2,7 +2,8 @@
  * What this node's store says of itself: the cluster version that somebody has to speak who opens it. Raised before the node
  * writes what older programs cannot read, so that they refuse the whole store with a clear word instead of stumbling over a record.
  */
-import type { Clock, StoreFormat } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { StoreFormat } from "../ports/log-store.ts";
 
 /** A full disk has no space for it either: it is tried again for ever. */
 const RETRY_MS = 1_000;

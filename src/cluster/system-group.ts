@@ -4,10 +4,10 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../base/ids.ts";
-import type { Calls } from "../transport/rpc.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
-import type { Clock } from "../ports/ports.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Calls } from "../transport/rpc.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { decodeMapCommand, encodeMapCommand, versionOf } from "./cluster-codec.ts";

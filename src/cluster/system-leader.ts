@@ -3,7 +3,7 @@
  * `controller.ts` answers. On every other node this sleeps.
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import { SoonestTimer } from "../scheduler/soonest-timer.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { ControlOptions, GossipView } from "./control-situation.ts";

@@ -11,7 +11,7 @@ import { type ClusterVersion, firstRelease } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Gossip } from "../host/gossip.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { ClusterMap, MapMember } from "./cluster-map.ts";
 import type { SystemGroup } from "./system-group.ts";
 

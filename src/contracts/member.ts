@@ -2,16 +2,17 @@
  * A node as a member of its cluster: what most questions about it need to know, and the little they do. Each question names what it needs
  * beyond this; `ClusterNode` has it all.
  */
+
 import type { BootNonce, ClusterId, GroupId, NodeId } from "../base/ids.ts";
+import type { MapMember } from "../cluster/cluster-map.ts";
 import type { ControlPlane } from "../cluster/control-plane.ts";
-import type { Gossip } from "../host/gossip.ts";
-import type { PeerLinks } from "../transport/peer-links.ts";
-import type { MultiRaft } from "../host/multi-raft.ts";
-import type { Clock } from "../ports/ports.ts";
-import type { LogLevel } from "./admin-api.ts";
 import type { LeaderTable } from "../cluster/leader-table.ts";
-import type { NodeEvents } from "./node-events.ts";
 import type { NodeOptions } from "../config/options.ts";
+import type { Gossip } from "../host/gossip.ts";
+import type { MultiRaft } from "../host/multi-raft.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { PeerLinks } from "../transport/peer-links.ts";
+import type { LogLevel, NodeEvents } from "./node-events.ts";
 
 export interface Member {
   readonly nodeId: NodeId;
@@ -39,4 +40,13 @@ export interface Member {
   leaderOf(group: GroupId): NodeId | null;
   /** Resolves when `condition` holds; false when time ran out. */
   waitFor(condition: () => boolean, timeoutMs: number): Promise<boolean>;
+}
+
+/** The members of the cluster but this node, as its map tells: all, or those that are `wanted`. */
+export function otherMembers(
+  { control, nodeId }: Pick<Member, "control" | "nodeId">,
+  wanted: (member: MapMember) => boolean = () => true,
+): readonly NodeId[] {
+  const members = control.map?.members ?? [];
+  return members.flatMap((member) => (member.nodeId === nodeId || !wanted(member) ? [] : [member.nodeId]));
 }

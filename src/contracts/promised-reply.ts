@@ -12,7 +12,7 @@ import {
   TOO_MUCH_WORK,
 } from "../shard/metering/entry-meter.ts";
 import { Fault, type Reply } from "../shard/reply.ts";
-import type { ReplySink } from "./admin-api.ts";
+import type { ReplySink } from "../shard/shard-api.ts";
 
 /**
  * Calls `start` with a sink and resolves with its reply; faults and failures reject as `CremaError`. An abort stops the

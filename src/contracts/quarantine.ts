@@ -1,4 +1,4 @@
-/** What operators and programs are told about quarantined shards. */
+import { CremaError } from "../base/errors.ts";
 import type { NodeId, ShardId } from "../base/ids.ts";
 
 /** A replica that cannot apply a log entry. */
@@ -42,4 +42,13 @@ export interface SkipPlan extends SkipOrder {
   readonly silent: readonly NodeId[];
   /** Why it cannot be done now; null when it can. */
   readonly obstacle: string | null;
+}
+
+/** `ambiguous`: an earlier attempt of the write may be in the log, and is applied when the shard resumes. */
+export function quarantinedError(shard: ShardId, ambiguous: boolean): CremaError {
+  return new CremaError(
+    "CREMA_QUARANTINED",
+    `shard ${shard} is quarantined, because a log entry cannot be applied; see 'crema status' and 'crema recover'`,
+    ambiguous ? { ambiguous } : { retryable: true, retryAfterMs: 5_000 },
+  );
 }

@@ -5,7 +5,7 @@
 import { open, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { GroupId } from "../base/ids.ts";
-import type { CheckpointWriter, KeptCheckpoint } from "../ports/ports.ts";
+import type { CheckpointWriter, KeptCheckpoint } from "../ports/log-store.ts";
 import type { CheckpointFile } from "../wire/log-store/store-record.ts";
 import { CheckpointEncoder, checkpointDamage, readCheckpoint } from "./checkpoint-file.ts";
 import { makePrivateFolder } from "./private-folder.ts";

@@ -20,7 +20,7 @@ import { Level } from "level";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, firstRelease } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { errorCode } from "../base/system-error.ts";
-import type { StoreFormat } from "../ports/ports.ts";
+import type { StoreFormat } from "../ports/log-store.ts";
 import { syncFolder } from "./checkpoint-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 import { storeError } from "./store-error.ts";

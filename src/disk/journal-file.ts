@@ -5,7 +5,7 @@
 import { closeSync, constants, existsSync, fdatasyncSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
-import type { JournalFile } from "../ports/ports.ts";
+import type { JournalFile } from "../ports/log-store.ts";
 
 export class DiskJournalFile implements JournalFile {
   readonly environment: string;

@@ -17,7 +17,7 @@ import type {
   StoreDone,
   StoredPast,
   StoredReplica,
-} from "../ports/ports.ts";
+} from "../ports/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { mustLast, NewVotes } from "../wire/log-store/lasting-changes.ts";

@@ -1,7 +1,7 @@
 /**
  * The store of one node on its data directory: opened and read, or put aside when it cannot be believed.
  */
-import type { StoredPast } from "../ports/ports.ts";
+import type { StoredPast } from "../ports/log-store.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import type { DiskOptions } from "./disk-options.ts";
 import { LevelDatabase } from "./level-database.ts";

@@ -2,7 +2,7 @@
 import type { NodeId } from "../base/ids.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
 import { type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import type { Collection } from "./collection.ts";

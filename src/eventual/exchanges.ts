@@ -4,9 +4,9 @@
  */
 import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { Channel } from "../transport/channel.ts";
 import type { LinkWaiter } from "../transport/peer-link.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { FRAME_EVENTUAL } from "../wire/frame-types.ts";

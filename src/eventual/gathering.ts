@@ -1,6 +1,6 @@
 /** Asks all who have something until enough of them have answered, or time is over. */
 import type { NodeId } from "../base/ids.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { Quota } from "./quota.ts";
 
 /** Who did not answer is asked again after this. */

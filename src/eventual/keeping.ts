@@ -5,7 +5,7 @@
  */
 import { CremaError } from "../base/errors.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { type Collection, isStored, SETTINGS_ID } from "./collection.ts";

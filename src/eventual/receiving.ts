@@ -4,7 +4,7 @@
  */
 import { isNewer } from "../crdt/lww-map.ts";
 import { type Digest, recordDigest } from "../crdt/range-digests.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { type Collection, isStored } from "./collection.ts";

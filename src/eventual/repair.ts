@@ -4,7 +4,7 @@
  * when something was missed, for that may have come by a detour.
  */
 import type { NodeId } from "../base/ids.ts";
-import type { Timer } from "../ports/ports.ts";
+import type { Timer } from "../ports/clock.ts";
 import { Fetching } from "./fetching.ts";
 import { HandOff } from "./hand-off.ts";
 import { ASK_SURVEY, readSurvey } from "./questions.ts";

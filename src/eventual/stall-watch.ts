@@ -1,5 +1,5 @@
 /** Detects that this process stood still, so that a request which waited in a socket meanwhile is not applied after its sender has given up. */
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 
 const TICK_MS = 250;
 /** A shorter gap between two ticks is no stall. */

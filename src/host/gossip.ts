@@ -5,15 +5,16 @@
 import type { Address } from "../base/address.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { Datagrams } from "../ports/network.ts";
 import type { Member, MemberMeta } from "../swim/member.ts";
 import type { StateExchange } from "../swim/messages.ts";
 import type { SwimOptions } from "../swim/options.ts";
 import type { SwimEvent } from "../swim/output.ts";
 import { Swim } from "../swim/swim.ts";
+import type { Calls } from "../transport/rpc.ts";
 import { decodePacket, decodeStateExchange, encodePacket, encodeStateExchange } from "../wire/swim-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Calls } from "../transport/rpc.ts";
-import type { Clock, Datagrams, Timer } from "../ports/ports.ts";
 
 /** A state exchange or stream ping that takes longer has failed. */
 const CALL_TIMEOUT_MS = 3_000;

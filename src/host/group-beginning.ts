@@ -2,10 +2,10 @@
  * Where a replica begins: founding its group, empty until a leader fills it, or where a former life of this node left it.
  */
 import { logIndex, type NodeId, term } from "../base/ids.ts";
+import type { LogBase } from "../ports/log-store.ts";
 import { type Configuration, EMPTY_CONFIGURATION } from "../raft/configuration.ts";
 import type { HardState } from "../raft/ready.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
-import type { LogBase } from "../ports/ports.ts";
 import type { StateMachine } from "./state-machine.ts";
 
 /** How a replica begins. `voters`: this group has never existed before. Else it waits for a leader to fill it. */

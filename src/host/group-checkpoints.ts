@@ -7,10 +7,11 @@
  * A checkpoint that fails costs nothing but its work: the log it would have replaced is still there.
  */
 import type { GroupId, LogIndex } from "../base/ids.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { CheckpointWriter, LogBase, LogStore } from "../ports/log-store.ts";
 import type { Background } from "../scheduler/background.ts";
 import type { CheckpointLine } from "./checkpoint-queue.ts";
 import type { HostOptions } from "./options.ts";
-import type { CheckpointWriter, Clock, LogBase, LogStore } from "../ports/ports.ts";
 import { SliceSizes } from "./slice-sizes.ts";
 import type { SnapshotSource, StateMachine } from "./state-machine.ts";
 

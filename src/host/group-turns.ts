@@ -3,14 +3,15 @@
  * that were marked write together, send together, and apply as long as there is time.
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { GroupWrite, LogStore } from "../ports/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import { entryBytes } from "../raft/log.ts";
+import type { TurnNotes } from "../scheduler/turn-watch.ts";
+import type { HostProbe } from "./observers.ts";
 import type { HostOptions } from "./options.ts";
-import type { Clock, GroupWrite, LogStore } from "../ports/ports.ts";
-import type { HostProbe } from "./probe.ts";
 import type { RaftGroup } from "./raft-group.ts";
 import { type RaftFrames, RaftOutbox } from "./raft-outbox.ts";
-import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { WriteWatch } from "./write-watch.ts";
 
 /** Groups that became dirty again within one turn are served again at most this often before the event loop goes on. */

@@ -8,7 +8,7 @@
  * An estimate lags after a restart or a snapshot. A new leader makes up for that with one step, by time that other clocks
  * prove to have passed (`node/clocks`).
  */
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 
 export class MachineClock {
   readonly #clock: Clock;

@@ -8,6 +8,15 @@
  */
 import { type GroupId, type LogIndex, type NodeId, SYSTEM_GROUP, term } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import type {
+  CheckpointWriter,
+  DamagedGroup,
+  KeptCheckpoint,
+  LogStore,
+  StoredGroup,
+  StoredTombstone,
+} from "../ports/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import { entryBytes } from "../raft/log.ts";
 import type { RaftMessage, SnapshotMetadata } from "../raft/messages.ts";
@@ -15,11 +24,12 @@ import type { RaftOptions } from "../raft/options.ts";
 import { OverruledError } from "../raft/overruled.ts";
 import { Raft } from "../raft/raft.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
+import type { Background } from "../scheduler/background.ts";
+import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteSlab } from "../wire/byte-slab.ts";
 import { readGroupId } from "../wire/id-codec.ts";
 import { readRaftMessage } from "../wire/raft-codec.ts";
-import type { Background } from "../scheduler/background.ts";
 import { CheckpointLine } from "./checkpoint-queue.ts";
 import {
   type Beginning,
@@ -31,25 +41,13 @@ import {
 } from "./group-beginning.ts";
 import { GroupCheckpoints, type TakenCheckpoint } from "./group-checkpoints.ts";
 import { type FrameFlush, GroupTurns } from "./group-turns.ts";
-import type { MultiRaftEvents } from "./multi-raft-events.ts";
+import type { HostProbe, MultiRaftEvents } from "./observers.ts";
 import type { HostOptions } from "./options.ts";
 import { countedOn, type PeerEar, PeerWatch } from "./peer-watch.ts";
-import type {
-  CheckpointWriter,
-  Clock,
-  DamagedGroup,
-  KeptCheckpoint,
-  LogStore,
-  StoredGroup,
-  StoredTombstone,
-  Timer,
-} from "../ports/ports.ts";
-import type { HostProbe } from "./probe.ts";
 import type { ApplyJournal } from "./quarantine/apply-journal.ts";
 import { type GroupObserver, RaftGroup } from "./raft-group.ts";
 import type { Standing } from "./standing.ts";
 import type { SnapshotSink, StateMachine } from "./state-machine.ts";
-import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { WriteWatch } from "./write-watch.ts";
 
 /** How raft frames leave this node, and what the links know of who is there. */

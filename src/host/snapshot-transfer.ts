@@ -9,14 +9,14 @@
 import type { Address } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import { type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../base/ids.ts";
+import type { CheckpointWriter, KeptCheckpoint } from "../ports/log-store.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
-import { WireError } from "../wire/wire-error.ts";
 import type { Background } from "../scheduler/background.ts";
 import type { Bulk } from "../transport/bulk.ts";
 import type { BulkSink } from "../transport/bulk-stream.ts";
+import { WireError } from "../wire/wire-error.ts";
 import type { MultiRaft } from "./multi-raft.ts";
-import type { CheckpointWriter, KeptCheckpoint } from "../ports/ports.ts";
 import type { RaftGroup } from "./raft-group.ts";
 import { SliceCutter, SliceJoiner } from "./slice-stream.ts";
 import type { SnapshotSink } from "./state-machine.ts";

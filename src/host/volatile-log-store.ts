@@ -3,7 +3,6 @@
  * long as its process, so nothing that was promised can be forgotten: there is no restart under the same id.
  */
 import type { GroupId } from "../base/ids.ts";
-import type { Tombstone } from "../raft/tombstone.ts";
 import type {
   Checkpoint,
   CheckpointWriter,
@@ -13,7 +12,8 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
-} from "../ports/ports.ts";
+} from "../ports/log-store.ts";
+import type { Tombstone } from "../raft/tombstone.ts";
 
 export class VolatileLogStore implements LogStore {
   readonly durable = false;

@@ -2,9 +2,13 @@
  * `/events`: every event of the node as one line of JSON, as it happens, to any number of readers up to a limit. A
  * reader that falls behind is cut off: it would otherwise hold what it does not read in this process' memory.
  */
+
 import type { ServerResponse } from "node:http";
 import type { Logger } from "../server/logger.ts";
 import type { AdminDoor } from "../server/vocabulary.ts";
+import { HttpFailure } from "./http-failure.ts";
+import type { Route } from "./http-route.ts";
+import type { HttpServices } from "./http-services.ts";
 
 /** Readers at once. */
 export const EVENT_STREAMS_MAX = 64;
@@ -89,4 +93,26 @@ function heartbeat(): object {
 
 function lineOf(event: object): string {
   return `${JSON.stringify(event)}\n`;
+}
+
+/**
+ * The route of the event streams.
+ */
+export function eventRoutes({ events }: HttpServices): readonly Route[] {
+  return [
+    {
+      method: "GET",
+      path: "/events",
+      right: "crema|status",
+      streams: true,
+      run({ response, caller }) {
+        if (events.size >= EVENT_STREAMS_MAX) {
+          const message = `${EVENT_STREAMS_MAX} event streams are open already`;
+          throw new HttpFailure(503, "TOO_MANY_STREAMS", message);
+        }
+        events.add(response, () => caller.mayKnow);
+        return null;
+      },
+    },
+  ];
 }

@@ -1,16 +1,17 @@
 /**
  * Finds out who sends a request: keeps web pages out, and knows users by their passwords.
  */
+
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import type { User } from "../access/user.ts";
+import { DEFAULT_USER } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
 import { wrongPasswordDelayMs } from "../server/sign-in.ts";
 import { Caller } from "./caller.ts";
 import { HttpFailure } from "./http-failure.ts";
 import type { PageGuard } from "./page-guard.ts";
-import { credentialsIn } from "./sent-credentials.ts";
 
 export class HttpAccess {
   readonly #users: Users;
@@ -68,4 +69,31 @@ export class HttpAccess {
 
 function wrongPassword(): HttpFailure {
   return new HttpFailure(401, "WRONG_PASSWORD", "there is no user with this name and password");
+}
+
+/** Who somebody says they are. */
+export interface Credentials {
+  readonly name: string;
+  readonly password: string;
+}
+
+/** What `header` can mean; nothing if it is of another kind. */
+export function credentialsIn(header: string): readonly Credentials[] {
+  const [, scheme = "", sent = ""] = /^(\S+) +(.*)$/s.exec(header) ?? [];
+  switch (scheme.toLowerCase()) {
+    case "basic":
+      return pairIn(Buffer.from(sent, "base64").toString("latin1"));
+    case "bearer":
+      // A password may have a colon, too.
+      return [...pairIn(sent), { name: DEFAULT_USER, password: sent }];
+    default:
+      return [];
+  }
+}
+
+/** `user:password`; without a name the default user is meant. */
+function pairIn(text: string): readonly Credentials[] {
+  const colon = text.indexOf(":");
+  if (colon < 0) return [];
+  return [{ name: text.slice(0, colon) || DEFAULT_USER, password: text.slice(colon + 1) }];
 }

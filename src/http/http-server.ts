@@ -21,16 +21,9 @@ import {
   type RequestNotes,
   type TurnNotes,
 } from "../server/vocabulary.ts";
-import { adminRoutes } from "./routes/admin-routes.ts";
-import { backupRoutes } from "./routes/backup-routes.ts";
-import { dashboardRoutes } from "./routes/dashboard-routes.ts";
-import { debugRoutes } from "./routes/debug-routes.ts";
 import { DiskUse } from "./disk-use.ts";
-import { eventRoutes } from "./routes/event-routes.ts";
-import { EventStreams } from "./event-streams.ts";
-import { eventualRoutes } from "./routes/eventual-routes.ts";
+import { EventStreams, eventRoutes } from "./event-streams.ts";
 import { FleetHistory } from "./fleet-history.ts";
-import { healthRoutes } from "./routes/health-routes.ts";
 import { History } from "./history.ts";
 import { HttpAccess } from "./http-access.ts";
 import { HttpConnections } from "./http-connections.ts";
@@ -38,12 +31,16 @@ import { createListener } from "./http-listener.ts";
 import { clientOf } from "./http-request.ts";
 import { type Route, RouteTable } from "./http-route.ts";
 import type { HttpServices } from "./http-services.ts";
-import { keyBrowserRoutes } from "./routes/key-browser.ts";
-import { keyRoutes } from "./routes/key-routes.ts";
 import { MetricsPage } from "./metrics-page.ts";
 import { type HttpNames, PageGuard } from "./page-guard.ts";
-import { rebalanceRoutes } from "./routes/rebalance-routes.ts";
 import { RequestIds } from "./request-ids.ts";
+import { adminRoutes, debugRoutes, rebalanceRoutes } from "./routes/admin-routes.ts";
+import { backupRoutes } from "./routes/backup-routes.ts";
+import { dashboardRoutes } from "./routes/dashboard-routes.ts";
+import { eventualRoutes } from "./routes/eventual-routes.ts";
+import { healthRoutes } from "./routes/health-routes.ts";
+import { keyBrowserRoutes } from "./routes/key-browser.ts";
+import { keyRoutes } from "./routes/key-routes.ts";
 
 export interface HttpServerOptions {
   readonly host: string;

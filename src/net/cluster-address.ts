@@ -3,7 +3,7 @@
  */
 import { isLoopbackHost } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
-import type { Datagrams } from "../ports/ports.ts";
+import type { Datagrams } from "../ports/network.ts";
 import { openDatagrams } from "./datagrams.ts";
 import { HostNames } from "./host-names.ts";
 import type { ClusterSecurity } from "./secret/cluster-security.ts";

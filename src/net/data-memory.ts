@@ -7,7 +7,7 @@
  */
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import type { DataBounds } from "../ports/ports.ts";
+import type { DataBounds } from "../ports/machine.ts";
 
 const MEBIBYTE = 1_024 ** 2;
 /** Of V8's limit, with its young generation of 48 MiB. */

@@ -7,7 +7,7 @@ import { resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";
 import { type Address, formatAddress } from "../base/address.ts";
 import { errorCode } from "../base/system-error.ts";
-import type { Resolver } from "../ports/ports.ts";
+import type { Resolver } from "../ports/network.ts";
 import { SYSTEM_LOOKUPS } from "./name-lookups.ts";
 
 export interface SrvRecord {

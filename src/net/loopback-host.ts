@@ -11,7 +11,7 @@ import {
   parseAddress,
 } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
-import type { Resolver } from "../ports/ports.ts";
+import type { Resolver } from "../ports/network.ts";
 import { type Interfaces, ownInterfaces } from "./own-interfaces.ts";
 
 /** A start does not wait longer for names; what is not known by then is left to the members, which refuse such a node, too. */

@@ -3,7 +3,7 @@
  * who was told to listen at one can only say that it is gone.
  */
 import { isLoopbackHost, isWildcardHost } from "../base/address.ts";
-import type { Whereabouts } from "../ports/ports.ts";
+import type { Whereabouts } from "../ports/machine.ts";
 import { hostToAdvertise, reachableHosts } from "./advertised-host.ts";
 import { type Interfaces, ownInterfaces } from "./own-interfaces.ts";
 import type { MachineStreams } from "./streams.ts";

@@ -4,7 +4,7 @@
 import { createServer, isIP, type Server } from "node:net";
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
-import type { Connection, Streams } from "../ports/ports.ts";
+import type { Connection, Streams } from "../ports/network.ts";
 import { Accepting } from "./accepting.ts";
 import { type ConnectionsOptions, KEEP_ALIVE_DELAY_MS, TcpConnections } from "./tcp-connections.ts";
 

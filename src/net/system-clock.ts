@@ -1,7 +1,7 @@
 /**
  * The `Clock` port on the real clocks and timers of Node.js.
  */
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 
 /** Node.js fires a longer timer at once. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;

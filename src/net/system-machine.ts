@@ -2,7 +2,7 @@
  * The `Machine` port on what the operating system tells: host name and interfaces.
  */
 import { hostname } from "node:os";
-import type { Machine } from "../ports/ports.ts";
+import type { Machine } from "../ports/machine.ts";
 import { ownInterfaces } from "./own-interfaces.ts";
 
 export const SYSTEM_MACHINE: Machine = Object.freeze({

@@ -4,7 +4,7 @@
 
 import type { Socket } from "node:net";
 import { type Address, formatAddress, isLoopbackHost } from "../base/address.ts";
-import type { Connection } from "../ports/ports.ts";
+import type { Connection } from "../ports/network.ts";
 import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
 import type { SharedInput } from "./shared-input.ts";
 

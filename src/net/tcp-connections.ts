@@ -5,7 +5,7 @@
 
 import { connect as netConnect, type Socket } from "node:net";
 import type { Address } from "../base/address.ts";
-import type { Connection, Streams } from "../ports/ports.ts";
+import type { Connection, Streams } from "../ports/network.ts";
 import { HostNames } from "./host-names.ts";
 import type { SecureLinks } from "./secret/secure-links.ts";
 import { SharedInput } from "./shared-input.ts";

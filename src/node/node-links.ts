@@ -4,14 +4,14 @@ import type { ClusterVersion } from "../base/cluster-version.ts";
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { MemberIdentity } from "../cluster/cluster-map.ts";
-import { Calls } from "../transport/rpc.ts";
-import { PeerLinks } from "../transport/peer-links.ts";
-import type { Clock } from "../ports/ports.ts";
-import type { Identity } from "../wire/handshake-codec.ts";
-import type { LogLevel } from "../contracts/admin-api.ts";
-import type { NodePorts } from "./node-ports.ts";
 import type { NodeOptions } from "../config/options.ts";
+import type { LogLevel } from "../contracts/node-events.ts";
+import type { Clock } from "../ports/clock.ts";
+import { PeerLinks } from "../transport/peer-links.ts";
+import { Calls } from "../transport/rpc.ts";
+import type { Identity } from "../wire/handshake-codec.ts";
 import { advertisedAddress, OwnAddress } from "./membership/own-address.ts";
+import type { NodePorts } from "./node-ports.ts";
 
 /** What these need of the node that they are of. */
 export interface ReachableMember {

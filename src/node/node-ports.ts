@@ -3,26 +3,17 @@
  */
 import type { VersionRange } from "../base/cluster-version.ts";
 import type { Random } from "../base/random.ts";
-import type { Replica } from "../eventual/replica.ts";
-import type { HostOptions } from "../host/options.ts";
-import type {
-  Clock,
-  DataBounds,
-  Datagrams,
-  JournalFile,
-  LogStore,
-  Machine,
-  Resolver,
-  StoredPast,
-  StoreFormat,
-  Streams,
-  Whereabouts,
-} from "../ports/ports.ts";
-import type { HostProbe } from "../host/probe.ts";
-import type { TurnWatch } from "../scheduler/turn-watch.ts";
-import type { Listeners } from "../pubsub/listeners.ts";
-import type { KeyHash } from "../placement/key-hash.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
+import type { Replica } from "../eventual/replica.ts";
+import type { HostProbe } from "../host/observers.ts";
+import type { HostOptions } from "../host/options.ts";
+import type { KeyHash } from "../placement/key-hash.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { JournalFile, LogStore, StoredPast, StoreFormat } from "../ports/log-store.ts";
+import type { DataBounds, Machine, Whereabouts } from "../ports/machine.ts";
+import type { Datagrams, Resolver, Streams } from "../ports/network.ts";
+import type { Listeners } from "../pubsub/listeners.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
 
 export interface NodePorts {

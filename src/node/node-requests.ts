@@ -4,19 +4,19 @@
 import { type ClusterVersion, SINCE } from "../base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import type { LinkWaiter } from "../transport/peer-link.ts";
+import { Watches } from "../changes/watches.ts";
+import type { Member } from "../contracts/member.ts";
+import { otherMembers } from "../contracts/member.ts";
+import type { KeyHash } from "../placement/key-hash.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
 import { Messages } from "../pubsub/pubsub.ts";
-import type { KeyHash } from "../placement/key-hash.ts";
+import type { ShardService } from "../replica/shard-service.ts";
 import type { Forwarding } from "../routing/forwarding.ts";
 import { quorumLoss } from "../routing/group-quorum.ts";
 import type { KnownLeaders } from "../routing/known-leaders.ts";
-import type { Member } from "../contracts/member.ts";
-import { otherMembers } from "./other-members.ts";
-import type { OutageWatch } from "./status/outage-watch.ts";
 import { Router } from "../routing/router.ts";
-import type { ShardService } from "../replica/shard-service.ts";
-import { Watches } from "../changes/watches.ts";
+import type { LinkWaiter } from "../transport/peer-link.ts";
+import type { OutageWatch } from "./status/outage-watch.ts";
 
 /** It may still be in the making: what these parts ask of it they ask later. */
 export interface AskedNode extends Member {

@@ -3,23 +3,23 @@
  * have leaders, and whether another cluster has taken its place.
  */
 import type { Address } from "../base/address.ts";
-import type { Timer } from "../ports/ports.ts";
-import type { TurnWatch } from "../scheduler/turn-watch.ts";
-import { isLiving } from "../swim/member.ts";
+import type { Timer } from "../ports/clock.ts";
 import type { Capacity } from "../replica/capacity/capacity.ts";
 import type { ShardClocks } from "../replica/clocks/shard-clocks.ts";
 import type { ExpirySweep } from "../replica/expiry-sweep.ts";
-import type { KnownLeaders } from "../routing/known-leaders.ts";
 import { LockSweep } from "../replica/lock-sweep.ts";
+import { WaitSweep } from "../replica/long-polls.ts";
+import type { ShardService } from "../replica/shard-service.ts";
+import { TagSweep } from "../replica/tag-sweep.ts";
+import type { KnownLeaders } from "../routing/known-leaders.ts";
+import type { Router } from "../routing/router.ts";
+import { LeftTransactions } from "../routing/transactions/orphaned-transactions.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import { isLiving } from "../swim/member.ts";
 import type { ServingMember } from "./status/member-health.ts";
 import { OutageWatch } from "./status/outage-watch.ts";
 import { notReadyReason, ReadinessWatch } from "./status/readiness.ts";
-import type { Router } from "../routing/router.ts";
 import type { ShardMoves } from "./status/shard-moves.ts";
-import type { ShardService } from "../replica/shard-service.ts";
-import { TagSweep } from "../replica/tag-sweep.ts";
-import { LeftTransactions } from "../routing/transactions/orphaned-transactions.ts";
-import { WaitSweep } from "../replica/blocked-client-sweep.ts";
 
 const SWEEP_MS = 100;
 

@@ -1,10 +1,12 @@
 /** What a node does for whoever speaks to it over its links: other members, clients, and programs that call its services. */
-import type { Calls } from "../transport/rpc.ts";
-import { type ServingNode, serveClients } from "./client-service.ts";
+import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import { type ExpiringMember, serveExpirySwitch } from "../replica/expiry-switch.ts";
-import { serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
-import type { EventualSource } from "./keyspaces/local-keyspaces.ts";
+import type { Calls } from "../transport/rpc.ts";
+import { FRAME_CALL, FRAME_REQUESTS, FRAME_WATCH } from "../wire/frame-types.ts";
+import { WireError } from "../wire/wire-error.ts";
 import { type LinkedMember, readLinks } from "./frame-dispatch.ts";
+import { METHOD_KEYSPACES, METHOD_WATCH, serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
+import type { EventualSource } from "./keyspaces/local-keyspaces.ts";
 import { serveServices } from "./services/service.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
 
@@ -20,4 +22,32 @@ export function serveOthers(node: ServingMember): void {
   serveServices(calls, services);
   serveExpirySwitch(node);
   serveKeyspaces(calls, node);
+}
+
+const OPEN_METHODS: ReadonlySet<string> = new Set([METHOD_FETCH, METHOD_KEYSPACES, METHOD_WATCH]);
+
+export type ServingNode = Pick<LinkedMember, "links" | "turns" | "forwarding" | "watches">;
+
+/**
+ * Programs that use the cache without being members of the cluster: each has one connection to every node that it asks. They may send requests,
+ * watch keys, use eventual keyspaces and fetch the cluster map; everything else is for members only.
+ */
+export function serveClients({ links, turns, forwarding, watches }: ServingNode, calls: Calls): void {
+  links.setDoor("client", (channel) => {
+    channel.onFrame = (type, body) => {
+      turns.begins("frame", "of a client");
+      if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body);
+      else if (type === FRAME_WATCH) watches.onFrame(channel, body);
+      else if (type === FRAME_CALL) calls.serve(channel, body, OPEN_METHODS);
+      else throw new WireError(`frame ${type} is for members only`, 0);
+    };
+    channel.onDrain = () => {
+      forwarding.channelDrained(channel);
+      watches.channelDrained(channel);
+    };
+    channel.onClose = () => {
+      forwarding.channelClosed(channel);
+      watches.channelClosed(channel);
+    };
+  });
 }

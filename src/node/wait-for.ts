@@ -1,5 +1,5 @@
 /** Waiting for what nobody announces. */
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 
 /** How often it is looked at. */
 const POLL_MS = 20;

@@ -3,9 +3,9 @@
  * what has changed. Whoever subscribes waits until the others know: a message that is published after that reaches them.
  */
 import type { NodeId } from "../base/ids.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { Channel } from "../transport/channel.ts";
 import type { LinkWaiter } from "../transport/peer-link.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
 import { FRAME_MESSAGES } from "../wire/frame-types.ts";
 import type { Listeners } from "./listeners.ts";
 import { OP_LISTENERS, writeTopic } from "./message-frames.ts";

@@ -20,6 +20,8 @@ import {
   type ShardId,
   shardId,
 } from "../base/ids.ts";
+import type { BackupSink } from "../contracts/admin-api.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { Background } from "../scheduler/background.ts";
 import type { Bulk } from "../transport/bulk.ts";
 import {
@@ -29,11 +31,9 @@ import {
   bulkErrorOf,
 } from "../transport/bulk-stream.ts";
 import type { Calls } from "../transport/rpc.ts";
-import type { Clock } from "../ports/ports.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { BackupSource } from "./backup-source.ts";
-import type { BackupSink } from "../contracts/admin-api.ts";
 import {
   atReadBarrier,
   BARRIER_TIMEOUT_MS,

@@ -1,8 +1,8 @@
 /** DEBUG SET-ACTIVE-EXPIRE: whether leaders remove expired keys before somebody asks. Any member may lead the shard of a key, so all are told. */
 import { SINCE } from "../base/cluster-version.ts";
-import type { Calls } from "../transport/rpc.ts";
 import type { Member } from "../contracts/member.ts";
-import { otherMembers } from "../node/other-members.ts";
+import { otherMembers } from "../contracts/member.ts";
+import type { Calls } from "../transport/rpc.ts";
 
 const METHOD_EXPIRING = "node.set-expiring";
 const CALL = Object.freeze({ timeoutMs: 2_000, needs: SINCE.expirySwitch });

@@ -2,10 +2,11 @@
  * Answers that go through very many members. They are worked out a few pieces in each turn of the event loop, all at the
  * same pace, so that a short one does not wait behind a long one, and everybody else is served in between.
  */
-import type { LongAnswer } from "../shard/execution/incremental-query.ts";
-import type { Clock } from "../ports/ports.ts";
+
+import type { AttemptSink } from "../contracts/attempt.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
-import type { AttemptSink } from "../routing/pending-request.ts";
+import type { LongAnswer } from "../shard/execution/incremental-query.ts";
 
 /** A piece takes about a millisecond. */
 const PIECES_PER_TURN = 4;

@@ -6,12 +6,12 @@
  */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
+import { quarantinedError } from "../contracts/quarantine.ts";
+import type { RaftGroup } from "../host/raft-group.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { PrepareCommand } from "../shard/transactions/prepare.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
-import type { RaftGroup } from "../host/raft-group.ts";
-import { quarantinedError } from "../routing/pending-request.ts";
+import type { PrepareCommand } from "../shard/transactions/two-phase-ops.ts";
 import { refusalBy, type ShardService } from "./shard-service.ts";
 
 /** How long a leader is looked for, and a barrier waited for. */

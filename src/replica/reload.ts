@@ -1,6 +1,6 @@
 /** What DEBUG asks of the replicas on this node, to find mistakes in how they are kept. */
 import type { MultiRaft } from "../host/multi-raft.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import { ShardMachine } from "./shard-machine.ts";
 
 /** Nobody is served meanwhile. */

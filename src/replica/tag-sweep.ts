@@ -9,13 +9,14 @@ import { GUARD_NAME_BYTES, guardKeyOf } from "../base/computed-keys.ts";
 import { CremaError } from "../base/errors.ts";
 import { type ShardId, shardOfGroup } from "../base/ids.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
+import { promisedReply } from "../contracts/promised-reply.ts";
+import type { RequestDoor } from "../contracts/request-api.ts";
+import type { MultiRaft } from "../host/multi-raft.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
 import type { Reply } from "../shard/reply.ts";
+import type { ReplySink } from "../shard/shard-api.ts";
 import { type TagMember, TagWalk } from "../shard/tag-walk.ts";
-import type { MultiRaft } from "../host/multi-raft.ts";
-import type { Clock } from "../ports/ports.ts";
-import type { ReplySink, RequestDoor } from "../contracts/admin-api.ts";
-import { promisedReply } from "../contracts/promised-reply.ts";
 import { ShardMachine } from "./shard-machine.ts";
 
 /** Members that are checked at a time, and per look while no keys are removed. With the longest keys a batch still fits one request. */

@@ -5,6 +5,7 @@
 
 import type { ShardId } from "../base/ids.ts";
 import type { KeyHashName } from "../base/slots.ts";
+import type { RequestDoor } from "../contracts/request-api.ts";
 import type { CallArguments } from "../shard/execution/shard-call.ts";
 import type { Command } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
@@ -12,11 +13,10 @@ import type {
   Consistency,
   KeysQuestion,
   ReplySink,
-  RequestDoor,
   TransactionCondition,
   TransactionStep,
   WaitingCall,
-} from "../contracts/admin-api.ts";
+} from "../shard/shard-api.ts";
 
 export class CurrentDoor implements RequestDoor {
   current: RequestDoor;

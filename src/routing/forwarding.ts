@@ -6,28 +6,29 @@
 import { SINCE } from "../base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../base/limits.ts";
+import type { LeaderTable } from "../cluster/leader-table.ts";
+import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
+import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
+import type { Clock } from "../ports/clock.ts";
+import { commandBytes } from "../replica/request-limits.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 import type { Command } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import { type Reply, replyBytes } from "../shard/reply.ts";
 import type { Channel } from "../transport/channel.ts";
-import type { Clock } from "../ports/ports.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
-import { decodeSessionCommand } from "../wire/log-op-codec.ts";
 import { FRAME_REQUESTS, FRAME_RESPONSES } from "../wire/frame-types.ts";
 import { readShardId } from "../wire/id-codec.ts";
+import { decodeSessionCommand } from "../wire/log-op-codec.ts";
 import { decodeQuery } from "../wire/query-codec.ts";
 import { decodeReply, encodeReply } from "../wire/reply-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
-import { type Answer, AnswerLine, LARGE_ANSWER_BYTES_MIN } from "./response-queue.ts";
-import { partsOf } from "./response-parts.ts";
-import type { LeaderTable } from "../cluster/leader-table.ts";
 import { OutstandingRequests } from "./outstanding-requests.ts";
-import type { AttemptFailure, AttemptSink, PendingRequest, RequestKind } from "./pending-request.ts";
+import type { PendingRequest, RequestKind } from "./pending-request.ts";
 import { NOT_TOLD } from "./read-floor.ts";
-import { commandBytes } from "../replica/request-limits.ts";
-import type { Replicas } from "../replica/shard-service.ts";
-import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
+import { partsOf } from "./response-parts.ts";
+import { type Answer, AnswerLine, LARGE_ANSWER_BYTES_MIN } from "./response-queue.ts";
 
 const KINDS: readonly RequestKind[] = ["write", "read", "local-read"];
 /** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */

@@ -4,7 +4,7 @@
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
 import type { Gossip } from "../host/gossip.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { readGroupId } from "../wire/id-codec.ts";

@@ -2,15 +2,16 @@
  * One request on its way: from the door that took it to the shard that decides it, across hops and leader changes.
  * A plain object that plays every waiting part itself, so that the way of a request needs no closure and no promise.
  */
+
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
+import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
+import type { RequestSpan } from "../contracts/tracing.ts";
 import type { Command } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { OutcomeSink, ProposalFailure } from "../host/state-machine.ts";
-import type { ReplySink } from "../contracts/admin-api.ts";
+import type { ReplySink } from "../shard/shard-api.ts";
 import type { QuorumLoss } from "./group-quorum.ts";
-import type { RequestSpan } from "../contracts/tracing.ts";
 
 /** Which command of which session a write is. */
 export interface CommandNumber {
@@ -19,22 +20,6 @@ export interface CommandNumber {
 }
 
 export type RequestKind = "write" | "read" | "local-read";
-
-/** How one attempt ended without an answer. */
-export type AttemptFailure =
-  | ProposalFailure
-  /** Not appended, because the shard may not grow now. */
-  | "capacity"
-  /** Not appended, because no replica of the shard can apply its log. */
-  | "quarantined"
-  /** Decided, but the answer cannot travel. */
-  | "too-large";
-
-/** Where the outcome of one attempt goes, on this node or over a link. */
-export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
-  /** Whoever asked will not hear of it. Left out: that cannot be. */
-  readonly isGone?: boolean;
-}
 
 export interface RequestOwner {
   /** `index`: of the entry that applied a write, or how far the replica was that answered; {@link NOT_TOLD} by a node that does not tell. */
@@ -180,15 +165,6 @@ export function diskFullError(shard: ShardId): CremaError {
     "CREMA_DISK_FULL",
     `the disk of the node that leads shard ${shard} is full, and no other node can take over; nothing was changed`,
     { retryable: true, retryAfterMs: 1_000 },
-  );
-}
-
-/** `ambiguous`: an earlier attempt of the write may be in the log, and is applied when the shard resumes. */
-export function quarantinedError(shard: ShardId, ambiguous: boolean): CremaError {
-  return new CremaError(
-    "CREMA_QUARANTINED",
-    `shard ${shard} is quarantined, because a log entry cannot be applied; see 'crema status' and 'crema recover'`,
-    ambiguous ? { ambiguous } : { retryable: true, retryAfterMs: 5_000 },
   );
 }
 

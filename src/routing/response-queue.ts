@@ -7,8 +7,8 @@
  */
 import { BoundedQueue } from "../base/bounded-queue.ts";
 import type { ShardId } from "../base/ids.ts";
+import type { AttemptFailure } from "../contracts/attempt.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { AttemptFailure } from "./pending-request.ts";
 
 /** An answer of so much waits for its turn; a smaller one goes ahead. */
 export const LARGE_ANSWER_BYTES_MIN = 64 * 1024;

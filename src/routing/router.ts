@@ -8,20 +8,23 @@ import { CremaError, type CremaErrorCode } from "../base/errors.ts";
 import { type GroupId, type ShardId, SYSTEM_GROUP, shardId, shardOfGroup } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { KeyHashName } from "../base/slots.ts";
+import type { EmbeddedDoor } from "../contracts/request-api.ts";
+import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { CallArguments } from "../shard/execution/shard-call.ts";
 import type { Command } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
 import type {
   Consistency,
-  EmbeddedDoor,
   KeysQuestion,
   ReplySink,
   TransactionCondition,
   TransactionStep,
   WaitingCall,
-} from "../contracts/admin-api.ts";
+} from "../shard/shard-api.ts";
+import { ShardWaits } from "./blocking/shard-waits.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import {
   barredError,
@@ -30,16 +33,13 @@ import {
   PendingRequest,
   type RequestKind,
 } from "./pending-request.ts";
-import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import { type LaneSurroundings, ShardLane } from "./shard-lane.ts";
-import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
 import { DoneTransactions } from "./transactions/completed-transactions.ts";
+import { type KnownEntries, WideRead } from "./transactions/cross-shard-read.ts";
 import { PromisedParts } from "./transactions/promised-parts.ts";
 import { partsOf, type ShardPart } from "./transactions/shard-parts.ts";
 import type { ShardWrites } from "./transactions/shard-writes.ts";
-import { type KnownEntries, WideRead } from "./transactions/cross-shard-read.ts";
 import { WideTransaction } from "./transactions/two-phase-coordinator.ts";
-import { ShardWaits } from "./blocking/shard-waits.ts";
 
 /** How often deadlines are checked and stalled lanes tried again. */
 const SWEEP_MS = 25;

@@ -11,6 +11,11 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { type BootNonce, type GroupId, groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
+import type { LeaderTable } from "../cluster/leader-table.ts";
+import type { AttemptFailure } from "../contracts/attempt.ts";
+import { quarantinedError } from "../contracts/quarantine.ts";
+import { replySizeError } from "../replica/request-limits.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 import { FAULTS, Fault, type Reply } from "../shard/reply.ts";
 import type { Channel } from "../transport/channel.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
@@ -18,10 +23,8 @@ import { encodeSessionCommand } from "../wire/log-op-codec.ts";
 import { encodeQuery } from "../wire/query-codec.ts";
 import type { Forwarding, RequestEncoder } from "./forwarding.ts";
 import type { QuorumLoss } from "./group-quorum.ts";
-import type { LeaderTable } from "../cluster/leader-table.ts";
 import { LocalReads } from "./local-reads.ts";
 import {
-  type AttemptFailure,
   busyError,
   type CommandNumber,
   capacityError,
@@ -29,13 +32,10 @@ import {
   diskFullError,
   noQuorumError,
   PendingRequest,
-  quarantinedError,
   type RequestOwner,
 } from "./pending-request.ts";
-import { replySizeError } from "../replica/request-limits.ts";
 import { RequestList } from "./request-list.ts";
 import { SenderSession } from "./sender-session.ts";
-import type { Replicas } from "../replica/shard-service.ts";
 
 /** Routes tried at once one after the other; then the lane waits for news or the next sweep. */
 const HOPS_AT_ONCE_MAX = 3;

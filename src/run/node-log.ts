@@ -1,4 +1,4 @@
 /** Where a node's lines go. */
-import type { LogLevel } from "../contracts/admin-api.ts";
+import type { LogLevel } from "../contracts/node-events.ts";
 
 export type NodeLog = (level: LogLevel, message: string) => void;

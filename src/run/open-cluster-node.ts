@@ -4,16 +4,16 @@
 import { randomBytes } from "node:crypto";
 import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
-import type { JournalFile, LogStore, StoredPast } from "../ports/ports.ts";
+import type { NodeOptions } from "../config/options.ts";
+import { fsyncPolicy } from "../config/options.ts";
 import { VolatileLogStore } from "../host/volatile-log-store.ts";
 import { bindClusterAddress } from "../net/cluster-address.ts";
 import { HostNames } from "../net/host-names.ts";
 import { CONNECTION_LIMIT_DEFAULT } from "../net/streams.ts";
 import { SYSTEM_MACHINE } from "../net/system-machine.ts";
 import { ClusterNode } from "../node/cluster-node.ts";
-import type { NodeOptions } from "../config/options.ts";
 import { optionsAfterDamage } from "../node/lifecycle/node-supervisor.ts";
-import { fsyncPolicy } from "./fsync-policy.ts";
+import type { JournalFile, LogStore, StoredPast } from "../ports/log-store.ts";
 import { VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 

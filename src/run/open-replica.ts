@@ -6,7 +6,7 @@ import type { DataDirectory } from "../disk/data-directory.ts";
 import { Keeping } from "../eventual/keeping.ts";
 import { Replica } from "../eventual/replica.ts";
 import type { EventualStorage } from "../eventual/storage.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { NodeLog } from "./node-log.ts";
 
 /** `storage`: the program's own; null: in `directory`, if there is one. Rejects with CREMA_STORE_DAMAGED and the like. */

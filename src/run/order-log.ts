@@ -5,7 +5,8 @@
 import type { Address } from "../base/address.ts";
 import { formatAddress } from "../base/address.ts";
 import type { NodeId } from "../base/ids.ts";
-import type { LogLevel, SkipOrder } from "../contracts/admin-api.ts";
+import type { LogLevel } from "../contracts/node-events.ts";
+import type { SkipOrder } from "../contracts/quarantine.ts";
 
 /** The program that holds the node calls one of its methods. */
 export const BY_PROGRAM = "by the program";

@@ -11,30 +11,32 @@ import {
   SHARDS_MAX,
   shardId,
 } from "../base/ids.ts";
-import { CurrentMessages } from "../pubsub/current-pubsub.ts";
-import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import { ChangeTap } from "../changes/change-tap.ts";
-import type { ClusterNode } from "../node/cluster-node.ts";
-import { CurrentDoor } from "../routing/current-request-api.ts";
-import { reloadReplicas } from "../replica/reload.ts";
-import type { AdminDoor, JoinOptions, LeaveOptions, RecoveryPlan, UpgradePlan } from "../contracts/admin-api.ts";
-import { drainOther, Endings } from "../node/lifecycle/shutdown.ts";
-import { switchExpiry } from "../replica/expiry-switch.ts";
-import { refuseGivingUp } from "../node/membership/cluster-switch.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
+import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
+import type { UpgradePlan } from "../cluster/upgrade.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
+import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts";
+import type { AdminDoor, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
+import type { NodeEvents } from "../contracts/node-events.ts";
+import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
+import { refuseLoopbackHost } from "../net/loopback-host.ts";
+import type { ClusterNode } from "../node/cluster-node.ts";
 import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
 import { OwnKeyspaces } from "../node/keyspaces/local-keyspaces.ts";
-import type { NodeEvents } from "../contracts/node-events.ts";
-import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts";
-import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
-import type { ServiceRegistry } from "../node/services/service-registry.ts";
 import { SuccessiveLives } from "../node/lifecycle/node-supervisor.ts";
+import { drainOther, Endings } from "../node/lifecycle/shutdown.ts";
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
-import { Doors } from "./servers.ts";
+import { refuseGivingUp } from "../node/membership/cluster-switch.ts";
+import type { ServiceRegistry } from "../node/services/service-registry.ts";
+import { CurrentMessages } from "../pubsub/current-pubsub.ts";
+import { switchExpiry } from "../replica/expiry-switch.ts";
+import { reloadReplicas } from "../replica/reload.ts";
+import { CurrentDoor } from "../routing/current-request-api.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { BY_PROGRAM, ORDERS, OrderLog } from "./order-log.ts";
 import { Tuning } from "./runtime-config.ts";
+import { Doors } from "./servers.ts";
 import { openWorld, type World, type WorldHooks } from "./world.ts";
 
 /** `leave` by command waits this long. */

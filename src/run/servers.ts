@@ -3,21 +3,22 @@
  */
 import { hostname } from "node:os";
 import { type Address, parseAddress } from "../base/address.ts";
-import type { MessageDoor } from "../pubsub/pubsub-api.ts";
 import type { ChangeDoor } from "../changes/change-tap.ts";
-import type { AdminDoor, RequestDoor, TuningDoor } from "../contracts/admin-api.ts";
 import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
+import type { NodeOptions } from "../config/options.ts";
+import { fsyncPolicy } from "../config/options.ts";
+import type { AdminDoor, TuningDoor } from "../contracts/admin-api.ts";
+import type { RequestDoor } from "../contracts/request-api.ts";
+import type { HttpServer } from "../http/http-server.ts";
 import { BoundKeys, bindingOf } from "../node/keyspaces/bound-keys.ts";
 import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
-import type { NodeOptions } from "../config/options.ts";
 import { RequestLog } from "../node/logging/request-log.ts";
-import type { HttpServer } from "../http/http-server.ts";
+import type { MessageDoor } from "../pubsub/pubsub-api.ts";
 import { lineLogger } from "../server/logger.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { RespServer } from "../server/resp-server.ts";
 import type { Access } from "./access.ts";
 import { CertificateFiles } from "./certificate-files.ts";
-import { fsyncPolicy } from "./fsync-policy.ts";
 import { processFacts } from "./process-facts.ts";
 import { VERSION } from "./version.ts";
 import type { World } from "./world.ts";

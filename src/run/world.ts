@@ -2,12 +2,12 @@
  * What a machine gives to a node, and what stays when the node comes back under a new id: clocks, names, listeners, the data directory.
  */
 import type { CremaError } from "../base/errors.ts";
+import { type GivenNodeOptions, type NodeOptions, parseSeed } from "../config/options.ts";
+import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
+import { NodeEvents } from "../contracts/node-events.ts";
 import type { DataDirectory } from "../disk/data-directory.ts";
 import type { Replica } from "../eventual/replica.ts";
 import type { EventualStorage } from "../eventual/storage.ts";
-import type { DataBounds } from "../ports/ports.ts";
-import { TurnWatch } from "../scheduler/turn-watch.ts";
-import { Listeners } from "../pubsub/listeners.ts";
 import { refuseInsecureHost } from "../net/cluster-address.ts";
 import { boundsOfData, boundsUnlessLimited } from "../net/data-memory.ts";
 import { type ConnectionShares, sharesOfProcess } from "../net/descriptors.ts";
@@ -16,12 +16,12 @@ import { GarbagePauses } from "../net/garbage-pauses.ts";
 import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import { MachineWhereabouts } from "../net/machine-whereabouts.ts";
 import { SystemClock } from "../net/system-clock.ts";
-import type { LogLevel, NodeEvent } from "../contracts/admin-api.ts";
 import { LongTurnLog } from "../node/logging/long-turn-log.ts";
-import { NodeEvents } from "../contracts/node-events.ts";
-import { type GivenNodeOptions, type NodeOptions, parseSeed } from "../config/options.ts";
 import { ServiceRegistry } from "../node/services/service-registry.ts";
 import { type KeyHash, loadKeyHash } from "../placement/key-hash.ts";
+import type { DataBounds } from "../ports/machine.ts";
+import { Listeners } from "../pubsub/listeners.ts";
+import { TurnWatch } from "../scheduler/turn-watch.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
 import type { NodeLog } from "./node-log.ts";

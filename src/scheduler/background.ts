@@ -6,7 +6,7 @@
  *
  * It never comes to a stand: the longer turns are, the more steps one of them may hold, and a rest is bounded.
  */
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "./turn-watch.ts";
 
 /** So many turns pass without a step after one that had any. */

@@ -2,7 +2,7 @@
  * One timer for everybody who says "look again within so many milliseconds": the soonest wish counts, later ones cost
  * nothing. It fires once per wish that counted; whoever needs a beat asks again.
  */
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 
 export class SoonestTimer {
   readonly #clock: Clock;

@@ -5,7 +5,7 @@
  * Whoever begins a piece of work names it; the piece lasts until the next one begins or the turn ends. Names are those
  * of commands, routes and jobs, never keys or values: they end up in logs.
  */
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 
 /** A turn that took longer than the limit. */
 export interface LongTurn {

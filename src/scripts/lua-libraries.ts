@@ -10,17 +10,17 @@ import {
   SCRIPT_MEMORY_BYTES_MAX,
   SCRIPT_STEPS_MAX,
 } from "../base/limits.ts";
-import { detached } from "../store/flat-string.ts";
-import { type Fault, refusal } from "../shard/reply.ts";
-import type { Library, ScriptOrder } from "../shard/scripts/script-runner.ts";
 import type { LuaEngine, RunLimits, Script } from "../lua/engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
+import { type Fault, refusal } from "../shard/reply.ts";
+import type { Library, ScriptOrder } from "../shard/scripts/script-runner.ts";
+import { detached } from "../store/flat-string.ts";
 import { CompiledCache } from "./compiled-cache.ts";
-import { readLibraryHeader } from "./library-header.ts";
 import { type Registered, registeringLibrary } from "./registration.ts";
 import { errorTextOf } from "./script-error.ts";
+import { readLibraryHeader } from "./shebang.ts";
 
 const CHUNK = "user_function";
 /** Libraries that are kept ready. Others are compiled again, which changes nothing but the time it takes. */

@@ -4,25 +4,25 @@
 
 import { keyOf } from "../base/databases.ts";
 import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "../base/limits.ts";
+import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
+import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
+import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import type { EntryMeter } from "../shard/metering/entry-meter.ts";
 import { compileSteps } from "../shard/metering/prices.ts";
 import { Fault, type Reply, refusal } from "../shard/reply.ts";
 import type { Library, ScriptOrder, ScriptRunner } from "../shard/scripts/script-runner.ts";
 import type { ShardState } from "../shard/shard-state.ts";
-import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
-import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
-import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { CallCounts } from "./call-report.ts";
 import { CompiledCache } from "./compiled-cache.ts";
 import { LuaLibraries } from "./lua-libraries.ts";
 import { redisLibrary } from "./redis-library.ts";
-import { type FindShard, ScriptDoor } from "./script-shard-api.ts";
 import { failureTextOf, returnedErrorOf } from "./script-error.ts";
-import { headerOf, readHeader, type ScriptHeader } from "./script-header.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
 import { ScriptRun, WrongShard } from "./script-run.ts";
+import { type FindShard, ScriptDoor } from "./script-shard-api.ts";
 import { ScriptSizes } from "./script-size.ts";
+import { headerOf, readHeader, type ScriptHeader } from "./shebang.ts";
 
 const CHUNK = "user_script";
 /** Compiled scripts that are kept. Others are compiled again, which changes nothing but the time it takes. */

@@ -1,15 +1,14 @@
 /** What the text of a library can do while it is read: register functions, and nothing else. */
 
-import type { LibraryFunction } from "../shard/scripts/script-runner.ts";
 import type { Arguments, Native } from "../lua/libraries/library.ts";
 import { toText } from "../lua/runtime/arithmetic.ts";
 import { isLongKey } from "../lua/runtime/linked-fields.ts";
 import { RECORD_BYTES } from "../lua/runtime/prices.ts";
 import { TableWalk } from "../lua/runtime/table-walk.ts";
 import { LuaFunction, LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
-import { isLibraryName, WRONG_NAME } from "./library-header.ts";
+import type { LibraryFunction } from "../shard/scripts/script-runner.ts";
 import { failure, sharedFields } from "./redis-library.ts";
-import { SCRIPT_FLAGS } from "./script-header.ts";
+import { isLibraryName, SCRIPT_FLAGS, WRONG_NAME } from "./shebang.ts";
 
 export interface Registered extends LibraryFunction {
   readonly callback: LuaFunction;

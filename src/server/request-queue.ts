@@ -11,8 +11,7 @@ import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { forEachKey, hasOneKey } from "../commands/command-facts.ts";
 import type { Request, RequestOwner } from "./request.ts";
 import type { StartRule } from "./start-rule.ts";
-import { requestSteps, TurnAllowance } from "./turn-allowance.ts";
-import { turnTimeMs } from "./turn-time.ts";
+import { requestSteps, TurnAllowance, turnTimeMs } from "./turn-allowance.ts";
 
 /** What the connection does for its queue. */
 export interface RequestHandler {

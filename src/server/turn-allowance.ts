@@ -43,3 +43,21 @@ export class TurnAllowance {
 export function requestSteps(args: number): number {
   return REQUEST_STEPS + args;
 }
+
+let turnMs = 0;
+let isPresent = false;
+
+/** When this turn began to ask, in whole milliseconds, rounded up. */
+export function turnTimeMs(): number {
+  if (!isPresent) {
+    // Every request notes it, and V8 makes an object of each fraction that is noted.
+    turnMs = Math.ceil(performance.now());
+    isPresent = true;
+    setImmediate(endTurn);
+  }
+  return turnMs;
+}
+
+function endTurn(): void {
+  isPresent = false;
+}

@@ -1,9 +1,10 @@
 /**
  * How a query sees a key: present, absent, or present only until its expiry is committed.
  */
+
 import { type CacheEntry, NO_EXPIRY_SLOT } from "../store/entry.ts";
+import { type Keyspace, NEVER_MS } from "../store/keyspace.ts";
 import { EXPIRED_FIRST_MAX, ExpiredFirst } from "./expired-first.ts";
-import { NEVER_MS } from "../store/keyspace.ts";
 import type { ShardState } from "./shard-state.ts";
 
 /**
@@ -91,4 +92,10 @@ export function lookUpMany(
 function used(shard: ShardState, entry: CacheEntry): void {
   shard.hits++;
   shard.touch(entry);
+}
+
+/** Machine time; 0: never, or there is no `entry`. */
+export function watchedExpiryOf(keyspace: Keyspace, entry: CacheEntry | undefined): number {
+  const expiresAtMs = entry === undefined ? NEVER_MS : keyspace.expiryOf(entry);
+  return expiresAtMs === NEVER_MS ? 0 : expiresAtMs;
 }

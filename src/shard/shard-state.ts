@@ -6,27 +6,27 @@
 
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
-import { type CacheEntry, NO_EXPIRY_SLOT } from "../store/entry.ts";
-import type { CacheOptions } from "./options.ts";
-import { Chance } from "../store/deterministic-random.ts";
-import { type Change, type KeyNote, UNTOLD } from "./change.ts";
-import { ChangeHistory } from "./change-history.ts";
-import { type ClaimedKeys, NOTHING_CLAIMED } from "./transactions/locked-keys.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
-import type { EffectNotes } from "./effects/effect-notes.ts";
+import { Chance } from "../store/deterministic-random.ts";
+import { type CacheEntry, NO_EXPIRY_SLOT } from "../store/entry.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import { Keyspace } from "../store/keyspace.ts";
+import type { StoredValue } from "../store/value-table.ts";
+import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
+import { type Change, type KeyNote, UNTOLD } from "./change.ts";
+import { ChangeHistory } from "./change-history.ts";
+import type { EffectNotes } from "./effects/effect.ts";
+import { NOTHING_REHEARSED, type RehearsedCalls } from "./execution/precomputed-results.ts";
 import { LockTable } from "./locks/lock-table.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
 import { ScriptCosts } from "./metering/script-costs.ts";
-import { NOTHING_REHEARSED, type RehearsedCalls } from "./execution/precomputed-results.ts";
+import type { CacheOptions } from "./options.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
 import { ScriptStore } from "./scripts/script-store.ts";
 import type { Session } from "./sessions/session.ts";
 import { SessionTable } from "./sessions/session-table.ts";
-import type { StoredValue } from "../store/value-table.ts";
-import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
+import { type ClaimedKeys, NOTHING_CLAIMED } from "./transactions/locked-keys.ts";
 
 /** A node that holds the shard is at its memory limit, or the key was not used for long. */
 export type EvictionReason = "memory" | "idle";

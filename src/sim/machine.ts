@@ -3,8 +3,9 @@
  */
 import type { Address } from "../base/address.ts";
 import type { VersionRange } from "../base/cluster-version.ts";
-import type { StoreFormat, Whereabouts } from "../ports/ports.ts";
 import type { NodePorts } from "../node/node-ports.ts";
+import type { StoreFormat } from "../ports/log-store.ts";
+import type { Whereabouts } from "../ports/machine.ts";
 import type { Life } from "./life.ts";
 import type { VirtualDisk } from "./virtual-disk.ts";
 import type { ProcessClockOptions } from "./virtual-process.ts";

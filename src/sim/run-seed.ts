@@ -5,8 +5,8 @@
 
 import type { Address } from "../base/address.ts";
 import { Random } from "../base/random.ts";
-import type { DataBounds } from "../ports/ports.ts";
 import { loadKeyHash } from "../placement/key-hash.ts";
+import type { DataBounds } from "../ports/machine.ts";
 import type { Eviction } from "./checkers/evictions.ts";
 import { drawHost, drawWays } from "./drawn-surroundings.ts";
 import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";

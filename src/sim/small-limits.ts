@@ -3,8 +3,8 @@
  * seed by a source of its own, so that the same seed without limits has the history that it always had.
  */
 import { Random } from "../base/random.ts";
-import type { DataBounds } from "../ports/ports.ts";
 import { MEMORY_BYTES_MIN, type NodeOptions } from "../config/options.ts";
+import type { DataBounds } from "../ports/machine.ts";
 
 export type LimitOptions = Pick<
   NodeOptions,

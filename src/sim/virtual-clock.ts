@@ -8,7 +8,7 @@
  * (sockets, files, real timers) never makes progress here and must not be used under this clock.
  */
 import { assert } from "../base/assert.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import { EventQueue, type ScheduledEvent } from "./event-queue.ts";
 import { type ProcessClockOptions, VirtualProcess } from "./virtual-process.ts";
 

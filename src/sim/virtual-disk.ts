@@ -10,7 +10,7 @@
 import { assert } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import { type FoundRecord, frameRecord, readRecord } from "./disk-record.ts";
 import { VirtualJournal } from "./virtual-journal.ts";
 

@@ -5,10 +5,10 @@
 import { CremaError } from "../base/errors.ts";
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
 import type { GroupId } from "../base/ids.ts";
+import type { Clock } from "../ports/clock.ts";
 import type {
   Checkpoint,
   CheckpointWriter,
-  Clock,
   GroupWrite,
   KeptCheckpoint,
   LogBase,
@@ -17,7 +17,7 @@ import type {
   StoreDone,
   StoredPast,
   StoredReplica,
-} from "../ports/ports.ts";
+} from "../ports/log-store.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { mustLast, NewVotes } from "../wire/log-store/lasting-changes.ts";
 import { type StoreChange, type StoredMachine, StoreRecordEncoder } from "../wire/log-store/store-record.ts";

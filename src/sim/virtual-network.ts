@@ -6,7 +6,7 @@
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { Random } from "../base/random.ts";
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 import { PIECE_BYTES_MAX, type StreamPipe } from "./stream-pipe.ts";
 import { VirtualDatagrams } from "./virtual-datagrams.ts";
 import type { VirtualProcess } from "./virtual-process.ts";

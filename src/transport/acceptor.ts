@@ -2,6 +2,9 @@
  * The accepting end of the handshake. Anybody can connect: until the hello is judged a connection gets little memory,
  * little time, and one of few places, and whatever it sends harms nobody else.
  */
+
+import type { Timer } from "../ports/clock.ts";
+import type { Connection } from "../ports/network.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_HELLO, FRAME_REFUSAL, FRAME_WELCOME } from "../wire/frame-types.ts";
 import {
@@ -15,11 +18,9 @@ import {
   writeWelcome,
 } from "../wire/handshake-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Connection, Timer } from "../ports/ports.ts";
 import { Channel } from "./channel.ts";
 import { FrameStream, type LinkContext } from "./frame-stream.ts";
-import { isForeign, judgeHello, type Objection } from "./handshake.ts";
-import { objectionToLoopback } from "./loopback-objection.ts";
+import { isForeign, judgeHello, type Objection, objectionToLoopback } from "./handshake.ts";
 
 const SECRET_WANTED: Objection = Object.freeze({
   code: "CREMA_SECRET_MISMATCH",

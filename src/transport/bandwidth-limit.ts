@@ -4,8 +4,9 @@
  * so the streams share the bandwidth equally. Limit or not, a piece is a step of the node's background work, so that bulk
  * never delays a heartbeat, nor a request for long.
  */
+
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { Background } from "../scheduler/background.ts";
-import type { Clock, Timer } from "../ports/ports.ts";
 import { BULK_CHUNK_BYTES_MAX } from "./bulk-stream.ts";
 
 /** Pieces are cut so that about so many leave in a second; the bucket holds as much as one of them. */

@@ -5,6 +5,7 @@
  * has it or the grace period is over.
  */
 import { CremaError } from "../base/errors.ts";
+import type { Timer } from "../ports/clock.ts";
 import {
   FRAME_BULK_ABORT,
   FRAME_BULK_CREDIT,
@@ -13,7 +14,6 @@ import {
   FRAME_BULK_RESULT,
 } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Timer } from "../ports/ports.ts";
 import type { BulkShared } from "./bulk-sender.ts";
 import {
   abortChannel,

@@ -7,6 +7,7 @@ import { type Address, formatAddress } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import type { BootNonce, NodeId } from "../base/ids.ts";
+import type { Timer } from "../ports/clock.ts";
 import {
   FRAME_BULK_ABORT,
   FRAME_BULK_ACCEPTED,
@@ -16,9 +17,8 @@ import {
   FRAME_BULK_RESULT,
 } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Timer } from "../ports/ports.ts";
 import type { BandwidthLimit, SendTurn } from "./bandwidth-limit.ts";
-import type { BulkCounters } from "./bulk-counters.ts";
+import type { BulkCounters } from "./bulk-stream.ts";
 import {
   abortChannel,
   BULK_CHUNK_BYTES_MAX,

@@ -10,7 +10,6 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
-import { readCremaError, writeCremaError } from "../wire/rpc-codec.ts";
 import {
   FRAME_BULK_ABORT,
   FRAME_BULK_ACCEPTED,
@@ -18,6 +17,7 @@ import {
   type FRAME_BULK_FINISH,
   FRAME_BULK_OPEN,
 } from "../wire/frame-types.ts";
+import { readCremaError, writeCremaError } from "../wire/rpc-codec.ts";
 import { decodeValue, UnsendableValueError, writeValue } from "../wire/value-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type { Channel } from "./channel.ts";
@@ -163,4 +163,13 @@ export function bulkErrorOf(error: unknown): CremaError {
   const message = error instanceof Error ? error.message : String(error);
   if (error instanceof UnsendableValueError) return new CremaError("CREMA_INTERNAL", message);
   return new CremaError("CREMA_INTERNAL", `bulk stream failed: ${message}`, { cause: error });
+}
+
+/** What happened in the bulk streams of a node. Each number only grows. */
+export interface BulkCounters {
+  /** Of pieces, those that had to be sent again included. */
+  bytesSent: number;
+  bytesReceived: number;
+  /** Streams of this node that went on over another connection, each time. */
+  resumed: number;
 }

@@ -7,14 +7,14 @@
 import type { Address } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
+import type { Background } from "../scheduler/background.ts";
 import { FRAME_BULK_OPEN } from "../wire/frame-types.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Background } from "../scheduler/background.ts";
 import { BandwidthLimit } from "./bandwidth-limit.ts";
-import type { BulkCounters } from "./bulk-counters.ts";
 import { BulkReceiver } from "./bulk-receiver.ts";
 import { BulkSender, type BulkSendOptions, type BulkShared } from "./bulk-sender.ts";
+import type { BulkCounters } from "./bulk-stream.ts";
 import {
   abortChannel,
   type BulkOpening,

@@ -5,6 +5,8 @@
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
+import type { Timer } from "../ports/clock.ts";
+import type { Streams } from "../ports/network.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FrameLengthError } from "../wire/frame.ts";
 import { FRAME_HELLO, FRAME_REFUSAL, FRAME_WELCOME } from "../wire/frame-types.ts";
@@ -19,7 +21,6 @@ import {
 } from "../wire/handshake-codec.ts";
 import { otherProtocol } from "../wire/other-protocol.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Streams, Timer } from "../ports/ports.ts";
 import { Channel } from "./channel.ts";
 import { FrameStream, type LinkContext } from "./frame-stream.ts";
 import { errorOfObjection, errorOfRefusal, isForeign, judgeWelcome, sameIdentity } from "./handshake.ts";

@@ -2,7 +2,7 @@
  * Remembers which connections were written to in this turn of the event loop and lets each of them send once at its
  * end: when whoever is about to write more has said that it is done, if there is anybody. The one place that decides when bytes leave.
  */
-import type { Clock } from "../ports/ports.ts";
+import type { Clock } from "../ports/clock.ts";
 
 /** What can be flushed. */
 export interface Flushable {

@@ -5,6 +5,8 @@
 import { assert } from "../base/assert.ts";
 import type { ClusterVersion } from "../base/cluster-version.ts";
 import { FRAME_BYTES_MAX } from "../base/limits.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { Connection } from "../ports/network.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { beginFrame, endFrame, FrameReader } from "../wire/frame.ts";
 import {
@@ -16,7 +18,6 @@ import {
   FRAME_WATCH,
 } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { Clock, Connection, Timer } from "../ports/ports.ts";
 import type { FlushQueue } from "./flush-queue.ts";
 import { HeldFrames } from "./held-frames.ts";
 import type { LinkCounters } from "./link-counters.ts";

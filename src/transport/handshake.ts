@@ -2,10 +2,11 @@
  * Whom a node talks to. The rules as pure functions: what the accepting end makes of a hello, and what the dialling end
  * makes of the answer. Two clusters never merge because no link between them passes here.
  */
-import { formatAddress } from "../base/address.ts";
+import { type Address, formatAddress, isLoopbackHost } from "../base/address.ts";
 import { type ClusterVersion, firstRelease } from "../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode, isCremaErrorCode } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
+import type { Connection } from "../ports/network.ts";
 import type { Hello, Identity, Purpose, Refusal, Welcome } from "../wire/handshake-codec.ts";
 
 /** Why two nodes do not talk. */
@@ -150,4 +151,15 @@ function objectionTo(remote: Identity, local: Identity, purpose: Purpose): Objec
 
 function refuse(code: CremaErrorCode, message: string): HelloVerdict {
   return { type: "refuse", objection: { code, message } };
+}
+
+/** Why nobody here could dial the node behind `connection` at `advertised`; null when that is not known. */
+export function objectionToLoopback(advertised: Address, connection: Connection): Objection | null {
+  if (!isLoopbackHost(advertised.host) || connection.isLocal) return null;
+  return {
+    code: "CREMA_ADDRESS_UNAVAILABLE",
+    message:
+      `a node on ${connection.remote.host} tells others to dial ${formatAddress(advertised)}, which leads each machine to itself: ` +
+      "start it with --host and the address of its machine",
+  };
 }

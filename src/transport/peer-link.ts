@@ -6,7 +6,7 @@ import { type Address, sameAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import type { Timer } from "../ports/ports.ts";
+import type { Timer } from "../ports/clock.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial, Dialler } from "./dialler.ts";
 import type { LinkContext } from "./frame-stream.ts";

@@ -5,16 +5,16 @@
 import type { Address } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
+import type { Timer } from "../ports/clock.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
-import { readCallResult, writeCall } from "../wire/rpc-codec.ts";
 import { FRAME_CALL, FRAME_CALL_RESULT } from "../wire/frame-types.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
+import { readCallResult, writeCall } from "../wire/rpc-codec.ts";
 import { UnsendableValueError } from "../wire/value-codec.ts";
-import type { Timer } from "../ports/ports.ts";
-import { type CallHandler, CallServer } from "./rpc-server.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial } from "./dialler.ts";
 import type { PeerLinks } from "./peer-links.ts";
+import { type CallHandler, CallServer } from "./rpc-server.ts";
 
 export interface RemoteCallOptions {
   /** From now to the answer, dialling included, in milliseconds. */

@@ -3,9 +3,9 @@
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { CremaError } from "../../src/base/errors.ts";
-import type { ReplySink } from "../../src/contracts/admin-api.ts";
-import { promisedReply } from "../../src/contracts/promised-reply.ts";
 import type { WatchChange } from "../../src/changes/watch-feed.ts";
+import { promisedReply } from "../../src/contracts/promised-reply.ts";
+import type { ReplySink } from "../../src/shard/shard-api.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 import { testCacheCalls } from "./cache-calls.ts";
 

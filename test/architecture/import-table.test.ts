@@ -17,7 +17,7 @@ describe("import table", () => {
     [
       "src/raft/log.ts",
       `import type { A } from "../host/ports.ts";`,
-      "'raft' must not import 'src/ports/ports.ts'",
+      "'raft' must not import 'src/ports/log-store.ts'",
     ],
     ["src/base/ids.ts", `import "node:crypto";`, "'base' must not import 'node:crypto'"],
     ["src/wire/frame.ts", `import { x } from "node:fs";`, "'wire' must not import 'node:fs'"],
@@ -43,7 +43,11 @@ describe("import table", () => {
       "'cluster' must not import the package 'left-pad'",
     ],
     ["src/index.ts", `export { a } from "./server/x.ts";`, "'index' must not import 'src/server/x.ts'"],
-    ["cli/crema.ts", `import { a } from "../src/node/door.ts";`, "'cli' must not import 'src/contracts/admin-api.ts'"],
+    [
+      "cli/crema.ts",
+      `import { a } from "../src/node/door.ts";`,
+      "'cli' must not import 'src/contracts/admin-api.ts'",
+    ],
     ["examples/a.ts", `import { a } from "../src/index.ts";`, "'examples' must not import 'src/index.ts'"],
     ["src/raft/log.ts", `import { a } from "./entry";`, "'./entry' lacks its extension"],
     ["src/extra/a.ts", `const a = 1;`, "room 'extra' is not in the table"],

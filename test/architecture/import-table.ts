@@ -6,7 +6,7 @@ import { importedModules } from "./imports.ts";
 
 /** What the files of one room may import. */
 export interface Allowance {
-  /** Other rooms, or single files of them ("ports/ports.ts"). A room may always import itself. */
+  /** Other rooms, or single files of them ("ports/log-store.ts"). A room may always import itself. */
   readonly rooms: readonly string[];
   /** `all`, `none`, or the modules of Node.js that are allowed. */
   readonly node: "all" | readonly string[];
@@ -72,9 +72,20 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
     node: [],
     packages: [],
   },
-  net: { rooms: ["base", "wire", "ports/ports.ts", "transport/name-cache.ts"], node: "all", packages: [] },
+  net: {
+    rooms: ["base", "wire", "ports/log-store.ts", "transport/name-cache.ts"],
+    node: "all",
+    packages: [],
+  },
   disk: {
-    rooms: ["base", "wire", "raft/entry.ts", "raft/tombstone.ts", "ports/ports.ts", "eventual/storage.ts"],
+    rooms: [
+      "base",
+      "wire",
+      "raft/entry.ts",
+      "raft/tombstone.ts",
+      "ports/log-store.ts",
+      "eventual/storage.ts",
+    ],
     node: "all",
     packages: ["level"],
   },
@@ -108,7 +119,7 @@ export const IMPORT_TABLE: Readonly<Record<string, Allowance>> = Object.freeze({
     rooms: [
       "base",
       "wire",
-      "ports/ports.ts",
+      "ports/log-store.ts",
       "node",
       "shard/locks/key-leases.ts",
       "shard/locks/lock-records.ts",

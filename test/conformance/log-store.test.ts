@@ -10,7 +10,7 @@ import type {
   StoreDone,
   StoredGroup,
   StoredPast,
-} from "../../src/ports/ports.ts";
+} from "../../src/ports/log-store.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore, type VirtualStoreOptions } from "../../src/sim/virtual-log-store.ts";

@@ -21,7 +21,7 @@ import type {
   NodeRecord,
   StoredGroup,
   StoredPast,
-} from "../../src/ports/ports.ts";
+} from "../../src/ports/log-store.ts";
 import { configurationOf } from "../../src/raft/configuration.ts";
 import type { Entry } from "../../src/raft/entry.ts";
 import type { HardState } from "../../src/raft/ready.ts";
@@ -38,7 +38,7 @@ export type {
   NodeRecord,
   StoredGroup,
   StoredPast,
-} from "../../src/ports/ports.ts";
+} from "../../src/ports/log-store.ts";
 export type { Entry } from "../../src/raft/entry.ts";
 export type { HardState } from "../../src/raft/ready.ts";
 export type { Tombstone } from "../../src/raft/tombstone.ts";

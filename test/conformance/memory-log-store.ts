@@ -14,7 +14,7 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
-} from "../../src/ports/ports.ts";
+} from "../../src/ports/log-store.ts";
 import type { Tombstone } from "../../src/raft/tombstone.ts";
 import { type StoreChange, StoreRecordEncoder } from "../../src/wire/log-store/store-record.ts";
 import { StoreReplay } from "../../src/wire/log-store/store-replay.ts";

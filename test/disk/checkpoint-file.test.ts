@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { groupId } from "../../src/base/ids.ts";
 import { CheckpointEncoder, checkpointDamage, readCheckpoint } from "../../src/disk/checkpoint-file.ts";
 import { CheckpointFiles, KeptFile } from "../../src/disk/checkpoint-files.ts";
-import type { KeptCheckpoint } from "../../src/ports/ports.ts";
+import type { KeptCheckpoint } from "../../src/ports/log-store.ts";
 
 let folder: string;
 

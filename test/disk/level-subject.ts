@@ -23,7 +23,7 @@ import {
   type StoredRecord,
 } from "../../src/disk/level-database.ts";
 import { LevelLogStore, type TidyLimits } from "../../src/disk/level-log-store.ts";
-import type { LogStore } from "../../src/ports/ports.ts";
+import type { LogStore } from "../../src/ports/log-store.ts";
 import type { LogStoreSubject } from "../conformance/log-store.ts";
 
 export type DiskState = "well" | "full" | "broken";

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from "vitest";
 import { type FsyncPolicy, parseFsync } from "../../src/base/fsync-policy.ts";
 import { groupId, logIndex, term } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import type { GroupWrite, LogStore } from "../../src/ports/ports.ts";
+import type { GroupWrite, LogStore } from "../../src/ports/log-store.ts";
 import { configurationOf } from "../../src/raft/configuration.ts";
 import { LevelSubject } from "./level-subject.ts";
 import { SELF, StoreModel, stateText } from "./store-calls.ts";

@@ -3,7 +3,7 @@
  */
 import { bootNonce, type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../../src/base/ids.ts";
 import type { Random } from "../../src/base/random.ts";
-import type { GroupWrite, LogBase, LogStore, NodeRecord, StoredPast } from "../../src/ports/ports.ts";
+import type { GroupWrite, LogBase, LogStore, NodeRecord, StoredPast } from "../../src/ports/log-store.ts";
 import { configurationOf } from "../../src/raft/configuration.ts";
 import type { Entry } from "../../src/raft/entry.ts";
 import type { HardState } from "../../src/raft/ready.ts";

@@ -5,15 +5,15 @@
 import { expect, test } from "vitest";
 import { groupId, logIndex, type NodeId, nodeId, term } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import { Background } from "../../src/scheduler/background.ts";
 import { MultiRaft } from "../../src/host/multi-raft.ts";
 import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
-import type { LogStore } from "../../src/ports/ports.ts";
 import type { SnapshotSink, StateMachine } from "../../src/host/state-machine.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import type { LogStore } from "../../src/ports/log-store.ts";
 import { configurationOf } from "../../src/raft/configuration.ts";
 import type { RaftMessage } from "../../src/raft/messages.ts";
 import { resolveRaftOptions } from "../../src/raft/options.ts";
+import { Background } from "../../src/scheduler/background.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore } from "../../src/sim/virtual-log-store.ts";

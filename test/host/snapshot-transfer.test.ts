@@ -1,13 +1,13 @@
 import { expect, test, vi } from "vitest";
 import { CremaError } from "../../src/base/errors.ts";
 import { groupId, nodeId } from "../../src/base/ids.ts";
-import { Background } from "../../src/scheduler/background.ts";
-import type { BulkAdmission } from "../../src/transport/bulk.ts";
-import type { BulkSink } from "../../src/transport/bulk-stream.ts";
-import type { CheckpointWriter } from "../../src/ports/ports.ts";
 import { SliceCutter } from "../../src/host/slice-stream.ts";
 import { SnapshotTransfer, type SnapshotTransferParts } from "../../src/host/snapshot-transfer.ts";
+import type { CheckpointWriter } from "../../src/ports/log-store.ts";
+import { Background } from "../../src/scheduler/background.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
+import type { BulkAdmission } from "../../src/transport/bulk.ts";
+import type { BulkSink } from "../../src/transport/bulk-stream.ts";
 
 const HEADER = [
   1,

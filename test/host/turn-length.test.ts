@@ -4,13 +4,13 @@
 import { expect, test } from "vitest";
 import { type GroupId, groupId, nodeId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import { Background } from "../../src/scheduler/background.ts";
 import { MultiRaft, type MultiRaftEvents } from "../../src/host/multi-raft.ts";
 import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
-import type { Clock } from "../../src/ports/ports.ts";
 import type { StateMachine } from "../../src/host/state-machine.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import type { Clock } from "../../src/ports/clock.ts";
 import { resolveRaftOptions } from "../../src/raft/options.ts";
+import { Background } from "../../src/scheduler/background.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 const SELF = nodeId("1111111111111111");

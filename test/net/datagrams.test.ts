@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { networkInterfaces } from "node:os";
 import { afterEach, describe, expect, it } from "vitest";
 import type { Address } from "../../src/base/address.ts";
-import type { Datagrams } from "../../src/ports/ports.ts";
 import { newDatagramCounters, openDatagrams } from "../../src/net/datagrams.ts";
+import type { Datagrams } from "../../src/ports/network.ts";
 
 const LOOPBACK = { host: "127.0.0.1", port: 0 };
 const hasIpv6 = Object.values(networkInterfaces()).some((list) =>

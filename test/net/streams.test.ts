@@ -2,12 +2,13 @@ import { connect as netConnect } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import { bootNonce, clusterId, nodeId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
+import { openStreams, type StreamsOptions } from "../../src/net/streams.ts";
+import type { Clock } from "../../src/ports/clock.ts";
+import type { Connection, Streams } from "../../src/ports/network.ts";
 import { Background } from "../../src/scheduler/background.ts";
 import { Bulk } from "../../src/transport/bulk.ts";
-import { Calls } from "../../src/transport/rpc.ts";
 import { PeerLinks } from "../../src/transport/peer-links.ts";
-import type { Clock, Connection, Streams } from "../../src/ports/ports.ts";
-import { openStreams, type StreamsOptions } from "../../src/net/streams.ts";
+import { Calls } from "../../src/transport/rpc.ts";
 
 const opened: Streams[] = [];
 

@@ -3,11 +3,11 @@
  */
 import { expect, test } from "vitest";
 import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
+import { ShardMachine } from "../../src/replica/shard-machine.ts";
+import type { Router } from "../../src/routing/router.ts";
 import type { CacheMachine } from "../../src/shard/cache-machine.ts";
 import type { Reply } from "../../src/shard/reply.ts";
-import type { TransactionCondition, TransactionStep } from "../../src/contracts/admin-api.ts";
-import type { Router } from "../../src/routing/router.ts";
-import { ShardMachine } from "../../src/replica/shard-machine.ts";
+import type { TransactionCondition, TransactionStep } from "../../src/shard/shard-api.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

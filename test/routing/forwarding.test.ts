@@ -3,11 +3,12 @@
  */
 import { describe, expect, test } from "vitest";
 import { nodeId, shardId } from "../../src/base/ids.ts";
-import type { Channel } from "../../src/transport/channel.ts";
-import { Forwarding, type RequestEncoder } from "../../src/routing/forwarding.ts";
 import { LeaderTable } from "../../src/cluster/leader-table.ts";
-import { type AttemptSink, PendingRequest } from "../../src/routing/pending-request.ts";
+import type { AttemptSink } from "../../src/contracts/attempt.ts";
 import type { ShardService } from "../../src/replica/shard-service.ts";
+import { Forwarding, type RequestEncoder } from "../../src/routing/forwarding.ts";
+import { PendingRequest } from "../../src/routing/pending-request.ts";
+import type { Channel } from "../../src/transport/channel.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { encodeQuery } from "../../src/wire/query-codec.ts";

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
 import { firstSlotOf, shardOfSlot, slotOf } from "../../src/base/slots.ts";
-import type { MemberState, MemberStatus } from "../../src/contracts/admin-api.ts";
+import type { MemberState, MemberStatus } from "../../src/contracts/status.ts";
 import { spreadSlots } from "../../src/server/cluster/slots.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 

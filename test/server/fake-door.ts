@@ -21,33 +21,33 @@ import {
 import { LateResult } from "../../src/base/late-result.ts";
 import { Random } from "../../src/base/random.ts";
 import type { KeyHashName } from "../../src/base/slots.ts";
+import type { ChangeDoor, ChangeListener } from "../../src/changes/change-tap.ts";
+import type { RecoveryPlan } from "../../src/cluster/recovery/recovery-plan.ts";
+import type { UpgradePlan } from "../../src/cluster/upgrade.ts";
+import type { AdminDoor, BackupSink, TuningDoor } from "../../src/contracts/admin-api.ts";
+import type { NodeEvent } from "../../src/contracts/node-events.ts";
+import type { RequestDoor } from "../../src/contracts/request-api.ts";
+import type {
+  ClusterStatus,
+  MemberStatus,
+  NodeMetrics,
+  RebalanceStatus,
+} from "../../src/contracts/status.ts";
+import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine, ExpiredFirst } from "../../src/shard/cache-machine.ts";
 import type { CallArguments } from "../../src/shard/execution/shard-call.ts";
 import type { Command } from "../../src/shard/log-op.ts";
 import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
 import type { Query } from "../../src/shard/query.ts";
 import type { Reply } from "../../src/shard/reply.ts";
-import type { ChangeDoor, ChangeListener } from "../../src/changes/change-tap.ts";
 import type {
-  AdminDoor,
-  BackupSink,
-  ClusterStatus,
   Consistency,
   KeysQuestion,
-  MemberStatus,
-  NodeEvent,
-  NodeMetrics,
-  RebalanceStatus,
-  RecoveryPlan,
   ReplySink,
-  RequestDoor,
   TransactionCondition,
   TransactionStep,
-  TuningDoor,
-  UpgradePlan,
   WaitingCall,
-} from "../../src/contracts/admin-api.ts";
-import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
+} from "../../src/shard/shard-api.ts";
 
 const SELF = nodeId("00000000000000aa");
 

@@ -4,7 +4,7 @@
 import { describe, expect, it } from "vitest";
 import { groupId, logIndex, term } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import type { StoredPast } from "../../src/ports/ports.ts";
+import type { StoredPast } from "../../src/ports/log-store.ts";
 import { configurationOf } from "../../src/raft/configuration.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { type DiskConditions, VirtualDisk } from "../../src/sim/virtual-disk.ts";

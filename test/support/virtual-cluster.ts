@@ -5,12 +5,12 @@
 import { type Address, formatAddress } from "../../src/base/address.ts";
 import { type GroupId, groupId, type NodeId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import type { Resolver } from "../../src/ports/ports.ts";
+import { type NodeOptions, resolveNodeOptions } from "../../src/config/options.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import { ClusterNode } from "../../src/node/cluster-node.ts";
 import type { NodePorts } from "../../src/node/node-ports.ts";
-import { type NodeOptions, resolveNodeOptions } from "../../src/config/options.ts";
 import { loadKeyHash } from "../../src/placement/key-hash.ts";
+import type { Resolver } from "../../src/ports/network.ts";
 import { isMember } from "../../src/raft/configuration.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";

@@ -3,12 +3,12 @@
  */
 import { expect, test } from "vitest";
 import { ClusterVersion } from "../../src/base/cluster-version.ts";
+import type { Connection } from "../../src/ports/network.ts";
+import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { FlushQueue } from "../../src/transport/flush-queue.ts";
 import { FrameStream } from "../../src/transport/frame-stream.ts";
 import { newLinkCounters } from "../../src/transport/link-counters.ts";
 import { DEFAULT_LINK_OPTIONS } from "../../src/transport/link-options.ts";
-import type { Connection } from "../../src/ports/ports.ts";
-import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { FRAME_BULK_DATA } from "../../src/wire/frame-types.ts";
 
 const KIB = 1024;

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { CLUSTER_VERSION_MAX, ClusterVersion } from "../../src/base/cluster-version.ts";
+import type { Connection } from "../../src/ports/network.ts";
 import { judgeHello, judgeWelcome } from "../../src/transport/handshake.ts";
-import type { Connection } from "../../src/ports/ports.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { beginFrame, endFrame } from "../../src/wire/frame.ts";
 import { FRAME_HELLO } from "../../src/wire/frame-types.ts";

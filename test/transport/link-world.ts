@@ -14,20 +14,16 @@ import {
   nodeId,
 } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
+import type { Connection, Streams } from "../../src/ports/network.ts";
 import { Background } from "../../src/scheduler/background.ts";
+import { VirtualClock } from "../../src/sim/virtual-clock.ts";
+import { type CrashManner, type NetworkConditions, VirtualNetwork } from "../../src/sim/virtual-network.ts";
+import type { VirtualProcess } from "../../src/sim/virtual-process.ts";
 import { Bulk } from "../../src/transport/bulk.ts";
-import { Calls } from "../../src/transport/rpc.ts";
 import type { Channel } from "../../src/transport/channel.ts";
 import type { LinkOptions } from "../../src/transport/link-options.ts";
 import { PeerLinks } from "../../src/transport/peer-links.ts";
-import type { Connection, Streams } from "../../src/ports/ports.ts";
-import { VirtualClock } from "../../src/sim/virtual-clock.ts";
-import {
-  type CrashManner,
-  type NetworkConditions,
-  VirtualNetwork,
-} from "../../src/sim/virtual-network.ts";
-import type { VirtualProcess } from "../../src/sim/virtual-process.ts";
+import { Calls } from "../../src/transport/rpc.ts";
 
 export const CLUSTER = clusterId("00000000000000c1");
 export const OTHER_CLUSTER = clusterId("00000000000000c2");

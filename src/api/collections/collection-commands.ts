@@ -5,16 +5,17 @@
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
-import { keyPositions } from "../../shard/execution/shard-command.ts";
+import { CALL_OPTIONS, type CallOptions, checkOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
+import { faultError, promisedReply } from "../../contracts/promised-reply.ts";
+import type { RequestDoor } from "../../contracts/request-api.ts";
+import { keyError } from "../../replica/request-limits.ts";
 import { checkedCall } from "../../shard/execution/command-table.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import { keyPositions } from "../../shard/execution/shard-command.ts";
 import { Fault, type Reply } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
 import { NO_WAIT } from "../../shard/shard-api.ts";
 import { binaryOf, type CacheValue } from "../cache-values.ts";
-import { CALL_OPTIONS, type CallOptions, checkOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
-import type { ReplySink, RequestDoor } from "../../contracts/admin-api.ts";
-import { faultError, promisedReply } from "../../contracts/promised-reply.ts";
-import { keyError } from "../../replica/request-limits.ts";
 
 export type { Reply };
 

@@ -1,13 +1,13 @@
 /** Reads what the cluster holds for a computed value: the value, a remembered miss, or the guard of a load. */
 import { MISSING } from "../../base/computed-keys.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { Clock } from "../../ports/ports.ts";
-import type { Consistency } from "../../contracts/admin-api.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Consistency } from "../../shard/shard-api.ts";
 import { binaryFromBytes } from "../../wire/binary-text.ts";
+import type { NearCache } from "../near/near-cache.ts";
 import type { ComputedCall } from "./computed-call.ts";
 import type { Terms } from "./computed-options.ts";
 import { ValueKeys } from "./load-guard.ts";
-import type { NearCache } from "../near/near-cache.ts";
 
 /** Where a value is and what it is made of. */
 export interface Place<Value> {

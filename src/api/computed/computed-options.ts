@@ -2,7 +2,7 @@
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import type { CremaError } from "../../base/errors.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
-import type { Consistency } from "../../contracts/admin-api.ts";
+import type { Consistency } from "../../shard/shard-api.ts";
 
 /** What a loader is given. */
 export interface LoadContext {

@@ -2,7 +2,7 @@
  * Gathers the keys of one call that have to be loaded, and calls the loader once for all of them: as soon as every key is either queued here or
  * known to need no load for now. A key that needs one later, because another program's load failed, goes into a further batch.
  */
-import type { Clock } from "../../ports/ports.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { checkTags, type LoadMany, type LoadManyContext } from "./computed-options.ts";
 import { LoadScope } from "./load-scope.ts";
 

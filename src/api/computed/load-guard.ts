@@ -6,10 +6,10 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { guardKeyOf, LOADING, MISSING } from "../../base/computed-keys.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { Timer } from "../../ports/ports.ts";
-import { type CacheValue, putCommand } from "../cache-values.ts";
-import type { TransactionCondition, TransactionStep } from "../../contracts/admin-api.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 import { binaryFromBytes, binaryFromText } from "../../wire/binary-text.ts";
+import { type CacheValue, putCommand } from "../cache-values.ts";
 import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 import { LoadTags } from "./tags.ts";
 

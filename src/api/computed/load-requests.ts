@@ -1,10 +1,10 @@
 /** The requests of one `getOrSet` or `getOrSetMany` call. Keys are binary, and each request names its shard. */
 import { SINCE } from "../../base/cluster-version.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { Reply } from "../../shard/reply.ts";
-import { type StoredValue, storedOrNull } from "../cache-values.ts";
-import type { Consistency, ReplySink, TransactionCondition, TransactionStep } from "../../contracts/admin-api.ts";
 import { promisedReply, throwFaults } from "../../contracts/promised-reply.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { Consistency, ReplySink, TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
+import { type StoredValue, storedOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 
 export type StepCommand = NonNullable<TransactionStep["command"]>;

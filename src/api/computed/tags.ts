@@ -14,7 +14,7 @@ import {
 } from "../../base/computed-keys.ts";
 import { afterWrites } from "../../base/partial-writes.ts";
 import { type CallOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
-import type { TransactionCondition, TransactionStep } from "../../contracts/admin-api.ts";
+import type { TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";

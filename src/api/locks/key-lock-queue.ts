@@ -3,8 +3,8 @@
  * queue. The queue only decides whose turn it is; exclusion comes from the lease of the lock.
  */
 import { CremaError } from "../../base/errors.ts";
-import type { TransactionStep } from "../../contracts/admin-api.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
+import type { TransactionStep } from "../../shard/shard-api.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { Lease } from "./lease.ts";

@@ -1,7 +1,7 @@
 /** One call that waits for a lock, and what can end it early: its timeout, its signal, or the closing of its process. */
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { Timer } from "../../ports/ports.ts";
+import type { Timer } from "../../ports/clock.ts";
 import type { LockUse } from "../../routing/locks/process-locks.ts";
 import type { DataSource } from "../data-source.ts";
 import type { Renewable } from "./renewal.ts";

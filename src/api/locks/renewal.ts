@@ -1,6 +1,6 @@
 /** Renews a lease until its holder ends it, and reports its loss by a local timer: before anybody else can hold it, whatever the network does. */
 import { CremaError } from "../../base/errors.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 
 /** Renewals within one time to live. */
 const RENEWALS = 3;

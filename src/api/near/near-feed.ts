@@ -5,9 +5,9 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import { type ShardId, shardId } from "../../base/ids.ts";
-import type { Timer } from "../../ports/ports.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
 import type { ChangeFlow, ChangeSink, FlowSource } from "../../changes/watches.ts";
+import { promisedReply } from "../../contracts/promised-reply.ts";
+import type { Timer } from "../../ports/clock.ts";
 import { sleep, type WatchedSource } from "../data-source.ts";
 
 /** What is kept near of a shard that this program has no replica of is never older. */

@@ -6,12 +6,12 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId, shardId } from "../../base/ids.ts";
+import type { Feed, FeedWishes } from "../../contracts/feed.ts";
+import type { Timer } from "../../ports/clock.ts";
+import { BARRIER_TIMEOUT_MS, isAboutLeader, LEADER_POLL_MS, noLeader } from "../../replica/read-barrier.ts";
 import { Crc64 } from "../../shard/rdb/crc64.ts";
 import { DUMP_FILE_END, DUMP_FILE_HEAD } from "../../shard/rdb/rdb-file.ts";
-import type { Timer } from "../../ports/ports.ts";
 import { binaryFromBytes } from "../../wire/binary-text.ts";
-import { BARRIER_TIMEOUT_MS, isAboutLeader, LEADER_POLL_MS, noLeader } from "../../replica/read-barrier.ts";
-import type { Feed, FeedWishes } from "../../contracts/feed.ts";
 import { type FeedingNode, type FeedQuestion, KEEP_EVERY_MS } from "./feed-server.ts";
 
 export type AskFeeder = (node: NodeId, question: FeedQuestion) => Promise<Uint8Array | null>;

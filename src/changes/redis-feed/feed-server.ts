@@ -1,14 +1,14 @@
 /** The feeds that this node serves, to readers here and on other members. A feed whose reader is silent ends. */
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type ShardId } from "../../base/ids.ts";
-import type { Background } from "../../scheduler/background.ts";
-import type { Timer } from "../../ports/ports.ts";
-import { bytesFromBinary } from "../../wire/binary-text.ts";
-import { WireError } from "../../wire/wire-error.ts";
+import type { FeedContent } from "../../contracts/feed.ts";
 import type { Member } from "../../contracts/member.ts";
+import type { Timer } from "../../ports/clock.ts";
 import { atReadBarrier } from "../../replica/read-barrier.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
-import type { FeedContent } from "../../contracts/feed.ts";
+import type { Background } from "../../scheduler/background.ts";
+import { bytesFromBinary } from "../../wire/binary-text.ts";
+import { WireError } from "../../wire/wire-error.ts";
 import { ServedFeed } from "./served-feed.ts";
 
 /** Each may keep a backlog. */

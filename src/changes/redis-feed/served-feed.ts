@@ -7,13 +7,13 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
+import type { FeedContent } from "../../contracts/feed.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
-import type { ChunkSource } from "../../shard/snapshot/snapshot-source.ts";
-import { shardPieces } from "../../shard/rdb/rdb-file.ts";
 import type { Effect } from "../../shard/effects/effect.ts";
 import type { EffectListener, EffectSetting } from "../../shard/effects/effect-recorder.ts";
-import type { Clock } from "../../ports/ports.ts";
-import type { FeedContent } from "../../contracts/feed.ts";
+import { shardPieces } from "../../shard/rdb/rdb-file.ts";
+import type { ChunkSource } from "../../shard/snapshot/snapshot-source.ts";
 import { FeedBacklog } from "./feed-backlog.ts";
 
 /** Of effects that wait here for one reader. */

@@ -8,8 +8,10 @@ import { CremaError } from "../../base/errors.ts";
 import type { ClusterId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { KeyHashName } from "../../base/slots.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Machine } from "../../ports/machine.ts";
+import type { Resolver } from "../../ports/network.ts";
 import type { Calls } from "../../transport/rpc.ts";
-import type { Clock, Machine, Resolver, Timer } from "../../ports/ports.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import {

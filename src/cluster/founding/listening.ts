@@ -5,7 +5,7 @@
  * It is counted in turns that ran. A process that is busy starting, or was stopped, has let the time pass and not read what
  * arrived: the deadline alone would prove nothing.
  */
-import type { Clock, Timer } from "../../ports/ports.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 
 const TURNS = 5;
 

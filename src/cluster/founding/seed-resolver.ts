@@ -5,10 +5,17 @@
  * that leads the others to this node leads this node to an address where nobody listens. It would take itself for a stranger to its
  * own list, and a fleet of such machines would never found a cluster.
  */
-import { type Address, formatAddress, isLoopbackHost, isWildcardHost, sameAddress } from "../../base/address.ts";
+import {
+  type Address,
+  formatAddress,
+  isLoopbackHost,
+  isWildcardHost,
+  sameAddress,
+} from "../../base/address.ts";
 import { CremaError } from "../../base/errors.ts";
+import type { Machine } from "../../ports/machine.ts";
+import type { Resolver } from "../../ports/network.ts";
 import type { Calls } from "../../transport/rpc.ts";
-import type { Machine, Resolver } from "../../ports/ports.ts";
 import { isIpAddress, SeedList, sameSeeds } from "./seed-list.ts";
 
 const METHOD_WHO = "node.who";

@@ -6,11 +6,18 @@
  * answer, its messages arrive here before the answer is acted upon (then nothing is destroyed: `messagesStepped` has
  * moved) or after it (then they meet a fresh replica, whose acknowledgements cover only what it really holds).
  */
-import { type GroupId, groupId, type NodeId, SHARDS_MAX, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import {
+  type GroupId,
+  groupId,
+  type NodeId,
+  SHARDS_MAX,
+  SYSTEM_GROUP,
+  shardOfGroup,
+} from "../../base/ids.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import { isMember } from "../../raft/configuration.ts";
+import type { Calls } from "../../transport/rpc.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 
 const METHOD_COUNTED = "cluster.counts-replica";

@@ -5,8 +5,8 @@
  */
 import type { GroupId, NodeId } from "../../base/ids.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { ShardSituation } from "./shard-situation.ts";
 import { nextShardStep } from "./shard-steps.ts";
 

@@ -9,17 +9,24 @@
  * @see raft/forced.ts, decisions/0015
  */
 import { CremaError } from "../../base/errors.ts";
-import { type GroupId, groupId, type NodeId, SHARDS_MAX, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import {
+  type GroupId,
+  groupId,
+  type NodeId,
+  SHARDS_MAX,
+  SYSTEM_GROUP,
+  shardOfGroup,
+} from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
-import type { Calls } from "../../transport/rpc.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
-import type { Clock } from "../../ports/ports.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Calls } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import type { ClusterMap } from "../cluster-map.ts";
-import { decodeFacts, encodeFacts, type RecoveryFacts, replicaFacts } from "./recovery-facts.ts";
-import { planRecovery, type RecoveryPlan, type RecoveryStep, removalOf } from "./recovery-plan.ts";
 import { sameSet } from "../rebalancing/replica-lists.ts";
 import type { SystemGroup } from "../system-group.ts";
+import { decodeFacts, encodeFacts, type RecoveryFacts, replicaFacts } from "./recovery-facts.ts";
+import { planRecovery, type RecoveryPlan, type RecoveryStep, removalOf } from "./recovery-plan.ts";
 
 const METHOD_FACTS = "cluster.recovery-facts";
 const METHOD_FORCE = "cluster.recovery-force";

@@ -4,16 +4,16 @@
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import { shardId } from "../../base/ids.ts";
-import type { ChangeLibrariesCommand } from "../../shard/ops/change-libraries.ts";
+import type { ChangeLibrariesCommand } from "../../shard/ops/functions.ts";
 import { dumpOfLibraries, librariesFrom } from "../../shard/rdb/libraries-dump.ts";
 import { Fault, type Reply } from "../../shard/reply.ts";
-import { transactOf } from "../shared/cross-shard.ts";
 import type { Call } from "../command-context.ts";
 import { keylessSpec, type Subcommands } from "../command-spec.ts";
-import { allShards, gather } from "../shared/scatter-gather.ts";
-import { listLibraries, tellStatistics } from "./function-list.ts";
 import { bulkForm, replyArray } from "../replies/reply-forms.ts";
+import { transactOf } from "../shared/cross-shard.ts";
+import { allShards, gather } from "../shared/scatter-gather.ts";
 import { runSubcommand } from "../subcommands.ts";
+import { listLibraries, tellStatistics } from "./function-list.ts";
 
 export const FUNCTION = keylessSpec({
   name: "function",

@@ -9,11 +9,11 @@
  *   deaths:  u32 CRC-32 | varint bytes | environment | (group, index, step, skips, count)*           (at MARK_BYTES)
  */
 import type { GroupId } from "../../base/ids.ts";
+import type { JournalFile } from "../../ports/log-store.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { crc32 } from "../../wire/crc32.ts";
 import { WireError } from "../../wire/wire-error.ts";
-import type { JournalFile } from "../../ports/ports.ts";
 
 const MARK_BYTES = 64;
 const NO_MARK = new Uint8Array(MARK_BYTES);

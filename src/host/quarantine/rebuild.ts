@@ -2,9 +2,10 @@
  * Rebuilds the machine of a halted replica from a checkpoint and the log after it, in background steps and beside the empty machine that
  * stands in for it. In memory mode that is possible only while the log is complete.
  */
+
+import type { LogStore, StoredReplica } from "../../ports/log-store.ts";
 import type { Background } from "../../scheduler/background.ts";
 import { FOUNDING_INDEX } from "../group-beginning.ts";
-import type { LogStore, StoredReplica } from "../../ports/ports.ts";
 import type { RaftGroup } from "../raft-group.ts";
 import type { StateMachine } from "../state-machine.ts";
 import { skipRecordIn } from "./skip-record.ts";

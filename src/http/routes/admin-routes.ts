@@ -3,7 +3,7 @@
  */
 import { type Address, parseAddress } from "../../base/address.ts";
 import { isHex64, type NodeId, nodeId, SHARDS_MAX, shardId } from "../../base/ids.ts";
-import type { SkipOrder } from "../../contracts/admin-api.ts";
+import type { SkipOrder } from "../../contracts/quarantine.ts";
 import { badRequest } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
@@ -120,4 +120,39 @@ function nodeIn({ nodeId: wanted }: Order): NodeId | null {
   if (wanted === undefined || wanted === null) return null;
   if (typeof wanted === "string" && isHex64(wanted)) return nodeId(wanted);
   throw badRequest("nodeId is 16 hexadecimal digits, or absent for this node");
+}
+
+/**
+ * Moving replicas for the sake of balance: how far it is, and stopping it for a while.
+ */
+export function rebalanceRoutes({ admin }: HttpServices): readonly Route[] {
+  const pausing = (path: string, paused: boolean): Route =>
+    order(path, async (_given, by) => {
+      await admin.setRebalancePaused(paused, by);
+      return { paused };
+    });
+  return [
+    {
+      method: "GET",
+      path: "/rebalance",
+      right: "crema|status",
+      run: async () => ({ body: await admin.rebalanceStatus() }),
+    },
+    pausing("/rebalance/pause", true),
+    pausing("/rebalance/resume", false),
+  ];
+}
+
+/**
+ * What `crema debug` collects beside status and figures.
+ */
+export function debugRoutes({ admin, processFacts }: HttpServices): readonly Route[] {
+  return [
+    {
+      method: "GET",
+      path: "/debug",
+      right: "crema|status",
+      run: () => ({ body: { nodeId: admin.nodeId, ...processFacts() } }),
+    },
+  ];
 }

@@ -1,7 +1,7 @@
 /**
  * Everything that a cluster address needs to keep to those who know the secret. Loaded only where there is one.
  */
-import type { Datagrams } from "../../ports/ports.ts";
+import type { Datagrams } from "../../ports/network.ts";
 import { CertifiedLinks, type LinkCertificates } from "./certified-links.ts";
 import { ClusterSecret, type SecretLog } from "./cluster-secret.ts";
 import { KeyedLinks } from "./keyed-links.ts";

@@ -5,20 +5,20 @@
 import { CremaError } from "../../base/errors.ts";
 import { NO_SHARD, type ShardId } from "../../base/ids.ts";
 import type { KeyHashName } from "../../base/slots.ts";
+import type { RequestDoor } from "../../contracts/request-api.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
 import { type Command, NO_TTL } from "../../shard/log-op.ts";
 import type { Query } from "../../shard/query.ts";
 import { type Reply, refusal } from "../../shard/reply.ts";
-import { binaryFromText } from "../../wire/binary-text.ts";
 import type {
   Consistency,
   KeysQuestion,
   ReplySink,
-  RequestDoor,
   TransactionCondition,
   TransactionStep,
   WaitingCall,
-} from "../../contracts/admin-api.ts";
+} from "../../shard/shard-api.ts";
+import { binaryFromText } from "../../wire/binary-text.ts";
 import type { KeyspaceDoor, Wait } from "./keyspace-api.ts";
 import { allWrites } from "./write-outcome.ts";
 

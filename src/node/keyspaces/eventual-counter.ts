@@ -1,6 +1,5 @@
 /** A counter of an eventual keyspace as a program uses it. */
-import type { EventualOptions } from "./eventual-options.ts";
-import type { KeyspaceDoor } from "./keyspace-api.ts";
+import type { EventualOptions, KeyspaceDoor } from "./keyspace-api.ts";
 
 const NO_OPTIONS: EventualOptions = Object.freeze({});
 

@@ -1,14 +1,14 @@
 /** An eventual keyspace as a program uses it, on a member or through a client. */
-import type { AbortSignalLike } from "../../base/abort-signal.ts";
-import { checkConsistency } from "../../eventual/consistency.ts";
-import { binaryFromText, bytesFromBinary, textFromBinary } from "../../wire/binary-text.ts";
+
 import { binaryOf, type CacheValue, checkedTtl } from "../../api/cache-values.ts";
+import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
+import { checkConsistency } from "../../eventual/consistency.ts";
 import { keyError, valueError } from "../../replica/request-limits.ts";
+import { binaryFromText, bytesFromBinary, textFromBinary } from "../../wire/binary-text.ts";
 import { EventualCounter } from "./eventual-counter.ts";
-import type { EventualOptions } from "./eventual-options.ts";
 import { EventualSet } from "./eventual-set.ts";
-import type { KeyspaceDoor } from "./keyspace-api.ts";
+import type { EventualOptions, KeyspaceDoor } from "./keyspace-api.ts";
 
 export interface EventualPutOptions extends EventualOptions {
   /** The value ends so many milliseconds from now; 0, the default: when the keyspace says so. */

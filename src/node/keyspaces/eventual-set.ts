@@ -1,8 +1,7 @@
 /** A set of an eventual keyspace as a program uses it. */
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
-import type { EventualOptions } from "./eventual-options.ts";
-import type { KeyspaceDoor } from "./keyspace-api.ts";
+import type { EventualOptions, KeyspaceDoor } from "./keyspace-api.ts";
 
 const NO_OPTIONS: EventualOptions = Object.freeze({});
 

@@ -62,3 +62,11 @@ export interface KeyspaceDoor {
   /** Resolves to how many other members this node has compared itself with. */
   repair(): Promise<number>;
 }
+
+/** What every call on an eventual keyspace takes. */
+export interface EventualOptions {
+  /** How many members have to take part before the call resolves. Default: what the keyspace says, `none` unless it was created otherwise. */
+  readonly consistency?: Consistency;
+  /** Longest wait for them, in milliseconds. Default: the node's `requestTimeoutMs`. */
+  readonly timeoutMs?: number;
+}

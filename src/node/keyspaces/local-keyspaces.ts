@@ -14,7 +14,7 @@ import {
 import type { Eventual } from "../../eventual/eventual.ts";
 import { type KeyedRecord, recordBytes } from "../../eventual/replica.ts";
 import { type KeyspaceSettings, resolveSettings } from "../../eventual/settings.ts";
-import type { Clock } from "../../ports/ports.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { changeCounter, countOf } from "./counters.ts";
 import type { EntriesPage, KeyspaceDoor, KeyspaceStatus, Wait } from "./keyspace-api.ts";
 import { KeyspaceWatch } from "./keyspace-watch.ts";

@@ -7,9 +7,9 @@
  * {@link LifeSupport}.
  */
 import { type Address, formatAddress } from "../../base/address.ts";
-import type { ClusterNode } from "../cluster-node.ts";
-import type { LogLevel } from "../../contracts/admin-api.ts";
 import type { NodeOptions } from "../../config/options.ts";
+import type { LogLevel } from "../../contracts/node-events.ts";
+import type { ClusterNode } from "../cluster-node.ts";
 
 /** What a machine does for the node on it. */
 export interface LifeSupport {

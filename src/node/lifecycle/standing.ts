@@ -2,8 +2,9 @@
  * Whether this node should lead: not while it stops, not while its disk is full, and not while that confirms nothing. What it leads
  * then goes to others, if there are any, and they hand nothing to it. @see Standing
  */
+
+import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { Standing } from "../../host/standing.ts";
-import type { NodeEvent } from "../../contracts/admin-api.ts";
 
 export class NodeStanding {
   /** Why the disk has too little space, for people; null when it has enough. */

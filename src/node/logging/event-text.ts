@@ -2,7 +2,7 @@
  * Node events in the words of a log line. The daemon's log, `crema events` and the simulator's trace speak this way.
  */
 import { formatAddress } from "../../base/address.ts";
-import type { NodeEvent } from "../../contracts/admin-api.ts";
+import type { NodeEvent } from "../../contracts/node-events.ts";
 import { describeOutage } from "../status/outage-text.ts";
 
 /** One line, without a time or a full stop. */

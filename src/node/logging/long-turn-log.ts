@@ -1,9 +1,9 @@
 /**
  * Tells people of turns that took too long. The line comes a moment after the turn, when it is known how much of it was garbage collection.
  */
-import type { Clock } from "../../ports/ports.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { LongTurn } from "../../scheduler/turn-watch.ts";
-import { WorstOfMany } from "./worst-case-sampler.ts";
+import { WorstOfMany } from "./log-sampling.ts";
 
 export interface LongTurnLogParts {
   readonly clock: Clock;

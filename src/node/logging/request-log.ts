@@ -5,9 +5,8 @@
  */
 import type { CremaError, CremaErrorCode } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { Clock } from "../../ports/ports.ts";
-import { FewLines } from "./log-rate-limit.ts";
-import { WorstOfMany } from "./worst-case-sampler.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { FewLines, WorstOfMany } from "./log-sampling.ts";
 
 /** What the doors say of requests. The functions that they give are called at once or never. */
 export interface RequestNotes {

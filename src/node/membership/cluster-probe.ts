@@ -11,7 +11,7 @@ import { type Address, formatAddress, sameAddress } from "../../base/address.ts"
 import type { ClusterId, NodeId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { Gossip } from "../../host/gossip.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { SwimPreset } from "../../swim/options.ts";
 
 /** How long a process listens before it founds a cluster, in milliseconds, by gossip preset. */

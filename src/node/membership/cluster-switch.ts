@@ -2,14 +2,17 @@
  * Whether a node may give its cluster up to join another one. Clusters never merge, so what it holds is lost to both: only an empty cluster of
  * one is given up unasked.
  */
+
 import { type Address, formatAddress } from "../../base/address.ts";
 import { CremaError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { groupOfShard, shardId } from "../../base/ids.ts";
 import { lossText } from "../../cluster/loss.ts";
 import type { JoinOptions } from "../../contracts/admin-api.ts";
-import { lossNow } from "../lifecycle/leave-check.ts";
-import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./lone-cluster.ts";
 import type { Member } from "../../contracts/member.ts";
-import type { Neighbours } from "./neighbours.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { Calls } from "../../transport/rpc.ts";
+import { lossNow } from "../lifecycle/leave-check.ts";
 
 /** A member that can ask who lives elsewhere. */
 export interface MovingMember extends Member {
@@ -45,4 +48,53 @@ export async function refuseGivingUp(
 
 function refused(message: string): CremaError {
   return new CremaError("CREMA_CLUSTER_MISMATCH", message);
+}
+
+/** Nobody but this node ever belonged to its cluster. */
+export function wasAlwaysAlone(node: Member): boolean {
+  const { map } = node.control;
+  return map !== null && map.members.length === 1 && map.removed.length === 0 && node.control.isListed;
+}
+
+/** This node is the only member its cluster ever had, and nobody has written anything. */
+export function isLoneAndEmpty(node: Member): boolean {
+  return wasAlwaysAlone(node) && isWritten(node) === false;
+}
+
+/**
+ * Whether anything was ever written to the shards of a node that is alone; null while that is not known: after a start from a
+ * disk a shard is what its log says only once it has a leader.
+ */
+export function isWritten(node: Member): boolean | null {
+  const shardCount = node.control.map?.shardCount ?? 0;
+  let known = shardCount > 0;
+  for (let shard = 0; shard < shardCount; shard++) {
+    const group = node.groups.get(groupOfShard(shardId(shard)));
+    if (group?.machine instanceof ShardMachine && group.machine.cache.revision > 0) return true;
+    known &&= group?.isReadyLeader === true;
+  }
+  return known ? false : null;
+}
+
+const METHOD_WHO = "node.who";
+const ASK_TIMEOUT_MS = 2_000;
+
+/**
+ * Who lives at an address: asked before anything is given up for them.
+ */
+export class Neighbours {
+  readonly #calls: Calls;
+
+  constructor(calls: Calls, self: NodeId) {
+    this.#calls = calls;
+    calls.handle(METHOD_WHO, () => self);
+  }
+
+  /** Whether a member of another cluster answers at `address`: it refuses the link. */
+  isForeign(address: Address): Promise<boolean> {
+    return this.#calls.callAddress(address, METHOD_WHO, null, { timeoutMs: ASK_TIMEOUT_MS }).then(
+      () => false,
+      (error: unknown) => error instanceof CremaError && error.code === "CREMA_CLUSTER_MISMATCH",
+    );
+  }
 }

@@ -11,8 +11,8 @@ import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { decodeMap } from "../../cluster/cluster-codec.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
+import type { StoredPast } from "../../ports/log-store.ts";
 import type { Calls } from "../../transport/rpc.ts";
-import type { StoredPast } from "../../ports/ports.ts";
 
 const METHOD_WHO = "node.who";
 /** A machine that is gone answers nothing; a return must not wait long for that. */

@@ -12,16 +12,16 @@ import { NodeMemory } from "../../cluster/node-memory.ts";
 import { Relocation } from "../../cluster/relocation.ts";
 import { Returning } from "../../cluster/returning.ts";
 import type { StoreVersion } from "../../cluster/store-version.ts";
+import { parseSeed } from "../../config/options.ts";
+import type { LogLevel, NodeEvent } from "../../contracts/node-events.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
+import type { Router } from "../../routing/router.ts";
 import type { Calls } from "../../transport/rpc.ts";
-import type { LogLevel, NodeEvent } from "../../contracts/admin-api.ts";
+import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
+import type { OutageWatch } from "../status/outage-watch.ts";
+import type { ShardMoves } from "../status/shard-moves.ts";
 import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
 import type { MemberPlaces, SeekingMember } from "./member-addresses.ts";
-import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
-import { parseSeed } from "../../config/options.ts";
-import type { OutageWatch } from "../status/outage-watch.ts";
-import type { Router } from "../../routing/router.ts";
-import type { ShardMoves } from "../status/shard-moves.ts";
 
 /** A node that a cluster may take in, and give up again. */
 export interface BelongingNode extends SeekingMember {

@@ -14,8 +14,8 @@ import { type Address, formatAddress, sameAddress } from "../../base/address.ts"
 import type { ClusterId, NodeId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { Listening } from "../../cluster/founding/listening.ts";
-import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./lone-cluster.ts";
 import type { Member } from "../../contracts/member.ts";
+import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./cluster-switch.ts";
 
 /**
  * Two lone founders that meet must not both give up: each does so only at a later meeting, after a pause drawn at random, and

@@ -4,8 +4,9 @@
  */
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
-import type { Clock, Timer, Whereabouts } from "../../ports/ports.ts";
 import type { NodeOptions } from "../../config/options.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Whereabouts } from "../../ports/machine.ts";
 
 const LOOK_EVERY_MS = 2_000;
 

@@ -1,6 +1,6 @@
 /** Answers of many values that were begun here. The caller fetches them a few at a time, so nothing runs ahead of it. */
 import { CremaError } from "../../base/errors.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 
 /** Values in one answer, at most. */
 const ITEMS_MAX = 64;

@@ -1,7 +1,7 @@
 /** The services of a program, and the answers to whoever calls them. It stays when the node comes back under a new id. */
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
-import type { Clock } from "../../ports/ports.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { ServedStreams, type StreamItems } from "./served-streams.ts";
 import type { ServiceCall, ServiceHandlers } from "./service-types.ts";
 

@@ -6,15 +6,15 @@ import { formatAddress } from "../../base/address.ts";
 import type { ClusterVersion } from "../../base/cluster-version.ts";
 import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
 import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
-import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
+import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
 import { unsafeToStop } from "../../cluster/safe-to-stop.ts";
-import type { Calls } from "../../transport/rpc.ts";
-import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../../contracts/admin-api.ts";
-import type { MemberReleases } from "./member-releases.ts";
-import { MemberTroubles, type ServingMember } from "./member-health.ts";
+import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../../contracts/status.ts";
 import type { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
+import type { Calls } from "../../transport/rpc.ts";
+import { MemberTroubles, type ServingMember } from "./member-health.ts";
+import type { MemberReleases } from "./member-releases.ts";
 
 /** A member that knows what the others run. */
 export interface ReportingMember extends ServingMember {

@@ -3,11 +3,11 @@
  * gossip tells only that one should not lead, and then that one is asked.
  */
 import type { NodeId } from "../../base/ids.ts";
-import type { Calls } from "../../transport/rpc.ts";
-import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../../contracts/admin-api.ts";
 import type { Member } from "../../contracts/member.ts";
-import type { OtherClusters } from "../membership/other-clusters.ts";
+import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../../contracts/status.ts";
+import type { Calls } from "../../transport/rpc.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
+import type { OtherClusters } from "../membership/other-clusters.ts";
 
 /** A member, and what may keep it from serving. */
 export interface ServingMember extends Member {

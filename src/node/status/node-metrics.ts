@@ -3,24 +3,24 @@
  * the name. Nothing here is a constant: a number that cannot move is not a metric.
  */
 import { groupId } from "../../base/ids.ts";
+import type { Watches } from "../../changes/watches.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { MemberState, NodeMetrics } from "../../contracts/status.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
-import type { Bulk } from "../../transport/bulk.ts";
 import type { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
-import type { TurnWatch } from "../../scheduler/turn-watch.ts";
 import type { Messages } from "../../pubsub/pubsub.ts";
 import type { Backups } from "../../replica/backups.ts";
 import type { Capacity } from "../../replica/capacity/capacity.ts";
-import type { ClusterView } from "./cluster-view.ts";
-import type { MemberState, NodeMetrics } from "../../contracts/admin-api.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { Forwarding } from "../../routing/forwarding.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
-import type { Member } from "../../contracts/member.ts";
-import type { PortWatch } from "./port-watch.ts";
 import type { Router } from "../../routing/router.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
-import type { ShardMoves } from "./shard-moves.ts";
+import type { TurnWatch } from "../../scheduler/turn-watch.ts";
+import type { Bulk } from "../../transport/bulk.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
-import type { Watches } from "../../changes/watches.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import type { PortWatch } from "./port-watch.ts";
+import type { ShardMoves } from "./shard-moves.ts";
 
 /** Everything that counts something. */
 export interface MeteredNode extends Member {

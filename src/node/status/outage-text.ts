@@ -3,7 +3,7 @@
  */
 import { formatAddress } from "../../base/address.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { MissingMember, NodeEvent } from "../../contracts/admin-api.ts";
+import type { MissingMember, NodeEvent } from "../../contracts/node-events.ts";
 
 /** Of more members, or of more shards that are not in a row, only so many are named. */
 const NAMED_MAX = 10;

@@ -11,11 +11,11 @@ import {
   shardOfGroup,
 } from "../../base/ids.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
-import type { MissingMember, NodeEvent } from "../../contracts/admin-api.ts";
-import { quorumLoss } from "../../routing/group-quorum.ts";
-import { wayBack } from "./loss-advice.ts";
 import type { Member } from "../../contracts/member.ts";
+import type { MissingMember, NodeEvent } from "../../contracts/node-events.ts";
+import { quorumLoss } from "../../routing/group-quorum.ts";
 import type { OtherClusters } from "../membership/other-clusters.ts";
+import { wayBack } from "./loss-advice.ts";
 import { type OutageNews, Outages, type Trouble } from "./outages.ts";
 
 const LOOK_EVERY_MS = 1_000;

@@ -7,10 +7,10 @@
  */
 import { type Address, formatAddress } from "../../base/address.ts";
 import type { NodeId } from "../../base/ids.ts";
+import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { Gossip } from "../../host/gossip.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { PeerLinks } from "../../transport/peer-links.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
-import type { NodeEvent } from "../../contracts/admin-api.ts";
 
 const LOOK_EVERY_MS = 2_000;
 /** Of a member that was heard within this time datagrams arrive. */

@@ -5,9 +5,9 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import { SYSTEM_GROUP } from "../../base/ids.ts";
-import type { Calls } from "../../transport/rpc.ts";
-import type { RebalanceStatus } from "../../contracts/admin-api.ts";
 import type { Member } from "../../contracts/member.ts";
+import type { RebalanceStatus } from "../../contracts/status.ts";
+import type { Calls } from "../../transport/rpc.ts";
 
 const METHOD_MOVES_MAX = "cluster.movesMax";
 const CALL_TIMEOUT_MS = 800;

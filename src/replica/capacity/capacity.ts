@@ -7,15 +7,16 @@
  * within a sweep (they mostly have: they hold the same data). Where nothing may be removed, growth is refused instead.
  */
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import type { NodeOptions } from "../../config/options.ts";
+import type { NodeEvent } from "../../contracts/node-events.ts";
+import type { RaftGroup } from "../../host/raft-group.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { DataBounds } from "../../ports/machine.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { Query } from "../../shard/query.ts";
 import { HeatMeter } from "../../store/heat.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
-import type { Query } from "../../shard/query.ts";
 import type { Calls } from "../../transport/rpc.ts";
-import type { Clock, DataBounds } from "../../ports/ports.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { NodeEvent } from "../../contracts/admin-api.ts";
-import type { NodeOptions } from "../../config/options.ts";
 import { ShardMachine } from "../shard-machine.ts";
 import type { ShardService } from "../shard-service.ts";
 import { CapacityLimits, type Holding } from "./capacity-limits.ts";
@@ -28,13 +29,13 @@ import {
   type UsedKeys,
   usedKeysOf,
 } from "./capacity-messages.ts";
+import { waterLevel } from "./fair-share.ts";
 import { GrowthGate } from "./growth-gate.ts";
 import { IdleRemoval } from "./idle-removal.ts";
 import { type HeldBytes, MemoryRoom } from "./memory-headroom.ts";
 import { ShardEvictions } from "./shard-evictions.ts";
 import { ShardHoldings } from "./shard-holdings.ts";
 import { UseHints } from "./use-hints.ts";
-import { waterLevel } from "./fair-share.ts";
 
 /** Other leaders are asked at most so often. */
 const ASK_EVERY_MS = 200;

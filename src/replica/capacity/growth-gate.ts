@@ -11,13 +11,13 @@
  */
 
 import type { NodeId, ShardId } from "../../base/ids.ts";
+import type { AttemptSink } from "../../contracts/attempt.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { Growth } from "../../shard/growth.ts";
 import type { EntryLimits } from "../../shard/metering/entry-meter.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { decodeSessionCommand } from "../../wire/log-op-codec.ts";
-import type { AttemptSink } from "../../routing/pending-request.ts";
 import type { ShardMachine } from "../shard-machine.ts";
 import type { CapacityLimits } from "./capacity-limits.ts";
 import type { MemoryRoom } from "./memory-headroom.ts";

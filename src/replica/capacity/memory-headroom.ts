@@ -1,7 +1,7 @@
 /**
  * Whether the process of this node can take more data. Not a limit that somebody has set: nothing is ever removed to keep it.
  */
-import type { DataBounds } from "../../ports/ports.ts";
+import type { DataBounds } from "../../ports/machine.ts";
 
 const ANY_AMOUNT: DataBounds = Object.freeze({
   heapBytes: Number.POSITIVE_INFINITY,

@@ -2,8 +2,8 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { BootNonce, NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Calls } from "../../transport/rpc.ts";
-import type { Clock } from "../../ports/ports.ts";
 import type { ClockReading } from "./elapsed-time.ts";
 
 const METHOD_CLOCKS = "node.clocks";

@@ -4,12 +4,12 @@
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import { type NodeId, type ShardId, shardOfGroup } from "../../base/ids.ts";
-import type { Background } from "../../scheduler/background.ts";
-import type { LogStore } from "../../ports/ports.ts";
+import type { Member } from "../../contracts/member.ts";
 import type { Halt } from "../../host/quarantine/entry-guard.ts";
 import { rebuild, sourceOf } from "../../host/quarantine/rebuild.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Member } from "../../contracts/member.ts";
+import type { LogStore } from "../../ports/log-store.ts";
+import type { Background } from "../../scheduler/background.ts";
 import { membersOf, type ReplicaHealth } from "./replica-health.ts";
 import { salvage } from "./salvage.ts";
 

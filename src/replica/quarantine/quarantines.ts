@@ -17,16 +17,16 @@ import {
   shardOfGroup,
 } from "../../base/ids.ts";
 import { reportsOf } from "../../cluster/report-gathering.ts";
-import type { Background } from "../../scheduler/background.ts";
-import type { Calls } from "../../transport/rpc.ts";
-import type { LogStore } from "../../ports/ports.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { QuarantinedReplica, SkipOrder, SkipPlan } from "../../contracts/quarantine.ts";
 import { encodeSkip, type Skip } from "../../host/quarantine/skip-record.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import type { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
+import type { LogStore } from "../../ports/log-store.ts";
+import type { Background } from "../../scheduler/background.ts";
+import type { Calls } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
-import type { Member } from "../../contracts/member.ts";
 import { HaltedReplica } from "./halted-replica.ts";
-import type { QuarantinedReplica, SkipOrder, SkipPlan } from "../../contracts/quarantine.ts";
 import { healthOf, type ReplicaHealth, readHealth } from "./replica-health.ts";
 import { type PlannedSkip, planSkip } from "./skip-plan.ts";
 

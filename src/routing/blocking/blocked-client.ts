@@ -1,10 +1,10 @@
 /** One call of a client of this node that waits on a shard, from its beginning to its answer. */
 import { CremaError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import { isRepeatable, isReversible } from "../../shard/blocking/blocked-clients.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { NO_WAIT, type ReplySink, type WaitingCall } from "../../shard/shard-api.ts";
-import { isRepeatable, isReversible } from "../../shard/blocking/blocked-clients.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
 
 /** Longer times are waited for in parts: a timer cannot take them. */
 const TIMER_MS_MAX = 86_400_000;

@@ -7,22 +7,22 @@
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
+import { faultError } from "../../contracts/promised-reply.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import { SILENCE_MS as DROPPED_AFTER_MS } from "../../replica/long-polls.ts";
+import { isReversible, UNKNOWN_TICKET, undoing } from "../../shard/blocking/blocked-clients.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
 import type { Command } from "../../shard/log-op.ts";
 import { Fault, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
-import { isReversible, UNKNOWN_TICKET, undoing } from "../../shard/blocking/blocked-clients.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
-import { faultError } from "../../contracts/promised-reply.ts";
 import type { LaneSurroundings } from "../shard-lane.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
-import { SILENCE_MS as DROPPED_AFTER_MS } from "../../replica/long-polls.ts";
-import { PutBacks } from "./undo-queue.ts";
 import { WaitingClient, type WaitingLine } from "./blocked-client.ts";
+import { PutBacks } from "./undo-queue.ts";
 
 /** After a question that nobody took. */
 const RETRY_MS = 50;

@@ -3,10 +3,10 @@
  * commands through any outage, and are sent again if the shard refuses them for lack of room.
  */
 import type { ShardId } from "../../base/ids.ts";
+import { faultError } from "../../contracts/promised-reply.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Command } from "../../shard/log-op.ts";
 import { Fault } from "../../shard/reply.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
-import { faultError } from "../../contracts/promised-reply.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 
 const RETRY_MS = 1_000;

@@ -3,9 +3,9 @@
  * which answers as soon as an entry grants one. The query bypasses the request lane, where a late answer would mean a dead leader.
  */
 import { type BootNonce, groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";

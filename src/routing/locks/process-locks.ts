@@ -4,7 +4,7 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { Clock } from "../../ports/ports.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { LockNews, type NewsSurroundings } from "./lock-news.ts";
 

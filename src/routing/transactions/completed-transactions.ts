@@ -3,8 +3,8 @@
  * many share a command. What is lost on the way is found by {@link LeftTransactions}.
  */
 import type { ShardId } from "../../base/ids.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
-import type { Clock, Timer } from "../../ports/ports.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 
 /** Below the time after which a transaction counts as left. */

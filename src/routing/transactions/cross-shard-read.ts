@@ -8,9 +8,9 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
+import type { RequestDoor } from "../../contracts/request-api.ts";
 import type { Reply } from "../../shard/reply.ts";
-import type { KeysQuestion } from "../../shard/shard-api.ts";
-import type { ReplySink, RequestDoor } from "../../contracts/admin-api.ts";
+import type { KeysQuestion, ReplySink } from "../../shard/shard-api.ts";
 
 /** Each is cheaper than to hold all keys. */
 const ROUNDS = 4;

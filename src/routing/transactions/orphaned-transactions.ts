@@ -4,12 +4,12 @@
  */
 import type { NodeId, ShardId } from "../../base/ids.ts";
 import { shardOfGroup } from "../../base/ids.ts";
-import type { PrepareCommand } from "../../shard/transactions/prepare.ts";
+import type { MultiRaft } from "../../host/multi-raft.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
 import { nameOfTransaction } from "../../shard/transactions/transaction-id.ts";
 import type { DecisionRecord } from "../../shard/transactions/transaction-records.ts";
-import type { MultiRaft } from "../../host/multi-raft.ts";
-import type { ReplySink } from "../../contracts/admin-api.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { PrepareCommand } from "../../shard/transactions/two-phase-ops.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 
 /** A transaction that holds keys for so long is looked after. Longer than one takes that waits for others. */

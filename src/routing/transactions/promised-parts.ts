@@ -3,11 +3,11 @@
  * wants to read such a key from one has to ask the leader, where he waits for the part.
  */
 import type { ShardId } from "../../base/ids.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Query } from "../../shard/query.ts";
 import { Fault } from "../../shard/reply.ts";
 import { keysOfSteps } from "../../shard/transactions/step.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
-import type { Clock } from "../../ports/ports.ts";
 import type { ShardPart } from "./shard-parts.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 

@@ -1,9 +1,9 @@
 /** Takes a transaction apart, a part for each shard, and puts the replies together again. */
 import type { ShardId } from "../../base/ids.ts";
 import type { Reply } from "../../shard/reply.ts";
+import type { TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 import type { Step } from "../../shard/transactions/step.ts";
 import type { Condition, Part } from "../../shard/transactions/transaction.ts";
-import type { TransactionCondition, TransactionStep } from "../../contracts/admin-api.ts";
 
 export interface ShardPart extends Part {
   readonly shard: ShardId;

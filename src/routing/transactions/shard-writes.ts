@@ -4,8 +4,8 @@
  */
 import type { ShardId } from "../../base/ids.ts";
 import type { Command } from "../../shard/log-op.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
-import type { ReplySink } from "../../contracts/admin-api.ts";
 import type { CommandNumber } from "../pending-request.ts";
 import type { ShardPart } from "./shard-parts.ts";
 

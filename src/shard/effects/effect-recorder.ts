@@ -12,8 +12,8 @@ import { Fault, type Reply } from "../reply.ts";
 import type { LibraryStore } from "../scripts/library-store.ts";
 import type { ShardState } from "../shard-state.ts";
 import { commandEffects } from "./command-effects.ts";
+import type { EffectNotes } from "./effect.ts";
 import { Aftermath, type Effect, onKey } from "./effect.ts";
-import type { EffectNotes } from "./effect-notes.ts";
 
 /** Keys of a shard that are told one by one, for a command that names none. */
 export const KEYS_TOLD_MAX = 10_000;

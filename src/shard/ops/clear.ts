@@ -1,5 +1,8 @@
-import type { CommandSpec } from "../log-op-spec.ts";
+/** Log operations that remove all keys of a shard or of one database. */
+import { readDatabase } from "../../base/field-codec.ts";
 import { neverGrows } from "../growth.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import { affordableOnce, STEPS_PER_LOOKUP } from "../metering/prices.ts";
 
 /** Removes every key of the shard. Reply: how many there were. */
 export interface ClearCommand {
@@ -29,6 +32,63 @@ export const clearCommand: CommandSpec<ClearCommand> = {
     for (const { key } of due) shard.live(key);
     const count = shard.keyspace.size;
     if (count > 0) shard.clear();
+    return count;
+  },
+};
+
+/**
+ * Removes every key of the shard, expired ones with the others: `clear` expires each of those by itself, which takes as long as there are
+ * many. Reply: how many lived. Needs `SINCE.clearAll`.
+ */
+export interface ClearAllCommand {
+  readonly type: "clear-all";
+}
+
+const CLEAR_ALL = 20;
+
+export const clearAllCommand: CommandSpec<ClearAllCommand> = {
+  type: "clear-all",
+  tags: [CLEAR_ALL],
+  applied: "once",
+  write: (writer) => writer.u8(CLEAR_ALL),
+  read: () => ({ type: "clear-all" }),
+  carry: () => {},
+  growth: neverGrows,
+  apply(shard) {
+    const { keyspace, machineTimeMs } = shard;
+    const count = keyspace.size - keyspace.expiries.countDue(machineTimeMs);
+    if (keyspace.size > 0) shard.clear();
+    return count;
+  },
+};
+
+/** Removes every key of one database from the shard. Reply: how many lived. Needs `SINCE.databases`. */
+export interface ClearDatabaseCommand {
+  readonly type: "clear-database";
+  readonly database: number;
+}
+
+const CLEAR_DATABASE = 55;
+
+export const clearDatabaseCommand: CommandSpec<ClearDatabaseCommand> = {
+  type: "clear-database",
+  tags: [CLEAR_DATABASE],
+  applied: "once",
+  write(writer, { database }) {
+    writer.u8(CLEAR_DATABASE);
+    writer.u8(database);
+  },
+  read: (reader) => ({ type: "clear-database", database: readDatabase(reader) }),
+  carry: () => {},
+  growth: neverGrows,
+  price({ keyspace }, { database }) {
+    const keys = keyspace.sizeOf(database);
+    return keys === 0 || keys === keyspace.size ? 0 : affordableOnce(keyspace.size * STEPS_PER_LOOKUP);
+  },
+  apply(shard, { database }) {
+    const { keyspace, machineTimeMs } = shard;
+    const count = keyspace.countLiving(database, machineTimeMs);
+    if (keyspace.sizeOf(database) > 0) shard.clearDatabase(database);
     return count;
   },
 };

@@ -1,6 +1,9 @@
-import type { CommandSpec } from "../log-op-spec.ts";
-import { readKeys, writeKeys } from "../../base/field-codec.ts";
+/** Log operations that delete keys by name. */
+
+import { readKey, readKeys, writeKey, writeKeys } from "../../base/field-codec.ts";
 import { neverGrows } from "../growth.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import { FAULTS } from "../reply.ts";
 
 /** Removes keys. Reply: how many existed. */
 export interface DeleteCommand {
@@ -33,5 +36,68 @@ export const deleteCommand: CommandSpec<DeleteCommand> = {
       removed++;
     }
     return removed;
+  },
+};
+
+/** Removes `key` if its version is `expectedVersion`. Reply: 1 or 0. */
+export interface DeleteIfVersionCommand {
+  readonly type: "delete-if-version";
+  readonly key: string;
+  readonly expectedVersion: number;
+}
+
+const DELETE_IF_VERSION = 4;
+
+export const deleteIfVersionCommand: CommandSpec<DeleteIfVersionCommand> = {
+  type: "delete-if-version",
+  tags: [DELETE_IF_VERSION],
+  applied: "once",
+  write(writer, { key, expectedVersion }) {
+    writer.u8(DELETE_IF_VERSION);
+    writeKey(writer, key);
+    writer.varint(expectedVersion);
+  },
+  read: (reader) => ({
+    type: "delete-if-version",
+    key: readKey(reader),
+    expectedVersion: reader.varint(),
+  }),
+  carry: ({ key }, payload) => payload.key(key),
+  growth: neverGrows,
+  apply(shard, { key, expectedVersion }) {
+    const entry = shard.live(key);
+    if (entry === undefined || entry.version !== expectedVersion) return 0;
+    shard.remove(key, entry);
+    return 1;
+  },
+};
+
+/** Removes `key`. Reply: the value it had, null, or a fault. */
+export interface GetDeleteCommand {
+  readonly type: "get-delete";
+  readonly key: string;
+}
+
+const GET_DELETE = 5;
+
+export const getDeleteCommand: CommandSpec<GetDeleteCommand> = {
+  type: "get-delete",
+  tags: [GET_DELETE],
+  applied: "once",
+  write(writer, { key }) {
+    writer.u8(GET_DELETE);
+    writeKey(writer, key);
+  },
+  read: (reader) => ({ type: "get-delete", key: readKey(reader) }),
+  carry: ({ key }, payload) => payload.key(key),
+  growth: neverGrows,
+  apply(shard, { key }) {
+    shard.dropGuard(key);
+    const entry = shard.live(key);
+    if (entry === undefined) return null;
+    const { value } = entry;
+    if (typeof value !== "string") return FAULTS["wrong-type"];
+    shard.remove(key, entry);
+    return value;
   },
 };

@@ -1,7 +1,10 @@
-import type { CommandSpec } from "../log-op-spec.ts";
+/** Log operations that add to a number stored as a string. */
+
 import { readKey, writeKey } from "../../base/field-codec.ts";
-import { growthOfNumber } from "../growth.ts";
+import { addDecimals, decimalSteps, parseDecimal } from "../../base/float-text.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
+import { growthOfNumber } from "../growth.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
 
@@ -42,6 +45,45 @@ export const incrementCommand: CommandSpec<IncrementCommand> = {
     if (sum === null) return FAULTS["increment-overflow"];
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
     store(shard, key, entry, sum.toString(), "incrby");
+    return sum;
+  },
+};
+
+/** Adds to a floating point number, absent = 0; the expiry stays. Reply: the sum as Redis prints it, or a fault. */
+export interface IncrementFloatCommand {
+  readonly type: "increment-float";
+  readonly key: string;
+  readonly by: number;
+}
+
+const INCREMENT_FLOAT = 11;
+
+export const incrementFloatCommand: CommandSpec<IncrementFloatCommand> = {
+  type: "increment-float",
+  tags: [INCREMENT_FLOAT],
+  applied: "once",
+  write(writer, { key, by }) {
+    writer.u8(INCREMENT_FLOAT);
+    writeKey(writer, key);
+    writer.f64(by);
+  },
+  read: (reader) => ({ type: "increment-float", key: readKey(reader), by: reader.f64() }),
+  carry: ({ key }, payload) => payload.key(key),
+  growth: (shard, { key }) => growthOfNumber(shard, key),
+  price: (shard, { key }) => decimalSteps(shard.keyspace.entries.get(key)?.value),
+  apply(shard, command) {
+    const { key } = command;
+    const entry = shard.live(key);
+    const text = entry === undefined ? "0" : entry.value;
+    if (typeof text !== "string") return FAULTS["wrong-type"];
+    const old = parseDecimal(text);
+    if (old === null) return FAULTS["not-a-float"];
+    const by = parseDecimal(String(command.by));
+    if (old === "infinite" || by === "infinite" || by === null) return FAULTS["increment-nan"];
+    const sum = addDecimals(old, by);
+    if (sum === null) return FAULTS["increment-nan"];
+    if (entry === undefined && shard.full) return FAULTS["shard-full"];
+    store(shard, key, entry, sum, "incrbyfloat");
     return sum;
   },
 };

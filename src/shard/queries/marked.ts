@@ -1,9 +1,9 @@
-import { ExpiredFirst } from "../expired-first.ts";
 import { readKeys, writeKeys } from "../../base/field-codec.ts";
+import { ExpiredFirst } from "../expired-first.ts";
 import type { Asked, QuerySpec } from "../query-spec.ts";
 import type { Reply } from "../reply.ts";
-import { existsQuery } from "./exists.ts";
-import { getManyQuery } from "./get-many.ts";
+import { existsQuery } from "./key-info.ts";
+import { getManyQuery } from "./strings.ts";
 
 /**
  * A question about `keys` for who asks several shards at one moment. Reply: the entry that was applied last; that one or an earlier one

@@ -1,9 +1,14 @@
 import { readDatabase } from "../../base/field-codec.ts";
-import { answerCount, answerRandomKey, answerScan, countPrice } from "./key-listing.ts";
 import type { QuerySpec } from "../query-spec.ts";
-import { type CountQuery, countQuery } from "./count.ts";
-import { type RandomKeyQuery, randomKeyQuery } from "./random-key.ts";
-import { type ScanQuery, scanQuery } from "./scan.ts";
+import { answerCount, answerRandomKey, answerScan, countPrice } from "./key-listing.ts";
+import {
+  type CountQuery,
+  countQuery,
+  type RandomKeyQuery,
+  randomKeyQuery,
+  type ScanQuery,
+  scanQuery,
+} from "./keyspace.ts";
 
 /** Asks of any database what `query` asks of database 0. Reply: as that of `query`. Needs `SINCE.databases`. */
 export interface OfDatabaseQuery {

@@ -1,8 +1,7 @@
-import { ExpiredFirst } from "../expired-first.ts";
 import { readKeys, writeKeys } from "../../base/field-codec.ts";
-import { peekMany } from "../key-lookup.ts";
+import { ExpiredFirst } from "../expired-first.ts";
+import { peekMany, watchedExpiryOf } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
-import { watchedExpiryOf } from "../watched-expiry.ts";
 
 /**
  * Reply: the version of each of `keys`, for the conditions of a transaction; 0 for one that is absent. With `withExpiry` each is followed by when it

@@ -1,11 +1,11 @@
-import type { CommandSpec, Payload } from "../log-op-spec.ts";
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { readKey, readList, writeKey } from "../../base/field-codec.ts";
 import { type Growth, NO_GROWTH } from "../growth.ts";
+import { watchedExpiryOf } from "../key-lookup.ts";
+import type { CommandSpec, Payload } from "../log-op-spec.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { watchedExpiryOf } from "../watched-expiry.ts";
 import {
   carryStep,
   growthOfStep,

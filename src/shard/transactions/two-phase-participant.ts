@@ -8,23 +8,21 @@ import { assert } from "../../base/assert.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { LateResult } from "../../base/late-result.ts";
 import { applyCommand } from "../apply-log-op.ts";
-import type { Command } from "../log-op.ts";
-import { commandSpec } from "../log-op-table.ts";
 import { EntrySteps, SKIPPED } from "../entry-steps.ts";
 import type { WaitingCalls } from "../execution/precomputations.ts";
+import type { Command } from "../log-op.ts";
+import { commandSpec } from "../log-op-table.ts";
 import { FAULTS, type LateReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { Claim, Claims } from "./key-locks.ts";
-import type { CommitCommand } from "./commit.ts";
-import type { DecideCommand } from "./decide.ts";
-import type { EndCommand } from "./end.ts";
-import { Foretelling } from "./prediction.ts";
 import { keysOf } from "./keys-of.ts";
-import { type PrepareCommand, VOTE } from "./prepare.ts";
+import { Foretelling } from "./prediction.ts";
 import { runSteps } from "./step.ts";
 import { conditionsHold, type Part, runCommittedPart } from "./transaction.ts";
 import { nameOfTransaction } from "./transaction-id.ts";
 import type { ClaimRecord, DecisionRecord } from "./transaction-records.ts";
+import type { CommitCommand, DecideCommand, EndCommand } from "./two-phase-ops.ts";
+import { type PrepareCommand, VOTE } from "./two-phase-ops.ts";
 
 export class ShardTransactions implements WaitingCalls {
   readonly #shard: ShardState;

@@ -4,13 +4,14 @@
  * every machine must have done just that, also after a snapshot or a restart.
  * @see docs/decisions/0005; Raft dissertation §6.3
  */
-import { CacheMachine, type CacheStatistics } from "../../shard/cache-machine.ts";
-import { DEFAULT_CACHE_OPTIONS } from "../../shard/options.ts";
-import type { SessionCommand } from "../../shard/log-op.ts";
-import type { DecideCommand } from "../../shard/transactions/decide.ts";
+
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
+import { CacheMachine, type CacheStatistics } from "../../shard/cache-machine.ts";
+import type { SessionCommand } from "../../shard/log-op.ts";
+import { DEFAULT_CACHE_OPTIONS } from "../../shard/options.ts";
+import type { DecideCommand } from "../../shard/transactions/two-phase-ops.ts";
 import { decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

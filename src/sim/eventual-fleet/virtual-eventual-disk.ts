@@ -3,7 +3,7 @@ import type { Random } from "../../base/random.ts";
 import { RecordReader } from "../../eventual/record-codec.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";
 import type { EventualStorage, StoredChange } from "../../eventual/storage.ts";
-import type { Clock } from "../../ports/ports.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 
 /** The first byte of a stored record. */

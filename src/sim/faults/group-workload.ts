@@ -3,11 +3,12 @@
  * and a client may stall for longer than a shard keeps its blocking read. A consumer must have seen every entry that is pending for it before the
  * one it gets, and must get no entry that was deleted before its read.
  */
-import type { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+
 import { listOf, textOf } from "../../api/collections/collection.ts";
 import { sleep } from "../../api/data-source.ts";
-import type { Clock } from "../../ports/ports.ts";
+import type { CremaError } from "../../base/errors.ts";
+import type { Random } from "../../base/random.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Program } from "../program.ts";
 import { abortAfter, type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import { drawDurationMs } from "./fault.ts";

@@ -6,10 +6,10 @@
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
 import { sha1 } from "../../base/sha1.ts";
-import type { RunScriptCommand } from "../../shard/ops/run-script.ts";
-import type { TransactionStep } from "../../contracts/admin-api.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 import { atReadBarrier } from "../../replica/read-barrier.ts";
+import type { RunScriptCommand } from "../../shard/ops/scripts.ts";
+import type { TransactionStep } from "../../shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
 import { ENTRY } from "../virtual-process.ts";

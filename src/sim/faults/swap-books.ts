@@ -7,7 +7,7 @@ import { nameIn } from "../../base/databases.ts";
 import { shardId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { Reply } from "../../shard/reply.ts";
-import type { TransactionStep } from "../../contracts/admin-api.ts";
+import type { TransactionStep } from "../../shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
 import { findAnomaly, type ListTransaction } from "../serializability/check-lists.ts";
 import { answered, type Work } from "./asking-clients.ts";

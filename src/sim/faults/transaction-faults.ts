@@ -6,7 +6,12 @@ import { nameIn } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
 import type { Reply } from "../../shard/reply.ts";
-import type { KeysQuestion, ReplySink, TransactionCondition, TransactionStep } from "../../contracts/admin-api.ts";
+import type {
+  KeysQuestion,
+  ReplySink,
+  TransactionCondition,
+  TransactionStep,
+} from "../../shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
 import { findAnomaly, type ListTransaction } from "../serializability/check-lists.ts";
 import { ENTRY } from "../virtual-process.ts";

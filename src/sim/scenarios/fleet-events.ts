@@ -3,7 +3,7 @@
  * happened, or that it did not.
  */
 import type { ClusterId, GroupId, NodeId } from "../../base/ids.ts";
-import type { NodeEvent } from "../../contracts/admin-api.ts";
+import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 

@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { clusterId, nodeId } from "../../../src/base/ids.ts";
-import type { MemberStatus } from "../../../src/contracts/admin-api.ts";
+import type { MemberStatus } from "../../../src/contracts/status.ts";
 import { contentPolicy } from "../../../src/http/routes/dashboard-routes.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 

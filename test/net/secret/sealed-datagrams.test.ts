@@ -2,9 +2,9 @@ import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import type { Address } from "../../../src/base/address.ts";
 import { clusterId, nodeId } from "../../../src/base/ids.ts";
-import type { Datagrams } from "../../../src/ports/ports.ts";
 import { ClusterSecret } from "../../../src/net/secret/cluster-secret.ts";
 import { SealedDatagrams } from "../../../src/net/secret/sealed-datagrams.ts";
+import type { Datagrams } from "../../../src/ports/network.ts";
 import { PACKET_BODY_BYTES_MAX, PACKET_BYTES_MAX } from "../../../src/swim/message-size.ts";
 import { encodePacket } from "../../../src/wire/swim-codec.ts";
 

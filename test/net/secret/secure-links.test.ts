@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { Connection } from "../../../src/ports/ports.ts";
 import { ClusterSecret } from "../../../src/net/secret/cluster-secret.ts";
 import { KeyedLinks } from "../../../src/net/secret/keyed-links.ts";
 import { openStreams } from "../../../src/net/streams.ts";
+import type { Connection } from "../../../src/ports/network.ts";
 
 const newKey = (): string => randomBytes(32).toString("base64url");
 

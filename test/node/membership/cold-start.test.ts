@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
-import type { NodeEvent } from "../../../src/contracts/admin-api.ts";
+import type { NodeEvent } from "../../../src/contracts/node-events.ts";
 import { NodeEvents } from "../../../src/contracts/node-events.ts";
+import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 /** Events of one process, from the very first on. */

@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from "vitest";
 import { logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../src/config/options.ts";
+import type { AttemptSink } from "../../../src/contracts/attempt.ts";
 import { CapacityLimits } from "../../../src/replica/capacity/capacity-limits.ts";
 import { GrowthGate } from "../../../src/replica/capacity/growth-gate.ts";
 import { MemoryRoom } from "../../../src/replica/capacity/memory-headroom.ts";
-import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../src/config/options.ts";
-import type { AttemptSink } from "../../../src/routing/pending-request.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import type { Command } from "../../../src/shard/log-op.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
 import { encodeSessionCommand } from "../../../src/wire/log-op-codec.ts";
 import { BOOT, NODE, outside, setCommand } from "../../shard/shard-driver.ts";

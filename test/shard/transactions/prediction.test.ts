@@ -6,8 +6,8 @@ import { expect, it } from "vitest";
 import { shardId } from "../../../src/base/ids.ts";
 import type { Command } from "../../../src/shard/log-op.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
-import { VOTE } from "../../../src/shard/transactions/prepare.ts";
 import type { Step } from "../../../src/shard/transactions/step.ts";
+import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
 import { ShardDriver, setCommand } from "../shard-driver.ts";
 
 const ID = { shard: shardId(0), session: 7, sequence: 1 };

@@ -3,13 +3,13 @@ import { describe, expect, it } from "vitest";
 import { logIndex, shardId } from "../../../src/base/ids.ts";
 import { LateResult } from "../../../src/base/late-result.ts";
 import { sha1 } from "../../../src/base/sha1.ts";
+import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
 import type { Command } from "../../../src/shard/log-op.ts";
 import { type EntryLimits, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { FAULTS, type Reply } from "../../../src/shard/reply.ts";
-import { VOTE } from "../../../src/shard/transactions/prepare.ts";
 import type { SingleCommand } from "../../../src/shard/transactions/step.ts";
-import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
+import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { BOOT, NODE, setCommand } from "../shard-driver.ts";
 

@@ -5,12 +5,12 @@
 import { formatAddress } from "../../../src/base/address.ts";
 import { type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../../../src/base/ids.ts";
 import { Random } from "../../../src/base/random.ts";
-import type { Resolver } from "../../../src/ports/ports.ts";
+import { type NodeOptions, resolveNodeOptions } from "../../../src/config/options.ts";
 import type { RaftGroup } from "../../../src/host/raft-group.ts";
 import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
 import { ClusterNode } from "../../../src/node/cluster-node.ts";
-import { type NodeOptions, resolveNodeOptions } from "../../../src/config/options.ts";
 import { loadKeyHash } from "../../../src/placement/key-hash.ts";
+import type { Resolver } from "../../../src/ports/network.ts";
 import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from "../../../src/raft/configuration.ts";
 import type { DataEntry, MembershipEntry, NoopEntry } from "../../../src/raft/entry.ts";
 import type { PersistRequest, Ready, Role } from "../../../src/raft/ready.ts";

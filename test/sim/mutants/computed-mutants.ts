@@ -47,7 +47,7 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "tag-record-evicted",
     "A tag record is evicted like a value, and the next invalidation finds nothing.",
     {
-      file: "src/shard/eviction/retention.ts",
+      file: "src/shard/eviction/victims.ts",
       find: 'isTagRecord(key, entry) ? "pinned" : "evictable"',
       replace: 'isTagRecord(key, entry) ? "evictable" : "evictable"',
     },
@@ -65,7 +65,11 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
   mutant(
     "tag-records-stay",
     "Tag records are never swept.",
-    { file: "src/replica/tag-sweep.ts", find: "while (this.#budget > 0)", replace: "while (this.#budget < 0)" },
+    {
+      file: "src/replica/tag-sweep.ts",
+      find: "while (this.#budget > 0)",
+      replace: "while (this.#budget < 0)",
+    },
     { limits: "none" },
   ),
 ]);

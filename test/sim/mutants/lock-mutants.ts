@@ -146,7 +146,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The lease key of a 0.2.0 client is evicted like user data.",
     edits: [
       {
-        file: "src/shard/eviction/retention.ts",
+        file: "src/shard/eviction/victims.ts",
         find: 'if (isKeyLease(key, entry)) return "pinned";',
         replace: 'if (isKeyLease(key, entry)) return "evictable";',
       },

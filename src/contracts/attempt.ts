@@ -1,0 +1,18 @@
+import type { OutcomeSink, ProposalFailure } from "../host/state-machine.ts";
+import type { Reply } from "../shard/reply.ts";
+
+/** How one attempt ended without an answer. */
+export type AttemptFailure =
+  | ProposalFailure
+  /** Not appended, because the shard may not grow now. */
+  | "capacity"
+  /** Not appended, because no replica of the shard can apply its log. */
+  | "quarantined"
+  /** Decided, but the answer cannot travel. */
+  | "too-large";
+
+/** Where the outcome of one attempt goes, on this node or over a link. */
+export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
+  /** Whoever asked will not hear of it. Left out: that cannot be. */
+  readonly isGone?: boolean;
+}

@@ -1,0 +1,39 @@
+import type { ShardId } from "../base/ids.ts";
+import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { Query } from "../shard/query.ts";
+import type { Reply } from "../shard/reply.ts";
+import type {
+  KeysQuestion,
+  ReplySink,
+  ShardDoor,
+  TransactionCondition,
+  TransactionStep,
+  WaitingCall,
+} from "../shard/shard-api.ts";
+
+/**
+ * Order: the requests of one node to one shard are decided in the order they were asked, across retries and changes of
+ * leaders too. A linearizable read sees every write that was asked before it, answered or not; it may also see later
+ * ones, so whoever promises more (a pipeline on one connection) holds a write back until the reads before it are answered.
+ */
+export interface RequestDoor extends ShardDoor {
+  transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    timeoutMs: number,
+    sink: ReplySink,
+  ): void;
+  readWidely(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void;
+  wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall;
+  /** The answer to a `stats` query, for a backup: also from a node that answers nobody else, so that its data can be saved. */
+  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
+}
+
+/** The door for a program in the same process, which can be answered within its call. */
+export interface EmbeddedDoor extends RequestDoor {
+  /**
+   * What a `local` read of `shard` would be answered by this node's replica, now; undefined when there is none that was ever filled, or it is
+   * behind what callers of this node were told, so that `read` has to wait or to ask another node. Throws what `read` fails with at once, and counts as it does, except for undefined.
+   */
+  readHere(shard: ShardId, query: Query): Reply | undefined;
+}

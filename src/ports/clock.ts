@@ -1,0 +1,15 @@
+/** A pending timer. `cancel` is idempotent. */
+export interface Timer {
+  cancel(): void;
+}
+
+export interface Clock {
+  /** Monotonic milliseconds since an arbitrary origin; fractions allowed. Never steps. */
+  nowMs(): number;
+  /** Wall-clock milliseconds since 1970; may step either way. Only for what people read and for absolute expiry. */
+  wallMs(): number;
+  /** Calls `callback` once, `delayMs` from now or later. */
+  setTimer(delayMs: number, callback: () => void): Timer;
+  /** Calls `callback` at the end of this turn of the event loop, after the I/O that is ready now. */
+  defer(callback: () => void): void;
+}

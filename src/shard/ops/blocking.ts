@@ -1,0 +1,109 @@
+/** Log operations that add and remove blocked clients, such as those of BLPOP. */
+
+import type { BootNonce } from "../../base/ids.ts";
+import { readArguments, writeArguments } from "../execution/command-codec.ts";
+import type { CallArguments } from "../execution/shard-call.ts";
+import { neverGrows } from "../growth.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+import { callCommand } from "./call.ts";
+
+/**
+ * A call that waits if it finds nothing. Reply: that of the call, or null: then it waits under its ticket, and `wait-news` tells when it has its
+ * answer. Needs `SINCE.blocking`.
+ */
+export interface WaitCommand extends CallArguments {
+  readonly type: "wait";
+  /** The life of the node that asks. */
+  readonly owner: BootNonce;
+  /** A number that the owner has never used on this shard, above 0. */
+  readonly ticket: number;
+}
+
+const WAIT = 50;
+
+export const waitCommand: CommandSpec<WaitCommand> = {
+  type: "wait",
+  tags: [WAIT],
+  applied: "once",
+  write(writer, command) {
+    writer.u8(WAIT);
+    writer.hex64(command.owner);
+    writer.varint(command.ticket);
+    writeArguments(writer, command);
+  },
+  read: (reader) => ({
+    type: "wait",
+    owner: reader.bootNonce(),
+    ticket: reader.varint(),
+    ...readArguments(reader),
+  }),
+  carry: (command, payload) => callCommand.carry({ ...command, type: "call" }, payload),
+  growth: (shard, command) => callCommand.growth(shard, { ...command, type: "call" }),
+  mayGrow: (command) => callCommand.mayGrow?.({ ...command, type: "call" }) ?? true,
+  apply: (shard, { owner, ticket, args, atMs = 0 }) => shard.waits.begin({ owner, ticket, args, atMs }),
+};
+
+/**
+ * Ends calls that wait, and forgets their answers. Reply for each: null if it had none, 0 if the shard does not know it, else its answer as the only
+ * member of an array. Needs `SINCE.blocking`.
+ */
+export interface EndWaitsCommand {
+  readonly type: "end-waits";
+  readonly owner: BootNonce;
+  /** Empty: all of the owner. */
+  readonly tickets: readonly number[];
+  /** Nobody will get the answers: what was taken for them is put back. */
+  readonly givesBack: boolean;
+}
+
+const END_WAITS = 51;
+
+export const endWaitsCommand: CommandSpec<EndWaitsCommand> = {
+  type: "end-waits",
+  tags: [END_WAITS],
+  applied: "once",
+  write(writer, { owner, tickets, givesBack }) {
+    writer.u8(END_WAITS);
+    writer.hex64(owner);
+    writer.varint(tickets.length);
+    for (const ticket of tickets) writer.varint(ticket);
+    writer.bool(givesBack);
+  },
+  read(reader) {
+    const owner = reader.bootNonce();
+    const tickets: number[] = [];
+    for (let left = reader.count(1); left > 0; left--) tickets.push(reader.varint());
+    return { type: "end-waits", owner, tickets, givesBack: reader.bool() };
+  },
+  carry: () => {},
+  growth: neverGrows,
+  apply: (shard, { owner, tickets, givesBack }) => shard.waits.end(owner, tickets, givesBack),
+};
+
+/**
+ * Proposed only by the leader: ends what waits for a node that asks for no news any more, and puts back what was taken for it. Reply: how many calls
+ * it were, or null: nothing was done, because transactions are under way. Needs `SINCE.blocking`.
+ */
+export interface DropWaitsCommand {
+  readonly type: "drop-waits";
+  readonly owner: BootNonce;
+  /** It is not certain that the node is dead: only those are ended that it can begin anew, as if nothing had happened. */
+  readonly mayLive: boolean;
+}
+
+const DROP_WAITS = 52;
+
+export const dropWaitsCommand: CommandSpec<DropWaitsCommand> = {
+  type: "drop-waits",
+  tags: [DROP_WAITS],
+  applied: "idempotent",
+  write(writer, { owner, mayLive }) {
+    writer.u8(DROP_WAITS);
+    writer.hex64(owner);
+    writer.bool(mayLive);
+  },
+  read: (reader) => ({ type: "drop-waits", owner: reader.bootNonce(), mayLive: reader.bool() }),
+  carry: () => {},
+  growth: neverGrows,
+  apply: (shard, { owner, mayLive }) => (shard.claimed.count === 0 ? shard.waits.drop(owner, mayLive) : null),
+};

@@ -1,0 +1,56 @@
+/** Log operations that open and close the sessions that make writes exactly-once. */
+import type { BootNonce, NodeId } from "../../base/ids.ts";
+import { neverGrows } from "../growth.ts";
+import type { CommandSpec } from "../log-op-spec.ts";
+
+/**
+ * Opens a session for one life of one node. Reply: the session id, which is the revision-independent index of the entry.
+ * Commands under an unknown session are refused with the fault `session-expired`, so a forgotten session can never
+ * apply anything twice. @see Raft dissertation §6.3
+ */
+export interface OpenSessionCommand {
+  readonly type: "open-session";
+  readonly node: NodeId;
+  readonly boot: BootNonce;
+}
+
+const OPEN_SESSION = 17;
+
+export const openSessionCommand: CommandSpec<OpenSessionCommand> = {
+  type: "open-session",
+  tags: [OPEN_SESSION],
+  applied: "idempotent",
+  write(writer, { node, boot }) {
+    writer.u8(OPEN_SESSION);
+    writer.hex64(node);
+    writer.hex64(boot);
+  },
+  read: (reader) => ({ type: "open-session", node: reader.nodeId(), boot: reader.bootNonce() }),
+  carry: () => {},
+  growth: neverGrows,
+  apply: (shard, { node, boot }, index) => shard.sessions.open(node, boot, index).id,
+};
+
+/**
+ * Forgets a session whose owner will never use it again. Reply: 1, or 0 when it is not known any more. Needs `SINCE.clients`.
+ */
+export interface CloseSessionCommand {
+  readonly type: "close-session";
+  readonly id: number;
+}
+
+const CLOSE_SESSION = 21;
+
+export const closeSessionCommand: CommandSpec<CloseSessionCommand> = {
+  type: "close-session",
+  tags: [CLOSE_SESSION],
+  applied: "idempotent",
+  write(writer, { id }) {
+    writer.u8(CLOSE_SESSION);
+    writer.varint(id);
+  },
+  read: (reader) => ({ type: "close-session", id: reader.varint() }),
+  carry: () => {},
+  growth: neverGrows,
+  apply: (shard, { id }) => (shard.sessions.close(id) ? 1 : 0),
+};

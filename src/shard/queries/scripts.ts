@@ -1,0 +1,56 @@
+/** Queries about the scripts and function libraries of a shard. */
+import { STEPS_PER_RETURNED } from "../metering/prices.ts";
+import type { QuerySpec } from "../query-spec.ts";
+
+/** Reply: for each name 1 when the shard knows such a script, else 0. Needs `SINCE.scripts`. */
+export interface KnownScriptsQuery {
+  readonly type: "known-scripts";
+  /** SHA-1, in lower case. */
+  readonly names: readonly string[];
+}
+
+export const knownScriptsQuery: QuerySpec<KnownScriptsQuery> = {
+  type: "known-scripts",
+  tag: 24,
+  uses: false,
+  write(writer, { names }) {
+    writer.varint(names.length);
+    for (const name of names) writer.latin1(name);
+  },
+  read(reader) {
+    const names: string[] = [];
+    for (let left = reader.count(1); left > 0; left--) names.push(reader.latin1());
+    return { type: "known-scripts", names };
+  },
+  carry: () => {},
+  answer: ({ shard }, { names }) => names.map((name) => (shard.scripts.has(name) ? 1 : 0)),
+};
+
+/**
+ * Reply: the libraries of functions, each as its name, its source and its functions; each of these as its name, its description or null, and its flags.
+ * Needs `SINCE.functions`.
+ */
+export interface LibrariesQuery {
+  readonly type: "libraries";
+}
+
+export const librariesQuery: QuerySpec<LibrariesQuery> = {
+  type: "libraries",
+  tag: 25,
+  uses: false,
+  write: () => {},
+  read: () => ({ type: "libraries" }),
+  carry: () => {},
+  price: (shard) =>
+    shard.libraries
+      .all()
+      .reduce((steps, { functions }) => steps + (functions.length + 1) * STEPS_PER_RETURNED, 0),
+  answer: ({ shard }) =>
+    shard.libraries
+      .all()
+      .map(({ name, source, functions }) => [
+        name,
+        source,
+        functions.map((called) => [called.name, called.description, called.flags]),
+      ]),
+};

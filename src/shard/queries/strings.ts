@@ -1,0 +1,133 @@
+/** Queries that read string values. */
+
+import { readKey, readKeys, writeKey, writeKeys } from "../../base/field-codec.ts";
+import { ExpiredFirst } from "../expired-first.ts";
+import { lookUp, lookUpMany, remainingMs } from "../key-lookup.ts";
+import type { QuerySpec } from "../query-spec.ts";
+import { FAULTS } from "../reply.ts";
+
+/** Reply: the value, null, or a fault when it is no string. */
+export interface GetQuery {
+  readonly type: "get";
+  readonly key: string;
+}
+
+export const getQuery: QuerySpec<GetQuery> = {
+  type: "get",
+  tag: 1,
+  uses: true,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ type: "get", key: readKey(reader) }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, { key }, nowMs) {
+    const entry = lookUp(shard, key, nowMs);
+    if (entry === undefined) return null;
+    if (entry instanceof ExpiredFirst) return entry;
+    const { value } = entry;
+    return typeof value === "string" ? value : FAULTS["wrong-type"];
+  },
+};
+
+/** Reply: an array in the order of `keys`: strings, and null for what is absent or no string. */
+export interface GetManyQuery {
+  readonly type: "get-many";
+  readonly keys: readonly string[];
+}
+
+export const getManyQuery: QuerySpec<GetManyQuery> = {
+  type: "get-many",
+  tag: 3,
+  uses: true,
+  write: (writer, { keys }) => writeKeys(writer, keys),
+  read: (reader) => ({ type: "get-many", keys: readKeys(reader) }),
+  carry({ keys }, payload) {
+    for (const key of keys) payload.key(key);
+  },
+  answer({ shard }, { keys }, nowMs) {
+    const entries = lookUpMany(shard, keys, nowMs);
+    if (entries instanceof ExpiredFirst) return entries;
+    return entries.map((entry) => (typeof entry?.value === "string" ? entry.value : null));
+  },
+};
+
+/** Reply: [value or null when it is no string, version, remaining milliseconds or -1], or null. */
+export interface GetVersionedQuery {
+  readonly type: "get-versioned";
+  readonly key: string;
+}
+
+export const getVersionedQuery: QuerySpec<GetVersionedQuery> = {
+  type: "get-versioned",
+  tag: 2,
+  uses: true,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ type: "get-versioned", key: readKey(reader) }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, { key }, nowMs) {
+    const entry = lookUp(shard, key, nowMs);
+    if (entry === undefined) return null;
+    if (entry instanceof ExpiredFirst) return entry;
+    const { value } = entry;
+    return [typeof value === "string" ? value : null, entry.version, remainingMs(shard, entry, nowMs)];
+  },
+};
+
+/** Reply: bytes `first` .. `last` (both included, negative from the end) as Redis GETRANGE. */
+export interface GetRangeQuery {
+  readonly type: "get-range";
+  readonly key: string;
+  readonly first: number;
+  readonly last: number;
+}
+
+export const getRangeQuery: QuerySpec<GetRangeQuery> = {
+  type: "get-range",
+  tag: 6,
+  uses: true,
+  write(writer, { key, first, last }) {
+    writeKey(writer, key);
+    writer.signed(first);
+    writer.signed(last);
+  },
+  read(reader) {
+    return { type: "get-range", key: readKey(reader), first: reader.signed(), last: reader.signed() };
+  },
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, { key, first, last }, nowMs) {
+    const entry = lookUp(shard, key, nowMs);
+    if (entry === undefined) return "";
+    if (entry instanceof ExpiredFirst) return entry;
+    const { value } = entry;
+    return typeof value === "string" ? byteRange(value, first, last) : FAULTS["wrong-type"];
+  },
+};
+
+/** Redis GETRANGE: both ends included, negative ones count from the end. */
+function byteRange(value: string, first: number, last: number): string {
+  if (first < 0 && last < 0 && first > last) return "";
+  const start = first < 0 ? Math.max(0, value.length + first) : first;
+  const end = last < 0 ? Math.max(0, value.length + last) : Math.min(last, value.length - 1);
+  return start > end ? "" : value.slice(start, end + 1);
+}
+
+/** Reply: length in bytes, 0 when absent. */
+export interface LengthQuery {
+  readonly type: "length";
+  readonly key: string;
+}
+
+export const lengthQuery: QuerySpec<LengthQuery> = {
+  type: "length",
+  tag: 5,
+  uses: true,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ type: "length", key: readKey(reader) }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, { key }, nowMs) {
+    const entry = lookUp(shard, key, nowMs);
+    if (entry === undefined) return 0;
+    if (entry instanceof ExpiredFirst) return entry;
+    const { value } = entry;
+    return typeof value === "string" ? value.length : FAULTS["wrong-type"];
+  },
+};

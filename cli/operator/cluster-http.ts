@@ -20,7 +20,7 @@ import { UsageError } from "../usage-error.ts";
 import { AnswerRefused, NodeUnreachable } from "./answer-refused.ts";
 import { type Credentials, NO_CREDENTIALS } from "./credentials.ts";
 import type { HttpAnswer } from "./http-exchange.ts";
-import { type DoorRequest, NodeDoors } from "./node-doors.ts";
+import { NodeApis, type ServerRequest } from "./node-doors.ts";
 
 const STATUS_TIMEOUT_MS = 5_000;
 const KEY_TIMEOUT_MS = 30_000;
@@ -61,7 +61,7 @@ export interface PutBackAnswer {
 export type AnswerStrings = "escaped" | "exact";
 
 export class ClusterHttp {
-  readonly #doors: NodeDoors;
+  readonly #doors: NodeApis;
   readonly #strings: AnswerStrings;
 
   /** `host:port` of any node's HTTP door; of several the first living one is asked. */
@@ -71,7 +71,7 @@ export class ClusterHttp {
     strings: AnswerStrings = "escaped",
   ) {
     this.#strings = strings;
-    this.#doors = new NodeDoors(typeof addresses === "string" ? [addresses] : addresses, credentials);
+    this.#doors = new NodeApis(typeof addresses === "string" ? [addresses] : addresses, credentials);
   }
 
   /** What the nodes are told about who asks. */
@@ -104,7 +104,7 @@ export class ClusterHttp {
   }
 
   async status(timeoutMs = STATUS_TIMEOUT_MS, signal?: AbortSignal): Promise<ClusterStatus> {
-    const request: DoorRequest = { method: "GET", path: "/status", timeoutMs };
+    const request: ServerRequest = { method: "GET", path: "/status", timeoutMs };
     const answer = await this.#exchange(signal === undefined ? request : { ...request, signal });
     const status: ClusterStatus = this.parse(accepted(answer).toString());
     return status;
@@ -355,7 +355,7 @@ export class ClusterHttp {
     );
   }
 
-  #exchange(request: DoorRequest): Promise<HttpAnswer> {
+  #exchange(request: ServerRequest): Promise<HttpAnswer> {
     return this.#doors.exchange(request);
   }
 }

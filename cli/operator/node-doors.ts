@@ -8,12 +8,12 @@ import type { Credentials } from "./credentials.ts";
 import { failureText, firstLiving } from "./first-living.ts";
 import { ExchangeFailed, exchange, type HttpAnswer, type HttpRequest, stream } from "./http-exchange.ts";
 
-export type DoorRequest = Omit<HttpRequest, "address" | "authorization">;
+export type ServerRequest = Omit<HttpRequest, "address" | "authorization">;
 
 const ADVICE =
   "Start a node with 'crema-node', or name the HTTP address of a running one: --http host:port or CREMA_HTTP.";
 
-export class NodeDoors {
+export class NodeApis {
   /** `host:port` each, in the order in which they are tried. */
   readonly addresses: readonly string[];
   readonly credentials: Credentials;
@@ -31,14 +31,14 @@ export class NodeDoors {
   }
 
   /** The whole answer to `request`. Throws `NodeUnreachable`, or `AnswerRefused` when the node does not know who asks. */
-  async exchange(request: DoorRequest): Promise<HttpAnswer> {
+  async exchange(request: ServerRequest): Promise<HttpAnswer> {
     const answer = await this.#ask(request, exchange);
     if (answer.status === 401) throw this.credentials.refusedBy(this.address);
     return answer;
   }
 
   /** The answer to `request` as it comes. Throws as {@link exchange} does. */
-  async stream(request: DoorRequest): Promise<IncomingMessage> {
+  async stream(request: ServerRequest): Promise<IncomingMessage> {
     const response = await this.#ask(request, stream);
     if (response.statusCode !== 401) return response;
     response.destroy();
@@ -50,7 +50,7 @@ export class NodeDoors {
     this.#current = null;
   }
 
-  async #ask<Answer>(request: DoorRequest, send: (given: HttpRequest) => Promise<Answer>): Promise<Answer> {
+  async #ask<Answer>(request: ServerRequest, send: (given: HttpRequest) => Promise<Answer>): Promise<Answer> {
     const failures = new Map<string, string>();
     const { authorization } = this.credentials;
     for (;;) {

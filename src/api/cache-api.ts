@@ -18,11 +18,11 @@ import {
   type TransactionOptions,
 } from "../contracts/call-options.ts";
 import { faultError, promisedReply, promisedResult } from "../contracts/promised-reply.ts";
-import type { EmbeddedDoor, RequestDoor } from "../contracts/request-api.ts";
+import type { EmbeddedApi, RequestApi } from "../contracts/request-api.ts";
 import { keyError } from "../replica/request-limits.ts";
-import { type Command, clearing, KEEP_TTL } from "../shard/log-op.ts";
+import { clearing, KEEP_TTL, type LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
-import { Fault, type Reply } from "../shard/reply.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { Consistency, TransactionStep } from "../shard/shard-api.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { packValue, unpackValue } from "../wire/packed-values.ts";
@@ -42,7 +42,7 @@ import {
   versionedOrNull,
   versionOrNull,
 } from "./cache-values.ts";
-import { CollectionCalls } from "./collections/collection-commands.ts";
+import { CollectionCommands } from "./collections/collection-commands.ts";
 import { guardRemovals, removesGuards, writeWithGuard } from "./guard-removal.ts";
 import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
 
@@ -77,18 +77,18 @@ export class CacheApi {
   readonly packed: Codec<unknown> = PACKED;
   /** Are told which key a caller is about to hear of that it was written; null: all of them. Keys are binary. */
   readonly writeListeners = new Set<(key: string | null) => void>();
-  readonly collections: CollectionCalls;
-  readonly #door: EmbeddedDoor;
+  readonly collections: CollectionCommands;
+  readonly #door: EmbeddedApi;
   /** Of a call that names none. */
   readonly requestTimeoutMs: number;
   readonly defaultTtlMs: number;
 
   constructor(
-    door: EmbeddedDoor,
+    door: EmbeddedApi,
     defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
   ) {
     this.#door = door;
-    this.collections = new CollectionCalls(door, defaults.requestTimeoutMs);
+    this.collections = new CollectionCommands(door, defaults.requestTimeoutMs);
     this.requestTimeoutMs = defaults.requestTimeoutMs;
     this.defaultTtlMs = defaults.defaultTtlMs;
   }
@@ -200,7 +200,7 @@ export class CacheApi {
     options: CallOptions = NO_OPTIONS,
   ): Promise<boolean> {
     const binaryKey = binaryFromText(key);
-    const command: Command = { type: "delete-if-version", key: binaryKey, expectedVersion };
+    const command: LogOp = { type: "delete-if-version", key: binaryKey, expectedVersion };
     return this.#write(binaryKey, command, options, isOne);
   }
 
@@ -225,7 +225,7 @@ export class CacheApi {
     }
     const ttlMs = options.ttlMs === undefined ? KEEP_TTL : checkedTtl(options.ttlMs);
     const binaryKey = binaryFromText(key);
-    const command: Command = {
+    const command: LogOp = {
       type: "set",
       key: binaryKey,
       value: binaryOf(value),
@@ -279,7 +279,7 @@ export class CacheApi {
     const replies = reply as readonly Reply[];
     for (const { key } of operations) this.#tellWritten(binaryFromText(key));
     for (const each of replies.slice(operations.length))
-      if (each instanceof Fault)
+      if (each instanceof ErrorReply)
         throw mayHaveChanged(faultError(each), "the rest of the transaction is done");
     return resultsOf(operations, replies);
   }
@@ -287,7 +287,7 @@ export class CacheApi {
   /** Sets the time-to-live; whether the key exists. */
   async expire(key: string, ttlMs: number, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     const binaryKey = binaryFromText(key);
-    const command: Command = {
+    const command: LogOp = {
       type: "expire",
       key: binaryKey,
       ttlMs: checkedTtl(ttlMs),
@@ -345,14 +345,14 @@ export class CacheApi {
   }
 
   #everyShard(
-    ask: (shard: ShardId, sink: Parameters<RequestDoor["write"]>[3]) => void,
+    ask: (shard: ShardId, sink: Parameters<RequestApi["write"]>[3]) => void,
     options: CallOptions,
   ): Promise<Reply[]> {
     return Promise.all(this.#askEveryShard(ask, options));
   }
 
   #askEveryShard(
-    ask: (shard: ShardId, sink: Parameters<RequestDoor["write"]>[3]) => void,
+    ask: (shard: ShardId, sink: Parameters<RequestApi["write"]>[3]) => void,
     options: CallOptions,
   ): Promise<Reply>[] {
     const shards = Array.from({ length: this.#door.shardCount }, (_, shard) => shardId(shard));
@@ -362,7 +362,7 @@ export class CacheApi {
   /** `key`, here and below, is binary. What is wrong with it is thrown. */
   #write<Result>(
     key: string,
-    command: Command,
+    command: LogOp,
     options: CallOptions,
     resultOf: (reply: Reply) => Result,
     known: object = CALL_OPTIONS,
@@ -405,7 +405,7 @@ export class CacheApi {
     const binaryKey = binaryFromText(key);
     const shard = this.#shardOf(binaryKey);
     const reply = this.#door.readHere(shard, { type: "get", key: binaryKey });
-    if (reply instanceof Fault) throw faultError(reply);
+    if (reply instanceof ErrorReply) throw faultError(reply);
     return reply;
   }
 

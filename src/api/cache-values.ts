@@ -2,12 +2,12 @@
  * What programs give to the cache and get from it, and how shards keep it.
  */
 
-import type { SetCommand } from "../shard/ops/set.ts";
+import type { PutOptions } from "../contracts/call-options.ts";
+import { faultError } from "../contracts/promised-reply.ts";
+import type { SetOp } from "../shard/ops/set.ts";
 import { FAULTS, type Reply } from "../shard/reply.ts";
 import { KEEP_TTL, NO_TTL } from "../shard/time-to-live.ts";
 import { binaryFromBytes, binaryFromText, bytesFromBinary, textFromBinary } from "../wire/binary-text.ts";
-import type { PutOptions } from "../contracts/call-options.ts";
-import { faultError } from "../contracts/promised-reply.ts";
 
 /** Half of what an integer can hold exactly: added to any machine time it still is one. */
 const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
@@ -23,12 +23,7 @@ export interface Versioned {
 }
 
 /** `key` is binary. Throws for options that contradict each other, and for what is no value. */
-export function putCommand(
-  key: string,
-  value: CacheValue,
-  options: PutOptions,
-  defaultTtlMs: number,
-): SetCommand {
+export function putCommand(key: string, value: CacheValue, options: PutOptions, defaultTtlMs: number): SetOp {
   if (options.ifAbsent && options.ifPresent) throw new TypeError("ifAbsent and ifPresent exclude each other");
   if (options.keepTtl && options.ttlMs !== undefined)
     throw new TypeError("keepTtl and ttlMs exclude each other");

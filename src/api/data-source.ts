@@ -1,7 +1,7 @@
 /** What everything that is built on keys needs of a node or a client. */
 
 import type { Watches } from "../changes/watches.ts";
-import type { RequestDoor } from "../contracts/request-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ProcessLocks } from "../routing/locks/process-locks.ts";
 import type { CacheApi } from "./cache-api.ts";
@@ -10,7 +10,7 @@ export interface DataSource {
   readonly cache: CacheApi;
   readonly clock: Clock;
   readonly router: Pick<
-    RequestDoor,
+    RequestApi,
     "allows" | "randomU32" | "read" | "shardCount" | "shardOf" | "transact" | "write"
   > & {
     readonly locks: ProcessLocks;
@@ -21,7 +21,7 @@ export interface DataSource {
 export interface WatchedSource {
   readonly cache: Pick<CacheApi, "lookUp" | "lookUpHere" | "writeListeners">;
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
-  readonly router: Pick<RequestDoor, "read" | "shardCount" | "shardOf">;
+  readonly router: Pick<RequestApi, "read" | "shardCount" | "shardOf">;
   readonly watches: Pick<Watches, "flowTo">;
 }
 

@@ -6,8 +6,8 @@ import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { GUARD_NAME_BYTES, guardKeyOf } from "../base/computed-keys.ts";
 import type { ShardId } from "../base/ids.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
-import type { RequestDoor } from "../contracts/request-api.ts";
-import type { Command } from "../shard/log-op.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
+import type { LogOp } from "../shard/log-op.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ReplySink, TransactionStep } from "../shard/shard-api.ts";
 
@@ -27,9 +27,9 @@ export function guardRemovals(steps: readonly TransactionStep[]): TransactionSte
 
 /** As `door.write`, and removes the guard of a key that `command` sets or deletes. */
 export function writeWithGuard(
-  door: RequestDoor,
+  door: RequestApi,
   shard: ShardId,
-  command: Command,
+  command: LogOp,
   timeoutMs: number,
   sink: ReplySink,
 ): void {

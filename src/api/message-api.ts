@@ -5,7 +5,7 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { WatchPace } from "../changes/watch-pace.ts";
 import { checkOptions } from "../contracts/call-options.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { MessageDoor } from "../pubsub/pubsub-api.ts";
+import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import type { Topic } from "../pubsub/topic-table.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";
@@ -14,13 +14,13 @@ import { type SubscribeOptions, type Subscription, SubscriptionReader } from "./
 const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object.freeze({ signal: true });
 
 export class MessageApi {
-  readonly #messages: MessageDoor;
+  readonly #messages: PubSubApi;
   readonly #gate: VersionGate;
   readonly #pace: WatchPace;
   readonly #open = new Set<SubscriptionReader>();
   #closed = false;
 
-  constructor(messages: MessageDoor, gate: VersionGate, clock: Clock) {
+  constructor(messages: PubSubApi, gate: VersionGate, clock: Clock) {
     this.#messages = messages;
     this.#gate = gate;
     this.#pace = new WatchPace(clock);

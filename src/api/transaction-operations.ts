@@ -6,9 +6,9 @@ import type { ShardId } from "../base/ids.ts";
 import type { PutOptions } from "../contracts/call-options.ts";
 import { faultError } from "../contracts/promised-reply.ts";
 import type { Query } from "../shard/query.ts";
-import { Fault, type Reply } from "../shard/reply.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { TransactionCondition, TransactionStep } from "../shard/shard-api.ts";
-import type { SingleCommand } from "../shard/transactions/step.ts";
+import type { SingleOp } from "../shard/transactions/step.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import {
   asSum,
@@ -72,7 +72,7 @@ export function stepOf(
   const key = binaryFromText(operation.key);
   const shard = shardOf(key);
   const asked = (query: Query): TransactionStep => ({ shard, command: null, query });
-  const done = (command: SingleCommand): TransactionStep => ({ shard, command, query: null });
+  const done = (command: SingleOp): TransactionStep => ({ shard, command, query: null });
   switch (operation.type) {
     case "get":
     case "getBytes":
@@ -119,7 +119,7 @@ export function resultsOf<const Operations extends readonly Operation[]>(
   const results = operations.map(({ type, key }, at) => {
     try {
       const reply = replies[at] ?? null;
-      if (reply instanceof Fault) throw faultError(reply);
+      if (reply instanceof ErrorReply) throw faultError(reply);
       return RESULTS[type](reply);
     } catch (error) {
       throw error instanceof CremaError ? refused(`${type} ${key}`, error) : error;

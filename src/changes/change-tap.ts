@@ -4,10 +4,10 @@
  */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
-import type { RequestDoor } from "../contracts/request-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Change } from "../shard/change.ts";
-import { FlowProof } from "./flow-liveness.ts";
+import { FlowLiveness } from "./flow-liveness.ts";
 import type { ChangeFlow, ChangeSink, Watches } from "./watches.ts";
 
 export type { Change } from "../shard/change.ts";
@@ -28,7 +28,7 @@ export interface ChangeListener {
 }
 
 /** What the doors ask of it. */
-export interface ChangeDoor {
+export interface ChangeApi {
   /** Tells `listener` of every change from when `started` is called; perhaps at once. */
   follow(listener: ChangeListener, started: () => void): void;
   leave(listener: ChangeListener): void;
@@ -42,18 +42,18 @@ export interface ChangeDoor {
 /** Where changes come from: a node. */
 export interface ChangeSource {
   readonly watches: Pick<Watches, "flowTo">;
-  readonly router: Pick<RequestDoor, "read" | "shardCount">;
+  readonly router: Pick<RequestApi, "read" | "shardCount">;
 }
 
-export class ChangeTap implements ChangeDoor, ChangeSink {
+export class ChangeTap implements ChangeApi, ChangeSink {
   readonly #source: () => ChangeSource | null;
   readonly #clock: Clock;
   readonly #listeners = new Set<ChangeListener>();
   #flow: ChangeFlow | null = null;
   #flows = false;
-  #proof: FlowProof | null = null;
+  #proof: FlowLiveness | null = null;
   /** Of the present flow. */
-  #heard = new HeardRevisions();
+  #heard = new ReceivedRevisions();
   /** Listeners may have missed something. */
   #isBroken = false;
   #awaiting: (() => void)[] = [];
@@ -165,13 +165,13 @@ export class ChangeTap implements ChangeDoor, ChangeSink {
     }
     const source = this.#source();
     if (source === null) return;
-    this.#proof ??= new FlowProof(flow, source.router, this.#clock, () => {
+    this.#proof ??= new FlowLiveness(flow, source.router, this.#clock, () => {
       for (const listener of needing()) listener.missed();
     });
   }
 
   #open(): void {
-    this.#heard = new HeardRevisions();
+    this.#heard = new ReceivedRevisions();
     const flow = this.#source()?.watches.flowTo(this) ?? null;
     this.#flow = flow;
     this.#updateProof();
@@ -203,7 +203,7 @@ interface Waiting {
 }
 
 /** How far the changes of each shard have been heard, and who waits for more. */
-export class HeardRevisions {
+export class ReceivedRevisions {
   /** By shard. */
   readonly #heard: number[] = [];
   readonly #waiting = new Map<ShardId, Set<Waiting>>();

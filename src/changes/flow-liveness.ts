@@ -5,7 +5,7 @@
 import { CremaError } from "../base/errors.ts";
 import { type ShardId, shardId } from "../base/ids.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
-import type { RequestDoor } from "../contracts/request-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ChangeFlow } from "./watches.ts";
 
@@ -24,9 +24,9 @@ interface ShardProof {
   awaited: { readonly revision: number; readonly askedMs: number } | null;
 }
 
-export class FlowProof {
+export class FlowLiveness {
   readonly #flow: Pick<ChangeFlow, "toldUpTo">;
-  readonly #router: Pick<RequestDoor, "read">;
+  readonly #router: Pick<RequestApi, "read">;
   readonly #clock: Clock;
   readonly #onUnproven: () => void;
   readonly #shards: readonly ShardProof[];
@@ -35,7 +35,7 @@ export class FlowProof {
   /** `onUnproven` is called at least every {@link UNPROVEN_MS_MAX} while any shard lacks a proof. */
   constructor(
     flow: Pick<ChangeFlow, "toldUpTo">,
-    router: Pick<RequestDoor, "read" | "shardCount">,
+    router: Pick<RequestApi, "read" | "shardCount">,
     clock: Clock,
     onUnproven: () => void,
   ) {

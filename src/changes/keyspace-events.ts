@@ -3,26 +3,26 @@
  * tells its own clients, from the changes of all shards, and follows these only while somebody listens to such a channel.
  */
 import { databaseOf, keyOf } from "../base/databases.ts";
-import type { Change } from "../shard/change.ts";
+import { EVENT_CLASSES } from "../config/keyspace-flags.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
 import type { Topic } from "../pubsub/topic-table.ts";
-import type { ChangeDoor, ChangeListener } from "./change-tap.ts";
+import type { Change } from "../shard/change.ts";
+import type { ChangeApi, ChangeListener } from "./change-tap.ts";
 import { classOf, eventsOf } from "./key-event-names.ts";
-import { EVENT_CLASSES } from "../config/keyspace-flags.ts";
 
 const KEYSPACE = "__keyspace@";
 const KEYEVENT = "__keyevent@";
 
 export class KeyspaceEvents implements ChangeListener {
   readonly #listeners: Listeners;
-  readonly #changes: ChangeDoor;
+  readonly #changes: ChangeApi;
   /** What somebody listens to and may be a channel of ours, by kind and name. */
   readonly #wanted = new Set<string>();
   #flags = "";
   #classes: ReadonlySet<string> = new Set();
   #follows = false;
 
-  constructor(listeners: Listeners, changes: ChangeDoor) {
+  constructor(listeners: Listeners, changes: ChangeApi) {
     this.#listeners = listeners;
     this.#changes = changes;
     listeners.observers.add((topic) => this.#topicChanged(topic));

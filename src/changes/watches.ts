@@ -40,7 +40,7 @@ const RETRY_MS = 200;
 
 const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({ from: true, signal: true });
 
-export interface WatchSurroundings {
+export interface WatchDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly shards: Replicas;
@@ -100,7 +100,7 @@ interface Follower {
 }
 
 export class Watches {
-  readonly #node: WatchSurroundings;
+  readonly #node: WatchDeps;
   readonly #pace: WatchPace;
   readonly #served: ServedWatches;
   readonly #topics = new PrefixIndex<Topic>();
@@ -118,7 +118,7 @@ export class Watches {
   #closed = false;
   #barred: string | null = null;
 
-  constructor(node: WatchSurroundings) {
+  constructor(node: WatchDeps) {
     this.#node = node;
     this.#pace = new WatchPace(node.clock);
     this.#served = new ServedWatches(node.shards);

@@ -21,9 +21,9 @@ import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import { EventualKeyspace } from "../node/keyspaces/eventual-keyspace.ts";
-import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
+import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import { Keyspaces } from "../node/keyspaces/keyspaces.ts";
-import { distantKeyspaces } from "../node/keyspaces/remote-keyspaces.ts";
+import { remoteKeyspaces } from "../node/keyspaces/remote-keyspaces.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Streams } from "../ports/network.ts";
@@ -32,7 +32,7 @@ import { Forwarding } from "../routing/forwarding.ts";
 import { Router } from "../routing/router.ts";
 import type { Channel } from "../transport/channel.ts";
 import { PeerLinks } from "../transport/peer-links.ts";
-import { Calls } from "../transport/rpc.ts";
+import { Rpc } from "../transport/rpc.ts";
 import { FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-types.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { MapFollower } from "./map-follower.ts";
@@ -62,10 +62,10 @@ export class ClusterClient {
   readonly router: Router;
   readonly watches: Watches;
   readonly links: PeerLinks;
-  readonly keyspaces: KeyspaceDoor;
+  readonly keyspaces: KeyspaceApi;
   readonly #ports: ClientPorts;
   readonly #version = new ClusterVersion();
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
   readonly #leaders: LeaderTable;
   readonly #forwarding: Forwarding;
   readonly #follower: MapFollower;
@@ -91,7 +91,7 @@ export class ClusterClient {
       version: this.#version,
       purpose: "client",
     });
-    this.#calls = new Calls(this.links);
+    this.#calls = new Rpc(this.links);
     this.#leaders = new LeaderTable((group) => this.router.routeChanged(group));
     this.#forwarding = new Forwarding(NO_REPLICAS, this.#leaders, clock);
     this.#follower = new MapFollower({
@@ -130,12 +130,12 @@ export class ClusterClient {
     );
     this.watches = new Watches({ ...surroundings, shardCount: () => this.router.shardCount });
     this.cache = new CacheApi(this.router, settings);
-    this.keyspaces = distantKeyspaces({
+    this.keyspaces = remoteKeyspaces({
       calls: this.#calls,
       members: () => this.#livingMembers(),
       requestTimeoutMs: settings.requestTimeoutMs,
     });
-    this.#readLinks();
+    this.#dispatchFrames();
   }
 
   /** The newest that is known; null before {@link connect} has resolved. */
@@ -227,7 +227,7 @@ export class ClusterClient {
     return this.links.channel(node);
   }
 
-  #readLinks(): void {
+  #dispatchFrames(): void {
     const { links } = this;
     links.setRoute(FRAME_RESPONSES, (channel, body) => this.#forwarding.onResponseFrame(channel, body));
     links.setRoute(FRAME_WATCH, (channel, body) => this.watches.onFrame(channel, body));

@@ -12,7 +12,7 @@ import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { findSuccessor } from "./successor.ts";
 
@@ -28,7 +28,7 @@ export interface MapFollowerParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly links: PeerLinks;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   /** Whom the program named. */
   readonly nodes: readonly Address[];
   /** A newer map has come. */

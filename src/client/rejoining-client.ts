@@ -7,7 +7,7 @@ import { CremaError } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { EventualKeyspace } from "../node/keyspaces/eventual-keyspace.ts";
-import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
+import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import { Keyspaces } from "../node/keyspaces/keyspaces.ts";
 import { type ClientPorts, type ClientSettings, ClusterClient } from "./cluster-client.ts";
 
@@ -23,7 +23,7 @@ export class RejoiningClient {
   readonly #settings: ClientSettings;
   readonly #listeners = new Set<(event: RejoinedEvent) => void>();
   /** Forwards each call to the current cluster, because programs keep their handles of keyspaces. */
-  readonly #keyspaces = new Proxy({} as KeyspaceDoor, {
+  readonly #keyspaces = new Proxy({} as KeyspaceApi, {
     get: (_target, method) => Reflect.get(this.#current.keyspaces, method),
   });
   #current: ClusterClient;

@@ -11,7 +11,7 @@ import type { Random } from "../base/random.ts";
 import { decodeMap } from "../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 
 /** How long a silent cluster is waited for when the new one has at least as many members as a majority of the old one. */
 export const SILENCE_MS = 10_000;
@@ -31,7 +31,7 @@ interface Probe {
 }
 
 export interface SuccessorSearch {
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly random: Random;
   /** The addresses that the program gave. */
   readonly nodes: readonly Address[];
@@ -72,7 +72,7 @@ export async function findSuccessor({
   return silentMs >= (isSmaller ? SILENCE_FOR_SMALLER_MS : SILENCE_MS) ? successor : "unknown";
 }
 
-async function probe(calls: Calls, address: Address): Promise<Probe> {
+async function probe(calls: Rpc, address: Address): Promise<Probe> {
   try {
     // No map is newer than this version, so the reply is empty. The handshake names the cluster.
     const options = { timeoutMs: PROBE_TIMEOUT_MS };

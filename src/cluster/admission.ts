@@ -8,7 +8,7 @@ import type { BootNonce, NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { tooOld } from "../transport/handshake.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
@@ -24,7 +24,7 @@ const TIMEOUT_MS = 5_000;
 const POLL_MS = 10;
 
 export interface AdmissionParts {
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly links: PeerLinks;
   readonly clock: Clock;
   readonly store: MapStore;

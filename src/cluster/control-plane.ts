@@ -24,7 +24,7 @@ import type { StoredPast } from "../ports/log-store.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { RaftMessage } from "../raft/messages.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import { Admission } from "./admission.ts";
 import { decodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, type MemberIdentity } from "./cluster-map.ts";
@@ -38,7 +38,7 @@ import { MapStore } from "./map-store.ts";
 import { OwnReplicas, refuseDamage } from "./own-replicas.ts";
 import { withoutLost } from "./rebalancing/electorate.ts";
 import { type RebalanceProgress, rebalanceProgress } from "./rebalancing/rebalance-progress.ts";
-import { ReplicaTidier } from "./rebalancing/replica-cleanup.ts";
+import { ReplicaCleanup } from "./rebalancing/replica-cleanup.ts";
 import { ReplicaDriver } from "./rebalancing/replica-driver.ts";
 import type { ShardMemberState, ShardSituation } from "./rebalancing/shard-situation.ts";
 import { Recovery } from "./recovery/recovery.ts";
@@ -60,7 +60,7 @@ export interface ControlPlaneParts {
   readonly random: Random;
   readonly groups: MultiRaft;
   readonly links: PeerLinks;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly gossip: Gossip;
   readonly options: ControlOptions;
   readonly version: ClusterVersion;
@@ -94,7 +94,7 @@ export class ControlPlane {
   readonly #leader: SystemLeader;
   readonly #admission: Admission;
   readonly #gathering: ReportGathering;
-  readonly #tidier: ReplicaTidier;
+  readonly #tidier: ReplicaCleanup;
   readonly #groupLinks: GroupLinks;
   #clusterId: ClusterId | null = null;
   #removed: ReadonlySet<NodeId> = new Set();
@@ -161,7 +161,7 @@ export class ControlPlane {
       refusal: parts.refusesMembers,
     });
     this.#gathering = new ReportGathering(groups, calls, () => this.map?.version ?? 0);
-    this.#tidier = new ReplicaTidier({
+    this.#tidier = new ReplicaCleanup({
       self,
       groups,
       calls,

@@ -12,7 +12,7 @@ import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Gossip } from "../host/gossip.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, sameNodes } from "./cluster-map.ts";
@@ -38,7 +38,7 @@ const NOTHING = new Uint8Array(0);
 export interface MapSpreadParts {
   readonly self: NodeId;
   readonly store: MapStore;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly clock: Clock;
   readonly random: Random;
   readonly gossip: Pick<Gossip, "broadcast" | "rumour" | "members">;

@@ -6,7 +6,7 @@ import type { GroupId, NodeId } from "../base/ids.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { Clock } from "../ports/clock.ts";
 import { SoonestTimer } from "../scheduler/soonest-timer.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import { decodeReport, encodeReport, type GroupReport, reportOf } from "./group-report.ts";
 
 const METHOD_REPORT = "cluster.report";
@@ -19,7 +19,7 @@ const CALL_TIMEOUT_MS = 2_000;
 export interface ReportBoardParts {
   readonly self: NodeId;
   readonly groups: MultiRaft;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly clock: Clock;
   readonly systemLeader: () => NodeId | null;
   /** Of the newest map known here. */

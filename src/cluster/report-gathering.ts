@@ -3,8 +3,8 @@
  * that knows most of each group is kept.
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
-import type { Calls } from "../transport/rpc.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import { decodeReport, encodeReport, type GroupReport, reportOf } from "./group-report.ts";
 
 const METHOD_REPORTS = "cluster.reports";
@@ -20,10 +20,10 @@ export interface GatheredReports {
 
 export class ReportGathering {
   readonly #groups: MultiRaft;
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
   readonly #mapVersion: () => number;
 
-  constructor(groups: MultiRaft, calls: Calls, mapVersion: () => number) {
+  constructor(groups: MultiRaft, calls: Rpc, mapVersion: () => number) {
     this.#groups = groups;
     this.#calls = calls;
     this.#mapVersion = mapVersion;
@@ -65,7 +65,7 @@ function isBetter(one: GroupReport, other: GroupReport): boolean {
 }
 
 /** What `node` says of the groups that it holds. Every release answers this. */
-export async function reportsOf(calls: Calls, node: NodeId): Promise<readonly GroupReport[]> {
+export async function reportsOf(calls: Rpc, node: NodeId): Promise<readonly GroupReport[]> {
   const value = await calls.call(node, METHOD_REPORTS, null, { timeoutMs: CALL_TIMEOUT_MS });
   return Array.isArray(value) ? value.map(decodeReport) : [];
 }

@@ -4,8 +4,8 @@
  * @see raft/standby.ts
  */
 import type { NodeId } from "../base/ids.ts";
-import type { Calls } from "../transport/rpc.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
+import type { Rpc } from "../transport/rpc.ts";
 
 const METHOD_STOPS = "cluster.stops";
 const CALL_TIMEOUT_MS = 500;
@@ -13,9 +13,9 @@ const CALL_TIMEOUT_MS = 500;
 export class StopNotice {
   readonly #self: NodeId;
   readonly #groups: MultiRaft;
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
 
-  constructor(self: NodeId, groups: MultiRaft, calls: Calls) {
+  constructor(self: NodeId, groups: MultiRaft, calls: Rpc) {
     this.#self = self;
     this.#groups = groups;
     this.#calls = calls;

@@ -7,7 +7,7 @@ import { type NodeId, SYSTEM_GROUP } from "../base/ids.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { decodeMapCommand, encodeMapCommand, versionOf } from "./cluster-codec.ts";
@@ -22,7 +22,7 @@ const RETRY_MS = 100;
 export interface SystemGroupParts {
   readonly self: NodeId;
   readonly groups: MultiRaft;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly clock: Clock;
   /** Who may lead, the likeliest first. */
   readonly candidates: () => readonly NodeId[];

@@ -4,20 +4,20 @@
  */
 
 import type { CallArguments } from "../shard/execution/shard-call.ts";
-import type { Command } from "../shard/log-op.ts";
-import type { EncodingLimits } from "../store/encodings.ts";
+import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { Consistency, ReplySink, ShardDoor } from "../shard/shard-api.ts";
+import type { Consistency, ReplySink, ShardApi } from "../shard/shard-api.ts";
+import type { EncodingLimits } from "../store/encodings.ts";
 import type { CommandFacts } from "./command-facts.ts";
 import type { ReplyForm } from "./replies/reply-forms.ts";
 
 /** Answered exactly once; what comes after that is ignored. As the sink of a door it answers what a shard has said. */
-export interface Call extends ReplySink {
+export interface CommandContext extends ReplySink {
   /** The command's name, then its arguments; binary strings. @see database-arguments.ts */
   readonly args: readonly string[];
   readonly spec: CommandFacts;
-  readonly door: ShardDoor;
+  readonly door: ShardApi;
   /** The one that it concerns. Its keys have the names that they have there. */
   readonly database: number;
   /** How it wants to read. */
@@ -41,7 +41,7 @@ export interface Call extends ReplySink {
   /** Sends a query for `key` and answers in `form`. */
   readKey(key: string, query: Query, form: ReplyForm): void;
   /** Sends a command for `key` and answers in `form`. */
-  writeKey(key: string, command: Command, form: ReplyForm): void;
+  writeKey(key: string, command: LogOp, form: ReplyForm): void;
   /**
    * Does `call`, whose keys are on the shard of `key`, and answers in `form`. If it finds nothing it waits for up to `forMs`; 0: as long as it takes.
    * Only where the door has a `wait`.

@@ -1,19 +1,19 @@
 /** A command: what it says about itself, and what it does. One spec per command, in `commands/`. */
-import type { Call } from "./command-context.ts";
+import type { CommandContext } from "./command-context.ts";
 import type { CommandFacts } from "./command-facts.ts";
 
 /**
- * `Caller`: what it runs against. A command about data needs no more than a {@link Call}, so that it also works where there is no connection;
+ * `Caller`: what it runs against. A command about data needs no more than a {@link CommandContext}, so that it also works where there is no connection;
  * one about its connection needs a request of one.
  */
-export interface CommandSpec<Caller extends Call = Call> extends CommandFacts {
+export interface CommandSpec<Caller extends CommandContext = CommandContext> extends CommandFacts {
   /** Of a family of commands. A function, for they stand below what names them. */
   readonly subcommands?: () => Subcommands<Caller>;
   /** Answers `call` now or later, through the call itself. The arity has been checked, and keys have a legal length. */
   readonly run: (call: Caller) => void;
 }
 
-export interface Subcommand<Caller extends Call = Call> {
+export interface Subcommand<Caller extends CommandContext = CommandContext> {
   /** Arguments including the command and the subcommand; -n means at least n. */
   readonly arity: number;
   /** How to call it, for HELP. */
@@ -31,7 +31,9 @@ export interface Subcommand<Caller extends Call = Call> {
 }
 
 /** By name in lower case. */
-export type Subcommands<Caller extends Call = Call> = Readonly<Record<string, Subcommand<Caller>>>;
+export type Subcommands<Caller extends CommandContext = CommandContext> = Readonly<
+  Record<string, Subcommand<Caller>>
+>;
 
 /** A command that touches exactly one key, its first argument. */
 export function singleKeySpec(
@@ -51,7 +53,7 @@ export function singleKeySpec(
 }
 
 /** A command that touches no key. */
-export function keylessSpec<Caller extends Call = Call>(
+export function keylessSpec<Caller extends CommandContext = CommandContext>(
   spec: Omit<CommandSpec<Caller>, "firstKey" | "lastKey" | "keyStep">,
 ): CommandSpec<Caller> {
   return { ...spec, firstKey: 0, lastKey: 0, keyStep: 0 };

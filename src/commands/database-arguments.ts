@@ -4,7 +4,7 @@ import { KEY_BYTES_MAX } from "../base/limits.ts";
 import type { OfDatabaseQuery } from "../shard/queries/of-database.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { Call } from "./command-context.ts";
+import type { CommandContext } from "./command-context.ts";
 import { type CommandFacts, forEachKey } from "./command-facts.ts";
 import { keyTooLong, NOT_AN_INTEGER } from "./replies/error-text.ts";
 import { parseInteger } from "./shared/number-arguments.ts";
@@ -35,7 +35,7 @@ export function argumentsIn(
 }
 
 /** `query`, of the database that `call` concerns. */
-export function inDatabase({ database }: Call, query: OfDatabaseQuery["query"]): Query {
+export function inDatabase({ database }: CommandContext, query: OfDatabaseQuery["query"]): Query {
   return database === 0 ? query : { type: "of-database", database, query };
 }
 

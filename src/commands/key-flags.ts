@@ -3,7 +3,7 @@
  * becomes of the value.
  */
 
-import type { Call } from "./command-context.ts";
+import type { CommandContext } from "./command-context.ts";
 import type { CommandSpec } from "./command-spec.ts";
 import { fullName } from "./subcommands.ts";
 
@@ -44,7 +44,7 @@ for (const [flags, names] of Object.entries(COMMANDS_BY_FLAGS))
 const READS: readonly (readonly string[])[] = [["RO", "access"]];
 
 /** The flags of the key that is the `at`-th (from 0) in a request of `spec` with `args`. */
-export function keyFlagsOf<Caller extends Call>(
+export function keyFlagsOf<Caller extends CommandContext>(
   spec: CommandSpec<Caller>,
   args: readonly string[],
   at: number,

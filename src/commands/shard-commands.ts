@@ -2,17 +2,20 @@
 
 import { SINCE } from "../base/cluster-version.ts";
 import type { ShardId } from "../base/ids.ts";
-import { type CallForm, type CallMembers, type CallSpec, keyPositions } from "../shard/execution/shard-command.ts";
 import { CALLS } from "../shard/execution/command-table.ts";
-import { withGroupsOf } from "./stream/arguments.ts";
-import type { CallCommand } from "../shard/ops/call.ts";
-import { Fault, type Reply } from "../shard/reply.ts";
-import type { ShardDoor } from "../shard/shard-api.ts";
-import type { Call } from "./command-context.ts";
+import {
+  type CallForm,
+  type CallMembers,
+  keyPositions,
+  type ShardCommand,
+} from "../shard/execution/shard-command.ts";
+import type { CallOp } from "../shard/ops/call.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
+import type { ShardApi } from "../shard/shard-api.ts";
+import type { CommandContext } from "./command-context.ts";
 import type { CommandSpec, Subcommand, Subcommands } from "./command-spec.ts";
 import { withKeys } from "./database-arguments.ts";
 import { CROSS_SLOT, PATTERN_ELSEWHERE } from "./replies/error-text.ts";
-import { commonShard, gather } from "./shared/scatter-gather.ts";
 import {
   infoForm,
   infosForm,
@@ -31,6 +34,8 @@ import {
   statusForm,
   streamsForm,
 } from "./replies/reply-forms.ts";
+import { commonShard, gather } from "./shared/scatter-gather.ts";
+import { withGroupsOf } from "./stream/arguments.ts";
 import { runSubcommand } from "./subcommands.ts";
 
 const FORMS: Readonly<Record<CallForm, ReplyForm>> = Object.freeze({
@@ -52,9 +57,9 @@ const FORMS: Readonly<Record<CallForm, ReplyForm>> = Object.freeze({
 
 export const CALL_COMMANDS: readonly CommandSpec[] = Object.freeze(CALLS.map(commandOf));
 
-function commandOf(spec: CallSpec): CommandSpec {
+function commandOf(spec: ShardCommand): CommandSpec {
   const { access, members, waits, tellsKeys, resolve, ...facts } = spec;
-  const run = (call: Call): void => runCall(call, spec);
+  const run = (call: CommandContext): void => runCall(call, spec);
   const subcommands = members === undefined ? null : subcommandsOf(members, run);
   return {
     ...facts,
@@ -69,7 +74,7 @@ function commandOf(spec: CallSpec): CommandSpec {
   };
 }
 
-function subcommandsOf(members: CallMembers, run: (call: Call) => void): Subcommands {
+function subcommandsOf(members: CallMembers, run: (call: CommandContext) => void): Subcommands {
   const all = Object.entries(members).map(([name, { arity, usage, summary }]): [string, Subcommand] => [
     name,
     { arity, usage, summary, run },
@@ -77,10 +82,10 @@ function subcommandsOf(members: CallMembers, run: (call: Call) => void): Subcomm
   return Object.fromEntries(all);
 }
 
-function runCall(call: Call, spec: CallSpec): void {
+function runCall(call: CommandContext, spec: ShardCommand): void {
   const { door } = call;
   const args = spec.resolve?.(call.args) ?? trimmingArguments(call, spec) ?? call.args;
-  if (args instanceof Fault) {
+  if (args instanceof ErrorReply) {
     call.reply(args);
     return;
   }
@@ -112,24 +117,27 @@ function runCall(call: Call, spec: CallSpec): void {
   else call.readKey(first, callOf(asked, atMs), form);
 }
 
-function callOf(args: readonly string[], atMs: number | null): CallCommand {
+function callOf(args: readonly string[], atMs: number | null): CallOp {
   return atMs === null ? { type: "call", args } : { type: "call", args, atMs };
 }
 
-function withPacking(command: CallCommand, call: Call, { group }: CallSpec): CallCommand {
+function withPacking(command: CallOp, call: CommandContext, { group }: ShardCommand): CallOp {
   if (group !== "list") return command;
   const { packedBytesMax, compressDepth = 0 } = call;
   const packed = packedBytesMax == null ? command : { ...command, packedBytesMax };
   return compressDepth === 0 ? packed : { ...packed, compressDepth };
 }
 
-function trimmingArguments({ args, trimmedEntries }: Call, { name }: CallSpec): readonly string[] | null {
+function trimmingArguments(
+  { args, trimmedEntries }: CommandContext,
+  { name }: ShardCommand,
+): readonly string[] | null {
   const isPlain = trimmedEntries == null || (name !== "xadd" && name !== "xtrim");
   return isPlain ? null : withGroupsOf(args, trimmedEntries);
 }
 
 /** How the answer is written. In another database than 0 the shard knows keys by names that the client does not. */
-function formOf({ args, database }: Call, spec: CallSpec): ReplyForm {
+function formOf({ args, database }: CommandContext, spec: ShardCommand): ReplyForm {
   const form = FORMS[typeof spec.form === "function" ? spec.form(args) : (spec.form ?? "plain")];
   const { tellsKeys } = spec;
   if (database === 0 || tellsKeys === undefined) return form;
@@ -138,8 +146,8 @@ function formOf({ args, database }: Call, spec: CallSpec): ReplyForm {
 
 /** Asks each shard for its own keys, and puts the answers together in the order of all keys. */
 function readApart(
-  call: Call,
-  ofKeys: NonNullable<CallSpec["ofKeys"]>,
+  call: CommandContext,
+  ofKeys: NonNullable<ShardCommand["ofKeys"]>,
   positions: readonly number[],
   form: ReplyForm,
 ): void {
@@ -167,7 +175,7 @@ function readApart(
 }
 
 /** Whether all keys of `pattern` are on the shard of `key`: there is no other, or a hash tag in front of the asterisk says so. */
-function staysOn(door: ShardDoor, key: string, pattern: string): boolean {
+function staysOn(door: ShardApi, key: string, pattern: string): boolean {
   if (door.shardCount === 1) return true;
   const tag = /^[^{*]*\{([^}*]+)\}/.exec(pattern);
   return tag !== null && door.shardOf(pattern) === door.shardOf(key);

@@ -1,14 +1,14 @@
 /**
  * Commands that are families of subcommands: CLIENT, COMMAND, CONFIG. Dispatch, arity and HELP in one place.
  */
-import type { Call } from "./command-context.ts";
+import type { CommandContext } from "./command-context.ts";
 import { arityAllows } from "./command-facts.ts";
 import type { CommandSpec, Subcommand, Subcommands } from "./command-spec.ts";
 import { wrongArguments } from "./replies/error-text.ts";
 import { plainForm } from "./replies/reply-forms.ts";
 
 /** The one called `name`, in any case. */
-export function findSubcommand<Caller extends Call>(
+export function findSubcommand<Caller extends CommandContext>(
   subcommands: Subcommands<Caller>,
   name: string,
 ): Subcommand<Caller> | undefined {
@@ -17,7 +17,7 @@ export function findSubcommand<Caller extends Call>(
 }
 
 /** What a call is called in lists: `client|list` for a member of a family. */
-export function fullName<Caller extends Call>(
+export function fullName<Caller extends CommandContext>(
   { name, subcommands }: CommandSpec<Caller>,
   args: readonly string[],
 ): string {
@@ -27,7 +27,10 @@ export function fullName<Caller extends Call>(
 }
 
 /** Runs the subcommand that `call` names, or refuses it in Redis' words. */
-export function runSubcommand<Caller extends Call>(call: Caller, subcommands: Subcommands<Caller>): void {
+export function runSubcommand<Caller extends CommandContext>(
+  call: Caller,
+  subcommands: Subcommands<Caller>,
+): void {
   const { spec, args } = call;
   const refusal = refusalOfMember(spec.name, subcommands, args);
   const found = findSubcommand(subcommands, call.arg(1));
@@ -37,7 +40,7 @@ export function runSubcommand<Caller extends Call>(call: Caller, subcommands: Su
 }
 
 /** Why there is no member of the family `command` for `args`, in Redis' words; null when there is, or HELP is asked for. */
-export function refusalOfMember<Caller extends Call>(
+export function refusalOfMember<Caller extends CommandContext>(
   command: string,
   subcommands: Subcommands<Caller>,
   args: readonly string[],
@@ -50,7 +53,10 @@ export function refusalOfMember<Caller extends Call>(
   return `ERR unknown subcommand '${given.slice(0, 128)}'. Try ${command.toUpperCase()} HELP.`;
 }
 
-function helpOf<Caller extends Call>(command: string, subcommands: Subcommands<Caller>): readonly string[] {
+function helpOf<Caller extends CommandContext>(
+  command: string,
+  subcommands: Subcommands<Caller>,
+): readonly string[] {
   const lines = [`${command.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`];
   for (const { usage, summary } of Object.values(subcommands)) lines.push(usage, `    ${summary}`);
   lines.push("HELP", "    Print this help.");

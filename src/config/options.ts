@@ -9,8 +9,6 @@ import {
   isWildcardHost,
   parseAddress,
 } from "../base/address.ts";
-import { type FsyncPolicy, parseFsync } from "../base/fsync-policy.ts";
-import { DEFAULT_DISK_OPTIONS } from "../disk/disk-options.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
 
@@ -93,9 +91,4 @@ export function parseSeed(seed: string | Address): Address {
 function checkOption<Name extends OptionName>(name: Name, value: NodeOptions[Name]): void {
   const { check } = NODE_OPTIONS[name] as { readonly check: (name: string, value: unknown) => void };
   check(name, value);
-}
-
-/** When the disk is synced, as the options of a node say it. */
-export function fsyncPolicy(text: string): FsyncPolicy {
-  return parseFsync(text) ?? DEFAULT_DISK_OPTIONS.fsync;
 }

@@ -7,13 +7,13 @@ import type { Address } from "../base/address.ts";
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
-import type { Feed, FeedWishes } from "./feed.ts";
+import type { Feed, FeedOptions } from "./feed.ts";
 import type { NodeEvent } from "./node-events.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./status.ts";
 
 /** What may be changed of a node while it runs. It holds until the process ends. */
-export interface TuningDoor {
+export interface RuntimeConfig {
   /** Accounted bytes of all replicas that the node may hold; 0: as many as come. */
   maxMemoryBytes: number;
   /** What gives way at its limits. */
@@ -31,7 +31,7 @@ export interface BackupSink {
 }
 
 /** What the operator's doors (HTTP, CLI) need beyond requests. Orders go to the log with who gave them (`by`): "over HTTP from 10.0.0.9:51234". */
-export interface AdminDoor {
+export interface AdminApi {
   readonly nodeId: NodeId;
   /** null until the node belongs to a cluster. */
   readonly clusterId: ClusterId | null;
@@ -47,8 +47,8 @@ export interface AdminDoor {
   /** By shard: who leads it, as far as this node knows. */
   leaders(): readonly (NodeId | null)[];
   metrics(): NodeMetrics;
-  /** What the HTTP door of `member` answers to `question` about its figures; null: it has none. @see MemberFigures.ask */
-  figuresOf(member: NodeId, question: unknown): Promise<unknown>;
+  /** What the HTTP door of `member` answers to `question` about its figures; null: it has none. @see MemberMetrics.ask */
+  metricsOf(member: NodeId, question: unknown): Promise<unknown>;
   /** Calls `listener` for every event from now on; returns how to stop. */
   onEvent(listener: (event: NodeEvent) => void): () => void;
   /** Refused where what this node holds would be lost, unless `force` accepts that. */
@@ -73,7 +73,7 @@ export interface AdminDoor {
   /** Writes the section of one shard, as `wire/backup/backup-codec.ts` describes it. @see Backups.send */
   backupShard(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void>;
   /** All keys and their changes, for a replica of Redis. @see Feeds.open */
-  openFeed(wishes: FeedWishes): Feed;
+  openFeed(wishes: FeedOptions): Feed;
   /**
    * Stops or resumes moving replicas for the sake of balance; resolves once it is committed. What has begun is finished, and what
    * died is replaced all the same.

@@ -3,7 +3,7 @@
 /** `keys`: the file is all. `effects`: the file is empty. */
 export type FeedContent = "keys" | "effects" | "both";
 
-export interface FeedWishes {
+export interface FeedOptions {
   readonly content: FeedContent;
   /** Something is missing from what follows, or would be. Called once at most, and not after `close`. */
   readonly onFailed: (error: Error) => void;

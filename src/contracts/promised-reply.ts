@@ -11,7 +11,7 @@ import {
   TOO_MUCH_MEMORY,
   TOO_MUCH_WORK,
 } from "../shard/metering/entry-meter.ts";
-import { Fault, type Reply } from "../shard/reply.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { ReplySink } from "../shard/shard-api.ts";
 
 /**
@@ -44,7 +44,7 @@ export function promisedResult<Result>(
 
 /** Returns the replies of a transaction's steps, or throws for the first step that was refused. */
 export function throwFaults(replies: readonly Reply[]): readonly Reply[] {
-  for (const reply of replies) if (reply instanceof Fault) throw faultError(reply);
+  for (const reply of replies) if (reply instanceof ErrorReply) throw faultError(reply);
   return replies;
 }
 
@@ -68,7 +68,7 @@ class PromiseSink<Result> implements ReplySink {
   }
 
   reply(value: Reply): void {
-    if (value instanceof Fault) this.#reject(faultError(value));
+    if (value instanceof ErrorReply) this.#reject(faultError(value));
     else this.#resolve(this.#resultOf(value));
   }
 
@@ -104,7 +104,7 @@ class AbortableSink implements ReplySink {
   }
 }
 
-export function faultError(fault: Fault): CremaError {
+export function faultError(fault: ErrorReply): CremaError {
   switch (fault.code) {
     case "not-an-integer":
     case "not-a-float":

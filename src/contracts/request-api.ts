@@ -5,7 +5,7 @@ import type { Reply } from "../shard/reply.ts";
 import type {
   KeysQuestion,
   ReplySink,
-  ShardDoor,
+  ShardApi,
   TransactionCondition,
   TransactionStep,
   WaitingCall,
@@ -16,21 +16,21 @@ import type {
  * leaders too. A linearizable read sees every write that was asked before it, answered or not; it may also see later
  * ones, so whoever promises more (a pipeline on one connection) holds a write back until the reads before it are answered.
  */
-export interface RequestDoor extends ShardDoor {
+export interface RequestApi extends ShardApi {
   transact(
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[],
     timeoutMs: number,
     sink: ReplySink,
   ): void;
-  readWidely(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void;
+  readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void;
   wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall;
   /** The answer to a `stats` query, for a backup: also from a node that answers nobody else, so that its data can be saved. */
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
 }
 
 /** The door for a program in the same process, which can be answered within its call. */
-export interface EmbeddedDoor extends RequestDoor {
+export interface EmbeddedApi extends RequestApi {
   /**
    * What a `local` read of `shard` would be answered by this node's replica, now; undefined when there is none that was ever filled, or it is
    * behind what callers of this node were told, so that `read` has to wait or to ask another node. Throws what `read` fails with at once, and counts as it does, except for undefined.

@@ -4,7 +4,7 @@
  */
 
 /** One after the other, in the order of asking. */
-export class CheckpointLine {
+export class CheckpointQueue {
   readonly #waiting: ((leave: () => void) => void)[] = [];
   #busy = false;
 

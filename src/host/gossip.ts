@@ -12,7 +12,7 @@ import type { StateExchange } from "../swim/messages.ts";
 import type { SwimOptions } from "../swim/options.ts";
 import type { SwimEvent } from "../swim/output.ts";
 import { Swim } from "../swim/swim.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import { decodePacket, decodeStateExchange, encodePacket, encodeStateExchange } from "../wire/swim-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 
@@ -27,7 +27,7 @@ export interface GossipParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly datagrams: Datagrams;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly onEvent: (event: SwimEvent) => void;
 }
 
@@ -41,7 +41,7 @@ export class Gossip {
   readonly #options: SwimOptions;
   readonly #clock: Clock;
   readonly #datagrams: Datagrams;
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
   readonly #onEvent: (event: SwimEvent) => void;
   #timer: Timer | null = null;
   #timerAtMs = Number.POSITIVE_INFINITY;

@@ -10,7 +10,7 @@ import type { GroupId, LogIndex } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { CheckpointWriter, LogBase, LogStore } from "../ports/log-store.ts";
 import type { Background } from "../scheduler/background.ts";
-import type { CheckpointLine } from "./checkpoint-queue.ts";
+import type { CheckpointQueue } from "./checkpoint-queue.ts";
 import type { HostOptions } from "./options.ts";
 import { SliceSizes } from "./slice-sizes.ts";
 import type { SnapshotSource, StateMachine } from "./state-machine.ts";
@@ -20,7 +20,7 @@ export interface GroupCheckpointsParts {
   readonly store: LogStore;
   readonly clock: Clock;
   readonly background: Background;
-  readonly line: CheckpointLine;
+  readonly line: CheckpointQueue;
   readonly options: HostOptions;
   /** Where the replica's log begins: the store holds the machine there. */
   readonly index: LogIndex;

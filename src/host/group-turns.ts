@@ -8,7 +8,7 @@ import type { GroupWrite, LogStore } from "../ports/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import { entryBytes } from "../raft/log.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
-import type { HostProbe } from "./observers.ts";
+import type { HostProbe } from "./multi-raft-events.ts";
 import type { HostOptions } from "./options.ts";
 import type { RaftGroup } from "./raft-group.ts";
 import { type RaftFrames, RaftOutbox } from "./raft-outbox.ts";

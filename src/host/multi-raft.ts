@@ -30,7 +30,7 @@ import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteSlab } from "../wire/byte-slab.ts";
 import { readGroupId } from "../wire/id-codec.ts";
 import { readRaftMessage } from "../wire/raft-codec.ts";
-import { CheckpointLine } from "./checkpoint-queue.ts";
+import { CheckpointQueue } from "./checkpoint-queue.ts";
 import {
   type Beginning,
   beginningOf,
@@ -41,7 +41,7 @@ import {
 } from "./group-beginning.ts";
 import { GroupCheckpoints, type TakenCheckpoint } from "./group-checkpoints.ts";
 import { type FrameFlush, GroupTurns } from "./group-turns.ts";
-import type { HostProbe, MultiRaftEvents } from "./observers.ts";
+import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
 import type { HostOptions } from "./options.ts";
 import { countedOn, type PeerEar, PeerWatch } from "./peer-watch.ts";
 import type { ApplyJournal } from "./quarantine/apply-journal.ts";
@@ -75,7 +75,7 @@ export class MultiRaft {
   #tickTimer: Timer | null = null;
   #closed = false;
   #standing: Standing = "leads";
-  readonly #checkpointLine = new CheckpointLine();
+  readonly #checkpointLine = new CheckpointQueue();
   readonly #writeWatch: WriteWatch;
   readonly #peerWatch: PeerWatch;
   readonly counters = {

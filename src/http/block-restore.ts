@@ -5,8 +5,10 @@
  * cluster answers in a hurry (busy, an election, a timeout that may have been applied) is simply tried again.
  */
 import { CremaError } from "../base/errors.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
+import { type LogOp, NO_TTL } from "../shard/log-op.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
 import { type BackupEntry, backupEntryBytes } from "../wire/backup/backup-codec.ts";
-import { type Command, Fault, NO_TTL, type Reply, type RequestDoor } from "../server/vocabulary.ts";
 import { HttpFailure } from "./http-failure.ts";
 
 /** Writes of one block without an answer, and the bytes of their keys and values. */
@@ -38,7 +40,7 @@ export interface PutBackResult {
  * more keys. What was written until then stays.
  */
 export function putBack(
-  door: RequestDoor,
+  door: RequestApi,
   entries: readonly BackupEntry[],
   options: PutBackOptions,
 ): Promise<PutBackResult> {
@@ -46,7 +48,7 @@ export function putBack(
 }
 
 class BlockRestore {
-  readonly #door: RequestDoor;
+  readonly #door: RequestApi;
   readonly #entries: readonly BackupEntry[];
   readonly #options: PutBackOptions;
   readonly #resolve: (result: PutBackResult) => void;
@@ -62,7 +64,7 @@ class BlockRestore {
   #expired = 0;
 
   constructor(
-    door: RequestDoor,
+    door: RequestApi,
     entries: readonly BackupEntry[],
     options: PutBackOptions,
     resolve: (result: PutBackResult) => void,
@@ -120,7 +122,7 @@ class BlockRestore {
     );
   }
 
-  #commandOf({ key, value, from = 0 }: BackupEntry, ttlMs: number): Command {
+  #commandOf({ key, value, from = 0 }: BackupEntry, ttlMs: number): LogOp {
     const overwrites = this.#options.existing === "overwrite";
     if (typeof value !== "string") return { type: "restore", key, value, from, ttlMs, overwrites };
     const condition = overwrites ? "always" : "if-absent";
@@ -130,7 +132,7 @@ class BlockRestore {
   #answered(entry: BackupEntry, reply: Reply): void {
     this.#inFlight--;
     this.#inFlightBytes -= backupEntryBytes(entry);
-    if (reply instanceof Fault) {
+    if (reply instanceof ErrorReply) {
       this.#fail(refusal(reply));
       return;
     }
@@ -173,7 +175,7 @@ export function passes(error: unknown, { deadlineMs }: PutBackOptions): error is
   );
 }
 
-function refusal(fault: Fault): Error {
+function refusal(fault: ErrorReply): Error {
   if (fault.code === "shard-full") {
     return new HttpFailure(507, "CLUSTER_FULL", "a shard of the cluster holds as many keys as it can");
   }

@@ -4,11 +4,8 @@
  */
 
 import type { ServerResponse } from "node:http";
+import type { AdminApi } from "../contracts/admin-api.ts";
 import type { Logger } from "../server/logger.ts";
-import type { AdminDoor } from "../server/vocabulary.ts";
-import { HttpFailure } from "./http-failure.ts";
-import type { Route } from "./http-route.ts";
-import type { HttpServices } from "./http-services.ts";
 
 /** Readers at once. */
 export const EVENT_STREAMS_MAX = 64;
@@ -17,7 +14,7 @@ const BEHIND_BYTES_MAX = 1024 * 1024;
 
 /** The open streams of `/events`. */
 export class EventStreams {
-  readonly #admin: AdminDoor;
+  readonly #admin: AdminApi;
   readonly #logger: Logger;
   readonly #heartbeatMs: number;
   /** Each with whether its reader still may. */
@@ -26,7 +23,7 @@ export class EventStreams {
   #heartbeat: NodeJS.Timeout | null = null;
 
   /** Every `heartbeatMs` each reader gets a line, so that both ends notice a dead connection. */
-  constructor(admin: AdminDoor, logger: Logger, heartbeatMs: number) {
+  constructor(admin: AdminApi, logger: Logger, heartbeatMs: number) {
     this.#admin = admin;
     this.#logger = logger;
     this.#heartbeatMs = heartbeatMs;
@@ -93,26 +90,4 @@ function heartbeat(): object {
 
 function lineOf(event: object): string {
   return `${JSON.stringify(event)}\n`;
-}
-
-/**
- * The route of the event streams.
- */
-export function eventRoutes({ events }: HttpServices): readonly Route[] {
-  return [
-    {
-      method: "GET",
-      path: "/events",
-      right: "crema|status",
-      streams: true,
-      run({ response, caller }) {
-        if (events.size >= EVENT_STREAMS_MAX) {
-          const message = `${EVENT_STREAMS_MAX} event streams are open already`;
-          throw new HttpFailure(503, "TOO_MANY_STREAMS", message);
-        }
-        events.add(response, () => caller.mayKnow);
-        return null;
-      },
-    },
-  ];
 }

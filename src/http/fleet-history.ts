@@ -3,7 +3,7 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId } from "../base/ids.ts";
-import type { AdminDoor } from "../server/vocabulary.ts";
+import type { AdminApi } from "../contracts/admin-api.ts";
 import type { History } from "./history.ts";
 import type { CommandCost, HistoryAnswer, MachineLoad } from "./history-answer.ts";
 import { READINGS, rounded, STEP_MS, type Step, Steps } from "./history-steps.ts";
@@ -26,13 +26,13 @@ interface Heard {
 }
 
 export class FleetHistory {
-  readonly #admin: AdminDoor;
+  readonly #admin: AdminApi;
   readonly #own: History;
   readonly #sums = new Steps();
   readonly #heard = new Map<NodeId, Heard>();
   #gathering: Promise<HistoryAnswer> | null = null;
 
-  constructor(admin: AdminDoor, own: History) {
+  constructor(admin: AdminApi, own: History) {
     this.#admin = admin;
     this.#own = own;
   }
@@ -103,7 +103,7 @@ export class FleetHistory {
   async #ask(node: NodeId, after: number): Promise<ToldHistory | null> {
     try {
       return toldHistory(
-        node === this.#admin.nodeId ? this.tell(after) : await this.#admin.figuresOf(node, after),
+        node === this.#admin.nodeId ? this.tell(after) : await this.#admin.metricsOf(node, after),
       );
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;

@@ -2,12 +2,13 @@
  * The last hour of this node in numbers: what its counters gained in each step. A ring in memory, so that the dashboard has curves without any
  * other program.
  */
+
+import type { AdminApi } from "../contracts/admin-api.ts";
 import { COMMAND_SPECS } from "../server/command-specs.ts";
 import { LATENCY_BOUNDS_MS } from "../server/latency-buckets.ts";
 import { processMemory } from "../server/process-memory.ts";
 import { OUTCOMES, type RespStats } from "../server/resp-stats.ts";
 import type { SlowCommand } from "../server/slow-log.ts";
-import type { AdminDoor } from "../server/vocabulary.ts";
 import { Alarms } from "./alarms.ts";
 import { DiskUse } from "./disk-use.ts";
 import { COUNTED, FIGURES, STEP_MS, Steps, stepOf } from "./history-steps.ts";
@@ -18,7 +19,7 @@ const SLOW_TOLD_MAX = 20;
 type Counters = Readonly<Record<string, number>>;
 
 export class History {
-  readonly #admin: AdminDoor;
+  readonly #admin: AdminApi;
   readonly #resp: RespStats | null;
   readonly #slowCommands: () => readonly SlowCommand[];
   readonly #steps = new Steps();
@@ -30,7 +31,7 @@ export class History {
 
   /** Begins to count. `resp` is null when the Redis door is closed, `disk` when the node has no data directory. */
   constructor(
-    admin: AdminDoor,
+    admin: AdminApi,
     resp: RespStats | null,
     slowCommands: () => readonly SlowCommand[],
     disk = new DiskUse(null),

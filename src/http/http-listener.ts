@@ -10,8 +10,9 @@ import {
 } from "node:http";
 import type { Duplex } from "node:stream";
 import { CremaError } from "../base/errors.ts";
+import type { RequestNotes } from "../node/logging/request-log.ts";
+import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { Logger } from "../server/logger.ts";
-import type { RequestNotes, TurnNotes } from "../server/vocabulary.ts";
 import type { HttpAccess } from "./http-access.ts";
 import { failureAnswer, HttpFailure, INTERNAL_FAILURE, type SentFailure } from "./http-failure.ts";
 import { decoded, HttpRequest, readBody } from "./http-request.ts";
@@ -29,7 +30,7 @@ const NOT_FOR_PAGES = Object.freeze({
 /** With it a browser asks for a name and a password. */
 const CHALLENGE = 'Basic realm="crema", charset="UTF-8"';
 
-export interface ListenerParts {
+export interface ListenerDeps {
   readonly routes: RouteTable;
   readonly logger: Logger;
   readonly turns: TurnNotes;
@@ -44,7 +45,7 @@ export interface ListenerParts {
   readonly onAnswered: (route: string, method: string, status: number, seconds: number) => void;
 }
 
-export function createListener(parts: ListenerParts): Server {
+export function createListener(parts: ListenerDeps): Server {
   const options = { maxHeaderSize: parts.headBytesMax, keepAliveTimeout: KEEP_ALIVE_MS };
   const server = createServer(options, (message, response) => void serve(parts, message, response));
   // A client may close its sending side once it has asked, and wait for the answer. Without this Node.js closes such a connection.
@@ -53,11 +54,7 @@ export function createListener(parts: ListenerParts): Server {
   return server;
 }
 
-async function serve(
-  parts: ListenerParts,
-  message: IncomingMessage,
-  response: ServerResponse,
-): Promise<void> {
+async function serve(parts: ListenerDeps, message: IncomingMessage, response: ServerResponse): Promise<void> {
   const begunMs = performance.now();
   const method = message.method ?? "";
   const id = parts.ids.idOf(message.headers);
@@ -94,7 +91,7 @@ async function serve(
 
 /** Runs `route`. The log hears if it was slow or failed. */
 async function run(
-  { requests, slowMs }: ListenerParts,
+  { requests, slowMs }: ListenerDeps,
   route: Route,
   request: HttpRequest,
 ): Promise<HttpAnswer | null> {
@@ -120,7 +117,7 @@ function checkType(route: Route, { headers }: IncomingMessage): void {
 }
 
 function refuseRoute(
-  { routes }: ListenerParts,
+  { routes }: ListenerDeps,
   found: FoundPath | null,
   requestId: string,
   response: ServerResponse,
@@ -154,7 +151,7 @@ function encoded(body: unknown): readonly [type: string | null, bytes: Buffer | 
 }
 
 function fail(
-  { logger }: ListenerParts,
+  { logger }: ListenerDeps,
   route: Route | undefined,
   requestId: string,
   response: ServerResponse,

@@ -7,7 +7,7 @@ import { formatAddress } from "../base/address.ts";
 import type { Caller } from "./caller.ts";
 import { badRequest, HttpFailure } from "./http-failure.ts";
 
-export interface HttpRequestParts {
+export interface HttpRequestDeps {
   readonly id: string;
   readonly message: IncomingMessage;
   /** For routes that stream. */
@@ -33,7 +33,7 @@ export class HttpRequest {
   readonly caller: Caller;
   readonly #query: URLSearchParams;
 
-  constructor({ id, message, response, parameter, query, body, caller }: HttpRequestParts) {
+  constructor({ id, message, response, parameter, query, body, caller }: HttpRequestDeps) {
     this.id = id;
     this.method = message.method ?? "";
     this.headers = message.headers;

@@ -21,9 +21,9 @@ export interface HttpAnswer {
   readonly body?: unknown;
 }
 
-export type Route = HttpMethod & RouteParts;
+export type Route = HttpMethod & RouteDeps;
 
-interface RouteParts {
+interface RouteDeps {
   /** Needed to use it. */
   readonly right: RouteRight;
   /**

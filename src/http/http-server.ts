@@ -6,23 +6,19 @@ import type { Server } from "node:http";
 import { Users } from "../access/users.ts";
 import type { Address } from "../base/address.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
+import type { AdminApi } from "../contracts/admin-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
 import { Accepting } from "../net/accepting.ts";
-import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
+import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
+import { NO_REQUEST_NOTES, type RequestNotes } from "../node/logging/request-log.ts";
+import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { listen } from "../server/listen.ts";
 import type { Logger } from "../server/logger.ts";
 import type { RespStats } from "../server/resp-stats.ts";
 import { strangerText } from "../server/sign-in.ts";
 import type { SlowCommand } from "../server/slow-log.ts";
-import {
-  type AdminDoor,
-  NO_REQUEST_NOTES,
-  NO_TURN_NOTES,
-  type RequestDoor,
-  type RequestNotes,
-  type TurnNotes,
-} from "../server/vocabulary.ts";
 import { DiskUse } from "./disk-use.ts";
-import { EventStreams, eventRoutes } from "./event-streams.ts";
+import { EventStreams } from "./event-streams.ts";
 import { FleetHistory } from "./fleet-history.ts";
 import { History } from "./history.ts";
 import { HttpAccess } from "./http-access.ts";
@@ -34,7 +30,7 @@ import type { HttpServices } from "./http-services.ts";
 import { MetricsPage } from "./metrics-page.ts";
 import { type HttpNames, PageGuard } from "./page-guard.ts";
 import { RequestIds } from "./request-ids.ts";
-import { adminRoutes, debugRoutes, rebalanceRoutes } from "./routes/admin-routes.ts";
+import { adminRoutes, debugRoutes, eventRoutes, rebalanceRoutes } from "./routes/admin-routes.ts";
 import { backupRoutes } from "./routes/backup-routes.ts";
 import { dashboardRoutes } from "./routes/dashboard-routes.ts";
 import { eventualRoutes } from "./routes/eventual-routes.ts";
@@ -46,10 +42,10 @@ export interface HttpServerOptions {
   readonly host: string;
   /** 0 binds any free port. */
   readonly port: number;
-  readonly door: RequestDoor;
-  readonly admin: AdminDoor;
+  readonly door: RequestApi;
+  readonly admin: AdminApi;
   /** The eventual keyspaces. Default: there are none. */
-  readonly keyspaces?: KeyspaceDoor;
+  readonly keyspaces?: KeyspaceApi;
   /** Default: everybody may do everything. */
   readonly users?: Users;
   /** Default: `host`. */

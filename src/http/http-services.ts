@@ -1,18 +1,20 @@
 /**
  * Everything the routes of the HTTP door can reach.
  */
-import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
+
+import type { AdminApi } from "../contracts/admin-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
+import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import type { Logger } from "../server/logger.ts";
-import type { AdminDoor, RequestDoor } from "../server/vocabulary.ts";
 import type { EventStreams } from "./event-streams.ts";
 import type { FleetHistory } from "./fleet-history.ts";
 import type { MetricsPage } from "./metrics-page.ts";
 
 export interface HttpServices {
-  readonly door: RequestDoor;
-  readonly admin: AdminDoor;
+  readonly door: RequestApi;
+  readonly admin: AdminApi;
   /** null: the node has none. */
-  readonly keyspaces: KeyspaceDoor | null;
+  readonly keyspaces: KeyspaceApi | null;
   readonly metrics: MetricsPage;
   readonly events: EventStreams;
   readonly history: FleetHistory;

@@ -3,10 +3,11 @@
  * time is found the second time.
  */
 import { CremaError } from "../base/errors.ts";
-import { promisedReply } from "../contracts/promised-reply.ts";
-import { allShards } from "../commands/shared/scatter-gather.ts";
 import { replyArray } from "../commands/replies/reply-forms.ts";
-import { Fault, type Reply, type RequestDoor } from "../server/vocabulary.ts";
+import { allShards } from "../commands/shared/scatter-gather.ts";
+import { promisedReply } from "../contracts/promised-reply.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
 import { type PutBackOptions, type PutBackResult, passes, RETRY_MS } from "./block-restore.ts";
 
 /** What became of libraries; there were no keys. */
@@ -19,21 +20,21 @@ const IS_THERE = / already exists$/;
 
 /** Rejects with the cluster's failure once it lasts until the deadline. */
 export async function putBackLibraries(
-  door: RequestDoor,
+  door: RequestApi,
   sources: readonly string[],
   options: PutBackOptions,
 ): Promise<LibrariesResult> {
   let libraries = 0;
   for (const source of sources) {
     const reply = await untilAnswered(door, source, options);
-    if (!(reply instanceof Fault)) libraries++;
+    if (!(reply instanceof ErrorReply)) libraries++;
     else if (!IS_THERE.test(reply.text))
       throw new CremaError("CREMA_INTERNAL", `a library could not be put back: ${reply.text}`);
   }
   return { written: 0, skipped: 0, expired: 0, libraries };
 }
 
-async function untilAnswered(door: RequestDoor, source: string, options: PutBackOptions): Promise<Reply> {
+async function untilAnswered(door: RequestApi, source: string, options: PutBackOptions): Promise<Reply> {
   for (;;) {
     try {
       return await load(door, source, options);
@@ -46,7 +47,7 @@ async function untilAnswered(door: RequestDoor, source: string, options: PutBack
 
 /** What the first shard says; all say the same. */
 async function load(
-  door: RequestDoor,
+  door: RequestApi,
   source: string,
   { existing, requestTimeoutMs }: PutBackOptions,
 ): Promise<Reply> {

@@ -3,9 +3,10 @@
  * are only gathered from the first question on: a node that nobody watches neither loads the library for them nor measures its
  * event loop a hundred times a second.
  */
+
+import type { AdminApi } from "../contracts/admin-api.ts";
 import { LatencyBuckets } from "../server/latency-buckets.ts";
 import type { RespStats } from "../server/resp-stats.ts";
-import type { AdminDoor } from "../server/vocabulary.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 import { latencyLines, metricHeader, respMetricsText } from "./resp-metrics-text.ts";
 
@@ -14,7 +15,7 @@ const PREFIX = "crema_";
 /** Gathers all metrics of one node when somebody asks. */
 export class MetricsPage {
   readonly contentType = "text/plain; version=0.0.4; charset=utf-8";
-  readonly #admin: AdminDoor;
+  readonly #admin: AdminApi;
   readonly #resp: RespStats | null;
   /** By labels. */
   readonly #httpDurations = new Map<string, LatencyBuckets>();
@@ -22,7 +23,7 @@ export class MetricsPage {
   #node: Promise<NodeMetrics> | null = null;
 
   /** `resp` is null when the Redis door is closed. */
-  constructor(admin: AdminDoor, resp: RespStats | null) {
+  constructor(admin: AdminApi, resp: RespStats | null) {
     this.#admin = admin;
     this.#resp = resp;
   }

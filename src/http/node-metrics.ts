@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { Counter, collectDefaultMetrics, Gauge, Registry } from "prom-client";
-import type { AdminDoor } from "../server/vocabulary.ts";
+import type { AdminApi } from "../contracts/admin-api.ts";
 import { metricText } from "./metric-texts.ts";
 
 /** How often the event loop's delay is measured. */
@@ -30,7 +30,7 @@ export class NodeMetrics {
   }
 
   /** The page, with the node's own figures as they are now. */
-  async text({ counters, gauges }: ReturnType<AdminDoor["metrics"]>): Promise<string> {
+  async text({ counters, gauges }: ReturnType<AdminApi["metrics"]>): Promise<string> {
     for (const [name, value] of Object.entries(counters)) {
       const counter = this.#counterOf(name);
       counter.reset();

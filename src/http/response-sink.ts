@@ -4,7 +4,7 @@
  */
 import type { ServerResponse } from "node:http";
 import { CremaError } from "../base/errors.ts";
-import type { BackupSink } from "../server/vocabulary.ts";
+import type { BackupSink } from "../contracts/admin-api.ts";
 
 /** A reader that takes nothing for so long is cut off. */
 export const READER_STALL_MS = 30_000;

@@ -2,16 +2,16 @@
  * Known names in the forms in which the sockets of Node.js ask for addresses.
  */
 import { isIP, isIPv4, isIPv6, type LookupFunction } from "node:net";
-import { KnownNames, type KnownNamesOptions } from "../transport/name-cache.ts";
+import { NameCache, type NameCacheOptions } from "../transport/name-cache.ts";
 import { SYSTEM_LOOKUPS } from "./name-lookups.ts";
 
 type SendCallback = (error: Error | null, address: string, family: number) => void;
 
 export class HostNames {
-  readonly #names: KnownNames;
+  readonly #names: NameCache;
 
-  constructor(options: Partial<KnownNamesOptions> = {}) {
-    this.#names = new KnownNames({
+  constructor(options: Partial<NameCacheOptions> = {}) {
+    this.#names = new NameCache({
       lookUp: SYSTEM_LOOKUPS.lookUp,
       nowMs: () => performance.now(),
       ...options,

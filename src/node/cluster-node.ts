@@ -34,7 +34,7 @@ import type { MultiRaft } from "../host/multi-raft.ts";
 import type { SnapshotTransfer } from "../host/snapshot-transfer.ts";
 import type { Standing } from "../host/standing.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Messages } from "../pubsub/pubsub.ts";
+import type { PubSub } from "../pubsub/pubsub.ts";
 import type { Leadership } from "../raft/ready.ts";
 import type { Backups } from "../replica/backups.ts";
 import type { Capacity } from "../replica/capacity/capacity.ts";
@@ -51,18 +51,18 @@ import { TurnWatch } from "../scheduler/turn-watch.ts";
 import { LuaScripts } from "../scripts/lua-scripts.ts";
 import { Bulk } from "../transport/bulk.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import type { LeaveManner } from "./lifecycle/drain.ts";
 import type { Patience } from "./lifecycle/drain-policy.ts";
 import { Leaving } from "./lifecycle/leaving.ts";
 import { NodeStanding } from "./lifecycle/standing.ts";
-import { Lookout, listenMs } from "./membership/cluster-probe.ts";
+import { ClusterProbe, listenMs } from "./membership/cluster-probe.ts";
 import { Neighbours } from "./membership/cluster-switch.ts";
-import { MemberPlaces } from "./membership/member-addresses.ts";
+import { MemberAddresses } from "./membership/member-addresses.ts";
 import { Membership } from "./membership/membership.ts";
 import { type Encounter, OtherClusters } from "./membership/other-clusters.ts";
 import type { OwnAddress } from "./membership/own-address.ts";
-import { LoneStarts, ownStart } from "./membership/seedless-starts.ts";
+import { ownStart, SeedlessStarts } from "./membership/seedless-starts.ts";
 import { openControl } from "./node-control.ts";
 import { openBackups, openCapacity, openTransfers } from "./node-data.ts";
 import { openEventual } from "./node-eventual.ts";
@@ -72,10 +72,10 @@ import { linkIdentity, memberIdentity, openLinks, openOwnAddress } from "./node-
 import type { NodePorts } from "./node-ports.ts";
 import { openMessages, openRouter, openWatches } from "./node-requests.ts";
 import { NodeSweep } from "./node-sweep.ts";
-import { serveOthers } from "./peer-services.ts";
+import { servePeers } from "./peer-services.ts";
 import { ServiceRegistry } from "./services/service-registry.ts";
 import { ClusterView } from "./status/cluster-view.ts";
-import { MemberFigures } from "./status/member-metrics.ts";
+import { MemberMetrics } from "./status/member-metrics.ts";
 import { MemberReleases } from "./status/member-releases.ts";
 import { collectMetrics } from "./status/node-metrics.ts";
 import { PortWatch } from "./status/port-watch.ts";
@@ -93,7 +93,7 @@ export class ClusterNode {
   readonly router: Router;
   readonly cache: CacheApi;
   readonly watches: Watches;
-  readonly messages: Messages;
+  readonly messages: PubSub;
   readonly messageApi: MessageApi;
   readonly eventual: Eventual;
   readonly services: ServiceRegistry;
@@ -102,7 +102,7 @@ export class ClusterNode {
   readonly version: ClusterVersion;
   readonly releases = new MemberReleases();
   readonly neighbours: Neighbours;
-  readonly figures: MemberFigures;
+  readonly figures: MemberMetrics;
   readonly groups: MultiRaft;
   readonly shards: ShardService;
   readonly shardClocks: ShardClocks;
@@ -120,8 +120,8 @@ export class ClusterNode {
   readonly feeds: Feeds;
   readonly view: ClusterView;
   readonly moves = new ShardMoves(this);
-  readonly lookout: Lookout;
-  readonly loneStarts: LoneStarts;
+  readonly lookout: ClusterProbe;
+  readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
   readonly rebalancing: Rebalancing;
   readonly portWatch: PortWatch;
@@ -149,14 +149,14 @@ export class ClusterNode {
   farewellSpread = false;
   readonly #ports: NodePorts;
   readonly #background: Background;
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
   readonly #storeVersion: StoreVersion;
   readonly #membership: Membership;
   readonly #listening: Listening;
   readonly #known: KnownLeaders;
   readonly #leaving: Leaving;
   readonly #own: OwnAddress;
-  readonly #places = new MemberPlaces(this);
+  readonly #places = new MemberAddresses(this);
   #respPort = 0;
   #httpPort = 0;
   #closed = false;
@@ -189,7 +189,7 @@ export class ClusterNode {
       this.bulk.bytesPerSecondMax = options.snapshotBytesPerSecondMax;
     this.groups = openGroups(this, ports, this.#background, random.fork());
     this.neighbours = new Neighbours(this.#calls, this.nodeId);
-    this.figures = new MemberFigures(this.nodeId, this.#calls);
+    this.figures = new MemberMetrics(this.nodeId, this.#calls);
     this.#leaving = new Leaving({
       node: this,
       calls: this.#calls,
@@ -211,7 +211,7 @@ export class ClusterNode {
     this.forwarding = new Forwarding(this.shards, this.leaders, clock);
     this.gossip = openGossip(this, ports, this.#calls, random.fork());
     this.#known = new KnownLeaders(this);
-    this.lookout = new Lookout({
+    this.lookout = new ClusterProbe({
       self: this.nodeId,
       preset: options.gossip,
       clock,
@@ -228,7 +228,7 @@ export class ClusterNode {
     });
     this.view = new ClusterView(this, this.#calls);
     this.rebalancing = new Rebalancing(this, this.#calls);
-    this.loneStarts = new LoneStarts({
+    this.loneStarts = new SeedlessStarts({
       gossip: this.gossip,
       own: () => ownStart(this),
       onChange: () => this.#places.watch(),
@@ -266,7 +266,7 @@ export class ClusterNode {
     });
     this.sweep = new NodeSweep(this, expiry, this.#known);
     this.services = ports.services ?? new ServiceRegistry(clock);
-    serveOthers(this);
+    servePeers(this);
     this.releases.met(linkIdentity(this), ports.release ?? "");
   }
 
@@ -303,7 +303,7 @@ export class ClusterNode {
     this.#membership.enter(isBack);
   }
 
-  get calls(): Calls {
+  get calls(): Rpc {
     return this.#calls;
   }
 
@@ -365,7 +365,7 @@ export class ClusterNode {
   }
 
   /** The doors for users are open at these ports (0 = closed). Before `start`. */
-  doorsOpened(respPort: number, httpPort: number): void {
+  serversOpened(respPort: number, httpPort: number): void {
     this.#respPort = respPort;
     this.#httpPort = httpPort;
     this.gossip.updateMeta({ respPort, httpPort });
@@ -417,8 +417,8 @@ export class ClusterNode {
   }
 
   /** @see Leaving.leave */
-  leave(closeDoors: () => Promise<void>, manner: LeaveManner = {}): Promise<void> {
-    return this.#leaving.leave(closeDoors, manner);
+  leave(closeServers: () => Promise<void>, manner: LeaveManner = {}): Promise<void> {
+    return this.#leaving.leave(closeServers, manner);
   }
 
   /** @see Leaving.hurry */
@@ -432,8 +432,8 @@ export class ClusterNode {
   }
 
   /** @see Leaving.stop */
-  stop(closeDoors: () => Promise<void>): Promise<void> {
-    return this.#leaving.stop(closeDoors);
+  stop(closeServers: () => Promise<void>): Promise<void> {
+    return this.#leaving.stop(closeServers);
   }
 
   /** Stops at once. What waits fails with CREMA_CLOSED. Idempotent. */

@@ -1,9 +1,13 @@
 /**
  * Who reads what comes over the links between nodes, and who hears of the links themselves.
  */
+
+import type { Watches } from "../changes/watches.ts";
 import type { Eventual } from "../eventual/eventual.ts";
+import type { PubSub } from "../pubsub/pubsub.ts";
+import type { Forwarding } from "../routing/forwarding.ts";
+import type { Router } from "../routing/router.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
-import type { Messages } from "../pubsub/pubsub.ts";
 import {
   FRAME_EVENTUAL,
   FRAME_MESSAGES,
@@ -12,13 +16,10 @@ import {
   FRAME_RESPONSES,
   FRAME_WATCH,
 } from "../wire/frame-types.ts";
-import type { Forwarding } from "../routing/forwarding.ts";
+import type { ClusterProbe } from "./membership/cluster-probe.ts";
 import type { ListeningMember } from "./membership/gossip-listener.ts";
-import type { Lookout } from "./membership/cluster-probe.ts";
+import { OutdatedPeers } from "./membership/outdated-peers.ts";
 import type { MemberReleases } from "./status/member-releases.ts";
-import { OldPrograms } from "./membership/outdated-peers.ts";
-import type { Router } from "../routing/router.ts";
-import type { Watches } from "../changes/watches.ts";
 
 /** A member whose links lead somewhere. */
 export interface LinkedMember extends ListeningMember {
@@ -26,13 +27,13 @@ export interface LinkedMember extends ListeningMember {
   readonly router: Router;
   readonly forwarding: Forwarding;
   readonly watches: Watches;
-  readonly messages: Messages;
+  readonly messages: PubSub;
   readonly eventual: Eventual;
-  readonly lookout: Lookout;
+  readonly lookout: ClusterProbe;
   readonly releases: MemberReleases;
 }
 
-export function readLinks(node: LinkedMember): void {
+export function dispatchFrames(node: LinkedMember): void {
   const { links, turns } = node;
   links.setRoute(FRAME_RAFT, (channel, body) => {
     turns.begins("frame", "of Raft messages");
@@ -84,7 +85,7 @@ export function readLinks(node: LinkedMember): void {
     node.releases.met(remote, release);
     node.eventual.met(remote.node);
   };
-  const oldPrograms = new OldPrograms((message) => node.log("warn", message));
+  const oldPrograms = new OutdatedPeers((message) => node.log("warn", message));
   links.onTooOld = (remote, reason) => oldPrograms.refused(remote, reason);
   links.onForeignCluster = (remote, dialled) => {
     if (remote.clusterId === null) return;

@@ -8,29 +8,29 @@ import type { MemberIdentity } from "../cluster/cluster-map.ts";
 import { ControlPlane } from "../cluster/control-plane.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../cluster/control-situation.ts";
 import type { StoreVersion } from "../cluster/store-version.ts";
-import type { Calls } from "../transport/rpc.ts";
-import type { Messages } from "../pubsub/pubsub.ts";
+import type { PubSub } from "../pubsub/pubsub.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import type { Membership } from "./membership/membership.ts";
-import { type DataNode, openShardMachine } from "./node-data.ts";
 import type { OtherClusters } from "./membership/other-clusters.ts";
+import { type DataNode, openShardMachine } from "./node-data.ts";
 
 /** It may still be in the making: nothing is decided before it starts. */
 export interface ControlledNode extends DataNode {
   readonly version: ClusterVersion;
   readonly otherClusters: OtherClusters;
-  readonly messages: Messages;
+  readonly messages: PubSub;
   identity(): MemberIdentity;
 }
 
-export interface ControlParts {
+export interface ControlDeps {
   readonly node: ControlledNode;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly storeVersion: StoreVersion;
   readonly membership: () => Membership;
   readonly random: Random;
 }
 
-export function openControl({ node, calls, storeVersion, membership, random }: ControlParts): ControlPlane {
+export function openControl({ node, calls, storeVersion, membership, random }: ControlDeps): ControlPlane {
   return new ControlPlane({
     identity: () => node.identity(),
     formerBoots: () => membership().formerBoots,

@@ -3,23 +3,23 @@
  */
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { groupOfShard, type ShardId } from "../base/ids.ts";
-import type { ScriptRunner } from "../shard/scripts/script-runner.ts";
-import type { ShardState } from "../shard/shard-state.ts";
+import type { Watches } from "../changes/watches.ts";
+import type { Member } from "../contracts/member.ts";
 import type { Eventual } from "../eventual/eventual.ts";
-import type { Background } from "../scheduler/background.ts";
-import type { Bulk } from "../transport/bulk.ts";
-import type { Calls } from "../transport/rpc.ts";
 import { SnapshotTransfer } from "../host/snapshot-transfer.ts";
-import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { Backups } from "../replica/backups.ts";
 import { Capacity } from "../replica/capacity/capacity.ts";
 import type { ShardClocks } from "../replica/clocks/shard-clocks.ts";
-import type { Member } from "../contracts/member.ts";
-import type { NodePorts } from "./node-ports.ts";
-import type { Router } from "../routing/router.ts";
 import { ShardMachine } from "../replica/shard-machine.ts";
 import type { ShardService } from "../replica/shard-service.ts";
-import type { Watches } from "../changes/watches.ts";
+import type { Router } from "../routing/router.ts";
+import type { Background } from "../scheduler/background.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import type { ScriptRunner } from "../shard/scripts/script-runner.ts";
+import type { ShardState } from "../shard/shard-state.ts";
+import type { Bulk } from "../transport/bulk.ts";
+import type { Rpc } from "../transport/rpc.ts";
+import type { NodePorts } from "./node-ports.ts";
 
 /** It may still be in the making: what these parts ask of it they ask later. */
 export interface DataNode extends Member {
@@ -52,7 +52,7 @@ export function openShardMachine(node: DataNode, shard: ShardId): ShardMachine {
 
 export function openCapacity(
   node: DataNode,
-  calls: Calls,
+  calls: Rpc,
   ports: Pick<NodePorts, "memory" | "processMemory">,
 ): Capacity {
   const { clock, options, shards } = node;
@@ -92,7 +92,7 @@ export function openTransfers(node: DataNode, background: Background): SnapshotT
 }
 
 /** After the transfers of snapshots, whose streams it tells from its own. */
-export function openBackups(node: DataNode, calls: Calls, background: Background): Backups {
+export function openBackups(node: DataNode, calls: Rpc, background: Background): Backups {
   const backups = new Backups({
     self: node.nodeId,
     clock: node.clock,

@@ -5,10 +5,10 @@ import type { ClusterVersion } from "../base/cluster-version.ts";
 import type { Random } from "../base/random.ts";
 import type { MemberIdentity } from "../cluster/cluster-map.ts";
 import { Gossip } from "../host/gossip.ts";
-import type { Calls } from "../transport/rpc.ts";
-import { resolveSwimOptions } from "../swim/options.ts";
-import { hearGossip, type ListeningMember } from "./membership/gossip-listener.ts";
 import type { LeaderGossip } from "../routing/leader-gossip.ts";
+import { resolveSwimOptions } from "../swim/options.ts";
+import type { Rpc } from "../transport/rpc.ts";
+import { type ListeningMember, onGossipEvent } from "./membership/gossip-listener.ts";
 import type { NodePorts } from "./node-ports.ts";
 
 /** It may still be in the making: nothing is heard before it starts. */
@@ -18,7 +18,7 @@ export interface GossipingNode extends ListeningMember {
   identity(): MemberIdentity;
 }
 
-export function openGossip(node: GossipingNode, ports: NodePorts, calls: Calls, random: Random): Gossip {
+export function openGossip(node: GossipingNode, ports: NodePorts, calls: Rpc, random: Random): Gossip {
   const identity = node.identity();
   return new Gossip({
     meta: {
@@ -40,6 +40,6 @@ export function openGossip(node: GossipingNode, ports: NodePorts, calls: Calls, 
     random,
     datagrams: ports.datagrams,
     calls: calls,
-    onEvent: (event) => hearGossip(node, node.leaderHints, event),
+    onEvent: (event) => onGossipEvent(node, node.leaderHints, event),
   });
 }

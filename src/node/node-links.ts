@@ -8,7 +8,7 @@ import type { NodeOptions } from "../config/options.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
 import type { Clock } from "../ports/clock.ts";
 import { PeerLinks } from "../transport/peer-links.ts";
-import { Calls } from "../transport/rpc.ts";
+import { Rpc } from "../transport/rpc.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { advertisedAddress, OwnAddress } from "./membership/own-address.ts";
 import type { NodePorts } from "./node-ports.ts";
@@ -59,7 +59,7 @@ export function openLinks(
   member: ReachableMember,
   { streams, release }: NodePorts,
   random: Random,
-): { readonly links: PeerLinks; readonly calls: Calls } {
+): { readonly links: PeerLinks; readonly calls: Rpc } {
   const { clock, version, log } = member;
   const links = new PeerLinks({
     clock,
@@ -69,7 +69,7 @@ export function openLinks(
     version,
     ...(release === undefined ? {} : { release }),
   });
-  const calls = new Calls(links);
+  const calls = new Rpc(links);
   calls.onHandlerFailure = (method, error) => log("error", `call ${method} failed: ${String(error)}`);
   return { links, calls };
 }

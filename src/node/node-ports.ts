@@ -5,7 +5,7 @@ import type { VersionRange } from "../base/cluster-version.ts";
 import type { Random } from "../base/random.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
 import type { Replica } from "../eventual/replica.ts";
-import type { HostProbe } from "../host/observers.ts";
+import type { HostProbe } from "../host/multi-raft-events.ts";
 import type { HostOptions } from "../host/options.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { Clock } from "../ports/clock.ts";

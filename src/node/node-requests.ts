@@ -9,7 +9,7 @@ import type { Member } from "../contracts/member.ts";
 import { otherMembers } from "../contracts/member.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
-import { Messages } from "../pubsub/pubsub.ts";
+import { PubSub } from "../pubsub/pubsub.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import type { Forwarding } from "../routing/forwarding.ts";
 import { quorumLoss } from "../routing/group-quorum.ts";
@@ -62,13 +62,13 @@ export function openWatches(node: AskedNode): Watches {
 }
 
 /** `listeners`: of an earlier life of `node`. */
-export function openMessages(node: AskedNode, listeners: Listeners | undefined): Messages {
+export function openMessages(node: AskedNode, listeners: Listeners | undefined): PubSub {
   const surroundings = {
     clock: node.clock,
     peers: () => (node.version.allows(SINCE.messages) ? otherMembers(node) : []),
     whenUp: (peer: NodeId, waiter: LinkWaiter) => node.links.whenUp(peer, waiter),
   };
-  return new Messages(surroundings, listeners);
+  return new PubSub(surroundings, listeners);
 }
 
 /** The nodes that are to hold `shard`. */

@@ -4,16 +4,16 @@
  */
 import type { Address } from "../base/address.ts";
 import type { Timer } from "../ports/clock.ts";
+import { BlockedClientSweep } from "../replica/blocked-client-sweep.ts";
 import type { Capacity } from "../replica/capacity/capacity.ts";
 import type { ShardClocks } from "../replica/clocks/shard-clocks.ts";
 import type { ExpirySweep } from "../replica/expiry-sweep.ts";
 import { LockSweep } from "../replica/lock-sweep.ts";
-import { WaitSweep } from "../replica/long-polls.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import { TagSweep } from "../replica/tag-sweep.ts";
 import type { KnownLeaders } from "../routing/known-leaders.ts";
 import type { Router } from "../routing/router.ts";
-import { LeftTransactions } from "../routing/transactions/orphaned-transactions.ts";
+import { OrphanedTransactions } from "../routing/transactions/orphaned-transactions.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { isLiving } from "../swim/member.ts";
 import type { ServingMember } from "./status/member-health.ts";
@@ -40,8 +40,8 @@ export class NodeSweep {
   readonly #expiry: ExpirySweep;
   readonly #known: KnownLeaders;
   readonly #readiness: ReadinessWatch;
-  readonly #left: LeftTransactions;
-  readonly #waits: WaitSweep;
+  readonly #left: OrphanedTransactions;
+  readonly #waits: BlockedClientSweep;
   readonly #locks: LockSweep;
   readonly #tags: TagSweep;
   #timer: Timer | null = null;
@@ -50,11 +50,11 @@ export class NodeSweep {
     this.#node = node;
     this.#expiry = expiry;
     this.#known = known;
-    this.#left = new LeftTransactions(node.groups, node.router.writes, (other) => {
+    this.#left = new OrphanedTransactions(node.groups, node.router.writes, (other) => {
       const member = node.gossip.member(other);
       return member !== undefined && !isLiving(member);
     });
-    this.#waits = new WaitSweep(node.groups, node.shards);
+    this.#waits = new BlockedClientSweep(node.groups, node.shards);
     this.#locks = new LockSweep(node.groups, node.shards);
     this.#tags = new TagSweep(node.groups, node.router, node.clock);
     this.#readiness = new ReadinessWatch(node);

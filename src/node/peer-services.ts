@@ -1,10 +1,10 @@
 /** What a node does for whoever speaks to it over its links: other members, clients, and programs that call its services. */
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import { type ExpiringMember, serveExpirySwitch } from "../replica/expiry-switch.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import { FRAME_CALL, FRAME_REQUESTS, FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
-import { type LinkedMember, readLinks } from "./frame-dispatch.ts";
+import { dispatchFrames, type LinkedMember } from "./frame-dispatch.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
 import type { EventualSource } from "./keyspaces/local-keyspaces.ts";
 import { serveServices } from "./services/service.ts";
@@ -13,11 +13,11 @@ import type { ServiceRegistry } from "./services/service-registry.ts";
 export type ServingMember = LinkedMember &
   ServingNode &
   ExpiringMember &
-  EventualSource & { readonly calls: Calls; readonly services: ServiceRegistry };
+  EventualSource & { readonly calls: Rpc; readonly services: ServiceRegistry };
 
-export function serveOthers(node: ServingMember): void {
+export function servePeers(node: ServingMember): void {
   const { calls, services } = node;
-  readLinks(node);
+  dispatchFrames(node);
   serveClients(node, calls);
   serveServices(calls, services);
   serveExpirySwitch(node);
@@ -32,8 +32,8 @@ export type ServingNode = Pick<LinkedMember, "links" | "turns" | "forwarding" | 
  * Programs that use the cache without being members of the cluster: each has one connection to every node that it asks. They may send requests,
  * watch keys, use eventual keyspaces and fetch the cluster map; everything else is for members only.
  */
-export function serveClients({ links, turns, forwarding, watches }: ServingNode, calls: Calls): void {
-  links.setDoor("client", (channel) => {
+export function serveClients({ links, turns, forwarding, watches }: ServingNode, calls: Rpc): void {
+  links.setChannelHandler("client", (channel) => {
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
       if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body);

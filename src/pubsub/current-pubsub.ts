@@ -1,12 +1,12 @@
 /** The messages of whatever node runs behind the doors now: their clients stay while a node comes back under a new id. */
 import type { Listener, Message } from "./listeners.ts";
-import type { MessageDoor } from "./pubsub-api.ts";
+import type { PubSubApi } from "./pubsub-api.ts";
 import type { Topic, TopicKind } from "./topic-table.ts";
 
-export class CurrentMessages implements MessageDoor {
-  current: MessageDoor;
+export class CurrentPubSub implements PubSubApi {
+  current: PubSubApi;
 
-  constructor(current: MessageDoor) {
+  constructor(current: PubSubApi) {
     this.current = current;
   }
 

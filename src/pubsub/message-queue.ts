@@ -14,7 +14,7 @@ const LINK_BYTES_MAX = 1024 * 1024;
 export const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 const WAITING_MAX = 1_000_000;
 
-export class MessageLine {
+export class MessageQueue {
   readonly channel: Channel;
   readonly #waiting = new BoundedQueue<Message>(WAITING_MAX);
   #bytes = 0;

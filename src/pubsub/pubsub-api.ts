@@ -6,7 +6,7 @@ import type { Topic, TopicKind } from "./topic-table.ts";
  * At most once: a message is given to whoever listens when it is published, and kept nowhere. Messages that one node is given reach each
  * listener in their order, as far as they do.
  */
-export interface MessageDoor {
+export interface PubSubApi {
   /** How often `message` was given to a client, or sent to the node of one. */
   publish(message: Message): number;
   listen(topic: Topic, listener: Listener): void;

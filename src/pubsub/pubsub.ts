@@ -11,20 +11,20 @@ import { FRAME_MESSAGES } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { Announcer, type MessagePeers } from "./announcer.ts";
 import { type Listener, Listeners, type Message } from "./listeners.ts";
-import type { MessageDoor } from "./pubsub-api.ts";
 import { OP_KNOWN, OP_LISTENERS, OP_MESSAGE, readMessage, readTopic } from "./message-frames.ts";
-import { MessageLine } from "./message-queue.ts";
+import { MessageQueue } from "./message-queue.ts";
+import type { PubSubApi } from "./pubsub-api.ts";
 import { type Topic, type TopicKind, TopicTable } from "./topic-table.ts";
 
 /** Another node with listeners. */
 interface Audience {
   /** To it, on the link over which it tells. */
-  readonly line: MessageLine;
+  readonly line: MessageQueue;
   /** How many of its clients listen to each topic. */
   readonly topics: TopicTable<number>;
 }
 
-export class Messages implements MessageDoor {
+export class PubSub implements PubSubApi {
   readonly counters = { published: 0, sent: 0, received: 0, lost: 0 };
   readonly #listeners: Listeners;
   readonly #announcer: Announcer;
@@ -141,7 +141,7 @@ export class Messages implements MessageDoor {
     let audience = this.#audienceBehind(channel);
     if (audience === undefined) {
       // What it told on an earlier link is of the past.
-      audience = { line: new MessageLine(channel), topics: new TopicTable() };
+      audience = { line: new MessageQueue(channel), topics: new TopicTable() };
       this.#audiences.set(channel.remote.node, audience);
     }
     while (reader.bool()) {

@@ -6,8 +6,8 @@
  */
 import type { ClusterId, ShardId } from "../base/ids.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
-import type { ChunkSource } from "../shard/snapshot/snapshot-source.ts";
 import type { SnapshotEntry, SnapshotMore, SnapshotRecord } from "../shard/snapshot/snapshot-record.ts";
+import type { ShardSnapshotSource } from "../shard/snapshot/snapshot-source.ts";
 import { type Collection, collectionKindOf } from "../store/value-table.ts";
 import type { BulkSource } from "../transport/bulk-stream.ts";
 import {
@@ -34,7 +34,7 @@ export interface BackupMoment {
 /** One running backup of a shard. Close it, or read it to its end: until then it costs every change a look. */
 export class BackupSource implements BulkSource {
   readonly #shard: ShardId;
-  readonly #snapshot: ChunkSource;
+  readonly #snapshot: ShardSnapshotSource;
   readonly #machineNowMs: number;
   readonly #block = new BackupEntriesWriter();
   /** Texts that have no block yet. */

@@ -30,7 +30,7 @@ import {
   type BulkSource,
   bulkErrorOf,
 } from "../transport/bulk-stream.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { BackupSource } from "./backup-source.ts";
@@ -50,12 +50,12 @@ export const BACKUP_STREAMS_MAX = 2;
 /** For the leader to open its stream: dialling and a handshake. */
 const OPEN_TIMEOUT_MS = 10_000;
 
-export interface BackupParts {
+export interface BackupDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly background: Background;
   readonly shards: ShardService;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly bulk: Bulk;
   readonly leaderOf: (group: GroupId) => NodeId | null;
   readonly shardCount: () => number;
@@ -75,14 +75,14 @@ interface Awaited {
 }
 
 export class Backups {
-  readonly #parts: BackupParts;
+  readonly #parts: BackupDeps;
   readonly #awaited = new Map<number, Awaited>();
   #tickets = 0;
   #reading = 0;
   #serving = 0;
   readonly counters = { sent: 0, failed: 0 };
 
-  constructor(parts: BackupParts) {
+  constructor(parts: BackupDeps) {
     this.#parts = parts;
     parts.calls.handle(METHOD_BACKUP, (params, from) => this.#serve(params, from));
   }

@@ -2,13 +2,13 @@
 import { SINCE } from "../base/cluster-version.ts";
 import type { Member } from "../contracts/member.ts";
 import { otherMembers } from "../contracts/member.ts";
-import type { Calls } from "../transport/rpc.ts";
+import type { Rpc } from "../transport/rpc.ts";
 
 const METHOD_EXPIRING = "node.set-expiring";
 const CALL = Object.freeze({ timeoutMs: 2_000, needs: SINCE.expirySwitch });
 
 export interface ExpiringMember extends Pick<Member, "control" | "nodeId"> {
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly shards: { expiresByItself: boolean };
 }
 

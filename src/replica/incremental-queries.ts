@@ -6,17 +6,17 @@
 import type { AttemptSink } from "../contracts/attempt.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
-import type { LongAnswer } from "../shard/execution/incremental-query.ts";
+import type { IncrementalQuery } from "../shard/execution/incremental-query.ts";
 
 /** A piece takes about a millisecond. */
 const PIECES_PER_TURN = 4;
 
 interface UnderWay {
-  readonly answer: LongAnswer;
+  readonly answer: IncrementalQuery;
   readonly sink: AttemptSink;
 }
 
-export class LongAnswers {
+export class IncrementalQueries {
   readonly #clock: Clock;
   readonly #turns: TurnNotes;
   #underWay: UnderWay[] = [];
@@ -27,7 +27,7 @@ export class LongAnswers {
     this.#turns = turns;
   }
 
-  add(answer: LongAnswer, sink: AttemptSink): void {
+  add(answer: IncrementalQuery, sink: AttemptSink): void {
     this.#underWay.push({ answer, sink });
     this.#awaitTurn();
   }

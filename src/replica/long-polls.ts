@@ -4,14 +4,10 @@
  */
 
 import type { BootNonce } from "../base/ids.ts";
-import { shardOfGroup } from "../base/ids.ts";
 import type { AttemptSink } from "../contracts/attempt.ts";
-import type { MultiRaft } from "../host/multi-raft.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
-import type { DropWaitsCommand } from "../shard/ops/blocking.ts";
+import type { DropWaitsOp } from "../shard/ops/blocking.ts";
 import type { LockNewsQuery, WaitNewsQuery } from "../shard/queries/long-polls.ts";
-import { ShardMachine } from "./shard-machine.ts";
-import type { ShardService } from "./shard-service.ts";
 
 /** How long a question is held. */
 const HELD_MS = 1_000;
@@ -23,7 +19,7 @@ const RETURN_MS = 500;
 const ARRIVAL_MS = 2_000;
 
 /** Whose calls are to be ended. */
-export type MissedOwner = Pick<DropWaitsCommand, "owner" | "mayLive">;
+export type MissedOwner = Pick<DropWaitsOp, "owner" | "mayLive">;
 
 interface Question {
   readonly query: WaitNewsQuery | LockNewsQuery;
@@ -41,7 +37,7 @@ interface Asker {
   expectedMs: number;
 }
 
-export class HeldQuestions {
+export class LongPolls {
   /** One of each owner at most. */
   readonly #held = new Map<BootNonce, Question>();
   readonly #askers = new Map<BootNonce, Asker>();
@@ -106,34 +102,5 @@ export class HeldQuestions {
     this.#held.clear();
     this.#askers.clear();
     for (const { sink } of held) sink.dropped("not-leader");
-  }
-}
-
-/** What the leader of a shard does for the calls that wait there: it lets nodes ask anew, and ends the calls of those that have died. */
-export class WaitSweep {
-  readonly #groups: MultiRaft;
-  readonly #service: ShardService;
-
-  constructor(groups: MultiRaft, service: ShardService) {
-    this.#groups = groups;
-    this.#service = service;
-  }
-
-  /** Called ten times a second; cheap where nobody waits. */
-  look(): void {
-    for (const group of this.#groups.groups()) {
-      const { machine } = group;
-      if (!(machine instanceof ShardMachine)) continue;
-      const { cache, questions } = machine;
-      if (questions.size === 0 && !cache.waits.isBusy) continue;
-      if (!group.isReadyLeader) {
-        questions.drop();
-        continue;
-      }
-      const nowMs = group.machineClock.nowMs();
-      questions.release(cache, nowMs);
-      for (const missed of questions.missed(cache.waits.owners(), nowMs))
-        this.#service.dropWaits(shardOfGroup(group.id), missed);
-    }
   }
 }

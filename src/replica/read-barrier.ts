@@ -11,7 +11,7 @@ import type { RaftGroup } from "../host/raft-group.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { PrepareCommand } from "../shard/transactions/two-phase-ops.ts";
+import type { PrepareOp } from "../shard/transactions/two-phase-ops.ts";
 import { refusalBy, type ShardService } from "./shard-service.ts";
 
 /** How long a leader is looked for, and a barrier waited for. */
@@ -33,7 +33,7 @@ export function atReadBarrier<Result>(
   return new Promise((resolve, reject) => {
     let waiting = true;
     /** The parts that were prepared when the quorum answered; null before that. */
-    let awaited: ReadonlySet<PrepareCommand> | null = null;
+    let awaited: ReadonlySet<PrepareOp> | null = null;
     let poll: Timer | null = null;
     const timer = clock.setTimer(BARRIER_TIMEOUT_MS, () => {
       waiting = false;

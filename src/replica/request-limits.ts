@@ -3,8 +3,8 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
-import type { Command } from "../shard/log-op.ts";
-import { commandSpec } from "../shard/log-op-table.ts";
+import type { LogOp } from "../shard/log-op.ts";
+import { logOpSpec } from "../shard/log-op-table.ts";
 import type { Query } from "../shard/query.ts";
 import { querySpec } from "../shard/query-table.ts";
 
@@ -30,9 +30,9 @@ const measure = {
 };
 
 /** Why `command` is beyond a limit; null when it is not. */
-export function limitError(command: Command): CremaError | null {
+export function limitError(command: LogOp): CremaError | null {
   measure.begin();
-  commandSpec(command).carry(command, measure);
+  logOpSpec(command).carry(command, measure);
   return measure.end() ?? countError(command);
 }
 
@@ -46,9 +46,9 @@ export function queryLimitError(query: Query): CremaError | null {
 }
 
 /** Bytes of the keys and values that `command` carries. */
-export function commandBytes(command: Command): number {
+export function commandBytes(command: LogOp): number {
   measure.begin();
-  commandSpec(command).carry(command, measure);
+  logOpSpec(command).carry(command, measure);
   return measure.bytes;
 }
 
@@ -69,7 +69,7 @@ function sizeError(bytes: number): CremaError | null {
   );
 }
 
-function countError(asked: Command | Query): CremaError | null {
+function countError(asked: LogOp | Query): CremaError | null {
   if (asked.type !== "call" || asked.args.length <= ARGUMENTS_MAX) return null;
   return new CremaError(
     "CREMA_VALUE_TOO_LARGE",

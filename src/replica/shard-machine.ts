@@ -3,24 +3,24 @@
  */
 import { assert } from "../base/assert.ts";
 import type { LogIndex } from "../base/ids.ts";
+import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { CacheMachine } from "../shard/cache-machine.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
-import type { ClockMarks } from "../store/clock-marks.ts";
-import type { SessionCommand } from "../shard/log-op.ts";
 import { WHOLE_ENTRY } from "../shard/entry-steps.ts";
-import type { HeatMeter } from "../store/heat.ts";
+import type { SessionOp } from "../shard/log-op.ts";
 import type { EntryLimits } from "../shard/metering/entry-meter.ts";
 import type { LateReply, Reply } from "../shard/reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "../shard/scripts/script-runner.ts";
 import type { ShardState } from "../shard/shard-state.ts";
-import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
-import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import type { ClockMarks } from "../store/clock-marks.ts";
+import type { HeatMeter } from "../store/heat.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { encodeClockMarks } from "../wire/clock-marks-codec.ts";
 import { type Batch, decodeBatch, encodeLimits } from "../wire/log-op-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../wire/snapshot-codec.ts";
+import { LongPolls } from "./long-polls.ts";
 import { HeldChanges } from "./quarantine/held-changes.ts";
-import { HeldQuestions } from "./long-polls.ts";
 
 const SLICE_BYTES_USUAL = 72 * 1024;
 /** The buffer of a longer slice is not used for the next ones. */
@@ -52,9 +52,9 @@ export class ShardMachine implements StateMachine<Reply> {
   /** @see StateMachine.onLeading */
   onLeading: (() => void) | null = null;
   /** Of nodes whose clients wait here. */
-  readonly questions = new HeldQuestions();
+  readonly questions = new LongPolls();
   /** Of processes that wait for locks here. */
-  readonly lockQuestions = new HeldQuestions();
+  readonly lockQuestions = new LongPolls();
   /** Commands applied here since the start. */
   commandsApplied = 0;
   /** null unless the machine has halted and kept its state. */
@@ -197,7 +197,7 @@ export class ShardMachine implements StateMachine<Reply> {
 }
 
 /** Such as `clear, 12 set`: the commands of one entry by their types. */
-function namesOf(commands: readonly SessionCommand[]): string {
+function namesOf(commands: readonly SessionOp[]): string {
   const counts = new Map<string, number>();
   for (const { command } of commands) counts.set(command.type, (counts.get(command.type) ?? 0) + 1);
   return [...counts].map(([type, count]) => (count === 1 ? type : `${count} ${type}`)).join(", ");

@@ -15,18 +15,18 @@ import type { Clock } from "../ports/clock.ts";
 import { FORCED_TERM_STEP } from "../raft/forced.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { type CacheMachine, ExpiredFirst } from "../shard/cache-machine.ts";
-import type { SweepLocksCommand } from "../shard/locks/lock-ops.ts";
-import type { Command } from "../shard/log-op.ts";
-import type { EvictCommand } from "../shard/ops/evict.ts";
+import type { SweepLocksOp } from "../shard/locks/lock-ops.ts";
+import type { LogOp } from "../shard/log-op.ts";
+import type { EvictOp } from "../shard/ops/evict.ts";
 import type { LockNewsQuery, WaitNewsQuery } from "../shard/queries/long-polls.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ExpiryItem } from "../store/expiry-index.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
-import { decodeSessionCommand, encodeSessionCommand, mayTakeLong } from "../wire/log-op-codec.ts";
+import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../wire/log-op-codec.ts";
 import type { GrowthGate } from "./capacity/growth-gate.ts";
-import { LongAnswers } from "./incremental-queries.ts";
+import { IncrementalQueries } from "./incremental-queries.ts";
 import type { MissedOwner } from "./long-polls.ts";
 import { ShardMachine } from "./shard-machine.ts";
 
@@ -50,7 +50,7 @@ export class ShardService {
   readonly #version: VersionGate | null;
   readonly #turns: TurnNotes;
   readonly #writer = new ByteWriter(4_096);
-  readonly #longAnswers: LongAnswers;
+  readonly #longAnswers: IncrementalQueries;
   /** Who says whether a shard may grow. */
   gate: GrowthGate | null = null;
   /** Whether expired keys are removed before somebody asks for them. */
@@ -70,7 +70,7 @@ export class ShardService {
     this.#version = version;
     this.#groups = groups;
     this.#turns = turns;
-    this.#longAnswers = new LongAnswers(clock, turns);
+    this.#longAnswers = new IncrementalQueries(clock, turns);
   }
 
   /** Gives up what it still works on. */
@@ -248,7 +248,7 @@ export class ShardService {
       this.#submit(group, { type: "drop-waits", ...missed }, { answered: () => {}, dropped: () => {} });
   }
 
-  sweepLocks(group: RaftGroup<Reply>, command: SweepLocksCommand, sink: OutcomeSink<Reply>): void {
+  sweepLocks(group: RaftGroup<Reply>, command: SweepLocksOp, sink: OutcomeSink<Reply>): void {
     this.#beginTokenEra(group);
     this.#submit(group, command, sink);
   }
@@ -265,16 +265,16 @@ export class ShardService {
   }
 
   /** Proposes the removal of keys that were chosen, on a shard led here. */
-  evict(shard: ShardId, command: EvictCommand, sink: OutcomeSink<Reply>): void {
+  evict(shard: ShardId, command: EvictOp, sink: OutcomeSink<Reply>): void {
     const group = this.group(shard);
     if (group === undefined) sink.dropped("not-leader");
     else this.#submit(group, command, sink);
   }
 
   /** Proposes what needs no session. */
-  #submit(group: RaftGroup<Reply>, command: Command, sink: OutcomeSink<Reply>): void {
+  #submit(group: RaftGroup<Reply>, command: LogOp, sink: OutcomeSink<Reply>): void {
     this.#writer.reset();
-    encodeSessionCommand(this.#writer, { session: 0, sequence: 0, lowWater: 0, command });
+    encodeSessionOp(this.#writer, { session: 0, sequence: 0, lowWater: 0, command });
     group.submit(this.#writer.view(), sink);
   }
 }
@@ -304,8 +304,8 @@ function machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undef
   return isBehind ? undefined : machine;
 }
 
-function commandIn(encoded: Uint8Array): Command {
-  return decodeSessionCommand(new ByteReader(encoded)).command;
+function commandIn(encoded: Uint8Array): LogOp {
+  return decodeSessionOp(new ByteReader(encoded)).command;
 }
 
 /** Whether the machine holds what a leader, or the founding of the group, has said that this replica holds. */

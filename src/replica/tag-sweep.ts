@@ -10,7 +10,7 @@ import { CremaError } from "../base/errors.ts";
 import { type ShardId, shardOfGroup } from "../base/ids.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
-import type { RequestDoor } from "../contracts/request-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
@@ -39,14 +39,14 @@ interface Progress {
 
 export class TagSweep {
   readonly #groups: MultiRaft;
-  readonly #router: RequestDoor;
+  readonly #router: RequestApi;
   readonly #clock: Clock;
   /** Led shards that have tag records. The first one is next. */
   readonly #shards = new Map<ShardId, Progress>();
   #budget = 0;
   #isRunning = false;
 
-  constructor(groups: MultiRaft, router: RequestDoor, clock: Clock) {
+  constructor(groups: MultiRaft, router: RequestApi, clock: Clock) {
     this.#groups = groups;
     this.#router = router;
     this.#clock = clock;

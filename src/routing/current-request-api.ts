@@ -5,9 +5,9 @@
 
 import type { ShardId } from "../base/ids.ts";
 import type { KeyHashName } from "../base/slots.ts";
-import type { RequestDoor } from "../contracts/request-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
 import type { CallArguments } from "../shard/execution/shard-call.ts";
-import type { Command } from "../shard/log-op.ts";
+import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type {
   Consistency,
@@ -18,10 +18,10 @@ import type {
   WaitingCall,
 } from "../shard/shard-api.ts";
 
-export class CurrentDoor implements RequestDoor {
-  current: RequestDoor;
+export class CurrentRequestApi implements RequestApi {
+  current: RequestApi;
 
-  constructor(current: RequestDoor) {
+  constructor(current: RequestApi) {
     this.current = current;
   }
 
@@ -41,7 +41,7 @@ export class CurrentDoor implements RequestDoor {
     return this.current.shardOf(key);
   }
 
-  write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void {
+  write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     this.current.write(shard, command, timeoutMs, sink);
   }
 
@@ -58,8 +58,8 @@ export class CurrentDoor implements RequestDoor {
     this.current.transact(steps, conditions, timeoutMs, sink);
   }
 
-  readWidely(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
-    this.current.readWidely(questions, timeoutMs, sink);
+  readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
+    this.current.readAcrossShards(questions, timeoutMs, sink);
   }
 
   wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {

@@ -12,7 +12,7 @@ import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
 import type { Clock } from "../ports/clock.ts";
 import { commandBytes } from "../replica/request-limits.ts";
 import type { Replicas } from "../replica/shard-service.ts";
-import type { Command } from "../shard/log-op.ts";
+import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import { type Reply, replyBytes } from "../shard/reply.ts";
 import type { Channel } from "../transport/channel.ts";
@@ -20,7 +20,7 @@ import { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { FRAME_REQUESTS, FRAME_RESPONSES } from "../wire/frame-types.ts";
 import { readShardId } from "../wire/id-codec.ts";
-import { decodeSessionCommand } from "../wire/log-op-codec.ts";
+import { decodeSessionOp } from "../wire/log-op-codec.ts";
 import { decodeQuery } from "../wire/query-codec.ts";
 import { decodeReply, encodeReply } from "../wire/reply-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
@@ -28,7 +28,7 @@ import { OutstandingRequests } from "./outstanding-requests.ts";
 import type { PendingRequest, RequestKind } from "./pending-request.ts";
 import { NOT_TOLD } from "./read-floor.ts";
 import { partsOf } from "./response-parts.ts";
-import { type Answer, AnswerLine, LARGE_ANSWER_BYTES_MIN } from "./response-queue.ts";
+import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
 
 const KINDS: readonly RequestKind[] = ["write", "read", "local-read"];
 /** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */
@@ -63,7 +63,7 @@ export class Forwarding {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #outstanding = new Map<Channel, OutstandingRequests>();
   /** Of links that could not take all answers at once. */
-  readonly #lines = new Map<Channel, AnswerLine>();
+  readonly #lines = new Map<Channel, ResponseQueue>();
   readonly counters = { sent: 0, served: 0, redirected: 0 };
   /** Draws traces of what is served here; null: nobody does. */
   tracer: Tracer | null = null;
@@ -172,7 +172,7 @@ export class Forwarding {
     let line = this.#lines.get(channel);
     if (line === undefined) {
       if (!channel.isOpen) return;
-      line = new AnswerLine({
+      line = new ResponseQueue({
         get bufferedBytes() {
           return channel.bufferedBytes;
         },
@@ -233,9 +233,9 @@ function isLarge({ command }: PendingRequest): boolean {
 }
 
 /** What enters the log is applied by every replica: bytes that none of them could read must not get there. */
-function checkedCommand(payload: Uint8Array): Command {
+function checkedCommand(payload: Uint8Array): LogOp {
   const reader = ByteReader.checking(payload);
-  const { command } = decodeSessionCommand(reader);
+  const { command } = decodeSessionOp(reader);
   reader.expectEnd();
   return command;
 }

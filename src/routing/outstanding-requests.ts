@@ -3,8 +3,9 @@
  * answer that comes twice answers nobody. Most are answered before some hundred more are sent: those lie in a ring, and
  * only what is still unanswered when its place is needed goes to a table.
  */
-import { ArrivingAnswers } from "./response-parts.ts";
+
 import type { PendingRequest } from "./pending-request.ts";
+import { ResponseAssembler } from "./response-parts.ts";
 
 const RING_SIZE = 1_024;
 
@@ -14,7 +15,7 @@ export class OutstandingRequests {
   readonly #late = new Map<number, PendingRequest>();
   #next = 1;
   /** Of answers that come in parts. */
-  readonly arriving = new ArrivingAnswers();
+  readonly arriving = new ResponseAssembler();
 
   /** The number that {@link add} will give. */
   get nextNumber(): number {

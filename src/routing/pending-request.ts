@@ -7,7 +7,7 @@ import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
 import type { RequestSpan } from "../contracts/tracing.ts";
-import type { Command } from "../shard/log-op.ts";
+import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ReplySink } from "../shard/shard-api.ts";
@@ -31,7 +31,7 @@ export class PendingRequest implements AttemptSink {
   readonly kind: RequestKind;
   readonly shard: ShardId;
   /** Set for a write. */
-  readonly command: Command | null;
+  readonly command: LogOp | null;
   /** Set for a read. */
   readonly query: Query | null;
   /** It is sent as this command of this session or not at all. */
@@ -62,7 +62,7 @@ export class PendingRequest implements AttemptSink {
     owner: RequestOwner,
     kind: RequestKind,
     shard: ShardId,
-    command: Command | null,
+    command: LogOp | null,
     query: Query | null,
     deadlineMs: number,
     sink: ReplySink,

@@ -26,7 +26,7 @@ export function partsOf(answer: Answer): readonly Answer[] {
 }
 
 /** Puts together what comes in parts from one peer, by the numbers of its requests. */
-export class ArrivingAnswers {
+export class ResponseAssembler {
   readonly #parts = new Map<number, Reply[]>();
 
   /** One more part of the answer to `number`, and not the last. */

@@ -41,20 +41,20 @@ export interface Answer {
 }
 
 /** Where answers go. */
-export interface AnswerLink {
+export interface ResponseLink {
   /** Bytes that wait to be sent. */
   readonly bufferedBytes: number;
   /** False when the link takes nothing now. */
   write(answer: Answer): boolean;
 }
 
-export class AnswerLine {
-  readonly #link: AnswerLink;
+export class ResponseQueue {
+  readonly #link: ResponseLink;
   /** Oldest first. */
   readonly #waiting = new BoundedQueue<{ readonly answer: Answer; readonly sinceMs: number }>(ANSWERS_MAX);
   #bytes = 0;
 
-  constructor(link: AnswerLink) {
+  constructor(link: ResponseLink) {
     this.#link = link;
   }
 

@@ -8,12 +8,12 @@ import { CremaError, type CremaErrorCode } from "../base/errors.ts";
 import { type GroupId, type ShardId, SYSTEM_GROUP, shardId, shardOfGroup } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { KeyHashName } from "../base/slots.ts";
-import type { EmbeddedDoor } from "../contracts/request-api.ts";
+import type { EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { CallArguments } from "../shard/execution/shard-call.ts";
-import type { Command } from "../shard/log-op.ts";
+import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type {
@@ -33,13 +33,13 @@ import {
   PendingRequest,
   type RequestKind,
 } from "./pending-request.ts";
-import { type LaneSurroundings, ShardLane } from "./shard-lane.ts";
-import { DoneTransactions } from "./transactions/completed-transactions.ts";
-import { type KnownEntries, WideRead } from "./transactions/cross-shard-read.ts";
+import { type LaneDeps, ShardLane } from "./shard-lane.ts";
+import { CompletedTransactions } from "./transactions/completed-transactions.ts";
+import { CrossShardRead, type KnownEntries } from "./transactions/cross-shard-read.ts";
 import { PromisedParts } from "./transactions/promised-parts.ts";
 import { partsOf, type ShardPart } from "./transactions/shard-parts.ts";
 import type { ShardWrites } from "./transactions/shard-writes.ts";
-import { WideTransaction } from "./transactions/two-phase-coordinator.ts";
+import { TwoPhaseCoordinator } from "./transactions/two-phase-coordinator.ts";
 
 /** How often deadlines are checked and stalled lanes tried again. */
 const SWEEP_MS = 25;
@@ -55,7 +55,7 @@ const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
 const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
 
 /** What the router asks of the rest of the node. */
-export interface RouterSurroundings extends Omit<LaneSurroundings, "finish" | "counters"> {
+export interface RouterDeps extends Omit<LaneDeps, "finish" | "counters"> {
   readonly version: VersionGate;
   /** null until the cluster map is known. */
   shardCount(): number | null;
@@ -66,11 +66,11 @@ export interface RouterSurroundings extends Omit<LaneSurroundings, "finish" | "c
   undecided(shard: ShardId): void;
 }
 
-export class Router implements EmbeddedDoor {
-  readonly #node: RouterSurroundings;
+export class Router implements EmbeddedApi {
+  readonly #node: RouterDeps;
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #laneSurroundings: LaneSurroundings;
+  readonly #laneDeps: LaneDeps;
   readonly #lanes = new Map<ShardId, ShardLane>();
   /** Calls of clients that wait until somebody writes. */
   readonly #waits = new Map<ShardId, ShardWaits>();
@@ -79,7 +79,7 @@ export class Router implements EmbeddedDoor {
   readonly writes: ShardWrites;
   /** The locks that this process holds or waits for. */
   readonly locks: ProcessLocks;
-  readonly #done: DoneTransactions;
+  readonly #done: CompletedTransactions;
   readonly #promised: PromisedParts;
   /** Requests in all lanes. */
   #outstanding = 0;
@@ -98,7 +98,7 @@ export class Router implements EmbeddedDoor {
     sessionsOpened: 0,
   };
 
-  constructor(node: RouterSurroundings, clock: Clock, random: Random) {
+  constructor(node: RouterDeps, clock: Clock, random: Random) {
     this.#node = node;
     this.#clock = clock;
     this.#random = random;
@@ -114,9 +114,9 @@ export class Router implements EmbeddedDoor {
       carryOut: (transaction, parts) => this.#promised.carryOut(transaction, parts),
     };
     this.locks = new ProcessLocks(node, this.writes, clock);
-    this.#done = new DoneTransactions(this.writes, clock);
+    this.#done = new CompletedTransactions(this.writes, clock);
     this.#promised = new PromisedParts(this.writes, clock);
-    this.#laneSurroundings = {
+    this.#laneDeps = {
       self: node.self,
       boot: node.boot,
       shards: node.shards,
@@ -175,7 +175,7 @@ export class Router implements EmbeddedDoor {
     return this.#random.nextU32();
   }
 
-  write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void {
+  write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     this.counters.writes++;
     const refused = this.#refusal() ?? limitError(command);
     if (refused !== null) {
@@ -217,10 +217,10 @@ export class Router implements EmbeddedDoor {
     if (refused !== null) this.#refuse(refused, sink);
     else if (first === undefined) sink.reply([]);
     else if (second === undefined) this.write(first.shard, wholeOf(first), timeoutMs, sink);
-    else this.#transactWidely(steps, parts, this.#clock.nowMs() + timeoutMs, sink);
+    else this.#transactAcrossShards(steps, parts, this.#clock.nowMs() + timeoutMs, sink);
   }
 
-  #transactWidely(
+  #transactAcrossShards(
     steps: readonly TransactionStep[],
     parts: readonly ShardPart[],
     deadlineMs: number,
@@ -233,11 +233,11 @@ export class Router implements EmbeddedDoor {
       return;
     }
     this.counters.writes++;
-    new WideTransaction(this.writes, steps, parts, deadlineMs, sink).begin();
+    new TwoPhaseCoordinator(this.writes, steps, parts, deadlineMs, sink).begin();
   }
 
-  readWidely(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
-    new WideRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin();
+  readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
+    new CrossShardRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin();
   }
 
   wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
@@ -340,7 +340,7 @@ export class Router implements EmbeddedDoor {
   /** Without a look at limits: what was begun is to be finished. */
   #send(
     shard: ShardId,
-    command: Command,
+    command: LogOp,
     deadlineMs: number,
     sink: ReplySink,
     number: CommandNumber | null,
@@ -369,7 +369,7 @@ export class Router implements EmbeddedDoor {
   #lane(shard: ShardId): ShardLane {
     let lane = this.#lanes.get(shard);
     if (lane === undefined) {
-      lane = new ShardLane(shard, this.#laneSurroundings);
+      lane = new ShardLane(shard, this.#laneDeps);
       this.#lanes.set(shard, lane);
     }
     return lane;
@@ -425,7 +425,7 @@ export class Router implements EmbeddedDoor {
 }
 
 /** `part` as a transaction of its own. */
-function wholeOf({ steps, conditions }: ShardPart): Command {
+function wholeOf({ steps, conditions }: ShardPart): LogOp {
   return { type: "transaction", steps, conditions };
 }
 

@@ -16,10 +16,10 @@ import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
 import { replySizeError } from "../replica/request-limits.ts";
 import type { Replicas } from "../replica/shard-service.ts";
-import { FAULTS, Fault, type Reply } from "../shard/reply.ts";
+import { ErrorReply, FAULTS, type Reply } from "../shard/reply.ts";
 import type { Channel } from "../transport/channel.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
-import { encodeSessionCommand } from "../wire/log-op-codec.ts";
+import { encodeSessionOp } from "../wire/log-op-codec.ts";
 import { encodeQuery } from "../wire/query-codec.ts";
 import type { Forwarding, RequestEncoder } from "./forwarding.ts";
 import type { QuorumLoss } from "./group-quorum.ts";
@@ -46,7 +46,7 @@ const SILENT_SWEEPS_MAX = 12;
 const CALM_SWEEPS = 4;
 
 /** What a lane needs of its node. */
-export interface LaneSurroundings {
+export interface LaneDeps {
   readonly self: NodeId;
   readonly boot: BootNonce;
   readonly shards: Replicas;
@@ -71,7 +71,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
   readonly shard: ShardId;
   readonly localReads: LocalReads;
   readonly #group: GroupId;
-  readonly #node: LaneSurroundings;
+  readonly #node: LaneDeps;
   readonly #session = new SenderSession();
   #opening: PendingRequest | null = null;
   /** Unanswered requests, oldest first. */
@@ -87,7 +87,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
   /** Where the requests in flight went. */
   #target: NodeId | null = null;
 
-  constructor(shard: ShardId, node: LaneSurroundings) {
+  constructor(shard: ShardId, node: LaneDeps) {
     this.shard = shard;
     this.#group = groupOfShard(shard);
     this.#node = node;
@@ -193,9 +193,9 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     this.#silentSweeps = 0;
     if (request === this.#opening) {
       this.#opened(reply);
-    } else if (reply instanceof Fault && reply.code === "session-expired") {
+    } else if (reply instanceof ErrorReply && reply.code === "session-expired") {
       this.#sessionForgotten(request);
-    } else if (reply instanceof Fault && reply.code === "already-acknowledged") {
+    } else if (reply instanceof ErrorReply && reply.code === "already-acknowledged") {
       this.#finish(
         request,
         null,
@@ -429,7 +429,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     } else if (request.command !== null) {
       const { session, sequence, command } = request;
       const lowWater = session === 0 ? 0 : this.#session.lowWater;
-      encodeSessionCommand(to, { session, sequence, lowWater, command });
+      encodeSessionOp(to, { session, sequence, lowWater, command });
     }
   }
 

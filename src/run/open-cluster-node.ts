@@ -5,7 +5,6 @@ import { randomBytes } from "node:crypto";
 import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
 import type { NodeOptions } from "../config/options.ts";
-import { fsyncPolicy } from "../config/options.ts";
 import { VolatileLogStore } from "../host/volatile-log-store.ts";
 import { bindClusterAddress } from "../net/cluster-address.ts";
 import { HostNames } from "../net/host-names.ts";
@@ -14,6 +13,7 @@ import { SYSTEM_MACHINE } from "../net/system-machine.ts";
 import { ClusterNode } from "../node/cluster-node.ts";
 import { optionsAfterDamage } from "../node/lifecycle/node-supervisor.ts";
 import type { JournalFile, LogStore, StoredPast } from "../ports/log-store.ts";
+import { fsyncPolicy } from "./fsync-policy.ts";
 import { VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 

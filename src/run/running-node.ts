@@ -17,26 +17,26 @@ import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts";
-import type { AdminDoor, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
+import type { AdminApi, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
 import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
 import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
-import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
-import { OwnKeyspaces } from "../node/keyspaces/local-keyspaces.ts";
-import { SuccessiveLives } from "../node/lifecycle/node-supervisor.ts";
+import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
+import { LocalKeyspaces } from "../node/keyspaces/local-keyspaces.ts";
+import { NodeSupervisor } from "../node/lifecycle/node-supervisor.ts";
 import { drainOther, Endings } from "../node/lifecycle/shutdown.ts";
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
 import { refuseGivingUp } from "../node/membership/cluster-switch.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
-import { CurrentMessages } from "../pubsub/current-pubsub.ts";
+import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
 import { switchExpiry } from "../replica/expiry-switch.ts";
 import { reloadReplicas } from "../replica/reload.ts";
-import { CurrentDoor } from "../routing/current-request-api.ts";
+import { CurrentRequestApi } from "../routing/current-request-api.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { BY_PROGRAM, ORDERS, OrderLog } from "./order-log.ts";
-import { Tuning } from "./runtime-config.ts";
-import { Doors } from "./servers.ts";
+import { NodeRuntimeConfig } from "./runtime-config.ts";
+import { Servers } from "./servers.ts";
 import { openWorld, type World, type WorldHooks } from "./world.ts";
 
 /** `leave` by command waits this long. */
@@ -49,22 +49,22 @@ export interface RunningNodeHooks extends WorldHooks {
 }
 
 export class RunningNode {
-  readonly doors = new Doors();
+  readonly doors = new Servers();
   readonly endings = new Endings({
     current: () => this.node,
-    closeDoors: () => this.doors.closeInOrder(),
+    closeServers: () => this.doors.closeInOrder(),
     shut: () => this.#shut(),
   });
   /** Of whatever life this node has. */
-  readonly keyspaces: KeyspaceDoor = new OwnKeyspaces(() => this.node);
+  readonly keyspaces: KeyspaceApi = new LocalKeyspaces(() => this.node);
   readonly #orders: OrderLog;
   readonly #world: World;
-  readonly #door: CurrentDoor;
-  readonly #messages: CurrentMessages;
+  readonly #door: CurrentRequestApi;
+  readonly #messages: CurrentPubSub;
   readonly #changes: ChangeTap;
   readonly #keyspaceEvents: KeyspaceEvents;
-  readonly #tuning: Tuning;
-  readonly #lives: SuccessiveLives;
+  readonly #tuning: NodeRuntimeConfig;
+  readonly #lives: NodeSupervisor;
   #opened = false;
   /** Somebody has told this node itself that it is to leave. */
   #isToldToLeave = false;
@@ -73,13 +73,13 @@ export class RunningNode {
   private constructor(world: World, node: ClusterNode) {
     this.#world = world;
     this.#orders = new OrderLog(world.log);
-    this.#door = new CurrentDoor(node.router);
-    this.#messages = new CurrentMessages(node.messages);
+    this.#door = new CurrentRequestApi(node.router);
+    this.#messages = new CurrentPubSub(node.messages);
     this.#changes = new ChangeTap(() => (this.node.control.isListed ? this.node : null), world.clock);
     this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes);
     this.#keyspaceEvents.flags = keyspaceFlags(node.options.keyspaceEvents) ?? "";
-    this.#tuning = new Tuning(node);
-    this.#lives = new SuccessiveLives(node, {
+    this.#tuning = new NodeRuntimeConfig(node);
+    this.#lives = new NodeSupervisor(node, {
       log: world.log,
       mayGoOn: () => !this.endings.begun,
       ending: () => {},
@@ -107,7 +107,7 @@ export class RunningNode {
     });
     const running = new RunningNode(world, first);
     try {
-      await running.#openDoors();
+      await running.#openServers();
       running.node.start();
       await running.#membership(hooks.signal);
     } catch (error) {
@@ -247,7 +247,7 @@ export class RunningNode {
     this.#tellDoors(node);
   }
 
-  async #openDoors(): Promise<void> {
+  async #openServers(): Promise<void> {
     const { node } = this;
     const { options, groups } = node;
     await this.doors.open({
@@ -258,7 +258,7 @@ export class RunningNode {
       changes: this.#changes,
       keyspaceEvents: this.#keyspaceEvents,
       tuning: this.#tuning,
-      admin: this.#adminDoor(),
+      admin: this.#adminApi(),
       keyspaces: this.keyspaces,
       durable: groups.durable,
     });
@@ -266,7 +266,7 @@ export class RunningNode {
   }
 
   #tellDoors(node: ClusterNode): void {
-    node.doorsOpened(this.doors.respAddress?.port ?? 0, this.doors.httpAddress?.port ?? 0);
+    node.serversOpened(this.doors.respAddress?.port ?? 0, this.doors.httpAddress?.port ?? 0);
   }
 
   /** Waits for a cluster, through every life that this takes. */
@@ -280,7 +280,7 @@ export class RunningNode {
     throw new CremaError("CREMA_ABORTED", "given up before a cluster was joined");
   }
 
-  #adminDoor(): AdminDoor {
+  #adminApi(): AdminApi {
     const current = (): ClusterNode => this.node;
     return {
       get nodeId() {
@@ -299,7 +299,7 @@ export class RunningNode {
         return Array.from({ length: shards }, (_, shard) => this.node.leaderOf(groupOfShard(shardId(shard))));
       },
       metrics: () => this.node.metrics(),
-      figuresOf: (member, question) => this.node.figures.ask(member, question),
+      metricsOf: (member, question) => this.node.figures.ask(member, question),
       onEvent: (listener) => this.#world.events.add(listener),
       join: (seeds, force, by) => this.join(seeds, JOIN_TIMEOUT_MS, { force }, by),
       leave: (target, force, by) => this.#leaveByCommand(target ?? this.node.nodeId, { force }, by),

@@ -1,10 +1,11 @@
 /** What CONFIG SET has changed of a node. It holds for whatever life the node has. */
+
+import type { RuntimeConfig } from "../contracts/admin-api.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
-import type { TuningDoor } from "../contracts/admin-api.ts";
 
-type Limits = Pick<TuningDoor, "maxMemoryBytes" | "evictionPolicy">;
+type Limits = Pick<RuntimeConfig, "maxMemoryBytes" | "evictionPolicy">;
 
-export class Tuning implements TuningDoor {
+export class NodeRuntimeConfig implements RuntimeConfig {
   #node: ClusterNode;
   #limits: Limits;
   #isChanged = false;

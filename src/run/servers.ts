@@ -3,40 +3,40 @@
  */
 import { hostname } from "node:os";
 import { type Address, parseAddress } from "../base/address.ts";
-import type { ChangeDoor } from "../changes/change-tap.ts";
+import type { ChangeApi } from "../changes/change-tap.ts";
 import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { NodeOptions } from "../config/options.ts";
-import { fsyncPolicy } from "../config/options.ts";
-import type { AdminDoor, TuningDoor } from "../contracts/admin-api.ts";
-import type { RequestDoor } from "../contracts/request-api.ts";
+import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
 import type { HttpServer } from "../http/http-server.ts";
 import { BoundKeys, bindingOf } from "../node/keyspaces/bound-keys.ts";
-import type { KeyspaceDoor } from "../node/keyspaces/keyspace-api.ts";
+import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import { RequestLog } from "../node/logging/request-log.ts";
-import type { MessageDoor } from "../pubsub/pubsub-api.ts";
+import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import { lineLogger } from "../server/logger.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { RespServer } from "../server/resp-server.ts";
 import type { Access } from "./access.ts";
 import { CertificateFiles } from "./certificate-files.ts";
+import { fsyncPolicy } from "./fsync-policy.ts";
 import { processFacts } from "./process-facts.ts";
 import { VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 
-export interface DoorsParts {
+export interface ServersDeps {
   readonly world: World;
   readonly options: NodeOptions;
-  readonly door: RequestDoor;
-  readonly messages: MessageDoor;
-  readonly changes: ChangeDoor;
+  readonly door: RequestApi;
+  readonly messages: PubSubApi;
+  readonly changes: ChangeApi;
   readonly keyspaceEvents: KeyspaceEvents;
-  readonly admin: AdminDoor;
-  readonly tuning: TuningDoor;
-  readonly keyspaces: KeyspaceDoor;
+  readonly admin: AdminApi;
+  readonly tuning: RuntimeConfig;
+  readonly keyspaces: KeyspaceApi;
   readonly durable: boolean;
 }
 
-export class Doors {
+export class Servers {
   #resp: RespServer | null = null;
   #http: HttpServer | null = null;
   #requests: RequestLog | null = null;
@@ -66,7 +66,7 @@ export class Doors {
     tuning,
     keyspaces,
     durable,
-  }: DoorsParts): Promise<void> {
+  }: ServersDeps): Promise<void> {
     const { host, respPort, httpPort, requestTimeoutMs, slowRequestMs, slowRequestsKept } = options;
     const { clock, connections, turns, log } = world;
     if (respPort === null && httpPort === null) return;

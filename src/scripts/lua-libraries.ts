@@ -14,7 +14,7 @@ import type { LuaEngine, RunLimits, Script } from "../lua/engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
-import { type Fault, refusal } from "../shard/reply.ts";
+import { type ErrorReply, refusal } from "../shard/reply.ts";
 import type { Library, ScriptOrder } from "../shard/scripts/script-runner.ts";
 import { detached } from "../store/flat-string.ts";
 import { CompiledCache } from "./compiled-cache.ts";
@@ -55,7 +55,7 @@ export class LuaLibraries {
   }
 
   /** The library that `source` describes, or why it is none. `isMetered` refuses more libraries, and changes none. */
-  read(source: string, isMetered: boolean): Library | Fault {
+  read(source: string, isMetered: boolean): Library | ErrorReply {
     if (source.length > SCRIPT_BYTES_MAX) {
       return refusal(
         `ERR a library of ${source.length} bytes is too large: at most ${SCRIPT_BYTES_MAX} are allowed`,

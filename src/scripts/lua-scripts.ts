@@ -9,7 +9,7 @@ import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import type { EntryMeter } from "../shard/metering/entry-meter.ts";
 import { compileSteps } from "../shard/metering/prices.ts";
-import { Fault, type Reply, refusal } from "../shard/reply.ts";
+import { ErrorReply, type Reply, refusal } from "../shard/reply.ts";
 import type { Library, ScriptOrder, ScriptRunner } from "../shard/scripts/script-runner.ts";
 import type { ShardState } from "../shard/shard-state.ts";
 import { CallCounts } from "./call-report.ts";
@@ -20,7 +20,7 @@ import { failureTextOf, returnedErrorOf } from "./script-error.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
 import { ScriptRun, WrongShard } from "./script-run.ts";
-import { type FindShard, ScriptDoor } from "./script-shard-api.ts";
+import { type FindShard, ScriptShardApi } from "./script-shard-api.ts";
 import { ScriptSizes } from "./script-size.ts";
 import { headerOf, readHeader, type ScriptHeader } from "./shebang.ts";
 
@@ -53,9 +53,9 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   readonly #findShard: FindShard;
   /** Made for the first script: most nodes never get one. */
   #tools: Tools | null = null;
-  readonly #compiled = new CompiledCache<Compiled | Fault>(COMPILED_MAX);
+  readonly #compiled = new CompiledCache<Compiled | ErrorReply>(COMPILED_MAX);
   /** The one that was asked for last: each is checked before it runs, and clients repeat themselves. */
-  #latest: { readonly name: string; readonly compiled: Compiled | Fault } | null = null;
+  #latest: { readonly name: string; readonly compiled: Compiled | ErrorReply } | null = null;
   readonly #sizes = new ScriptSizes();
   #run: ScriptRun | null = null;
   #rights = new ScriptRights("");
@@ -65,23 +65,23 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     this.#findShard = findShard;
   }
 
-  check(name: string, source: string, isMetered = false): Fault | null {
+  check(name: string, source: string, isMetered = false): ErrorReply | null {
     const tooLarge = isMetered ? this.#sizes.refusalOf(name, source) : null;
     if (tooLarge !== null) return tooLarge;
     const compiled = this.#compile(name, source);
-    return compiled instanceof Fault ? compiled : null;
+    return compiled instanceof ErrorReply ? compiled : null;
   }
 
   run(shard: ShardState, order: ScriptOrder, source: string, index: number): Reply {
     const compiled = this.#compile(order.name, source);
-    if (compiled instanceof Fault) return compiled;
+    if (compiled instanceof ErrorReply) return compiled;
     const variables = { KEYS: new LuaTable(order.keys.map(keyOf)), ARGV: new LuaTable([...order.args]) };
     return this.#carryOut(shard, order, compiled.header, index, order.name, ({ engine }, limits) =>
       engine.run(compiled.script, variables, limits, order.seed),
     );
   }
 
-  readLibrary(source: string, meter: EntryMeter | null = null): Library | Fault {
+  readLibrary(source: string, meter: EntryMeter | null = null): Library | ErrorReply {
     const isMetered = meter?.limits != null;
     const refused =
       meter?.charge(compileSteps(source)) ?? (isMetered ? this.#sizes.refusalOf(source, source) : null);
@@ -126,7 +126,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     };
     if (this.#rights.text !== order.rights) this.#rights = new ScriptRights(order.rights);
     const tools = this.#readyTools();
-    const door = new ScriptDoor(shard, order, index, this.#findShard, tools.engine.interpreter);
+    const door = new ScriptShardApi(shard, order, index, this.#findShard, tools.engine.interpreter);
     const run = new ScriptRun(order, limits, door, this.#rights, this.#counts);
     this.#run = run;
     const result = new ScriptResult(run);
@@ -162,20 +162,25 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     return this.#tools;
   }
 
-  #compile(name: string, source: string): Compiled | Fault {
+  #compile(name: string, source: string): Compiled | ErrorReply {
     if (this.#latest?.name !== name) this.#latest = { name, compiled: this.#find(name, source) };
     return this.#latest.compiled;
   }
 
-  #find(name: string, source: string): Compiled | Fault {
+  #find(name: string, source: string): Compiled | ErrorReply {
     const known = this.#compiled.get(name);
     if (known !== undefined) return known;
     const compiled = this.#compileNew(source);
-    this.#compiled.add(name, compiled, source, compiled instanceof Fault ? 0 : compiled.script.code.nodes);
+    this.#compiled.add(
+      name,
+      compiled,
+      source,
+      compiled instanceof ErrorReply ? 0 : compiled.script.code.nodes,
+    );
     return compiled;
   }
 
-  #compileNew(source: string): Compiled | Fault {
+  #compileNew(source: string): Compiled | ErrorReply {
     const header = readHeader(source);
     if (typeof header === "string") return refusal(header);
     try {

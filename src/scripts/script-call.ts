@@ -1,21 +1,21 @@
 /** One command of a script. It is answered before its `run` returns. */
 import type { CremaError } from "../base/errors.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
-import type { CallArguments } from "../shard/execution/shard-call.ts";
-import type { Command } from "../shard/log-op.ts";
-import type { Query } from "../shard/query.ts";
-import { Fault, type Reply } from "../shard/reply.ts";
-import type { Consistency } from "../shard/shard-api.ts";
-import type { Call } from "../commands/command-context.ts";
+import type { CommandContext } from "../commands/command-context.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
-import type { ScriptDoor } from "./script-shard-api.ts";
+import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { LogOp } from "../shard/log-op.ts";
+import type { Query } from "../shard/query.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
+import type { Consistency } from "../shard/shard-api.ts";
+import type { ScriptShardApi } from "./script-shard-api.ts";
 
-export class ScriptCall implements Call {
+export class ScriptCall implements CommandContext {
   readonly args: readonly string[];
   readonly spec: CommandSpec;
-  readonly door: ScriptDoor;
+  readonly door: ScriptShardApi;
   readonly database: number;
   /** What it has selected for those after it. */
   selected: number | null = null;
@@ -31,7 +31,7 @@ export class ScriptCall implements Call {
   #steps: (() => void)[] | null = null;
 
   /** `args`: with the names that keys have in `database`. */
-  constructor(spec: CommandSpec, args: readonly string[], door: ScriptDoor, database: number) {
+  constructor(spec: CommandSpec, args: readonly string[], door: ScriptShardApi, database: number) {
     this.spec = spec;
     this.args = args;
     this.door = door;
@@ -61,7 +61,7 @@ export class ScriptCall implements Call {
     this.door.read(this.door.shardOf(key), query, this.consistency, this.timeoutMs, this);
   }
 
-  writeKey(key: string, command: Command, form: ReplyForm): void {
+  writeKey(key: string, command: LogOp, form: ReplyForm): void {
     this.form = form;
     this.door.write(this.door.shardOf(key), command, this.timeoutMs, this);
   }
@@ -110,7 +110,7 @@ export class ScriptCall implements Call {
   }
 
   reply(value: Reply): void {
-    if (value instanceof Fault) {
+    if (value instanceof ErrorReply) {
       this.refuse(faultText(value));
       return;
     }

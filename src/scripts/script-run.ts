@@ -1,28 +1,33 @@
 /** One run of a script: what its commands may do, and how they are carried out. */
 
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
-import { detached } from "../store/flat-string.ts";
-import { copySteps, STEPS_PER_LOOKUP } from "../shard/metering/prices.ts";
-import type { Reply } from "../shard/reply.ts";
-import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
-import { bytesOf } from "../store/value-table.ts";
-import type { Interpreter } from "../lua/runtime/interpreter.ts";
-import type { LuaValue } from "../lua/runtime/value.ts";
 import { arityAllows, forEachKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { argumentsIn, refusalOfKey } from "../commands/database-arguments.ts";
-import { SLEEP_SECONDS_MAX, sleepMsOf } from "../commands/server/debug-sleep.ts";
-import { channelTooLong, NOT_AN_INTEGER, SHORT_OF_MEMORY, valueTooLarge } from "../commands/replies/error-text.ts";
-import { parseInteger } from "../commands/shared/number-arguments.ts";
 import { type CheckedCommand, missingPermission } from "../commands/permission-check.ts";
-import { exampleOf } from "../commands/server/debug-protocol.ts";
+import {
+  channelTooLong,
+  NOT_AN_INTEGER,
+  SHORT_OF_MEMORY,
+  valueTooLarge,
+} from "../commands/replies/error-text.ts";
 import { integerForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
+import { exampleOf } from "../commands/server/debug-protocol.ts";
+import { SLEEP_SECONDS_MAX, sleepMsOf } from "../commands/server/debug-sleep.ts";
+import { parseInteger } from "../commands/shared/number-arguments.ts";
+import type { Interpreter } from "../lua/runtime/interpreter.ts";
+import type { LuaValue } from "../lua/runtime/value.ts";
+import { copySteps, STEPS_PER_LOOKUP } from "../shard/metering/prices.ts";
+import type { Reply } from "../shard/reply.ts";
+import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
+import { detached } from "../store/flat-string.ts";
+import { bytesOf } from "../store/value-table.ts";
 import { type CallCounts, CallReport } from "./call-report.ts";
 import { LuaReplyWriter, tableWith, VALUE_BYTES } from "./lua-reply-writer.ts";
 import { ScriptCall } from "./script-call.ts";
 import { BUILT_IN_COMMANDS, isCommand, type ScriptCommand, scriptCommand } from "./script-commands.ts";
-import type { ScriptDoor } from "./script-shard-api.ts";
 import type { ScriptRights } from "./script-rights.ts";
+import type { ScriptShardApi } from "./script-shard-api.ts";
 
 /** Steps of the script that a command takes, beside those for what it is told and answers. */
 const COMMAND_STEPS = 200;
@@ -69,13 +74,13 @@ export class ScriptRun {
   /** Its keys, once somebody asks. */
   #declared: ReadonlySet<string> | null = null;
   readonly #limits: RunLimits;
-  readonly #door: ScriptDoor;
+  readonly #door: ScriptShardApi;
   readonly #rights: ScriptRights;
 
   constructor(
     command: ScriptOrder,
     limits: RunLimits,
-    door: ScriptDoor,
+    door: ScriptShardApi,
     rights: ScriptRights,
     counts: CallCounts,
   ) {

@@ -5,18 +5,18 @@ import { type ShardId, shardId } from "../base/ids.ts";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, SCRIPT_MEMBERS_MAX } from "../base/limits.ts";
 import { Random } from "../base/random.ts";
 import type { KeyHashName } from "../base/slots.ts";
-import { effortOf } from "../shard/execution/effort.ts";
-import type { Command } from "../shard/log-op.ts";
-import { commandSpec } from "../shard/log-op-table.ts";
-import { amplifies } from "../shard/metering/amplifiers.ts";
-import type { Query } from "../shard/query.ts";
-import { type Fault, refusal } from "../shard/reply.ts";
-import { ScanCursors } from "../shard/queries/scan-cursors.ts";
-import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
-import type { Consistency, ReplySink, ShardDoor } from "../shard/shard-api.ts";
-import type { ShardState } from "../shard/shard-state.ts";
-import { runStep, type SingleCommand } from "../shard/transactions/step.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
+import { effortOf } from "../shard/execution/effort.ts";
+import type { LogOp } from "../shard/log-op.ts";
+import { logOpSpec } from "../shard/log-op-table.ts";
+import { amplifies } from "../shard/metering/amplifiers.ts";
+import { ScanCursors } from "../shard/queries/scan-cursors.ts";
+import type { Query } from "../shard/query.ts";
+import { type ErrorReply, refusal } from "../shard/reply.ts";
+import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
+import type { Consistency, ReplySink, ShardApi } from "../shard/shard-api.ts";
+import type { ShardState } from "../shard/shard-state.ts";
+import { runStep, type SingleOp } from "../shard/transactions/step.ts";
 
 /** 64 bytes of a value that is written anew for a change of a part of it. */
 const REWRITTEN_PER_STEP_SHIFT = 6;
@@ -31,13 +31,13 @@ const TOO_LONG = refusal(
 /** Finds the shard of a key among so many. */
 export type FindShard = (key: string, shardCount: number, keyHash: KeyHashName) => ShardId;
 
-export class ScriptDoor implements ShardDoor {
+export class ScriptShardApi implements ShardApi {
   readonly shard: ShardState;
   readonly shardCount: number;
   readonly keyHash: KeyHashName;
   /** All of a script happens at one moment. */
   readonly transact = null;
-  readonly readWidely = null;
+  readonly readAcrossShards = null;
   readonly wait = null;
   readonly #findShard: FindShard;
   readonly #index: number;
@@ -94,25 +94,25 @@ export class ScriptDoor implements ShardDoor {
     return needed <= (this.shard.entryMeter.limits === null ? SINCE.scripts : SINCE.meteredEntries);
   }
 
-  write(_shard: ShardId, command: Command, _timeoutMs: number, sink: ReplySink): void {
+  write(_shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
     if (this.#isTooLong(command)) {
       sink.reply(TOO_LONG);
       return;
     }
-    const rewritten = commandSpec(command).rewrites?.(this.shard, command) ?? 0;
+    const rewritten = logOpSpec(command).rewrites?.(this.shard, command) ?? 0;
     if (rewritten > 0) this.spend(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
     this.shard.entryMeter.prepay(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
-    const step = { command: command as SingleCommand, query: null };
+    const step = { command: command as SingleOp, query: null };
     sink.reply(this.#refusalOfGrowth(step.command) ?? runStep(this, step, this.#index));
   }
 
   /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
-  #refusalOfGrowth(command: SingleCommand): Fault | null {
+  #refusalOfGrowth(command: SingleOp): ErrorReply | null {
     const { entryMeter } = this.shard;
     if (entryMeter.limits === null) return null;
     const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
     if (isFarFromLimit || amplifies(command)) return null;
-    const { bytes, entries } = commandSpec(command).growth(this.shard, command);
+    const { bytes, entries } = logOpSpec(command).growth(this.shard, command);
     return entryMeter.refusalOfGrowth(bytes, entries);
   }
 
@@ -122,7 +122,7 @@ export class ScriptDoor implements ShardDoor {
   }
 
   /** A script cannot pause, so what would take long has to come from elsewhere. */
-  #isTooLong(asked: Command | Query): boolean {
+  #isTooLong(asked: LogOp | Query): boolean {
     return asked.type === "call" && effortOf(this.shard, asked) > SCRIPT_MEMBERS_MAX;
   }
 

@@ -1,18 +1,18 @@
 /** Refuses a text whose compiled form would take too much memory, without compiling it. */
 import { SCRIPT_TOKENS_MAX } from "../base/limits.ts";
-import { type Fault, refusal } from "../shard/reply.ts";
 import { Lexer } from "../lua/syntax/lexer.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
+import { type ErrorReply, refusal } from "../shard/reply.ts";
 import { CompiledCache } from "./compiled-cache.ts";
 
 const TOO_MANY_TOKENS = refusal(`ERR the script is too large: it may have ${SCRIPT_TOKENS_MAX} tokens`);
 const KNOWN_MAX = 100;
 
 export class ScriptSizes {
-  readonly #known = new CompiledCache<Fault | null>(KNOWN_MAX);
+  readonly #known = new CompiledCache<ErrorReply | null>(KNOWN_MAX);
 
   /** `key` identifies the source. */
-  refusalOf(key: string, source: string): Fault | null {
+  refusalOf(key: string, source: string): ErrorReply | null {
     if (source.length <= SCRIPT_TOKENS_MAX) return null;
     const known = this.#known.get(key);
     if (known !== undefined) return known;

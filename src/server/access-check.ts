@@ -7,7 +7,7 @@ import { arityAllows } from "../commands/command-facts.ts";
 import { missingPermission } from "../commands/permission-check.ts";
 import { refusalOfMember } from "../commands/subcommands.ts";
 import type { Denial } from "./access-log.ts";
-import type { DoorCommand } from "./command-table.ts";
+import type { ServerCommand } from "./command-table.ts";
 import type { Request } from "./request.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
 
@@ -42,13 +42,13 @@ export function refusalInExec({ client, entry, sent: args }: Request): string | 
 }
 
 /** What forbids `user` to run `spec` with `args`; null when nothing does. */
-export function denialOf(user: User, spec: DoorCommand, args: readonly string[]): Denial | null {
+export function denialOf(user: User, spec: ServerCommand, args: readonly string[]): Denial | null {
   const missing = missingPermission(user, spec, args);
   return missing === null ? null : { ...missing, username: user.name };
 }
 
 /** Whether there is such a command, with so many arguments. */
-export function isWellFormed(spec: DoorCommand, args: readonly string[]): boolean {
+export function isWellFormed(spec: ServerCommand, args: readonly string[]): boolean {
   if (!arityAllows(spec.arity, args.length)) return false;
   if (spec.subcommands === undefined || args.length === 1) return true;
   return refusalOfMember(spec.name, spec.subcommands(), args) === null;

@@ -1,13 +1,14 @@
 /**
  * What becomes of a request when its turn has come: it is refused, waits for EXEC, or runs. Nothing has to be looked up for nearly all.
  */
-import type { AdminDoor } from "../contracts/admin-api.ts";
+
 import { arityAllows, type CommandFacts, forEachKey, hasKeys, hasOneKey } from "../commands/command-facts.ts";
 import { refusalOfKey } from "../commands/database-arguments.ts";
 import { needsRelease, SHORT_OF_MEMORY, wrongArguments } from "../commands/replies/error-text.ts";
 import { findSubcommand } from "../commands/subcommands.ts";
+import type { AdminApi } from "../contracts/admin-api.ts";
 import { refusalOfAccess } from "./access-check.ts";
-import type { DoorCommand } from "./command-table.ts";
+import type { ServerCommand } from "./command-table.ts";
 import type { Request } from "./request.ts";
 
 /** A client that has asked for another database may believe to have it, for libraries send on without looking at the answer. */
@@ -78,7 +79,7 @@ function isShortOfMemory({ client, entry, args }: Request): boolean {
   return needsMemory(entry.spec, args);
 }
 
-function needsMemory({ flags, subcommands }: DoorCommand, args: readonly string[]): boolean {
+function needsMemory({ flags, subcommands }: ServerCommand, args: readonly string[]): boolean {
   return (
     flags.includes("denyoom") ||
     (subcommands !== undefined && findSubcommand(subcommands(), args[1] ?? "")?.needsMemory === true)
@@ -86,7 +87,7 @@ function needsMemory({ flags, subcommands }: DoorCommand, args: readonly string[
 }
 
 /** A node without a cluster does not know yet what the members run. */
-function notJoined(admin: AdminDoor): string | null {
+function notJoined(admin: AdminApi): string | null {
   const reason = admin.clusterId === null ? admin.notReadyReason() : null;
   return reason === null ? null : `CLUSTERDOWN ${reason}`;
 }

@@ -5,6 +5,8 @@
 
 import type { User } from "../access/user.ts";
 import type { CremaError } from "../base/errors.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
+import type { Consistency, TransactionCondition, WaitingCall } from "../shard/shard-api.ts";
 import type { Denial, DenialContext } from "./access-log.ts";
 import type { PushedConnection } from "./messages/push-line.ts";
 import { Subscriber } from "./messages/subscriber.ts";
@@ -14,7 +16,6 @@ import type { RespServices } from "./resp-services.ts";
 import { LOCAL_READS, type StartRule, StrictOrder } from "./start-rule.ts";
 import type { ClientTracking } from "./tracking/client-tracking.ts";
 import type { Transaction } from "./transactions/transaction.ts";
-import type { Consistency, RequestDoor, TransactionCondition, WaitingCall } from "./vocabulary.ts";
 
 /** CLIENT REPLY: whether answers are written. `skip-next` turns into `skip` at the next request. */
 export type ReplyMode = "on" | "off" | "skip-next";
@@ -191,7 +192,7 @@ export class Client {
   }
 
   /** To the shards. */
-  get door(): RequestDoor {
+  get door(): RequestApi {
     return this.#tracking?.door ?? this.services.door;
   }
 

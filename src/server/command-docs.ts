@@ -1,11 +1,11 @@
 /** COMMAND DOCS: what commands do and how they are called, in Redis' form. redis-cli makes its help and its hints of it. */
 
 import type { ReplyWriter } from "../commands/replies/reply-writer.ts";
-import type { DoorCommand } from "./command-table.ts";
+import type { ServerCommand } from "./command-table.ts";
 import { type Argument, parseSyntax } from "./syntax.ts";
 
 /** Writes names and documents of `specs` as one map. */
-export function writeCommandDocs(writer: ReplyWriter, specs: readonly DoorCommand[]): void {
+export function writeCommandDocs(writer: ReplyWriter, specs: readonly ServerCommand[]): void {
   writer.map(specs.length);
   for (const { name, summary, group, syntax, subcommands } of specs) {
     writer.bulk(name);
@@ -25,7 +25,7 @@ export function writeCommandDocs(writer: ReplyWriter, specs: readonly DoorComman
 /** `more`: fields that the caller writes behind it. */
 function writeDocument(
   writer: ReplyWriter,
-  { summary, group, syntax }: Pick<DoorCommand, "summary" | "group" | "syntax">,
+  { summary, group, syntax }: Pick<ServerCommand, "summary" | "group" | "syntax">,
   more: number,
 ): void {
   const args = parseSyntax(syntax);

@@ -3,11 +3,11 @@
 import type { Right } from "../access/rights.ts";
 import type { Category } from "../base/categories.ts";
 import type { Subcommand } from "../commands/command-spec.ts";
-import type { DoorCommand } from "./command-table.ts";
+import type { ServerCommand } from "./command-table.ts";
 import type { Request } from "./request.ts";
 
 /** What a group says about its commands, unless they say otherwise. */
-const GROUP_CATEGORIES: Readonly<Record<DoorCommand["group"], readonly Category[]>> = Object.freeze({
+const GROUP_CATEGORIES: Readonly<Record<ServerCommand["group"], readonly Category[]>> = Object.freeze({
   string: ["string"],
   generic: ["keyspace"],
   bitmap: ["bitmap"],
@@ -26,7 +26,7 @@ const GROUP_CATEGORIES: Readonly<Record<DoorCommand["group"], readonly Category[
 });
 
 /** The rights of all `specs`: one for each command and subcommand. */
-export function rightsOf(specs: readonly DoorCommand[]): readonly Right[] {
+export function rightsOf(specs: readonly ServerCommand[]): readonly Right[] {
   return specs.flatMap((spec) => {
     const members = Object.entries(spec.subcommands?.() ?? {});
     if (members.length === 0) return [{ name: spec.name, categories: categoriesOf(spec) }];
@@ -43,7 +43,7 @@ export function rightsOf(specs: readonly DoorCommand[]): readonly Right[] {
 }
 
 /** Those that Redis gives it. */
-export function categoriesOf(spec: DoorCommand): readonly Category[] {
+export function categoriesOf(spec: ServerCommand): readonly Category[] {
   const { flags } = spec;
   // By itself a family does nothing, unless it says what it is.
   if (spec.subcommands !== undefined) return ["slow", ...(spec.categories ?? [])];
@@ -57,7 +57,7 @@ export function categoriesOf(spec: DoorCommand): readonly Category[] {
 }
 
 function memberCategories(
-  spec: DoorCommand,
+  spec: ServerCommand,
   { isAdmin, reads, writes }: Subcommand<Request>,
 ): readonly Category[] {
   const administers = isAdmin ?? spec.flags.includes("admin");
@@ -70,6 +70,6 @@ function memberCategories(
   ];
 }
 
-function ownCategories({ group, categories }: DoorCommand): readonly Category[] {
+function ownCategories({ group, categories }: ServerCommand): readonly Category[] {
   return categories ?? GROUP_CATEGORIES[group];
 }

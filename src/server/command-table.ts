@@ -6,11 +6,11 @@ import type { CommandSpec } from "../commands/command-spec.ts";
 import type { Request } from "./request.ts";
 
 /** A command as this door runs it. */
-export type DoorCommand = CommandSpec<Request>;
+export type ServerCommand = CommandSpec<Request>;
 
 /** A command in its place. */
 export interface CommandEntry {
-  readonly spec: DoorCommand;
+  readonly spec: ServerCommand;
   /** 0 .. number of commands - 1; where its counters are. */
   readonly index: number;
   readonly writes: boolean;
@@ -21,7 +21,7 @@ export class CommandTable {
   readonly entries: readonly CommandEntry[];
   readonly #byName = new Map<string, CommandEntry>();
 
-  constructor(specs: readonly DoorCommand[]) {
+  constructor(specs: readonly ServerCommand[]) {
     this.entries = specs.map((spec, index) => ({
       spec,
       index,

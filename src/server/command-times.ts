@@ -1,5 +1,5 @@
 /** How long requests of each command took, for LATENCY HISTOGRAM: counts by powers of two. */
-import type { Call } from "../commands/command-context.ts";
+import type { CommandContext } from "../commands/command-context.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { fullName } from "../commands/subcommands.ts";
 
@@ -10,7 +10,11 @@ export class CommandTimes {
   /** By the name of a command, or of a member of its family: `config|get`. */
   readonly #counts = new Map<string, Float64Array>();
 
-  record<Caller extends Call>(spec: CommandSpec<Caller>, args: readonly string[], ms: number): void {
+  record<Caller extends CommandContext>(
+    spec: CommandSpec<Caller>,
+    args: readonly string[],
+    ms: number,
+  ): void {
     const name = spec.subcommands === undefined ? spec.name : fullName(spec, args);
     let counts = this.#counts.get(name);
     if (counts === undefined) {

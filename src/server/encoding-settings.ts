@@ -3,7 +3,7 @@
  * stream goes at once where it is trimmed approximately, and whether new lists are compressed.
  */
 import { LIST_DEPTH_MAX } from "../base/limits.ts";
-import { ENCODING_LIMITS, type EncodingLimits } from "./vocabulary.ts";
+import { ENCODING_LIMITS, type EncodingLimits } from "../shard/query.ts";
 
 /** Each setting by its names, the older one last. */
 const SETTINGS: readonly (readonly [limit: keyof EncodingLimits, ...names: string[]])[] = [

@@ -2,7 +2,7 @@
  * When this node was slow, for LATENCY: requests of its clients that took long, as the slow log counts them, and turns of the event loop for which all
  * had to wait.
  */
-import type { TurnNotes } from "./vocabulary.ts";
+import type { TurnNotes } from "../scheduler/turn-watch.ts";
 
 /** Seconds of each event that are remembered. */
 const KEPT_MAX = 160;

@@ -4,9 +4,9 @@
  */
 
 import { LIST_FORMS, type ListForm, plainForm } from "../commands/replies/reply-forms.ts";
+import type { Reply } from "../shard/reply.ts";
 import type { RespWriter } from "../wire/resp/resp-writer.ts";
 import type { Request } from "./request.ts";
-import type { Reply } from "./vocabulary.ts";
 
 /** Elements written in one turn: a millisecond or two. */
 const ELEMENTS_PER_TURN_MAX = 10_000;

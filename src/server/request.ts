@@ -4,24 +4,18 @@
  */
 import { CremaError } from "../base/errors.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
-import type { Call } from "../commands/command-context.ts";
+import type { CommandContext } from "../commands/command-context.ts";
 import { type CommandOrder, KEYS_AT_ONCE_MAX } from "../commands/command-facts.ts";
 import { argumentsIn } from "../commands/database-arguments.ts";
 import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
-import { shardOfCall } from "../commands/shared/scatter-gather.ts";
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
+import { shardOfCall } from "../commands/shared/scatter-gather.ts";
+import type { LogOp } from "../shard/log-op.ts";
+import type { EncodingLimits, Query } from "../shard/query.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
+import type { CallArguments, Consistency, ShardApi } from "../shard/shard-api.ts";
 import type { Client } from "./client.ts";
-import type { CommandEntry, DoorCommand } from "./command-table.ts";
-import {
-  type CallArguments,
-  type Command,
-  type Consistency,
-  type EncodingLimits,
-  Fault,
-  type Query,
-  type Reply,
-  type ShardDoor,
-} from "./vocabulary.ts";
+import type { CommandEntry, ServerCommand } from "./command-table.ts";
 
 /** How a request ended, for the metrics: answered, refused for what it asked, or failed for no fault of its own. */
 export type Outcome = "ok" | "refused" | "failed";
@@ -32,7 +26,7 @@ export interface RequestOwner {
 }
 
 /** A request and, later, its answer. Settled exactly once; what comes after that is ignored. */
-export class Request implements Call {
+export class Request implements CommandContext {
   readonly client: Client;
   readonly entry: CommandEntry;
   /** As the client has sent them: the command's name, then its arguments; binary strings. */
@@ -85,11 +79,11 @@ export class Request implements Call {
     this.argumentBytes = bytes;
   }
 
-  get spec(): DoorCommand {
+  get spec(): ServerCommand {
     return this.entry.spec;
   }
 
-  get door(): ShardDoor {
+  get door(): ShardApi {
     return this.client.door;
   }
 
@@ -162,7 +156,7 @@ export class Request implements Call {
   }
 
   /** Sends a command for `key` and answers in `form`. */
-  writeKey(key: string, command: Command, form: ReplyForm): void {
+  writeKey(key: string, command: LogOp, form: ReplyForm): void {
     const { door } = this;
     this.form = form;
     door.write(door.shardOf(key), command, this.timeoutMs, this);
@@ -252,7 +246,7 @@ export class Request implements Call {
   }
 
   reply(value: Reply): void {
-    if (value instanceof Fault) {
+    if (value instanceof ErrorReply) {
       this.refuse(faultText(value));
       return;
     }

@@ -7,12 +7,16 @@ import type { UserStore } from "../access/user-store.ts";
 import { Users } from "../access/users.ts";
 import type { Address } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
-import type { MessageDoor } from "../pubsub/pubsub-api.ts";
+import type { ChangeApi } from "../changes/change-tap.ts";
+import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
+import { AbsoluteExpiries } from "../commands/keys/absolute-expiries.ts";
+import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
 import { Accepting } from "../net/accepting.ts";
 import { SharedInput } from "../net/shared-input.ts";
-import type { ChangeDoor } from "../changes/change-tap.ts";
-import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
-import { ToldMoments } from "../commands/keys/absolute-expiries.ts";
+import { NO_REQUEST_NOTES, type RequestNotes } from "../node/logging/request-log.ts";
+import type { PubSubApi } from "../pubsub/pubsub-api.ts";
+import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { AccessLog } from "./access-log.ts";
 import type { Client, PipelineOrder } from "./client.ts";
 import { rightsOf } from "./command-rights.ts";
@@ -34,26 +38,17 @@ import { type NodeFacts, ServerSettings } from "./server-settings.ts";
 import { type SlowCommand, SlowLog } from "./slow-log.ts";
 import { TrackingTable } from "./tracking/tracking-table.ts";
 import { TurnAllowance, WRITE_STEPS } from "./turn-allowance.ts";
-import {
-  type AdminDoor,
-  NO_REQUEST_NOTES,
-  NO_TURN_NOTES,
-  type RequestDoor,
-  type RequestNotes,
-  type TuningDoor,
-  type TurnNotes,
-} from "./vocabulary.ts";
 
 export interface RespServerOptions {
   readonly host: string;
   /** 0 binds any free port. */
   readonly port: number;
-  readonly door: RequestDoor;
-  readonly admin: AdminDoor;
-  readonly messages: MessageDoor;
-  readonly changes: ChangeDoor;
+  readonly door: RequestApi;
+  readonly admin: AdminApi;
+  readonly messages: PubSubApi;
+  readonly changes: ChangeApi;
   readonly keyspaceEvents: KeyspaceEvents;
-  readonly tuning: TuningDoor;
+  readonly tuning: RuntimeConfig;
   readonly logger: Logger;
   /** The version of crema, for HELLO's neighbours in INFO. */
   readonly cremaVersion: string;
@@ -115,12 +110,12 @@ const SOCKETS = Object.freeze({
 
 /** Opens the door. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken. */
 export async function openRespServer(options: RespServerOptions): Promise<RespServer> {
-  const door = new RespDoor(options);
+  const door = new RedisServer(options);
   await door.open(options.host, options.port);
   return door;
 }
 
-class RespDoor implements RespServer, ConnectionOwner, TlsHandler {
+class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   readonly services: RespServices;
   readonly limits: RespLimits;
   readonly logger: Logger;
@@ -180,7 +175,7 @@ class RespDoor implements RespServer, ConnectionOwner, TlsHandler {
         },
       ),
       stats: this.stats,
-      moments: new ToldMoments(),
+      moments: new AbsoluteExpiries(),
       scripts: new KnownScripts(),
       turns,
       requests,

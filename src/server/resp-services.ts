@@ -3,8 +3,12 @@
  */
 import type { UserStore } from "../access/user-store.ts";
 import type { Users } from "../access/users.ts";
-import type { MessageDoor } from "../pubsub/pubsub-api.ts";
-import type { ToldMoments } from "../commands/keys/absolute-expiries.ts";
+import type { AbsoluteExpiries } from "../commands/keys/absolute-expiries.ts";
+import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import type { RequestApi } from "../contracts/request-api.ts";
+import type { RequestNotes } from "../node/logging/request-log.ts";
+import type { PubSubApi } from "../pubsub/pubsub-api.ts";
+import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { AccessLog } from "./access-log.ts";
 import type { Client, PipelineOrder } from "./client.ts";
 import type { CommandTable } from "./command-table.ts";
@@ -19,16 +23,15 @@ import type { RespStats } from "./resp-stats.ts";
 import type { ServerSettings } from "./server-settings.ts";
 import type { SlowLog } from "./slow-log.ts";
 import type { TrackingTable } from "./tracking/tracking-table.ts";
-import type { AdminDoor, RequestDoor, RequestNotes, TuningDoor, TurnNotes } from "./vocabulary.ts";
 
 /** What Redis calls itself at the level of behaviour offered here: client libraries choose features by it. */
 export const REDIS_VERSION = "7.0.15";
 
 export interface RespServices {
-  readonly door: RequestDoor;
-  readonly admin: AdminDoor;
-  readonly tuning: TuningDoor;
-  readonly messages: MessageDoor;
+  readonly door: RequestApi;
+  readonly admin: AdminApi;
+  readonly tuning: RuntimeConfig;
+  readonly messages: PubSubApi;
   readonly messageTexts: MessageTexts;
   readonly pushLimits: PushLimits;
   readonly trackingTable: TrackingTable;
@@ -39,7 +42,7 @@ export interface RespServices {
   readonly accessLog: AccessLog;
   readonly settings: ServerSettings;
   readonly stats: RespStats;
-  readonly moments: ToldMoments;
+  readonly moments: AbsoluteExpiries;
   readonly scripts: KnownScripts;
   readonly turns: TurnNotes;
   readonly requests: RequestNotes;

@@ -3,16 +3,17 @@
 import { type ShardId, shardId } from "../base/ids.ts";
 import { shardOfSlot, slotOf } from "../base/slots.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
-import { commonShard } from "../commands/shared/scatter-gather.ts";
-import { parseInteger } from "../commands/shared/number-arguments.ts";
 import { newsOf, type ScriptNews, scriptForm } from "../commands/replies/script-reply.ts";
+import { parseInteger } from "../commands/shared/number-arguments.ts";
+import { commonShard } from "../commands/shared/scatter-gather.ts";
 import { withDebug } from "../scripts/script-rights.ts";
+import type { LogOp } from "../shard/log-op.ts";
+import type { Reply } from "../shard/reply.ts";
 import type { Request } from "./request.ts";
 import { rightsInScripts } from "./script-rights.ts";
 import { keysReadBy } from "./tracking/script-reads.ts";
-import type { Command, Reply } from "./vocabulary.ts";
 
-type Order = Extract<Command, { readonly type: "call-function" }>["order"];
+type Order = Extract<LogOp, { readonly type: "call-function" }>["order"];
 type PlacedOrder = Order & { readonly shard: ShardId };
 
 /** Behind the script or function, and the number of keys. */
@@ -66,7 +67,7 @@ export function orderOf(request: Request, name: string, isReadOnly: boolean): Pl
 export interface ScriptSending {
   readonly order: PlacedOrder;
   /** What is sent to the shard of an order. */
-  readonly commandOf: (order: PlacedOrder) => Command;
+  readonly commandOf: (order: PlacedOrder) => LogOp;
   /** Hears what each shard has answered. */
   readonly heard?: (shard: ShardId, value: Reply) => void;
 }

@@ -6,13 +6,13 @@
 import { DATABASES } from "../base/databases.ts";
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
 import { SLOW_REQUESTS_KEPT_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
-import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import { REDACTED } from "../commands/command-facts.ts";
+import { keyspaceFlags } from "../config/keyspace-flags.ts";
+import type { RuntimeConfig } from "../contracts/admin-api.ts";
 import { EncodingSettings } from "./encoding-settings.ts";
 import { isNamePattern, namePattern } from "./name-pattern.ts";
 import { ReplicaSettings } from "./replicas/replica-settings.ts";
 import { SlowLog } from "./slow-log.ts";
-import type { TuningDoor } from "./vocabulary.ts";
 
 /** What the node tells the door about itself. */
 export interface NodeFacts {
@@ -53,7 +53,7 @@ export interface SettingOwners {
   /** As `notify-keyspace-events`. */
   readonly keyspaceEvents: { flags: string };
   readonly trackingTable: { keysMax: number };
-  readonly tuning: Pick<TuningDoor, "maxMemoryBytes" | "evictionPolicy">;
+  readonly tuning: Pick<RuntimeConfig, "maxMemoryBytes" | "evictionPolicy">;
 }
 
 const NO_OWNERS: SettingOwners = {
@@ -299,7 +299,7 @@ function memoryBytes(text: string): string | null {
 }
 
 /** The policy that Redis calls `name`; undefined: there is none like it. */
-function policyOf(name: string): TuningDoor["evictionPolicy"] | undefined {
+function policyOf(name: string): RuntimeConfig["evictionPolicy"] | undefined {
   return (["lru", "lfu", "none"] as const).find((policy) => POLICY_NAMES[policy] === name.toLowerCase());
 }
 

@@ -12,20 +12,20 @@ import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedIndex } from "../store/computed-index.ts";
 import type { ExpiryItem } from "../store/expiry-index.ts";
 import type { HeatMeter } from "../store/heat.ts";
-import { applyCommand } from "./apply-log-op.ts";
-import { Waits } from "./blocking/blocked-clients.ts";
+import { applyLogOp } from "./apply-log-op.ts";
+import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change, KeyNote } from "./change.ts";
 import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
 import { EntrySteps, SKIPPED } from "./entry-steps.ts";
 import { Victims, type Wanted } from "./eviction/victims.ts";
 import { isLong } from "./execution/effort.ts";
-import { LongAnswer } from "./execution/incremental-query.ts";
-import { Rehearsals } from "./execution/precomputations.ts";
+import { IncrementalQuery } from "./execution/incremental-query.ts";
+import { Precomputations } from "./execution/precomputations.ts";
 import type { ExpiredFirst } from "./expired-first.ts";
 import { type Growth, neverGrows } from "./growth.ts";
 import type { LockTable } from "./locks/lock-table.ts";
-import type { Command, SessionCommand } from "./log-op.ts";
-import { type AnyCommandSpec, commandSpec } from "./log-op-table.ts";
+import type { LogOp, SessionOp } from "./log-op.ts";
+import { type AnyLogOpSpec, logOpSpec } from "./log-op-table.ts";
 import type { EntryLimits } from "./metering/entry-meter.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
 import type { EvictItem } from "./ops/evict.ts";
@@ -39,14 +39,14 @@ import { FAULTS, type LateReply, type Reply } from "./reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
 import type { Session } from "./sessions/session.ts";
 import { ShardState } from "./shard-state.ts";
-import { ChunkSink } from "./snapshot/snapshot-sink.ts";
-import { ChunkSource } from "./snapshot/snapshot-source.ts";
+import { ShardSnapshotSink } from "./snapshot/snapshot-sink.ts";
+import { ShardSnapshotSource } from "./snapshot/snapshot-source.ts";
 import { stateDigest } from "./snapshot/state-digest.ts";
 import type { CacheStatistics } from "./statistics.ts";
 import { keysOf } from "./transactions/keys-of.ts";
 import type { DecisionRecord } from "./transactions/transaction-records.ts";
-import type { PrepareCommand } from "./transactions/two-phase-ops.ts";
-import { ShardTransactions } from "./transactions/two-phase-participant.ts";
+import type { PrepareOp } from "./transactions/two-phase-ops.ts";
+import { TwoPhaseParticipant } from "./transactions/two-phase-participant.ts";
 
 export { ExpiredFirst } from "./expired-first.ts";
 export type { CacheStatistics } from "./statistics.ts";
@@ -56,10 +56,10 @@ export class CacheMachine {
   readonly #cursors = new ScanCursors();
   readonly #asked: Asked;
   readonly #victims: Victims;
-  readonly #transactions: ShardTransactions;
-  readonly #rehearsals: Rehearsals;
+  readonly #transactions: TwoPhaseParticipant;
+  readonly #precomputations: Precomputations;
   /** Calls that wait until somebody writes. */
-  readonly waits: Waits;
+  readonly waits: BlockedClients;
   /** Which command of an entry is running, and which are skipped. */
   readonly steps = new EntrySteps();
   #commandsApplied = 0;
@@ -80,11 +80,11 @@ export class CacheMachine {
     this.#shard = new ShardState(resolveCacheOptions(options), meter, runner);
     this.#asked = { shard: this.#shard, cursors: this.#cursors, isAlone: true };
     this.#victims = new Victims(this.#shard);
-    this.#transactions = new ShardTransactions(this.#shard, this.steps);
-    this.waits = new Waits(this.#shard);
+    this.#transactions = new TwoPhaseParticipant(this.#shard, this.steps);
+    this.waits = new BlockedClients(this.#shard);
     this.#shard.waits = this.waits;
-    this.#rehearsals = new Rehearsals(this.#shard);
-    this.#shard.rehearsed = this.#rehearsals;
+    this.#precomputations = new Precomputations(this.#shard);
+    this.#shard.precomputed = this.#precomputations;
   }
 
   /**
@@ -95,10 +95,10 @@ export class CacheMachine {
   prepare(
     index: LogIndex,
     stampMs: number,
-    commands: readonly SessionCommand[],
+    commands: readonly SessionOp[],
     isTimeUp: () => boolean,
   ): boolean {
-    return this.#rehearsals.prepare(index, stampMs, commands, this.#transactions, isTimeUp);
+    return this.#precomputations.prepare(index, stampMs, commands, this.#transactions, isTimeUp);
   }
 
   /**
@@ -109,7 +109,7 @@ export class CacheMachine {
   apply(
     index: LogIndex,
     stampMs: number,
-    commands: readonly SessionCommand[],
+    commands: readonly SessionOp[],
     limits: EntryLimits | null = null,
   ): (Reply | LateReply)[] {
     const shard = this.#shard;
@@ -124,7 +124,7 @@ export class CacheMachine {
     for (let at = 0; at < commands.length; at++) {
       const { revision } = shard;
       shard.entryMeter.beginCommand();
-      const sent = commands[at] as SessionCommand;
+      const sent = commands[at] as SessionOp;
       replies[at] = this.steps.command(at, revision) ? this.#applyOne(index, sent) : this.#skip(index, sent);
       if (shard.revision !== revision) this.#commandsChanging++;
       if (shard.effects !== null) shard.effects.ended();
@@ -133,7 +133,7 @@ export class CacheMachine {
     }
     this.steps.end(shard.revision);
     shard.entryMeter.endEntry();
-    this.#rehearsals.forget();
+    this.#precomputations.forget();
     this.#cursors.sweep(shard.keyspace, shard.revision);
     this.#victims.sweep();
     return replies;
@@ -156,7 +156,7 @@ export class CacheMachine {
   }
 
   /** {@link CacheMachine.longAnswer} for a local read. @see queryAt */
-  longAnswerAt(query: Query, clockMs: number, nowMs: number | null): LongAnswer | null {
+  longAnswerAt(query: Query, clockMs: number, nowMs: number | null): IncrementalQuery | null {
     return this.#shard.readAt(clockMs, () => this.longAnswer(query, nowMs));
   }
 
@@ -175,8 +175,8 @@ export class CacheMachine {
   }
 
   /** The answer to a query that takes long, to be worked out a piece at a time; null: ask {@link CacheMachine.query}. */
-  longAnswer(query: Query, nowMs: number | null): LongAnswer | null {
-    return query.type === "call" ? LongAnswer.begin(this.#shard, query, nowMs) : null;
+  longAnswer(query: Query, nowMs: number | null): IncrementalQuery | null {
+    return query.type === "call" ? IncrementalQuery.begin(this.#shard, query, nowMs) : null;
   }
 
   /** Whether `query` concerns keys that an undecided transaction claims: then its answer has to wait, behind an `ask`. */
@@ -191,22 +191,22 @@ export class CacheMachine {
   }
 
   /** Parts of transactions and other commands that hold keys or wait for them, in order of arrival. */
-  waitingCommands(): readonly Command[] {
+  waitingCommands(): readonly LogOp[] {
     return this.#transactions.waitingCommands();
   }
 
   /** Parts of transactions that hold their keys since `machineMs` or longer. */
-  preparedSince(machineMs: number): readonly PrepareCommand[] {
+  preparedSince(machineMs: number): readonly PrepareOp[] {
     return this.#transactions.heldSince(machineMs);
   }
 
   /** Parts of transactions that wait for their keys and came from the same process as `part`. */
-  queuedWith(part: PrepareCommand): readonly PrepareCommand[] {
+  queuedWith(part: PrepareOp): readonly PrepareOp[] {
     return this.#transactions.queuedWith(part);
   }
 
   /** Parts of transactions whose process has ended, whether they hold their keys or wait for them. */
-  preparedByEnded(isDead: (node: NodeId) => boolean): readonly PrepareCommand[] {
+  preparedByEnded(isDead: (node: NodeId) => boolean): readonly PrepareOp[] {
     return this.#transactions.leftBehind(isDead);
   }
 
@@ -249,17 +249,17 @@ export class CacheMachine {
   }
 
   /** By how much `command` would make this shard grow if it were applied now. */
-  growthOf(command: Command): Growth {
-    return commandSpec(command).growth(this.#shard, command);
+  growthOf(command: LogOp): Growth {
+    return logOpSpec(command).growth(this.#shard, command);
   }
 
   /** The share of a log entry that `command` is expected to take. @see entryShareOf */
-  entryShareOf(command: Command): number {
+  entryShareOf(command: LogOp): number {
     return entryShareOf(this.#shard, this.#transactions.appliedBy(command));
   }
 
   /** @see amplifiedBytesOf */
-  amplifiedBytesOf(command: Command): number {
+  amplifiedBytesOf(command: LogOp): number {
     return amplifiedBytesOf(this.#shard, command);
   }
 
@@ -269,8 +269,8 @@ export class CacheMachine {
   }
 
   /** Whether `command` may add something. One that cannot is as short in the log as the keys that it names. */
-  mayGrow(command: Command): boolean {
-    const spec = commandSpec(command);
+  mayGrow(command: LogOp): boolean {
+    const spec = logOpSpec(command);
     return spec.mayGrow?.(command) ?? spec.growth !== neverGrows;
   }
 
@@ -377,21 +377,21 @@ export class CacheMachine {
    * Starts a snapshot of this moment, which is read in slices while more entries are applied. Several may run
    * at once. `isPlain`: it has nothing that only spares a replica work.
    */
-  beginSnapshot(isPlain = false): ChunkSource {
-    return new ChunkSource(this.#shard, this.#transactions.records(), isPlain);
+  beginSnapshot(isPlain = false): ShardSnapshotSource {
+    return new ShardSnapshotSource(this.#shard, this.#transactions.records(), isPlain);
   }
 
   /** Likewise, but a collection of any size is one record: for a reader in this process. */
-  beginWholeSnapshot(): ChunkSource {
-    return new ChunkSource(this.#shard, [], true, Number.POSITIVE_INFINITY);
+  beginWholeSnapshot(): ShardSnapshotSource {
+    return new ShardSnapshotSource(this.#shard, [], true, Number.POSITIVE_INFINITY);
   }
 
   /**
    * Starts to receive a snapshot. Its `finish` replaces everything that this machine holds, including its
    * change history.
    */
-  beginRestore(): ChunkSink {
-    return new ChunkSink(this.#shard, this.#transactions);
+  beginRestore(): ShardSnapshotSink {
+    return new ShardSnapshotSink(this.#shard, this.#transactions);
   }
 
   /** Equal on all replicas that applied the same entries. Costs O(keys). */
@@ -413,9 +413,9 @@ export class CacheMachine {
   }
 
   /** Refuses a command instead of running it. The end of a transaction still releases its keys, without its writes. */
-  #skip(index: LogIndex, sent: SessionCommand): Reply | LateReply {
+  #skip(index: LogIndex, sent: SessionOp): Reply | LateReply {
     const { command, sequence } = sent;
-    const isInSession = commandSpec(command).applied !== "idempotent" && command.type !== "ask";
+    const isInSession = logOpSpec(command).applied !== "idempotent" && command.type !== "ask";
     const session = isInSession ? this.#shard.sessions.find(sent.session) : undefined;
     const known = session === undefined ? undefined : this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
@@ -426,10 +426,10 @@ export class CacheMachine {
     return SKIPPED;
   }
 
-  #applyOne(index: LogIndex, sent: SessionCommand): Reply | LateReply {
+  #applyOne(index: LogIndex, sent: SessionOp): Reply | LateReply {
     const shard = this.#shard;
     const { command } = sent;
-    const spec = commandSpec(command);
+    const spec = logOpSpec(command);
     if (spec.applied !== "once") return this.#applyOther(index, sent, spec);
     const session = shard.sessions.find(sent.session);
     if (session === undefined) return this.#refuse("session-expired");
@@ -437,22 +437,22 @@ export class CacheMachine {
     if (known !== undefined) return known;
     shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
     const reply =
-      shard.claimed.count === 0 || spec.ignoresClaims === true
-        ? applyCommand(spec, shard, command, index)
+      shard.claimed.count === 0 || spec.ignoresKeyLocks === true
+        ? applyLogOp(spec, shard, command, index)
         : this.#transactions.take(sent.session, sent.sequence, command, index);
     session.remember(sent.sequence, reply);
     this.#commandsApplied++;
     return reply;
   }
 
-  #applyOther(index: LogIndex, sent: SessionCommand, spec: AnyCommandSpec): Reply | LateReply {
+  #applyOther(index: LogIndex, sent: SessionOp, spec: AnyLogOpSpec): Reply | LateReply {
     const { session: id, sequence, command } = sent;
     if (spec.applied !== "staged") {
       if (command.type === "open-session") this.#sessionsOpened++;
       if (command.type === "evict" && command.reason === "memory")
         this.#victims.keepPace(command.items.length);
       this.#commandsApplied++;
-      return applyCommand(spec, this.#shard, command, index);
+      return applyLogOp(spec, this.#shard, command, index);
     }
     const session = this.#shard.sessions.find(id);
     if (command.type !== "ask") {
@@ -470,7 +470,7 @@ export class CacheMachine {
   #knownReply(
     index: LogIndex,
     session: Session,
-    { sequence, lowWater }: SessionCommand,
+    { sequence, lowWater }: SessionOp,
   ): Reply | LateReply | undefined {
     if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
     session.lastUsedIndex = index;

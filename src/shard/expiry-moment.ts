@@ -2,7 +2,7 @@
  * Commands whose expiry was given as a time since 1970. The key ends by `ttlMs` like any other; the given time is stored beside that, so that it
  * is reported and compared exactly.
  */
-import type { CommandSpec } from "./log-op-spec.ts";
+import type { LogOpSpec } from "./log-op-spec.ts";
 
 export interface WithMoment {
   /** The end of `ttlMs` in milliseconds since 1970, above 0. Needs `SINCE.wallClockExpiry`. */
@@ -12,8 +12,8 @@ export interface WithMoment {
 /** `spec` with a second encoding for commands that have a moment: `tag`, the moment, and then the command as usual. */
 export function withMoment<Command extends WithMoment & { readonly type: string }>(
   tag: number,
-  spec: CommandSpec<Command>,
-): CommandSpec<Command> {
+  spec: LogOpSpec<Command>,
+): LogOpSpec<Command> {
   return {
     ...spec,
     tags: [...spec.tags, tag],

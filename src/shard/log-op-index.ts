@@ -7,7 +7,7 @@ interface Declared {
   readonly tags: readonly number[];
 }
 
-export class CommandIndex<Spec extends Declared> {
+export class LogOpIndex<Spec extends Declared> {
   readonly #byType = new Map<string, Spec>();
   readonly #byTag: (Spec | undefined)[] = [];
   /** What was looked up last: a command is looked up several times on its way, and most that follow are like it. */
@@ -25,12 +25,12 @@ export class CommandIndex<Spec extends Declared> {
     }
   }
 
-  has(command: { readonly type: string }): boolean {
-    return this.#byType.has(command.type);
+  has(op: { readonly type: string }): boolean {
+    return this.#byType.has(op.type);
   }
 
-  of(command: { readonly type: string }): Spec {
-    const { type } = command;
+  of(op: { readonly type: string }): Spec {
+    const { type } = op;
     if (type !== this.#lastType) {
       this.#last = this.#byType.get(type);
       this.#lastType = type;

@@ -14,35 +14,35 @@ export interface Payload {
 }
 
 /** What every command declares. */
-export interface CommandDeclaration<Command extends { readonly type: string }> {
-  readonly type: Command["type"];
+export interface LogOpDeclaration<Op extends { readonly type: string }> {
+  readonly type: Op["type"];
   /**
    * The first byte of this command on the wire; a second one if it has two encodings. Part of the log and of
    * the protocol, so never changed and never reused.
    */
   readonly tags: readonly number[];
   /** Writes tag and fields. */
-  readonly write: (writer: FieldWriter, command: Command) => void;
+  readonly write: (writer: FieldWriter, op: Op) => void;
   /** Reads the fields behind `tag`. */
-  readonly read: (reader: FieldReader, tag: number) => Command;
+  readonly read: (reader: FieldReader, tag: number) => Op;
   /** Names every key it touches and every value it carries. */
-  readonly carry: (command: Command, payload: Payload) => void;
+  readonly carry: (op: Op, payload: Payload) => void;
   /** By how much the shard would grow if the command were applied now, assuming that its condition holds. */
-  readonly growth: (shard: ShardState, command: Command) => Growth;
+  readonly growth: (shard: ShardState, op: Op) => Growth;
   /** Whether it may make the shard grow at all. Left out: unless `growth` is `neverGrows`. */
-  readonly mayGrow?: (command: Command) => boolean;
+  readonly mayGrow?: (op: Op) => boolean;
   /** It changes no key, so it never waits behind a transaction. */
-  readonly ignoresClaims?: true;
+  readonly ignoresKeyLocks?: true;
   /**
    * For commands that change a part of a value and write all of it anew: the bytes of that value. A short command may be much work.
    */
-  readonly rewrites?: (shard: ShardState, command: Command) => number;
+  readonly rewrites?: (shard: ShardState, op: Op) => number;
   /** Steps that the meter is charged before the command is applied. Left out: its work is proportional to its own size. @see metering/prices.ts */
-  readonly price?: (shard: ShardState, command: Command) => number;
+  readonly price?: (shard: ShardState, op: Op) => number;
 }
 
 /** A command that changes the shard by itself. */
-export interface CommandSpec<Command extends { readonly type: string }> extends CommandDeclaration<Command> {
+export interface LogOpSpec<Op extends { readonly type: string }> extends LogOpDeclaration<Op> {
   /**
    * `once`: it is sent in a session, so a repeated command is answered and not applied again. `idempotent`:
    * applying it twice has no further effect, so it needs no session.
@@ -52,14 +52,13 @@ export interface CommandSpec<Command extends { readonly type: string }> extends 
    * Applies the command, in the same way on every replica; `index` is that of the log entry. A refused
    * command changes nothing.
    */
-  readonly apply: (shard: ShardState, command: Command, index: number) => Reply;
+  readonly apply: (shard: ShardState, op: Op, index: number) => Reply;
 }
 
 /** A command about transactions, which `transactions/shard-transactions.ts` carries out. It is sent in a session, like `once`. */
-export interface StagedCommandSpec<Command extends { readonly type: string }>
-  extends CommandDeclaration<Command> {
+export interface StagedLogOpSpec<Op extends { readonly type: string }> extends LogOpDeclaration<Op> {
   readonly applied: "staged";
 }
 
 /** The command that a declaration is of. */
-export type CommandOf<Spec> = Spec extends CommandDeclaration<infer Command> ? Command : never;
+export type LogOpOf<Spec> = Spec extends LogOpDeclaration<infer Op> ? Op : never;

@@ -3,7 +3,7 @@
  */
 import type { LateResult } from "../base/late-result.ts";
 
-export type FaultCode =
+export type ErrorReplyCode =
   | "not-an-integer"
   | "not-a-float"
   | "increment-overflow"
@@ -20,7 +20,7 @@ export type FaultCode =
   | "queue-full";
 
 /** All fault codes. Only extended at the end, because a code's position is its encoding. */
-export const FAULT_CODES: readonly FaultCode[] = Object.freeze([
+export const ERROR_REPLY_CODES: readonly ErrorReplyCode[] = Object.freeze([
   "not-an-integer",
   "not-a-float",
   "increment-overflow",
@@ -42,46 +42,46 @@ export const FAULT_CODES: readonly FaultCode[] = Object.freeze([
  *
  * `session-expired`: the session is unknown or was forgotten. `session-overrun`: the sequence is too far
  * above what the sender has acknowledged. `already-acknowledged`: the sender said that it has this answer. In
- * all three cases this attempt applied nothing. `refused`: see {@link Fault.text}. `transaction-ended`: the transaction was given up
+ * all three cases this attempt applied nothing. `refused`: see {@link ErrorReply.text}. `transaction-ended`: the transaction was given up
  * before it was decided, and has changed nothing on any shard. `queue-full`: too much waits behind transactions already.
  */
-export class Fault {
-  readonly code: FaultCode;
+export class ErrorReply {
+  readonly code: ErrorReplyCode;
   /** Only of `refused`: why, in the words that a Redis client is told. */
   readonly text: string;
 
-  constructor(code: FaultCode, text = "") {
+  constructor(code: ErrorReplyCode, text = "") {
     this.code = code;
     this.text = text;
   }
 }
 
 /** The refusal of a call, as Redis words it. */
-export function refusal(text: string): Fault {
-  return new Fault("refused", text);
+export function refusal(text: string): ErrorReply {
+  return new ErrorReply("refused", text);
 }
 
-export type Reply = null | number | bigint | string | Fault | readonly Reply[];
+export type Reply = null | number | bigint | string | ErrorReply | readonly Reply[];
 
 /** Of a command that waits in the state machine: a later entry brings its reply. */
 export type LateReply = LateResult<Reply>;
 
 /** One shared instance per code: a refusal allocates nothing. */
-export const FAULTS: Readonly<Record<FaultCode, Fault>> = Object.freeze({
-  "not-an-integer": new Fault("not-an-integer"),
-  "not-a-float": new Fault("not-a-float"),
-  "increment-overflow": new Fault("increment-overflow"),
-  "increment-nan": new Fault("increment-nan"),
-  "value-too-large": new Fault("value-too-large"),
-  "no-such-key": new Fault("no-such-key"),
-  "wrong-type": new Fault("wrong-type"),
-  "shard-full": new Fault("shard-full"),
-  "session-expired": new Fault("session-expired"),
-  "session-overrun": new Fault("session-overrun"),
-  "already-acknowledged": new Fault("already-acknowledged"),
-  refused: new Fault("refused", "ERR refused"),
-  "transaction-ended": new Fault("transaction-ended"),
-  "queue-full": new Fault("queue-full"),
+export const FAULTS: Readonly<Record<ErrorReplyCode, ErrorReply>> = Object.freeze({
+  "not-an-integer": new ErrorReply("not-an-integer"),
+  "not-a-float": new ErrorReply("not-a-float"),
+  "increment-overflow": new ErrorReply("increment-overflow"),
+  "increment-nan": new ErrorReply("increment-nan"),
+  "value-too-large": new ErrorReply("value-too-large"),
+  "no-such-key": new ErrorReply("no-such-key"),
+  "wrong-type": new ErrorReply("wrong-type"),
+  "shard-full": new ErrorReply("shard-full"),
+  "session-expired": new ErrorReply("session-expired"),
+  "session-overrun": new ErrorReply("session-overrun"),
+  "already-acknowledged": new ErrorReply("already-acknowledged"),
+  refused: new ErrorReply("refused", "ERR refused"),
+  "transaction-ended": new ErrorReply("transaction-ended"),
+  "queue-full": new ErrorReply("queue-full"),
 });
 
 /** Bytes of the texts in `reply`, roughly: what it takes to send it. */

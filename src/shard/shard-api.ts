@@ -5,7 +5,7 @@ import type { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { KeyHashName } from "../base/slots.ts";
 import type { CallArguments } from "./execution/shard-call.ts";
-import type { Command } from "./log-op.ts";
+import type { LogOp } from "./log-op.ts";
 import type { ExistsQuery } from "./queries/key-info.ts";
 import type { GetManyQuery } from "./queries/strings.ts";
 import type { Query } from "./query.ts";
@@ -64,7 +64,11 @@ export interface KeysQuestion {
  * The answers to `questions` in an array. Never stale, and none of them shows a transaction that another one does not show yet; single writes
  * may come between them. Needs `SINCE.transactions`.
  */
-export type ReadWidely = (questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink) => void;
+export type ReadAcrossShards = (
+  questions: readonly KeysQuestion[],
+  timeoutMs: number,
+  sink: ReplySink,
+) => void;
 
 /** A call that waits until somebody writes. Its sink is answered once, whatever ends it, unless it was left. */
 export interface WaitingCall {
@@ -92,19 +96,19 @@ export type Wait = (
 ) => WaitingCall;
 
 /** What commands about keys need. */
-export interface ShardDoor extends VersionGate {
+export interface ShardApi extends VersionGate {
   readonly shardCount: number;
   /** How {@link shardOf} finds the shard of a key. */
   readonly keyHash: KeyHashName;
   /** The shard of `key` (a binary string), honouring {hash tags}. */
   shardOf(key: string): ShardId;
   /** Applies `command` exactly once on `shard`, wherever its leader is. `timeoutMs` covers every hop and retry. */
-  write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void;
+  write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void;
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void;
   /** null: all that is asked through this door happens at one moment. */
   readonly transact: Transact | null;
   /** null: likewise. */
-  readonly readWidely: ReadWidely | null;
+  readonly readAcrossShards: ReadAcrossShards | null;
   /** null: nothing that is asked through this door waits. */
   readonly wait: Wait | null;
   /** Wall-clock milliseconds, for absolute expiry times. */

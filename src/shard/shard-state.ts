@@ -1,13 +1,7 @@
-/**
- * The complete state of one shard, and the only ways to change it. Each method keeps everything consistent:
- * the keyspace, the revision and history for watchers, and the former values that running snapshots need.
- * Commands change a shard only through these methods.
- */
-
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
-import { Chance } from "../store/deterministic-random.ts";
+import { DeterministicRandom } from "../store/deterministic-random.ts";
 import { type CacheEntry, NO_EXPIRY_SLOT } from "../store/entry.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import { Keyspace } from "../store/keyspace.ts";
@@ -15,18 +9,18 @@ import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { type Change, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
-import type { EffectNotes } from "./effects/effect.ts";
-import { NOTHING_REHEARSED, type RehearsedCalls } from "./execution/precomputed-results.ts";
+import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { LockTable } from "./locks/lock-table.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
 import { ScriptCosts } from "./metering/script-costs.ts";
 import type { CacheOptions } from "./options.ts";
+import type { Reply } from "./reply.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
 import { ScriptStore } from "./scripts/script-store.ts";
 import type { Session } from "./sessions/session.ts";
 import { SessionTable } from "./sessions/session-table.ts";
-import { type ClaimedKeys, NOTHING_CLAIMED } from "./transactions/locked-keys.ts";
+import { type LockedKeys, NOTHING_LOCKED } from "./transactions/locked-keys.ts";
 
 /** A node that holds the shard is at its memory limit, or the key was not used for long. */
 export type EvictionReason = "memory" | "idle";
@@ -75,14 +69,14 @@ export class ShardState {
   effects: EffectNotes | null = null;
   readonly keepers: PreImageKeeper[] = [];
   /** Set by whoever carries out transactions. */
-  claimed: ClaimedKeys = NOTHING_CLAIMED;
+  claimed: LockedKeys = NOTHING_LOCKED;
   /** Likewise: a caller has been told that the keys are added. */
   mayOverfill = false;
   /** Set by whoever serves those that wait. */
   waits: WaitLine = NOBODY_WAITS;
   /** Set by whoever goes through long calls before their entry is applied. */
-  rehearsed: RehearsedCalls = NOTHING_REHEARSED;
-  readonly #chance = new Chance();
+  precomputed: PrecomputedResults = NOTHING_PRECOMPUTED;
+  readonly #chance = new DeterministicRandom();
   readonly #droppedGuards: string[] = [];
   /** Strings of which a part was written last. This replica's own: as in Redis, who reads a snapshot looks at them anew. */
   readonly #writtenInPlace = new WeakSet<CacheEntry>();
@@ -347,4 +341,16 @@ export class ShardState {
   #keep(key: string, entry: CacheEntry): void {
     for (const keeper of this.keepers) keeper.keepEntry(this.keyspace, key, entry);
   }
+}
+
+/** What a shard tells whoever records its effects. @see effect-recorder.ts */
+export interface EffectNotes {
+  /** The value or the expiry of a key changes. */
+  changed(name: string, type: Change["type"]): void;
+  /** All keys of a database, or of all (null), are about to be removed. */
+  clearing(database: number | null): void;
+  /** What has changed since the last call was done by `command`; null: by nothing that clients can ask for. */
+  applied(command: { readonly type: string } | null, reply: Reply): void;
+  /** What was applied since the last call happened at one moment. */
+  ended(): void;
 }

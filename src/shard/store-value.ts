@@ -2,9 +2,9 @@
 
 import type { CacheEntry } from "../store/entry.ts";
 import { OUTSIDE_HEAP_BYTES_MIN, overheadOf } from "../store/memory-cost.ts";
-import { FAULTS, type Fault } from "./reply.ts";
-import type { ShardState } from "./shard-state.ts";
 import { bytesOf, type StoredValue } from "../store/value-table.ts";
+import { type ErrorReply, FAULTS } from "./reply.ts";
+import type { ShardState } from "./shard-state.ts";
 
 /** Why `key` cannot get a value of `bytes` that the command computes itself; null if it can. `entry` as in {@link store}. */
 export function refusalOfValue(
@@ -12,7 +12,7 @@ export function refusalOfValue(
   key: string,
   entry: CacheEntry | undefined,
   bytes: number,
-): Fault | null {
+): ErrorReply | null {
   if (entry !== undefined) return shard.entryMeter.refusalOfGrowth(bytes - bytesOf(entry.value), 0);
   if (shard.full) return FAULTS["shard-full"];
   return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(key), 1);

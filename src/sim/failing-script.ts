@@ -2,8 +2,8 @@
  * The bug that has not been found yet: a script that writes a key, and then makes the replica that runs it fail.
  */
 import type { ShardId } from "../base/ids.ts";
-import type { Command } from "../shard/log-op.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
+import type { LogOp } from "../shard/log-op.ts";
 
 /** The value that the script writes before it fails. No replica may ever show it. */
 export const HALF_WRITTEN = "half-written";
@@ -12,7 +12,7 @@ export const FAILING_KEY = "failing";
 const NAME = "f".repeat(40);
 
 /** `key` must belong to `shard`. */
-export function failingCommand(shard: ShardId, shardCount: number, key = FAILING_KEY): Command {
+export function failingCommand(shard: ShardId, shardCount: number, key = FAILING_KEY): LogOp {
   return {
     type: "run-script",
     source: "return redis.call('SET', KEYS[1], ARGV[1])",
@@ -31,7 +31,7 @@ export function failingCommand(shard: ShardId, shardCount: number, key = FAILING
   };
 }
 
-export function isFailing(command: Command): boolean {
+export function isFailing(command: LogOp): boolean {
   return command.type === "run-script" && command.order.name === NAME;
 }
 

@@ -14,18 +14,22 @@ import { Random } from "../base/random.ts";
 import { type NodeOptions, resolveNodeOptions } from "../config/options.ts";
 import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
 import type { Replica } from "../eventual/replica.ts";
-import type { HostProbe } from "../host/observers.ts";
+import type { HostProbe } from "../host/multi-raft-events.ts";
 import type { HostOptions } from "../host/options.ts";
 import { VolatileLogStore } from "../host/volatile-log-store.ts";
 import { ClusterNode } from "../node/cluster-node.ts";
 import type { LeaveManner } from "../node/lifecycle/drain.ts";
-import { type LifeSupport, optionsAfterDamage, SuccessiveLives } from "../node/lifecycle/node-supervisor.ts";
+import {
+  NodeSupervisor,
+  optionsAfterDamage,
+  type SupervisorDeps,
+} from "../node/lifecycle/node-supervisor.ts";
 import { describeEvent } from "../node/logging/event-text.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { DataBounds } from "../ports/machine.ts";
 import type { Resolver } from "../ports/network.ts";
-import { KnownNames, type NameDone } from "../transport/name-cache.ts";
+import { NameCache, type NameDone } from "../transport/name-cache.ts";
 import type { Life } from "./life.ts";
 import { type FleetLife, type Machine, releaseOn, whereaboutsOf } from "./machine.ts";
 import { Trace } from "./trace.ts";
@@ -123,7 +127,7 @@ export class Fleet {
   }
 
   /** Lets a process outside the fleet look up the names that members advertise. */
-  resolveNamesFor(streams: { names: KnownNames | null }, process: VirtualProcess): void {
+  resolveNamesFor(streams: { names: NameCache | null }, process: VirtualProcess): void {
     if (this.#parts.advertisesNames === true) streams.names = this.#namesKnownTo(process);
   }
 
@@ -218,7 +222,7 @@ export class Fleet {
       ...(this.#parts.advertisesNames === true ? { advertise: `m${machine.number}.test` } : {}),
     });
     const life = this.#open(machine, resolved);
-    new SuccessiveLives(life.node, this.#supportOn(machine));
+    new NodeSupervisor(life.node, this.#supportOn(machine));
     this.#begins(life);
     life.node.start();
     return life;
@@ -282,11 +286,11 @@ export class Fleet {
   #begins(life: FleetLife): void {
     life.node.onDrainAsked = () => void this.leave(life, async () => {}, { patience: "always" });
     life.node.onDisplaced = () => this.#exit(life);
-    life.node.doorsOpened(0, 0);
+    life.node.serversOpened(0, 0);
   }
 
   /** What `machine` does for the lives of the node that was started there. */
-  #supportOn(machine: Machine): LifeSupport {
+  #supportOn(machine: Machine): SupervisorDeps {
     let life = machine.life;
     return {
       mayGoOn: () => life !== null && !life.leaving && machine.life === life,
@@ -324,29 +328,29 @@ export class Fleet {
   }
 
   /**
-   * SIGTERM: the node hands over and leaves, within its budget. Resolves when its process has ended. `closeDoors`: lets its
+   * SIGTERM: the node hands over and leaves, within its budget. Resolves when its process has ended. `closeServers`: lets its
    * clients go. `manner`: what else the end of the process, or an order, says.
    */
   async leave(
     life: FleetLife,
-    closeDoors: () => Promise<void> = async () => {},
+    closeServers: () => Promise<void> = async () => {},
     manner: LeaveManner = {},
   ): Promise<void> {
     if (life.leaving || life.host.life !== life) return;
     life.leaving = true;
     this.trace.say(this.nowMs, life.name, "is asked to leave");
-    await life.node.leave(closeDoors, manner);
+    await life.node.leave(closeServers, manner);
     if (life.host.life !== life) return;
     life.host.lost = true;
     this.#end(life);
   }
 
   /** SIGTERM where the machine has a disk: the node hands over, ends, and stays a member. Its machine may start it again. */
-  async stop(life: FleetLife, closeDoors: () => Promise<void> = async () => {}): Promise<void> {
+  async stop(life: FleetLife, closeServers: () => Promise<void> = async () => {}): Promise<void> {
     if (life.leaving || life.host.life !== life) return;
     life.leaving = true;
     this.trace.say(this.nowMs, life.name, "is asked to stop");
-    await life.node.stop(closeDoors);
+    await life.node.stop(closeServers);
     if (life.host.life === life) this.#end(life);
   }
 
@@ -380,7 +384,7 @@ export class Fleet {
   }
 
   /** What a process learns of names like `m3.test`, and keeps. */
-  #namesKnownTo(process: VirtualProcess): KnownNames {
+  #namesKnownTo(process: VirtualProcess): NameCache {
     const lookUp = (name: string, done: NameDone): void => {
       const { clock } = this;
       clock.setTimer(this.resolverFails ? RESOLVER_TIMEOUT_MS : this.network.drawDelayMs(), () => {
@@ -389,7 +393,7 @@ export class Fleet {
         else done(null, [machine.address.host]);
       });
     };
-    return new KnownNames({ lookUp, nowMs: () => process.nowMs() });
+    return new NameCache({ lookUp, nowMs: () => process.nowMs() });
   }
 
   #moveTo(machine: Machine, address: Address): void {

@@ -3,7 +3,7 @@
  */
 import { type Address, formatAddress } from "../base/address.ts";
 import type { Datagrams } from "../ports/network.ts";
-import type { KnownNames } from "../transport/name-cache.ts";
+import type { NameCache } from "../transport/name-cache.ts";
 import { checksum } from "./checksum.ts";
 import { isAddress, type VirtualNetwork } from "./virtual-network.ts";
 import { ENTRY, type VirtualProcess } from "./virtual-process.ts";
@@ -20,7 +20,7 @@ export class VirtualDatagrams implements Datagrams {
   readonly #network: VirtualNetwork;
   readonly #process: VirtualProcess | null;
   /** How hosts are looked up that are no addresses. Set before the first is sent to one. */
-  names: KnownNames | null = null;
+  names: NameCache | null = null;
   #inFlight = 0;
   #closed = false;
   onMessage: (from: Address, bytes: Uint8Array) => void = () => {};

@@ -4,7 +4,7 @@
 import { type Address, formatAddress } from "../base/address.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Connection, Streams } from "../ports/network.ts";
-import type { KnownNames } from "../transport/name-cache.ts";
+import type { NameCache } from "../transport/name-cache.ts";
 import { checksum } from "./checksum.ts";
 import { type PipeSink, StreamPipe } from "./stream-pipe.ts";
 import { type BreakManner, type CrashManner, isAddress, type VirtualNetwork } from "./virtual-network.ts";
@@ -19,7 +19,7 @@ export class VirtualStreams implements Streams {
   readonly #network: VirtualNetwork;
   readonly #ends = new Set<VirtualConnection>();
   /** How hosts are looked up that are no addresses. Set before the first is dialled. */
-  names: KnownNames | null = null;
+  names: NameCache | null = null;
   #listening = true;
   onConnection: (connection: Connection) => void = (connection) => connection.destroy();
 

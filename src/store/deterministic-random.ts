@@ -2,7 +2,7 @@
  * Numbers that look random and are equal on all replicas: they follow from the entry that is being applied. A query
  * may draw some, too. They affect no entry, because each entry starts anew.
  */
-export class Chance {
+export class DeterministicRandom {
   #index = -1;
   /** Numbers drawn since that entry. */
   #drawn = 0;

@@ -50,7 +50,7 @@ export class Bulk {
     this.#links = links;
     this.#limit = new BandwidthLimit(links.clock, background);
     this.#shared = { links, limit: this.#limit, counters: this.counters };
-    links.setDoor("bulk", (channel) => this.#receive(channel));
+    links.setChannelHandler("bulk", (channel) => this.#receive(channel));
   }
 
   /** What all streams of this node send together, in bytes per second, >= 1,024. Default: no limit. */

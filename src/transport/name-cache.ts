@@ -13,7 +13,7 @@ const NAMES_MAX = 8_192;
 /** `addresses` is empty exactly when there is an error, or when there is none that can be used. */
 export type NameDone = (error: Error | null, addresses: readonly string[]) => void;
 
-export interface KnownNamesOptions {
+export interface NameCacheOptions {
   readonly lookUp: (name: string, done: NameDone) => void;
   readonly nowMs: () => number;
   /** Looking up `name` has failed, and it is still taken for `address`. Told once, until there is an answer again. */
@@ -29,11 +29,11 @@ interface KnownName {
   isDoubtful: boolean;
 }
 
-export class KnownNames {
-  readonly #options: KnownNamesOptions;
+export class NameCache {
+  readonly #options: NameCacheOptions;
   readonly #known = new Map<string, KnownName>();
 
-  constructor(options: KnownNamesOptions) {
+  constructor(options: NameCacheOptions) {
     this.#options = options;
   }
 

@@ -253,7 +253,7 @@ export class PeerLinks {
   }
 
   /** Who serves incoming channels of `purpose`. Once per purpose; without it they are refused. */
-  setDoor(purpose: Exclude<Purpose, "link">, enter: (channel: Channel) => void): void {
+  setChannelHandler(purpose: Exclude<Purpose, "link">, enter: (channel: Channel) => void): void {
     assert(!this.#doors.has(purpose), "one door per purpose", { purpose });
     this.#doors.set(purpose, enter);
   }

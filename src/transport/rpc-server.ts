@@ -4,9 +4,9 @@
 import { assert } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
-import { type CallFrame, type CallResultFrame, readCall, writeCallResult } from "../wire/rpc-codec.ts";
 import { FRAME_CALL_RESULT } from "../wire/frame-types.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
+import { type CallFrame, type CallResultFrame, readCall, writeCallResult } from "../wire/rpc-codec.ts";
 import { UnsendableValueError } from "../wire/value-codec.ts";
 import type { Channel } from "./channel.ts";
 
@@ -14,7 +14,7 @@ import type { Channel } from "./channel.ts";
  * Serves one method. What it throws travels back: a `CremaError` as it is, anything else as `CREMA_INTERNAL`. `speaks` is the newest
  * cluster version that the caller's program and this one speak: what is answered must not need more.
  */
-export type CallHandler = (
+export type RpcHandler = (
   params: unknown,
   from: Identity,
   timeoutMs: number,
@@ -22,9 +22,9 @@ export type CallHandler = (
 ) => unknown | Promise<unknown>;
 
 /** Handlers by method name, with a bound on the calls that are being served. */
-export class CallServer {
+export class RpcServer {
   readonly #servedMax: number;
-  readonly #handlers = new Map<string, CallHandler>();
+  readonly #handlers = new Map<string, RpcHandler>();
   #serving = 0;
   /** A handler failed with something that is not a `CremaError`: a bug, or a broken invariant. */
   onHandlerFailure: (method: string, error: unknown) => void = () => {};
@@ -34,7 +34,7 @@ export class CallServer {
   }
 
   /** Once per method. */
-  handle(method: string, handler: CallHandler): void {
+  handle(method: string, handler: RpcHandler): void {
     assert(!this.#handlers.has(method), "one handler per method", { method });
     this.#handlers.set(method, handler);
   }
@@ -55,7 +55,7 @@ export class CallServer {
     }
   }
 
-  async #run(channel: Channel, call: CallFrame, handler: CallHandler): Promise<void> {
+  async #run(channel: Channel, call: CallFrame, handler: RpcHandler): Promise<void> {
     this.#serving++;
     try {
       const value = await handler(call.params, channel.remote, call.timeoutMs, channel.terms.protocol);

@@ -14,9 +14,9 @@ import { UnsendableValueError } from "../wire/value-codec.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial } from "./dialler.ts";
 import type { PeerLinks } from "./peer-links.ts";
-import { type CallHandler, CallServer } from "./rpc-server.ts";
+import { type RpcHandler, RpcServer } from "./rpc-server.ts";
 
-export interface RemoteCallOptions {
+export interface RpcOptions {
   /** From now to the answer, dialling included, in milliseconds. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
@@ -61,20 +61,20 @@ interface OpenCall {
  * (ambiguous once sent), `CREMA_BUSY`, `CREMA_ABORTED`, `CREMA_CLOSED`, what the handshake refused, what the remote
  * handler threw.
  */
-export class Calls {
+export class Rpc {
   readonly #links: PeerLinks;
-  readonly #server: CallServer;
+  readonly #server: RpcServer;
   readonly #open = new Map<number, OpenCall>();
   #lastId = 0;
   #closed = false;
 
   constructor(links: PeerLinks) {
     this.#links = links;
-    this.#server = new CallServer(links.options.callsServedMax);
+    this.#server = new RpcServer(links.options.callsServedMax);
     links.setRoute(FRAME_CALL, (channel, body) => this.#server.serve(channel, body));
     links.setRoute(FRAME_CALL_RESULT, (channel, body) => this.#resolve(channel, body));
     links.addCloseListener((channel) => this.#channelLost(channel));
-    links.setDoor("call", (channel) => {
+    links.setChannelHandler("call", (channel) => {
       channel.onFrame = (type, body) => {
         if (type === FRAME_CALL) this.#server.serve(channel, body);
       };
@@ -92,7 +92,7 @@ export class Calls {
   }
 
   /** Serves `method`. Once per method. */
-  handle(method: string, handler: CallHandler): void {
+  handle(method: string, handler: RpcHandler): void {
     this.#server.handle(method, handler);
   }
 
@@ -106,7 +106,7 @@ export class Calls {
     target: NodeId | Address,
     method: string,
     params: unknown,
-    options: RemoteCallOptions,
+    options: RpcOptions,
   ): Promise<unknown> {
     if (typeof target !== "string") return (await this.callAddress(target, method, params, options)).value;
     const result = await this.#start(method, params, options, (call) => {
@@ -120,7 +120,7 @@ export class Calls {
     address: Address,
     method: string,
     params: unknown,
-    options: RemoteCallOptions,
+    options: RpcOptions,
   ): Promise<AddressedResult> {
     return this.#start(method, params, options, (call) => {
       call.ownDial = this.#links.dial({ to: address, purpose: "call", expected: null }, (channel, error) => {
@@ -152,7 +152,7 @@ export class Calls {
   #start(
     method: string,
     params: unknown,
-    options: RemoteCallOptions,
+    options: RpcOptions,
     send: (call: OpenCall) => void,
   ): Promise<AddressedResult> {
     if (this.#closed) return Promise.reject(new CremaError("CREMA_CLOSED", "this node is closing"));
@@ -170,7 +170,7 @@ export class Calls {
   #register(
     method: string,
     params: unknown,
-    options: RemoteCallOptions,
+    options: RpcOptions,
     resolve: (result: AddressedResult) => void,
     reject: (error: Error) => void,
   ): OpenCall {

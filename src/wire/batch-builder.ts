@@ -35,7 +35,7 @@ export class BatchBuilder {
   }
 
   /**
-   * Adds one command as `encodeSessionCommand` wrote it. The bytes are copied, so `command` may be a view.
+   * Adds one command as `encodeSessionOp` wrote it. The bytes are copied, so `command` may be a view.
    */
   append(command: Uint8Array): void {
     this.#commands.raw(command);

@@ -8,11 +8,11 @@
  */
 import { SINCE } from "../base/cluster-version.ts";
 import { listFor } from "../base/short-list.ts";
-import type { ClockMarks } from "../store/clock-marks.ts";
-import type { SessionCommand } from "../shard/log-op.ts";
-import { commandSpec, commandSpecOfTag } from "../shard/log-op-table.ts";
+import type { SessionOp } from "../shard/log-op.ts";
+import { logOpSpec, logOpSpecOfTag } from "../shard/log-op-table.ts";
 import type { EntryLimits } from "../shard/metering/entry-meter.ts";
 import { hasEntryShare } from "../shard/metering/entry-share.ts";
+import type { ClockMarks } from "../store/clock-marks.ts";
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { decodeClockMarks } from "./clock-marks-codec.ts";
@@ -28,7 +28,7 @@ const PRICES_VERSION = SINCE.meteredEntries;
 export interface Batch {
   /** The leader's machine time when it was proposed. */
   readonly stampMs: number;
-  readonly commands: readonly SessionCommand[];
+  readonly commands: readonly SessionOp[];
   /** They follow the commands. null: the entry is of cluster version 1 or 2. */
   readonly limits: EntryLimits | null;
   /** They follow the limits, in the first entries of a term and then every few seconds. */
@@ -47,8 +47,8 @@ export function decodeBatch(bytes: Uint8Array): Batch {
     throw new WireError(`stamp ${stampMs} is not a time`, reader.offset);
   }
   const count = reader.count(COMMAND_BYTES_MIN);
-  const commands = listFor<SessionCommand>(count);
-  for (let done = 0; done < count; done++) commands[done] = decodeSessionCommand(reader);
+  const commands = listFor<SessionOp>(count);
+  for (let done = 0; done < count; done++) commands[done] = decodeSessionOp(reader);
   const limits = reader.offset === bytes.length ? null : decodeLimits(reader);
   if (reader.offset === bytes.length) return { stampMs, commands, limits };
   const marks = decodeClockMarks(reader);
@@ -74,11 +74,11 @@ function decodeLimits(reader: ByteReader): EntryLimits {
   return { bytesMax: readLimit(), keysMax: readLimit(), replyBytesMax: readLimit() };
 }
 
-export function encodeSessionCommand(writer: ByteWriter, command: SessionCommand): void {
+export function encodeSessionOp(writer: ByteWriter, command: SessionOp): void {
   writer.varint(command.session);
   writer.varint(command.sequence);
   writer.varint(command.lowWater);
-  commandSpec(command.command).write(writer, command.command);
+  logOpSpec(command.command).write(writer, command.command);
 }
 
 /** Whether the encoded session command may take long although it is short. Reads its first bytes only. */
@@ -86,16 +86,16 @@ export function mayTakeLong(encoded: Uint8Array): boolean {
   let at = 0;
   // Behind three varints, whose last bytes are below 128.
   for (let left = 3; left > 0; at++) if ((encoded[at] ?? 0) < 0x80) left--;
-  const spec = commandSpecOfTag(encoded[at] ?? 0);
+  const spec = logOpSpecOfTag(encoded[at] ?? 0);
   return spec !== undefined && hasEntryShare(spec);
 }
 
-export function decodeSessionCommand(reader: ByteReader): SessionCommand {
+export function decodeSessionOp(reader: ByteReader): SessionOp {
   const session = reader.varint();
   const sequence = reader.varint();
   const lowWater = reader.varint();
   const tag = reader.u8();
-  const spec = commandSpecOfTag(tag);
+  const spec = logOpSpecOfTag(tag);
   if (spec === undefined) reader.fail(`command with unknown tag ${tag}`);
   return { session, sequence, lowWater, command: spec.read(reader, tag) };
 }

@@ -3,7 +3,7 @@
  * remember them), so existing tags never change.
  */
 import { listFor } from "../base/short-list.ts";
-import { FAULT_CODES, FAULTS, Fault, type Reply, refusal } from "../shard/reply.ts";
+import { ERROR_REPLY_CODES, ErrorReply, FAULTS, type Reply, refusal } from "../shard/reply.ts";
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { WireError } from "./wire-error.ts";
@@ -32,9 +32,9 @@ export function encodeReply(writer: ByteWriter, reply: Reply): void {
   } else if (typeof reply === "bigint") {
     writer.u8(BIG_INTEGER);
     writer.int64(reply);
-  } else if (reply instanceof Fault) {
+  } else if (reply instanceof ErrorReply) {
     writer.u8(FAULT);
-    writer.u8(FAULT_CODES.indexOf(reply.code));
+    writer.u8(ERROR_REPLY_CODES.indexOf(reply.code));
     if (reply.code === "refused") writer.latin1(reply.text);
   } else {
     writer.u8(LIST);
@@ -77,7 +77,7 @@ function decodeAt(reader: ByteReader, depth: number): Reply {
     case TEXT:
       return reader.latin1();
     case FAULT: {
-      const code = FAULT_CODES[reader.u8()];
+      const code = ERROR_REPLY_CODES[reader.u8()];
       if (code === undefined) throw new WireError("fault with unknown code", reader.offset - 1);
       return code === "refused" ? refusal(reader.latin1()) : FAULTS[code];
     }

@@ -5,17 +5,22 @@
 import { unreachable } from "../base/assert.ts";
 import type { ShardId } from "../base/ids.ts";
 import { KEY_BYTES_MAX, SCRIPT_BYTES_MAX } from "../base/limits.ts";
-import { readLockRecord, writeLockRecord } from "../shard/locks/lock-records.ts";
-import type { SnapshotChunk, SnapshotEntry, SnapshotMore, SnapshotRecord } from "../shard/snapshot/snapshot-record.ts";
-import type { ClaimRecord, DecisionRecord } from "../shard/transactions/transaction-records.ts";
-import { kindOf, kindOfTag } from "../store/value-table.ts";
 import type { WaitRecord } from "../shard/blocking/wait-line.ts";
+import { readLockRecord, writeLockRecord } from "../shard/locks/lock-records.ts";
+import type {
+  SnapshotChunk,
+  SnapshotEntry,
+  SnapshotMore,
+  SnapshotRecord,
+} from "../shard/snapshot/snapshot-record.ts";
+import type { DecisionRecord, KeyLockRecord } from "../shard/transactions/transaction-records.ts";
+import { kindOf, kindOfTag } from "../store/value-table.ts";
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { decodeClockMarks, encodeClockMarks } from "./clock-marks-codec.ts";
-import { decodeSessionCommand, encodeSessionCommand } from "./log-op-codec.ts";
 import { crc32 } from "./crc32.ts";
 import { readShardId } from "./id-codec.ts";
+import { decodeSessionOp, encodeSessionOp } from "./log-op-codec.ts";
 import { decodeReply, encodeReply } from "./reply-codec.ts";
 import { WireError } from "./wire-error.ts";
 
@@ -194,16 +199,19 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
   }
 }
 
-function encodeClaim(writer: ByteWriter, { heldSinceMs, isForetold, isSettled, ...sent }: ClaimRecord): void {
-  encodeSessionCommand(writer, { ...sent, lowWater: 0 });
+function encodeClaim(
+  writer: ByteWriter,
+  { heldSinceMs, isPredicted, isSettled, ...sent }: KeyLockRecord,
+): void {
+  encodeSessionOp(writer, { ...sent, lowWater: 0 });
   writer.bool(isSettled);
-  writer.bool(isForetold);
+  writer.bool(isPredicted);
   writer.bool(heldSinceMs !== null);
   if (heldSinceMs !== null) writer.f64(heldSinceMs);
 }
 
-function decodeClaim(reader: ByteReader): ClaimRecord {
-  const { session, sequence, command } = decodeSessionCommand(reader);
+function decodeClaim(reader: ByteReader): KeyLockRecord {
+  const { session, sequence, command } = decodeSessionOp(reader);
   const isSettled = reader.bool();
   return {
     type: "claim",
@@ -211,7 +219,7 @@ function decodeClaim(reader: ByteReader): ClaimRecord {
     sequence,
     command,
     isSettled,
-    isForetold: reader.bool(),
+    isPredicted: reader.bool(),
     heldSinceMs: reader.bool() ? readTime(reader) : null,
   };
 }

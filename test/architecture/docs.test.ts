@@ -29,7 +29,7 @@ describe("docs/reference/errors.md", () => {
 describe("docs/reference/events.md", () => {
   it("explains every event, and no other, with the level of its log line", () => {
     const [, union = ""] =
-      /export type NodeEvent =([\s\S]*?);\n\n/.exec(readSource("src/contracts/admin-api.ts")) ?? [];
+      /export type NodeEvent =([\s\S]*?);\n\n/.exec(readSource("src/contracts/node-events.ts")) ?? [];
     const types = [...union.matchAll(/readonly type: ([^;}]+)/g)].flatMap((match) =>
       quoted(match[1] ?? "", '"'),
     );

@@ -1,9 +1,11 @@
 /**
- * The house stands as drawn: no room imports what the table does not list.
+ * No module imports what `modules.ts` does not list.
  */
+import { dirname } from "node:path";
 import { describe, expect, it } from "vitest";
-import { IMPORT_TABLE, violations } from "./import-table.ts";
+import { violations } from "./import-table.ts";
 import { importedModules, readSource, sourceFiles } from "./imports.ts";
+import { MODULES, wordsOf } from "./modules.ts";
 
 describe("import table", () => {
   it("is kept by every file of src, cli, web and examples", () => {
@@ -16,7 +18,7 @@ describe("import table", () => {
     ["src/raft/log.ts", `import { a } from "../swim/swim.ts";`, "'raft' must not import 'src/swim/swim.ts'"],
     [
       "src/raft/log.ts",
-      `import type { A } from "../host/ports.ts";`,
+      `import type { A } from "../ports/log-store.ts";`,
       "'raft' must not import 'src/ports/log-store.ts'",
     ],
     ["src/base/ids.ts", `import "node:crypto";`, "'base' must not import 'node:crypto'"],
@@ -26,7 +28,7 @@ describe("import table", () => {
       `export * from "../net/streams.ts";`,
       "'host' must not import 'src/net/streams.ts'",
     ],
-    ["src/routing/router.ts", `const n = await import("node:net");`, "'node' must not import 'node:net'"],
+    ["src/routing/router.ts", `const n = await import("node:net");`, "'routing' must not import 'node:net'"],
     [
       "src/net/streams.ts",
       `import { a } from "../host/gossip.ts";`,
@@ -34,7 +36,7 @@ describe("import table", () => {
     ],
     [
       "src/cluster/founding/founding.ts",
-      `import {\n  a,\n  b,\n} from "../sim/virtual-clock.ts";`,
+      `import {\n  a,\n  b,\n} from "../../sim/virtual-clock.ts";`,
       "'cluster' must not import 'src/sim/virtual-clock.ts'",
     ],
     [
@@ -45,12 +47,12 @@ describe("import table", () => {
     ["src/index.ts", `export { a } from "./server/x.ts";`, "'index' must not import 'src/server/x.ts'"],
     [
       "cli/crema.ts",
-      `import { a } from "../src/node/door.ts";`,
+      `import { a } from "../src/contracts/admin-api.ts";`,
       "'cli' must not import 'src/contracts/admin-api.ts'",
     ],
     ["examples/a.ts", `import { a } from "../src/index.ts";`, "'examples' must not import 'src/index.ts'"],
     ["src/raft/log.ts", `import { a } from "./entry";`, "'./entry' lacks its extension"],
-    ["src/extra/a.ts", `const a = 1;`, "room 'extra' is not in the table"],
+    ["src/extra/a.ts", `const a = 1;`, "module 'extra' is not in the list"],
   ])("sees a violation planted in %s", (file, source, reason) => {
     expect(violations(file, source)).toEqual([`${file}: ${reason}`]);
   });
@@ -61,7 +63,7 @@ describe("import table", () => {
     expect(
       violations(
         "src/net/streams.ts",
-        `import net from "node:net"; import type { P } from "../host/ports.ts";`,
+        `import net from "node:net"; import type { P } from "../ports/log-store.ts";`,
       ),
     ).toEqual([]);
   });
@@ -85,10 +87,21 @@ describe("import table", () => {
     expect(importedModules(source)).toEqual(["1", "2", "3", "4", "5", "6", "7", "8", "10"]);
   });
 
-  it("has no entry that allows an unknown room", () => {
-    const known = new Set(Object.keys(IMPORT_TABLE));
-    for (const { rooms } of Object.values(IMPORT_TABLE)) {
-      for (const room of rooms) expect(known).toContain(room.split("/")[0]);
-    }
+  it("lets a module import only modules listed after it", () => {
+    const names = Object.keys(MODULES);
+    const upwards = names.flatMap((name, at) =>
+      wordsOf(MODULES[name].imports)
+        .filter((target) => names.indexOf(target.split("/")[0]) <= at)
+        .map((target) => `${name} -> ${target}`),
+    );
+    expect(upwards).toEqual(["shard -> commands"]);
+  });
+
+  it("keeps every source folder to about 40 files", () => {
+    const folders = ["src", "cli", "web"].flatMap(sourceFiles).map((file) => dirname(file));
+    const crowded = [...new Set(folders)].filter(
+      (name) => folders.filter((each) => each === name).length > 42,
+    );
+    expect(crowded).toEqual([]);
   });
 });

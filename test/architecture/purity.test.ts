@@ -1,31 +1,15 @@
 /**
- * Time, randomness, network and storage come from ports: the rooms above the adapters cannot reach for them.
+ * Time, randomness, network and storage come from ports: pure and deterministic modules cannot reach for them. `modules.ts` lists these.
  */
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, describe, expect, it } from "vitest";
 import { codeAlone, ROOT, readSource, sourceFiles } from "./imports.ts";
+import { modulesThatAre } from "./modules.ts";
 
-const PORTED_ROOMS = [
-  "base",
-  "raft",
-  "swim",
-  "cache",
-  "redis",
-  "placement",
-  "lua",
-  "crdt",
-  "wire",
-  "host",
-  "cluster",
-  "eventual",
-  "node",
-  "client",
-  "data",
-];
 /** A `Date` that is made from a given time reads no clock. */
 const WORLDLY =
   /\b((?!(?<=new )Date\(\w)Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|crypto|Math\.random|console)\b(?!\s*\??:)/;
@@ -38,31 +22,26 @@ const directory = mkdtempSync(join(tmpdir(), "crema-purity-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 describe("purity", () => {
-  it("compiles the pure rooms with the language alone", async () => {
-    await expect(compile(join(ROOT, "tsconfig.pure.json"))).resolves.toBe("");
+  it("compiles the pure modules with the language alone", async () => {
+    const folders = modulesThatAre("pure").map((name) => join(ROOT, "src", name));
+    await expect(compile(folders)).resolves.toBe("");
   });
 
   it.each([
     "setTimeout(() => {}, 1);",
     "console.log(1);",
     'import { readFileSync } from "node:fs"; readFileSync("x");',
-  ])("does not compile %s in a pure room", async (code) => {
-    writeFileSync(join(directory, "planted.ts"), `${code}\nexport const planted = 1;\n`);
-    const config = { extends: join(ROOT, "tsconfig.pure.json"), include: [join(directory, "planted.ts")] };
-    writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(config));
-    await expect(compile(join(directory, "tsconfig.json"))).resolves.toMatch(/planted\.ts.*error TS/);
+  ])("does not compile %s in a pure module", async (code) => {
+    const planted = join(directory, "planted.mts");
+    writeFileSync(planted, `${code}\nexport const planted = 1;\n`);
+    await expect(compile([planted])).resolves.toMatch(/planted\.mts.*error TS(2304|2584|2307|2591)/);
   });
 
-  it("finds no clock, chance or process in the rooms above the adapters", () => {
-    const findings = PORTED_ROOMS.flatMap((room) => sourceFiles(`src/${room}`)).flatMap((file) =>
-      worldlyLines(readSource(file)).map((line) => `${file}: ${line}`),
-    );
-    expect(findings).toEqual([]);
-  });
-
-  it("finds none in the simulator", () => {
-    const findings = sourceFiles("src/sim").flatMap((file) =>
-      worldlyLines(readSource(file), WORLDLY_BUT_PROCESS).map((line) => `${file}: ${line}`),
+  it.each(modulesThatAre("pure", "deterministic"))("finds no clock, randomness or process in %s", (name) => {
+    const files = existsSync(join(ROOT, "src", name)) ? sourceFiles(`src/${name}`) : [`src/${name}.ts`];
+    const worldly = name === "sim" ? WORLDLY_BUT_PROCESS : WORLDLY;
+    const findings = files.flatMap((file) =>
+      worldlyLines(readSource(file), worldly).map((line) => `${file}: ${line}`),
     );
     expect(findings).toEqual([]);
   });
@@ -82,8 +61,11 @@ function worldlyLines(source: string, worldly: RegExp = WORLDLY): readonly strin
     .flatMap((line, index) => (worldly.test(line) ? [(original[index] ?? "").trim()] : []));
 }
 
-/** The compiler's complaints; empty when there are none. */
-async function compile(config: string): Promise<string> {
+/** Compiles `include` without the types of Node.js and the DOM. Returns the errors; empty when there are none. */
+async function compile(include: readonly string[]): Promise<string> {
+  const config = join(directory, "tsconfig.json");
+  const compilerOptions = { types: [], lib: ["es2023"], paths: {} };
+  writeFileSync(config, JSON.stringify({ extends: join(ROOT, "tsconfig.json"), compilerOptions, include }));
   const tsc = join(ROOT, "node_modules", "typescript", "bin", "tsc");
   try {
     await promisify(execFile)(process.execPath, [tsc, "-p", config, "--noEmit"], { cwd: ROOT });

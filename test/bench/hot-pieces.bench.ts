@@ -18,11 +18,11 @@ import type { RaftMessage } from "../../src/raft/messages.ts";
 import { resolveRaftOptions } from "../../src/raft/options.ts";
 import { Raft } from "../../src/raft/raft.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { SessionCommand } from "../../src/shard/log-op.ts";
+import type { SessionOp } from "../../src/shard/log-op.ts";
 import type { SnapshotChunk } from "../../src/shard/snapshot/snapshot-record.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeSessionCommand, encodeSessionCommand } from "../../src/wire/log-op-codec.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../src/wire/log-op-codec.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "../../src/wire/raft-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../src/wire/snapshot-codec.ts";
 import { outside, setCommand } from "../shard/shard-driver.ts";
@@ -61,15 +61,15 @@ describe("1,000 entries in one append request", () => {
 describe("1,000 commands", () => {
   const writer = new ByteWriter();
   const commands = Array.from({ length: COUNT }, (_, sequence) => setOf(1, sequence));
-  for (const command of commands) encodeSessionCommand(writer, command);
+  for (const command of commands) encodeSessionOp(writer, command);
   const bytes = writer.take();
   bench("encoded", () => {
     writer.reset();
-    for (const command of commands) encodeSessionCommand(writer, command);
+    for (const command of commands) encodeSessionOp(writer, command);
   });
   bench("decoded", () => {
     const reader = new ByteReader(bytes, 0, bytes.length);
-    for (let count = 0; count < COUNT; count++) decodeSessionCommand(reader);
+    for (let count = 0; count < COUNT; count++) decodeSessionOp(reader);
   });
 });
 
@@ -150,7 +150,7 @@ class Shard {
   }
 
   apply(commands = COMMANDS_PER_ENTRY): void {
-    const entry: SessionCommand[] = [];
+    const entry: SessionOp[] = [];
     for (let count = 0; count < commands; count++) entry.push(setOf(this.#session, ++this.#sequence));
     this.#machine.apply(logIndex(++this.#index), 1, entry);
   }
@@ -267,7 +267,7 @@ function coreOf(self: NodeId): Raft {
   });
 }
 
-function setOf(session: number, sequence: number): SessionCommand {
+function setOf(session: number, sequence: number): SessionOp {
   const number = scattered(sequence);
   return { session, sequence, lowWater: sequence, command: setCommand(keyText(number), valueText(number)) };
 }

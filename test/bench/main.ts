@@ -10,7 +10,7 @@ import { describeMachine } from "./machine.ts";
 import { type Measurement, measure } from "./measuring.ts";
 import { type Pair, runPairs } from "./pairing.ts";
 import { findPrograms, missingFor, type Program, type Programs } from "./programs.ts";
-import { figuresOf, type RowResult, tablesOf } from "./report.ts";
+import { metricsOf, type RowResult, tablesOf } from "./report.ts";
 import { ROWS, ROWS_AGAINST_BUILD, type Row, type Side } from "./rows.ts";
 import { type Performer, Stage } from "./stage.ts";
 
@@ -57,7 +57,7 @@ async function run(): Promise<number> {
   } finally {
     await stage.close();
   }
-  if (given.json) console.log(JSON.stringify(results.flatMap(figuresOf), null, 2));
+  if (given.json) console.log(JSON.stringify(results.flatMap(metricsOf), null, 2));
   else console.log([heading, tablesOf(results), ...failures].join("\n\n"));
   return failures.length === 0 && results.length > 0 ? 0 : 1;
 }

@@ -11,11 +11,11 @@ import { runInNewContext } from "node:vm";
 import { bench, describe } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { SessionCommand } from "../../src/shard/log-op.ts";
+import type { SessionOp } from "../../src/shard/log-op.ts";
 import { HeatMeter, USES_MAX } from "../../src/store/heat.ts";
 import { BatchBuilder } from "../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeBatch, encodeSessionCommand } from "../../src/wire/log-op-codec.ts";
+import { decodeBatch, encodeSessionOp } from "../../src/wire/log-op-codec.ts";
 import { redisMemory } from "./redis-memory.ts";
 
 const SHARDS = 16;
@@ -86,7 +86,7 @@ class Shards {
           const n = first + at * SHARDS + shard;
           if (n >= entries) break;
           writer.reset();
-          encodeSessionCommand(writer, this.#set(n, ttlMs, this.#sessions[shard] as number));
+          encodeSessionOp(writer, this.#set(n, ttlMs, this.#sessions[shard] as number));
           batch.append(writer.view());
         }
         const { stampMs, commands } = decodeBatch(batch.finish(1));
@@ -95,7 +95,7 @@ class Shards {
     }
   }
 
-  #set(n: number, ttlMs: number, session: number): SessionCommand {
+  #set(n: number, ttlMs: number, session: number): SessionOp {
     const sequence = ++this.#sequence;
     return {
       session,

@@ -30,7 +30,7 @@ const p50Ms: Read = ({ outcome }) => outcome.p50Ms;
 const p99Ms: Read = ({ outcome }) => outcome.p99Ms;
 const loadCores: Read = (measurement) => measurement.loadCores;
 
-export function figuresOf({ row, run }: RowResult): readonly Figure[] {
+export function metricsOf({ row, run }: RowResult): readonly Figure[] {
   if (row.figure === "rate") return [figure(row.name, run, perSecond, "/s")];
   return [figure(`${row.name}, p50`, run, p50Ms, "ms"), figure(`${row.name}, p99`, run, p99Ms, "ms")];
 }
@@ -39,7 +39,7 @@ export function figuresOf({ row, run }: RowResult): readonly Figure[] {
 export function tablesOf(results: readonly RowResult[]): string {
   const speed = results.flatMap((result) => {
     const { run } = result;
-    return figuresOf(result).map(({ name, ours, peer, ratio, unit }) => {
+    return metricsOf(result).map(({ name, ours, peer, ratio, unit }) => {
       const read = unit === "/s" ? perSecond : name.endsWith("p50") ? p50Ms : p99Ms;
       const latencies = [latencyText(run, (pair) => pair.ours), latencyText(run, (pair) => pair.peer)];
       return [

@@ -11,7 +11,7 @@ import type { Pair } from "./pairing.ts";
 import { CHECKPOINTS } from "./steady/checkpoints.ts";
 import { LARGE_COLLECTIONS } from "./steady/large-collection.ts";
 import { REBALANCE } from "./steady/rebalance.ts";
-import { figuresOf, objectionsTo, tablesOf } from "./steady/steady-report.ts";
+import { metricsOf, objectionsTo, tablesOf } from "./steady/steady-report.ts";
 import { type SteadyRow, type SteadyWindow, steadyRun } from "./steady/steady-run.ts";
 import { TRANSFERS } from "./steady/transfer.ts";
 
@@ -70,7 +70,7 @@ async function run(): Promise<number> {
       failures.push(`${kind.name}: FAILED: ${error instanceof Error ? error.message : error}`);
     }
   }
-  if (given.json) console.log(JSON.stringify(rows.flatMap(figuresOf), null, 2));
+  if (given.json) console.log(JSON.stringify(rows.flatMap(metricsOf), null, 2));
   else console.log([heading, tablesOf(rows)].join("\n\n"));
   for (const failure of failures) console.error(failure);
   return failures.length === 0 ? 0 : 1;

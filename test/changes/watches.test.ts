@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { nameIn } from "../../src/base/databases.ts";
 import { shardId } from "../../src/base/ids.ts";
+import { type WatchDeps, Watches } from "../../src/changes/watches.ts";
 import type { Change } from "../../src/shard/change.ts";
-import { Watches, type WatchSurroundings } from "../../src/changes/watches.ts";
 
 const SHARD = shardId(0);
 
@@ -13,7 +13,7 @@ test("programs hear of database 0 alone, and sinks of all", async () => {
     shards: { machine: () => ({ cache: { revision: 0 } }), canReadLocally: () => true },
     shardCount: () => 1,
   };
-  const watches = new Watches(surroundings as unknown as WatchSurroundings);
+  const watches = new Watches(surroundings as unknown as WatchDeps);
   const heard: string[] = [];
   watches.flowTo({ changed: ({ revision }) => void heard.push(`${revision}`), ended: () => {} });
   const watch = watches.watch("");

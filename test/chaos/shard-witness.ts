@@ -3,7 +3,7 @@
  * status, which may be right while requests still fail.
  */
 import { loadKeyHash } from "../../src/placement/key-hash.ts";
-import { RespClient, type RespDoor, RespError, type RespValue } from "../integration/resp-client.ts";
+import { type RedisServer, RespClient, RespError, type RespValue } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 
 const keyHash = await loadKeyHash();
@@ -23,7 +23,7 @@ export function keyPerShard(shardCount: number, prefix = "witness"): readonly st
 
 /** Resolves once a write to every shard was acknowledged through `door`. Writes that fail are made again. */
 export async function untilWritten(
-  door: RespDoor,
+  door: RedisServer,
   shardCount: number,
   limitMs: number,
   value = "1",
@@ -44,7 +44,7 @@ export async function untilWritten(
 
 /** Resolves with the value of every shard's key once all were read through `door`. Reads that fail are made again. */
 export async function untilRead(
-  door: RespDoor,
+  door: RedisServer,
   shardCount: number,
   limitMs: number,
 ): Promise<readonly RespValue[]> {
@@ -72,7 +72,7 @@ export interface ShardAnswer {
 
 /** Asks once per shard; `command` says what for its key. */
 export async function askEveryShard(
-  door: RespDoor,
+  door: RedisServer,
   shardCount: number,
   command: (key: string) => readonly string[],
 ): Promise<readonly ShardAnswer[]> {

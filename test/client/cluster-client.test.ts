@@ -5,10 +5,10 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
 import { bootNonce, groupOfShard, nodeId, type ShardId, shardId } from "../../src/base/ids.ts";
 import type { ClusterClient } from "../../src/client/cluster-client.ts";
-import { Calls } from "../../src/transport/rpc.ts";
+import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import type { Channel } from "../../src/transport/channel.ts";
 import { PeerLinks } from "../../src/transport/peer-links.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { Rpc } from "../../src/transport/rpc.ts";
 import { FRAME_RAFT } from "../../src/wire/frame-types.ts";
 import { testCacheCalls } from "../api/cache-calls.ts";
 import { connected, newClient } from "../support/virtual-client.ts";
@@ -140,7 +140,7 @@ test("a client may not do what only members may", async () => {
     identity: () => identity,
     purpose: "client",
   });
-  const calls = new Calls(links);
+  const calls = new Rpc(links);
   const { node, address } = cluster.members[0] as VirtualMember;
   links.setPeer(node.nodeId, address);
   const leave = calls.call(node.nodeId, "cluster.map-offer", new Uint8Array(1), { timeoutMs: 1_000 });

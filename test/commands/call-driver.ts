@@ -2,7 +2,7 @@
 
 import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
 import { callSpec } from "../../src/shard/execution/command-table.ts";
-import { Fault, type Reply } from "../../src/shard/reply.ts";
+import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
 import { ShardDriver } from "../shard/shard-driver.ts";
 
 export class CallDriver extends ShardDriver {
@@ -44,7 +44,7 @@ export function linesOf(transcript: string): readonly string[] {
 export function textOf(reply: Reply): string {
   if (reply === null) return "nil";
   if (typeof reply === "string") return JSON.stringify(reply);
-  if (reply instanceof Fault) return reply.code === "refused" ? reply.text : reply.code;
+  if (reply instanceof ErrorReply) return reply.code === "refused" ? reply.text : reply.code;
   return Array.isArray(reply) ? `[${reply.map(textOf).join(" ")}]` : String(reply);
 }
 

@@ -6,7 +6,7 @@ import { Replica, TOMBSTONES_KEPT_MS } from "../../src/eventual/replica.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import { EventualKeyspace } from "../../src/node/keyspaces/eventual-keyspace.ts";
 import { Keyspaces } from "../../src/node/keyspaces/keyspaces.ts";
-import { OwnKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
+import { LocalKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
 import { VirtualEventualDisk } from "../../src/sim/eventual-fleet/virtual-eventual-disk.ts";
 import { writer } from "../crdt/stamps.ts";
 import { connected } from "../support/virtual-client.ts";
@@ -51,7 +51,7 @@ function replicaOn(disk: VirtualEventualDisk): Replica {
 
 const member = (at: number) => members[at] as VirtualMember;
 const disk = (at: number) => disks[at] as VirtualEventualDisk;
-const door = (at: number) => new OwnKeyspaces(() => member(at).node);
+const door = (at: number) => new LocalKeyspaces(() => member(at).node);
 const space = (at: number) => new EventualKeyspace("ks", door(at));
 const held = (at: number) => member(at).node.eventual.replica.collections.get("vks")?.map.size ?? 0;
 const stored = (at: number) => ENTRIES.filter(([key]) => disk(at).get("vks", key) !== undefined).length;
@@ -322,7 +322,7 @@ test("a batch that exceeds the memory limit halfway fails as ambiguous, and a si
   const capacity = { hasMemoryFor: () => held(0) < 5 };
   const limited = new EventualKeyspace(
     "ks",
-    new OwnKeyspaces(() => ({ eventual, version, clock, options, capacity })),
+    new LocalKeyspaces(() => ({ eventual, version, clock, options, capacity })),
   );
   expect(await failure(limited.putMany(ENTRIES))).toMatchObject({ code: "CREMA_CAPACITY", ambiguous: true });
   expect(await failure(limited.put("more", "v"))).toMatchObject({ code: "CREMA_CAPACITY", ambiguous: false });

@@ -5,7 +5,7 @@ import { REPAIR_INTERVAL_MS } from "../../src/eventual/repair.ts";
 import { Replica } from "../../src/eventual/replica.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
 import { EventualKeyspace } from "../../src/node/keyspaces/eventual-keyspace.ts";
-import { OwnKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
+import { LocalKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
 import { textFromBinary } from "../../src/wire/binary-text.ts";
 import { writer } from "../crdt/stamps.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
@@ -27,7 +27,7 @@ function profiles(at: number): EventualKeyspace {
 }
 
 function keyspace(name: string, at: number): EventualKeyspace {
-  return new EventualKeyspace(name, new OwnKeyspaces(() => node(at)));
+  return new EventualKeyspace(name, new LocalKeyspaces(() => node(at)));
 }
 
 function node(at: number): VirtualMember["node"] {

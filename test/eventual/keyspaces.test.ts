@@ -6,9 +6,9 @@ import { Replica } from "../../src/eventual/replica.ts";
 import type { KeyspaceSettings } from "../../src/eventual/settings.ts";
 import type { EventualStorage, StoredChange } from "../../src/eventual/storage.ts";
 import { EventualKeyspace } from "../../src/node/keyspaces/eventual-keyspace.ts";
-import type { KeyspaceDoor } from "../../src/node/keyspaces/keyspace-api.ts";
+import type { KeyspaceApi } from "../../src/node/keyspaces/keyspace-api.ts";
 import { Keyspaces } from "../../src/node/keyspaces/keyspaces.ts";
-import { OwnKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
+import { LocalKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
 import { writer } from "../crdt/stamps.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
@@ -26,8 +26,8 @@ beforeEach(async () => {
   expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
 });
 
-function door(at: number): KeyspaceDoor {
-  return new OwnKeyspaces(() => (members[at] as VirtualMember).node);
+function door(at: number): KeyspaceApi {
+  return new LocalKeyspaces(() => (members[at] as VirtualMember).node);
 }
 
 function keyspace(at: number, name = "ks"): EventualKeyspace {

@@ -4,7 +4,8 @@
 import { expect, test } from "vitest";
 import { type GroupId, groupId, nodeId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import { MultiRaft, type MultiRaftEvents } from "../../src/host/multi-raft.ts";
+import { MultiRaft } from "../../src/host/multi-raft.ts";
+import type { MultiRaftEvents } from "../../src/host/multi-raft-events.ts";
 import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
 import type { StateMachine } from "../../src/host/state-machine.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";

@@ -2,7 +2,7 @@
  * Load on a cluster, with a faithful record of what was acknowledged, what was refused and what is unknown.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { ConnectionLost, RespClient, type RespDoor, RespError } from "./resp-client.ts";
+import { ConnectionLost, type RedisServer, RespClient, RespError } from "./resp-client.ts";
 
 /** What became of one request. */
 export type Outcome =
@@ -14,7 +14,7 @@ export type Outcome =
 
 export interface LoadOptions {
   /** RESP doors to work through; worker i begins at door i and moves on when its connection is lost. */
-  readonly ports: readonly RespDoor[];
+  readonly ports: readonly RedisServer[];
   readonly workers: number;
   /** Requests in flight per worker; each is of another key. */
   readonly depth: number;
@@ -149,7 +149,7 @@ export class WriteLoad extends Load {
   }
 
   /** Reads every key through `door`; the differences from what must be there, empty when all is well. */
-  async verify(door: RespDoor): Promise<readonly string[]> {
+  async verify(door: RedisServer): Promise<readonly string[]> {
     const client = await RespClient.open(door);
     const differences: string[] = [];
     const keys = [...this.written.keys()];

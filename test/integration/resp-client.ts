@@ -20,7 +20,7 @@ export class ConnectionLost extends Error {
 }
 
 /** Where a node answers Redis clients: a port of this machine, or host:port. */
-export type RespDoor = number | string;
+export type RedisServer = number | string;
 
 interface Waiter {
   resolve(value: RespValue): void;
@@ -28,7 +28,7 @@ interface Waiter {
 }
 
 export class RespClient {
-  readonly door: RespDoor;
+  readonly door: RedisServer;
   readonly #socket: Socket;
   readonly #waiters: Waiter[] = [];
   readonly #opened: Promise<void>;
@@ -36,7 +36,7 @@ export class RespClient {
   #outgoing = "";
   #closed = false;
 
-  constructor(door: RespDoor) {
+  constructor(door: RedisServer) {
     this.door = door;
     const [host = "", port = ""] = typeof door === "number" ? ["127.0.0.1", String(door)] : door.split(":");
     this.#socket = createConnection({ port: Number(port), host, noDelay: true });
@@ -51,7 +51,7 @@ export class RespClient {
     this.#socket.on("close", () => this.#onClose());
   }
 
-  static async open(door: RespDoor): Promise<RespClient> {
+  static async open(door: RedisServer): Promise<RespClient> {
     const client = new RespClient(door);
     await client.#opened;
     return client;

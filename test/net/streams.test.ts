@@ -8,7 +8,7 @@ import type { Connection, Streams } from "../../src/ports/network.ts";
 import { Background } from "../../src/scheduler/background.ts";
 import { Bulk } from "../../src/transport/bulk.ts";
 import { PeerLinks } from "../../src/transport/peer-links.ts";
-import { Calls } from "../../src/transport/rpc.ts";
+import { Rpc } from "../../src/transport/rpc.ts";
 
 const opened: Streams[] = [];
 
@@ -213,7 +213,7 @@ test("links, calls and bulk streams run on real sockets", async () => {
       address: streams.local,
     };
     const links = new PeerLinks({ clock, streams, random: new Random(1, at), identity: () => identity });
-    return { identity, links, calls: new Calls(links), bulk: new Bulk(links, new Background(links.clock)) };
+    return { identity, links, calls: new Rpc(links), bulk: new Bulk(links, new Background(links.clock)) };
   };
   const [a, b] = [await node(1), await node(2)];
   a.links.setPeer(b.identity.node, b.identity.address);

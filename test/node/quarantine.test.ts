@@ -3,8 +3,8 @@
  */
 import { describe, expect, test } from "vitest";
 import { shardId } from "../../src/base/ids.ts";
-import { SKIPPED } from "../../src/shard/entry-steps.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { SKIPPED } from "../../src/shard/entry-steps.ts";
 import { FAILING_KEY, failingCommand, plantFailure } from "../../src/sim/failing-script.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
@@ -268,7 +268,7 @@ test.each([true, false])(
     const id = { shard: SHARD, session: 1, sequence: 1 };
     const steps = [COUNT, FAILING].map((command) => ({ command, query: null }));
     await fleet.cluster.settle(
-      fleet.send({ type: "prepare", id, waits: true, foretells: false, steps, conditions: [] }),
+      fleet.send({ type: "prepare", id, waits: true, predicts: false, steps, conditions: [] }),
     );
     void fleet.send({ type: "end", id, commits: true });
     await fleet.skip(await fleet.untilStuck());
@@ -283,7 +283,7 @@ test("a command that fails after waiting for a transaction is skipped, and the t
   const id = { shard: SHARD, session: 1, sequence: 1 };
   const steps = [{ command: COUNT, query: null }];
   await fleet.cluster.settle(
-    fleet.send({ type: "prepare", id, waits: true, foretells: false, steps, conditions: [] }),
+    fleet.send({ type: "prepare", id, waits: true, predicts: false, steps, conditions: [] }),
   );
   void fleet.send(FAILING, COUNT);
   await fleet.cluster.run(50);

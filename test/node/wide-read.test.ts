@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { shardId } from "../../src/base/ids.ts";
+import { CrossShardRead, type KnownEntries } from "../../src/routing/transactions/cross-shard-read.ts";
 import type { Query } from "../../src/shard/query.ts";
 import type { Reply } from "../../src/shard/reply.ts";
-import { type KnownEntries, WideRead } from "../../src/routing/transactions/cross-shard-read.ts";
 
 const QUESTIONS = [0, 1].map((shard) => ({
   shard: shardId(shard),
@@ -26,7 +26,7 @@ function read(told: readonly Told[], known: KnownEntries) {
     },
   };
   const sink = { reply: (value: Reply) => (reply = value), fail: () => {} };
-  new WideRead(door, known, QUESTIONS, 1_000, sink).begin();
+  new CrossShardRead(door, known, QUESTIONS, 1_000, sink).begin();
   return { asked, reply };
 }
 

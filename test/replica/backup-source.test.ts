@@ -1,10 +1,10 @@
 /** What the section of a shard holds besides keys. */
 import { expect, test } from "vitest";
 import { bootNonce, clusterId, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { Command } from "../../src/shard/log-op.ts";
 import { BackupSource } from "../../src/replica/backup-source.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import type { LogOp } from "../../src/shard/log-op.ts";
 import { decodeBackupEntries } from "../../src/wire/backup/backup-codec.ts";
 import { decodeBackupLibraries } from "../../src/wire/backup/backup-libraries.ts";
 import { BackupReader } from "../../src/wire/backup/backup-reader.ts";
@@ -16,7 +16,7 @@ function library(at: number): string {
   return `#!lua name=l${at}\n${COMMENT}\nredis.register_function('f${at}', function() return ${at} end)`;
 }
 
-function sectionOf(shard: number, commands: readonly Command[]): { libraries: string[]; keys: string[] } {
+function sectionOf(shard: number, commands: readonly LogOp[]): { libraries: string[]; keys: string[] } {
   const machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)));
   const open = {
     type: "open-session",
@@ -24,7 +24,7 @@ function sectionOf(shard: number, commands: readonly Command[]): { libraries: st
     boot: bootNonce("00000000000000bb"),
   };
   const [session] = machine.apply(logIndex(1), 0, [
-    { session: 0, sequence: 0, lowWater: 0, command: open as Command },
+    { session: 0, sequence: 0, lowWater: 0, command: open as LogOp },
   ]);
   for (const [at, command] of commands.entries())
     machine.apply(logIndex(at + 2), 0, [
@@ -48,7 +48,7 @@ function sectionOf(shard: number, commands: readonly Command[]): { libraries: st
 
 test("the first shard tells the libraries of functions, before its keys, and the others do not repeat them", () => {
   const added = [1, 2, 3, 4].map(library);
-  const commands: readonly Command[] = [
+  const commands: readonly LogOp[] = [
     { type: "change-libraries", removed: [], added, replaces: false },
     {
       type: "set",

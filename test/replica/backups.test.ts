@@ -6,13 +6,13 @@ import { afterEach, expect, test, vi } from "vitest";
 import { CremaError } from "../../src/base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId, shardId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import { Background } from "../../src/scheduler/background.ts";
-import type { CallHandler } from "../../src/transport/rpc-server.ts";
+import type { BackupSink } from "../../src/contracts/admin-api.ts";
 import type { ReadSink } from "../../src/host/state-machine.ts";
 import { BACKUP_STREAMS_MAX, Backups } from "../../src/replica/backups.ts";
-import type { BackupSink } from "../../src/contracts/admin-api.ts";
+import { Background } from "../../src/scheduler/background.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
+import type { RpcHandler } from "../../src/transport/rpc-server.ts";
 import { type BackupEntry, decodeBackupEntries } from "../../src/wire/backup/backup-codec.ts";
 import { BackupReader } from "../../src/wire/backup/backup-reader.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
@@ -304,7 +304,7 @@ test("a leader that has lost its majority hands out no backup", async () => {
 test("a leader that cannot open its stream says so at once, and lets go of the snapshot", async () => {
   const busy = new CremaError("CREMA_BUSY", "4 bulk streams leave this node already", { retryable: true });
   const cache = new CacheMachine();
-  let serve: CallHandler = () => undefined;
+  let serve: RpcHandler = () => undefined;
   const failed: unknown[] = [];
   const clock = new VirtualClock().process();
   const group = {
@@ -317,7 +317,7 @@ test("a leader that cannot open its stream says so at once, and lets go of the s
     background: new Background(clock),
     shards: { group: () => group, machine: () => ({ cache }) },
     calls: {
-      handle: (_method: string, handler: CallHandler) => {
+      handle: (_method: string, handler: RpcHandler) => {
         serve = handler;
       },
     },

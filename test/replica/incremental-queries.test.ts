@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import type { LongAnswer } from "../../src/shard/execution/incremental-query.ts";
-import type { Reply } from "../../src/shard/reply.ts";
+import { IncrementalQueries } from "../../src/replica/incremental-queries.ts";
 import { NO_TURN_NOTES } from "../../src/scheduler/turn-watch.ts";
-import { LongAnswers } from "../../src/replica/incremental-queries.ts";
-import { ShardDriver } from "../shard/shard-driver.ts";
+import type { IncrementalQuery } from "../../src/shard/execution/incremental-query.ts";
+import type { Reply } from "../../src/shard/reply.ts";
 import { HandClock } from "../host/hand-clock.ts";
+import { ShardDriver } from "../shard/shard-driver.ts";
 
 /** The answer to SMEMBERS of a set with so many members, of which each thousand is a piece. */
-function answerOf(members: number): LongAnswer {
+function answerOf(members: number): IncrementalQuery {
   const shard = new ShardDriver();
   shard.run({ type: "call", args: ["sadd", "set", ...Array.from({ length: members }, (_, n) => `m${n}`)] });
   const answer = shard.machine.longAnswer({ type: "call", args: ["smembers", "set"] }, null);
@@ -17,7 +17,7 @@ function answerOf(members: number): LongAnswer {
 
 test("a short answer does not wait behind a long one, and each takes several turns", () => {
   const clock = new HandClock();
-  const answers = new LongAnswers(clock, NO_TURN_NOTES);
+  const answers = new IncrementalQueries(clock, NO_TURN_NOTES);
   const told: string[] = [];
   const sink = (name: string) => ({
     answered: (reply: Reply) => told.push(`${name} ${(reply as readonly Reply[]).length}`),
@@ -38,7 +38,7 @@ test("a short answer does not wait behind a long one, and each takes several tur
 
 test("whoever closes answers nobody any more", () => {
   const clock = new HandClock();
-  const answers = new LongAnswers(clock, NO_TURN_NOTES);
+  const answers = new IncrementalQueries(clock, NO_TURN_NOTES);
   const told: string[] = [];
   answers.add(answerOf(10_000), { answered: () => told.push("answered"), dropped: (why) => told.push(why) });
   answers.close();

@@ -1,7 +1,7 @@
 /** Whose calls a leader ends because their node asks for no news any more. */
 import { expect, it } from "vitest";
+import { LongPolls } from "../../src/replica/long-polls.ts";
 import type { CacheMachine } from "../../src/shard/cache-machine.ts";
-import { HeldQuestions } from "../../src/replica/long-polls.ts";
 import { BOOT } from "../shard/shard-driver.ts";
 
 const QUIET = { waits: { news: () => [] }, appliedIndex: 1 } as unknown as CacheMachine;
@@ -15,7 +15,7 @@ class Asker {
 }
 
 it("a node whose link has gone is missed within a second, unless it asks anew", () => {
-  const questions = new HeldQuestions();
+  const questions = new LongPolls();
   const look = (nowMs: number) => {
     questions.release(QUIET, nowMs);
     return questions.missed(OWNERS, nowMs);
@@ -35,7 +35,7 @@ it("a node whose link has gone is missed within a second, unless it asks anew", 
 });
 
 it("a node that was answered before its link broke is missed as soon", () => {
-  const questions = new HeldQuestions();
+  const questions = new LongPolls();
   const asker = new Asker();
   const served = { ...QUIET, waits: { news: () => [1] } } as unknown as CacheMachine;
   questions.ask(served, QUERY, 0, asker);
@@ -46,7 +46,7 @@ it("a node that was answered before its link broke is missed as soon", () => {
 });
 
 it("a node that never asks a new leader is missed, too", () => {
-  const questions = new HeldQuestions();
+  const questions = new LongPolls();
   expect(questions.missed(OWNERS, 10_000)).toEqual([]);
   expect(questions.missed(OWNERS, 11_900)).toEqual([]);
   expect(questions.missed(OWNERS, 12_000)).toEqual([{ owner: BOOT, mayLive: true }]);
@@ -54,7 +54,7 @@ it("a node that never asks a new leader is missed, too", () => {
 });
 
 it("a node that is silent on an open link has five seconds", () => {
-  const questions = new HeldQuestions();
+  const questions = new LongPolls();
   questions.ask(QUIET, QUERY, 0, new Asker());
   questions.release(QUIET, 1_000);
   expect(questions.missed(OWNERS, 4_900)).toEqual([]);

@@ -3,12 +3,12 @@
  */
 import { beforeEach, expect, test } from "vitest";
 import { shardId } from "../../src/base/ids.ts";
-import { type Answer, AnswerLine } from "../../src/routing/response-queue.ts";
+import { type Answer, ResponseQueue } from "../../src/routing/response-queue.ts";
 
 const MIB = 1024 * 1024;
 let sent: string[];
 let bufferedBytes: number;
-let line: AnswerLine;
+let line: ResponseQueue;
 
 function answer(number: number, bytes: number, isRead = true): Answer {
   return {
@@ -34,7 +34,7 @@ function drain(nowMs: number): readonly string[] {
 beforeEach(() => {
   sent = [];
   bufferedBytes = 0;
-  line = new AnswerLine({
+  line = new ResponseQueue({
     get bufferedBytes() {
       return bufferedBytes;
     },

@@ -5,16 +5,16 @@
 import { expect, test } from "vitest";
 import type { CremaError } from "../../src/base/errors.ts";
 import { bootNonce, nodeId, type ShardId, shardId } from "../../src/base/ids.ts";
-import type { Command } from "../../src/shard/log-op.ts";
 import { PendingRequest } from "../../src/routing/pending-request.ts";
-import { type LaneSurroundings, ShardLane } from "../../src/routing/shard-lane.ts";
+import { type LaneDeps, ShardLane } from "../../src/routing/shard-lane.ts";
+import type { LogOp } from "../../src/shard/log-op.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { decodeSessionCommand } from "../../src/wire/log-op-codec.ts";
+import { decodeSessionOp } from "../../src/wire/log-op-codec.ts";
 
 const DEADLINE_MS = 5_000;
 
 function keyOf(bytes: Uint8Array): string {
-  const { command } = decodeSessionCommand(new ByteReader(bytes));
+  const { command } = decodeSessionOp(new ByteReader(bytes));
   return command.type === "persist" ? command.key : command.type;
 }
 
@@ -40,11 +40,11 @@ test("a command stays what it is while another one is asked within its proposal"
     shards,
     finish: () => {},
     counters: { retries: 0, busy: 0, sessionsOpened: 0 },
-  } as unknown as LaneSurroundings;
+  } as unknown as LaneDeps;
   const lanes = [0, 1].map((shard) => new ShardLane(shardId(shard), surroundings));
   const write = (at: number, key: string): void => {
     const lane = lanes[at] as ShardLane;
-    const command: Command = { type: "persist", key };
+    const command: LogOp = { type: "persist", key };
     const sink = { reply: () => {}, fail: () => {} };
     lane.add(new PendingRequest(lane, "write", shardId(at), command, null, Number.POSITIVE_INFINITY, sink));
   };
@@ -75,7 +75,7 @@ test("what is on its way is not sent again when the link has room for more, and 
     },
     finish: (_request: PendingRequest, _reply: unknown, error: CremaError) => void told.push(error.code),
     counters: { retries: 0, busy: 0, sessionsOpened: 0 },
-  } as unknown as LaneSurroundings;
+  } as unknown as LaneDeps;
   const lane = new ShardLane(shardId(0), surroundings);
   const sink = { reply: () => {}, fail: () => {} };
   const query = { type: "get", key: "k" } as const;
@@ -112,7 +112,7 @@ test("a session that is opened before anybody writes follows the leadership", ()
     leaders: { get: () => ({ leader, term: 1 }) },
     channel: (peer: unknown) => peer,
     forwarding: { send: (channel: unknown) => asked.push(channel) > 0 },
-  } as unknown as LaneSurroundings;
+  } as unknown as LaneDeps;
   const lane = new ShardLane(shardId(0), surroundings);
   expect(lane.prepare()).toBe(false);
   leader = second;

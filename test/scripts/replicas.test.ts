@@ -4,9 +4,9 @@
 import { describe, expect, it } from "vitest";
 import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
 import { sha1 } from "../../src/base/sha1.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { Command } from "../../src/shard/log-op.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import type { LogOp } from "../../src/shard/log-op.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
 
 const NODE = nodeId("00000000000000aa");
@@ -23,7 +23,7 @@ class Replica {
     this.#apply({ type: "open-session", node: NODE, boot: BOOT }, 0, 0);
   }
 
-  write(command: Command): unknown {
+  write(command: LogOp): unknown {
     return this.#apply(command, 1, ++this.#sequence);
   }
 
@@ -42,7 +42,7 @@ class Replica {
     this.#sequence = other.#sequence;
   }
 
-  #apply(command: Command, session: number, sequence: number): unknown {
+  #apply(command: LogOp, session: number, sequence: number): unknown {
     return this.machine.apply(logIndex(++this.#index), 1_000, [
       { session, sequence, lowWater: sequence, command },
     ])[0];

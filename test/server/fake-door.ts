@@ -21,12 +21,12 @@ import {
 import { LateResult } from "../../src/base/late-result.ts";
 import { Random } from "../../src/base/random.ts";
 import type { KeyHashName } from "../../src/base/slots.ts";
-import type { ChangeDoor, ChangeListener } from "../../src/changes/change-tap.ts";
+import type { ChangeApi, ChangeListener } from "../../src/changes/change-tap.ts";
 import type { RecoveryPlan } from "../../src/cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../../src/cluster/upgrade.ts";
-import type { AdminDoor, BackupSink, TuningDoor } from "../../src/contracts/admin-api.ts";
+import type { AdminApi, BackupSink, RuntimeConfig } from "../../src/contracts/admin-api.ts";
 import type { NodeEvent } from "../../src/contracts/node-events.ts";
-import type { RequestDoor } from "../../src/contracts/request-api.ts";
+import type { RequestApi } from "../../src/contracts/request-api.ts";
 import type {
   ClusterStatus,
   MemberStatus,
@@ -36,7 +36,7 @@ import type {
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine, ExpiredFirst } from "../../src/shard/cache-machine.ts";
 import type { CallArguments } from "../../src/shard/execution/shard-call.ts";
-import type { Command } from "../../src/shard/log-op.ts";
+import type { LogOp } from "../../src/shard/log-op.ts";
 import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
 import type { Query } from "../../src/shard/query.ts";
 import type { Reply } from "../../src/shard/reply.ts";
@@ -54,7 +54,7 @@ const SELF = nodeId("00000000000000aa");
 /** What the fake needs of a shard. */
 export interface ShardUnderTest {
   readonly machine: CacheMachine;
-  write(command: Command, nowMs: number): Reply;
+  write(command: LogOp, nowMs: number): Reply;
   read(query: Query, nowMs: number): Reply;
 }
 
@@ -71,7 +71,7 @@ class FakeShard implements ShardUnderTest {
     this.#session = session as number;
   }
 
-  write(command: Command, nowMs: number): Reply {
+  write(command: LogOp, nowMs: number): Reply {
     this.#removeExpired(nowMs);
     const sequence = ++this.#sequence;
     const [reply] = this.#apply(nowMs, { session: this.#session, sequence, lowWater: sequence, command });
@@ -102,7 +102,7 @@ class FakeShard implements ShardUnderTest {
 /** What was asked, for tests that look. */
 export interface Asked {
   readonly shard: ShardId;
-  readonly what: Command | Query;
+  readonly what: LogOp | Query;
   readonly consistency: Consistency | "write";
 }
 
@@ -117,7 +117,7 @@ export interface FakeDoorOptions {
   readonly createShard?: () => ShardUnderTest;
 }
 
-export class FakeDoor implements RequestDoor, ChangeDoor {
+export class FakeDoor implements RequestApi, ChangeApi {
   readonly shardCount: number;
   keyHash: KeyHashName = "xxhash64";
   readonly asked: Asked[] = [];
@@ -132,7 +132,7 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
   skewMs = 0;
   readonly #shards: ShardUnderTest[];
   readonly #random: Random;
-  #failures: ((what: Command | Query, shard: ShardId) => CremaError | null) | null = null;
+  #failures: ((what: LogOp | Query, shard: ShardId) => CremaError | null) | null = null;
   #waiting: (() => void)[] = [];
   /** Who is told of every change. */
   readonly followers = new Set<ChangeListener>();
@@ -170,7 +170,7 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
   }
 
   /** Answers with the error `choose` names, without doing anything, until it is taken back with null. */
-  failWith(choose: ((what: Command | Query, shard: ShardId) => CremaError | null) | null): void {
+  failWith(choose: ((what: LogOp | Query, shard: ShardId) => CremaError | null) | null): void {
     this.#failures = choose;
   }
 
@@ -190,7 +190,7 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
     return shardId(hash % this.shardCount);
   }
 
-  write(shard: ShardId, command: Command, _timeoutMs: number, sink: ReplySink): void {
+  write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
     this.asked.push({ shard, what: command, consistency: "write" });
     const failure = this.#failures?.(command, shard);
     if (failure) this.#answer(() => sink.fail(failure));
@@ -210,7 +210,7 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
     const shards = [...new Set([...steps, ...conditions].map(({ shard }) => shard))];
     const parts = shards.map((shard) => {
       const own = (part: { readonly shard: ShardId }): boolean => part.shard === shard;
-      const what: Command = {
+      const what: LogOp = {
         type: "transaction",
         steps: steps.filter(own),
         conditions: conditions.filter(own),
@@ -232,7 +232,7 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
     this.#answer(() => sink.reply(inOrder));
   }
 
-  readWidely(questions: readonly KeysQuestion[], _timeoutMs: number, sink: ReplySink): void {
+  readAcrossShards(questions: readonly KeysQuestion[], _timeoutMs: number, sink: ReplySink): void {
     const replies: Reply[] = [];
     for (const { shard, query } of questions) {
       this.asked.push({ shard, what: query, consistency: "linearizable" });
@@ -246,7 +246,7 @@ export class FakeDoor implements RequestDoor, ChangeDoor {
     this.#answer(() => sink.reply(replies));
   }
 
-  #decide(shard: ShardId, command: Command): Reply {
+  #decide(shard: ShardId, command: LogOp): Reply {
     return this.#shard(shard).write(command, this.wallMs());
   }
 
@@ -322,14 +322,14 @@ export function clusterError(code: CremaErrorCode, options: CremaErrorOptions = 
 }
 
 /** What CONFIG SET changes; a test says whether the node is full. */
-export class FakeTuning implements TuningDoor {
+export class FakeTuning implements RuntimeConfig {
   maxMemoryBytes = 0;
-  evictionPolicy: TuningDoor["evictionPolicy"] = "none";
+  evictionPolicy: RuntimeConfig["evictionPolicy"] = "none";
   limitKnown: Promise<void> = Promise.resolve();
   isFull = false;
 }
 
-export class FakeAdmin implements AdminDoor {
+export class FakeAdmin implements AdminApi {
   readonly nodeId: NodeId = SELF;
   clusterId: ClusterId | null = null;
   notReady: string | null = null;
@@ -416,7 +416,7 @@ export class FakeAdmin implements AdminDoor {
   /** What other members tell of their figures. */
   readonly figures = new Map<string, (question: unknown) => unknown>();
 
-  async figuresOf(member: NodeId, question: unknown): Promise<unknown> {
+  async metricsOf(member: NodeId, question: unknown): Promise<unknown> {
     const tell = this.figures.get(member);
     if (tell === undefined) throw clusterError("CREMA_UNREACHABLE");
     return tell(question);

@@ -1,21 +1,22 @@
 /** What the Redis door hears of messages and changes on a node that is alone. */
-import { Listeners } from "../../src/pubsub/listeners.ts";
-import { Messages } from "../../src/pubsub/pubsub.ts";
-import { SystemClock } from "../../src/net/system-clock.ts";
-import type { ChangeDoor } from "../../src/changes/change-tap.ts";
+
+import type { ChangeApi } from "../../src/changes/change-tap.ts";
 import { KeyspaceEvents } from "../../src/changes/keyspace-events.ts";
+import { SystemClock } from "../../src/net/system-clock.ts";
+import { Listeners } from "../../src/pubsub/listeners.ts";
+import { PubSub } from "../../src/pubsub/pubsub.ts";
 
 export interface LoneMessages {
-  readonly messages: Messages;
-  readonly changes: ChangeDoor;
+  readonly messages: PubSub;
+  readonly changes: ChangeApi;
   readonly keyspaceEvents: KeyspaceEvents;
 }
 
-export function loneMessages(changes: ChangeDoor): LoneMessages {
+export function loneMessages(changes: ChangeApi): LoneMessages {
   const listeners = new Listeners();
   const node = { clock: new SystemClock(), peers: () => [], whenUp: () => {} };
   return {
-    messages: new Messages(node, listeners),
+    messages: new PubSub(node, listeners),
     changes,
     keyspaceEvents: new KeyspaceEvents(listeners, changes),
   };

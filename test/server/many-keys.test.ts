@@ -3,9 +3,9 @@
  * how long that takes: a busy machine changes nothing.
  */
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import type { Command } from "../../src/shard/log-op.ts";
-import type { Query } from "../../src/shard/query.ts";
 import { KEYS_AT_ONCE_MAX } from "../../src/commands/command-facts.ts";
+import type { LogOp } from "../../src/shard/log-op.ts";
+import type { Query } from "../../src/shard/query.ts";
 import { useDoor } from "./commands/use-door.ts";
 import { clusterError } from "./fake-door.ts";
 import { ErrorReply, encodeRequest, OK, type RespTestClient, type Value } from "./resp-client.ts";
@@ -28,7 +28,7 @@ beforeEach(async () => {
   });
 });
 
-function keysIn(what: Command | Query): number {
+function keysIn(what: LogOp | Query): number {
   if ("steps" in what)
     return what.steps.reduce((sum, { command, query }) => sum + keysIn((command ?? query) as Query), 0);
   if ("keys" in what) return what.keys.length;

@@ -4,7 +4,7 @@ import { SINCE } from "../../src/base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../src/base/limits.ts";
 import { sha1 } from "../../src/base/sha1.ts";
 import { BoundKeys } from "../../src/node/keyspaces/bound-keys.ts";
-import { OwnKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
+import { LocalKeyspaces } from "../../src/node/keyspaces/local-keyspaces.ts";
 import { encodeRequest } from "./resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 import { printable, readTranscript } from "./transcript.ts";
@@ -162,7 +162,7 @@ describe("over several shards", () => {
 
 test("names of scripts and functions are no keys, however they begin", async () => {
   const { door, close } = await openRespDoor({ shards: 4 });
-  const keyspaces = new OwnKeyspaces(() => {
+  const keyspaces = new LocalKeyspaces(() => {
     throw new Error("no keyspace is asked");
   });
   const bound = new BoundKeys(door, keyspaces, [{ prefix: "", keyspace: "all" }]);

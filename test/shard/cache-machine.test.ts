@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { logIndex } from "../../src/base/ids.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { Command, SessionCommand } from "../../src/shard/log-op.ts";
+import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
 import type { Reply } from "../../src/shard/reply.ts";
 import { BOOT, drained, NODE, outside, restored, ShardDriver, setCommand } from "./shard-driver.ts";
 
@@ -10,7 +10,7 @@ const key = fc.integer({ min: 0, max: 8 }).map((number) => `key-${number}`);
 const value = fc.oneof(fc.integer({ min: -20, max: 20 }).map(String), fc.string({ maxLength: 6 }));
 const ttlMs = fc.constantFrom(0, -1, 3, 10, 40);
 
-const command: fc.Arbitrary<Command> = fc.oneof(
+const command: fc.Arbitrary<LogOp> = fc.oneof(
   fc
     .tuple(
       key,
@@ -43,8 +43,8 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant("append" as const), key, value }),
   fc.record({ type: fc.constant("set-range" as const), key, offset: fc.nat(8), value }),
   fc.record({ type: fc.constant("rename" as const), from: key, to: key, onlyIfAbsent: fc.boolean() }),
-  { arbitrary: fc.constant<Command>({ type: "clear" }), weight: 1 },
-  { arbitrary: fc.constant<Command>({ type: "clear-all" }), weight: 1 },
+  { arbitrary: fc.constant<LogOp>({ type: "clear" }), weight: 1 },
+  { arbitrary: fc.constant<LogOp>({ type: "clear-all" }), weight: 1 },
 );
 
 /** A shard as its documentation describes it, as simply as can be: the oracle. */
@@ -73,7 +73,7 @@ class PlainShard {
     return this.revision;
   }
 
-  apply(what: Command): Reply | "fault" {
+  apply(what: LogOp): Reply | "fault" {
     switch (what.type) {
       case "set": {
         const old = this.live(what.key);
@@ -237,7 +237,7 @@ describe("the state machine of a shard", () => {
   it("comes to the same state on every replica, also on one that joined by a snapshot on the way", () => {
     fc.assert(
       fc.property(history, fc.nat(120), (steps, joinAt) => {
-        const entries = steps.map(({ command: next, pauseMs }, at): [number, SessionCommand[]] => [
+        const entries = steps.map(({ command: next, pauseMs }, at): [number, SessionOp[]] => [
           1_000 + at * 3 - pauseMs,
           [
             { session: 1, sequence: at + 1, lowWater: Math.max(1, at - 3), command: next },

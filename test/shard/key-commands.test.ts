@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { ExpireCommand } from "../../src/shard/ops/expire.ts";
+import type { ExpireOp } from "../../src/shard/ops/expire.ts";
 import { faultOf, outside, ShardDriver } from "./shard-driver.ts";
 
 function withKeys(...keys: string[]): ShardDriver {
@@ -52,7 +52,7 @@ describe("expire and persist", () => {
     }
   });
 
-  it.each<[ExpireCommand["condition"], number | null, number, 0 | 1]>([
+  it.each<[ExpireOp["condition"], number | null, number, 0 | 1]>([
     ["if-none", null, 50, 1],
     ["if-none", 100, 50, 0],
     ["if-some", null, 50, 0],

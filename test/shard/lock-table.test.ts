@@ -2,10 +2,10 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bootNonce, logIndex } from "../../src/base/ids.ts";
 import { LOCK_TABLE_BYTES_MAX } from "../../src/base/limits.ts";
-import type { Command } from "../../src/shard/log-op.ts";
+import type { LogOp } from "../../src/shard/log-op.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeSessionCommand, encodeSessionCommand } from "../../src/wire/log-op-codec.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../src/wire/log-op-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../src/wire/snapshot-codec.ts";
 import { drained, faultOf, outside, restored, ShardDriver, setCommand } from "./shard-driver.ts";
 
@@ -16,12 +16,12 @@ const SEMAPHORE = "{semaphore:x}:";
 const LEASE = { condition: "if-absent", ttlMs: 1_000 } as const;
 const HOLDER = "1a-2b-3c-4d";
 
-const acquire = (id, more = {}): Command => ({
+const acquire = (id, more = {}): LogOp => ({
   type: "acquire-lock",
   ...{ owner: A, id, name: LOCK, permits: 1, ttlMs: 10_000, place: 0, waits: true, ...more },
 });
-const release = (id, owner = A): Command => ({ type: "release-lock", owner, id });
-const renew = (id, owner = A): Command => ({ type: "renew-lock", owner, id });
+const release = (id, owner = A): LogOp => ({ type: "release-lock", owner, id });
+const renew = (id, owner = A): LogOp => ({ type: "renew-lock", owner, id });
 
 function states(shard, name = LOCK) {
   const record = shard.machine.locks.records().find((each) => each.name === name);
@@ -102,7 +102,7 @@ describe("the lock table", () => {
     const shard = active();
     const steps = [{ command: { type: "clear-all" }, query: null }];
     const id = { shard: 1, session: 1, sequence: 1 };
-    shard.run({ type: "prepare", id, waits: true, foretells: false, steps, conditions: [] });
+    shard.run({ type: "prepare", id, waits: true, predicts: false, steps, conditions: [] });
     expect(shard.machine.hasTransactions).toBe(true);
     shard.run(acquire(1));
     expect(states(shard)).toBe("1 held");
@@ -200,8 +200,8 @@ it("a replica restored from a snapshot continues like the original, for any comm
         copy = restored(drained(machine.beginSnapshot()).map(recode));
       }
       writer.reset();
-      encodeSessionCommand(writer, { ...outside(given), session, sequence: at + 1, lowWater: at + 1 });
-      const sent = decodeSessionCommand(new ByteReader(writer.copy()));
+      encodeSessionOp(writer, { ...outside(given), session, sequence: at + 1, lowWater: at + 1 });
+      const sent = decodeSessionOp(new ByteReader(writer.copy()));
       expect(sent.command).toEqual(given);
       nowMs += passedMs;
       const index = logIndex(machine.appliedIndex + 1);

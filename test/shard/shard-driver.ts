@@ -4,11 +4,11 @@
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
 import { LateResult } from "../../src/base/late-result.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { CacheOptions } from "../../src/shard/options.ts";
 import type { Change } from "../../src/shard/change.ts";
-import type { Command, SessionCommand } from "../../src/shard/log-op.ts";
-import type { SetCommand } from "../../src/shard/ops/set.ts";
-import { Fault, type Reply } from "../../src/shard/reply.ts";
+import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
+import type { SetOp } from "../../src/shard/ops/set.ts";
+import type { CacheOptions } from "../../src/shard/options.ts";
+import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
 import type { SnapshotChunk } from "../../src/shard/snapshot/snapshot-record.ts";
 
 export const NODE = nodeId("00000000000000aa");
@@ -36,7 +36,7 @@ export class ShardDriver {
   }
 
   /** Applies one entry as it is. */
-  entry(commands: readonly SessionCommand[]): Reply[] {
+  entry(commands: readonly SessionOp[]): Reply[] {
     this.#index++;
     return this.machine.apply(logIndex(this.#index), this.nowMs, commands).map((reply) => {
       if (reply instanceof LateResult) throw new Error("the command waits");
@@ -45,14 +45,14 @@ export class ShardDriver {
   }
 
   /** Applies one command in an entry of its own, acknowledging everything before it. */
-  run(command: Command): Reply {
+  run(command: LogOp): Reply {
     const sequence = ++this.#sequence;
     const [reply] = this.entry([{ session: this.session, sequence, lowWater: sequence, command }]);
     if (reply === undefined) throw new Error("one command has one reply");
     return reply;
   }
 
-  set(key: string, value: string, options: Partial<SetCommand> = {}): Reply {
+  set(key: string, value: string, options: Partial<SetOp> = {}): Reply {
     return this.run(setCommand(key, value, options));
   }
 
@@ -69,7 +69,7 @@ export class ShardDriver {
   }
 }
 
-export function setCommand(key: string, value: string, options: Partial<SetCommand> = {}): SetCommand {
+export function setCommand(key: string, value: string, options: Partial<SetOp> = {}): SetOp {
   return {
     type: "set",
     key,
@@ -83,13 +83,13 @@ export function setCommand(key: string, value: string, options: Partial<SetComma
 }
 
 /** A command that needs no session. */
-export function outside(command: Command): SessionCommand {
+export function outside(command: LogOp): SessionOp {
   return { session: 0, sequence: 0, lowWater: 0, command };
 }
 
 /** The code of a fault, for short expectations. */
 export function faultOf(reply: Reply | undefined): string {
-  return reply instanceof Fault ? reply.code : `no fault: ${String(reply)}`;
+  return reply instanceof ErrorReply ? reply.code : `no fault: ${String(reply)}`;
 }
 
 /** A new machine with the state that `chunks` describe. */

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { TakeTokensCommand } from "../../src/shard/ops/take-tokens.ts";
+import type { TakeTokensOp } from "../../src/shard/ops/take-tokens.ts";
 import { faultOf, ShardDriver } from "./shard-driver.ts";
 
-const take = (change: Partial<TakeTokensCommand>): TakeTokensCommand => ({
+const take = (change: Partial<TakeTokensOp>): TakeTokensOp => ({
   type: "take-tokens",
   key: "limit",
   way: "bucket",
@@ -37,7 +37,7 @@ describe("a window", () => {
   it("counts what passed in the time before as if it had come evenly", () => {
     const shard = new ShardDriver();
     shard.nowMs = 10_000;
-    const some = (count: number): TakeTokensCommand => take({ way: "window", count });
+    const some = (count: number): TakeTokensOp => take({ way: "window", count });
     expect(shard.run(some(10))).toEqual([1, 0, 0]);
     expect(shard.run(some(1))).toEqual([0, 0, 1_100]);
     shard.nowMs += 1_100;

@@ -1,11 +1,11 @@
 /** A shard that runs scripts and functions, with or without the meter of cluster version 3. */
 import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
 import { sha1 } from "../../src/base/sha1.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { Command } from "../../src/shard/log-op.ts";
-import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
-import { Fault, type Reply } from "../../src/shard/reply.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
+import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import type { LogOp } from "../../src/shard/log-op.ts";
+import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
+import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
 import { SCRIPT_ORDER } from "./script-order.ts";
 
 export const createRunner = (): LuaScripts => new LuaScripts(() => shardId(0));
@@ -41,7 +41,7 @@ export class ScriptReplica {
     return this.#apply({ type: "call-function", order: { ...SCRIPT_ORDER, name: "f" } });
   }
 
-  #apply(command: Command): Reply {
+  #apply(command: LogOp): Reply {
     const sequence = this.#index++;
     const entry = [{ session: Math.min(sequence, 1), sequence, lowWater: sequence, command }];
     const [reply] = this.machine.apply(
@@ -50,6 +50,6 @@ export class ScriptReplica {
       entry,
       this.#isMetered ? NO_GROWTH_LIMIT : null,
     );
-    return reply instanceof Fault ? reply.text : (reply as Reply);
+    return reply instanceof ErrorReply ? reply.text : (reply as Reply);
   }
 }

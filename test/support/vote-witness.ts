@@ -2,7 +2,7 @@
  * Remembers over every life of every node what it has said to others about terms: whom it voted for, and who led.
  */
 import type { GroupId, NodeId } from "../../src/base/ids.ts";
-import type { HostProbe } from "../../src/host/observers.ts";
+import type { HostProbe } from "../../src/host/multi-raft-events.ts";
 import type { RaftMessage } from "../../src/raft/messages.ts";
 
 export class VoteWitness {

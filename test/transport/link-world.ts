@@ -23,7 +23,7 @@ import { Bulk } from "../../src/transport/bulk.ts";
 import type { Channel } from "../../src/transport/channel.ts";
 import type { LinkOptions } from "../../src/transport/link-options.ts";
 import { PeerLinks } from "../../src/transport/peer-links.ts";
-import { Calls } from "../../src/transport/rpc.ts";
+import { Rpc } from "../../src/transport/rpc.ts";
 
 export const CLUSTER = clusterId("00000000000000c1");
 export const OTHER_CLUSTER = clusterId("00000000000000c2");
@@ -55,7 +55,7 @@ export class LinkNode {
   readonly clock: VirtualProcess;
   readonly streams: CountedStreams;
   readonly links: PeerLinks;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly bulk: Bulk;
   id: NodeId;
   boot: BootNonce;
@@ -84,7 +84,7 @@ export class LinkNode {
       ...(settings.version === undefined ? {} : { version: settings.version }),
       ...(settings.purpose === undefined ? {} : { purpose: settings.purpose }),
     });
-    this.calls = new Calls(this.links);
+    this.calls = new Rpc(this.links);
     this.bulk = new Bulk(this.links, new Background(this.links.clock));
     this.links.onUp = (node) => this.events.push(`up ${short(node)}`);
     this.links.onDown = (node, error) =>

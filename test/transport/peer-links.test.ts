@@ -520,7 +520,7 @@ describe("clients", () => {
   test("find so many places and no more, and leave the others to members", async () => {
     const world = new LinkWorld();
     const node = world.node(1, { options: { clientsMax: 2 } });
-    node.links.setDoor("client", () => {});
+    node.links.setChannelHandler("client", () => {});
     const clients = [2, 3, 4].map((at) => world.node(at, { purpose: "client", cluster: null }));
     for (const client of clients) client.links.setPeer(node.id, node.address);
     await world.link(clients[0] as LinkNode, node);

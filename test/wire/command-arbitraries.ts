@@ -1,9 +1,9 @@
 /** Commands of every kind, for tests of their codec. */
 import * as fc from "fast-check";
 import { bootNonce, nodeId } from "../../src/base/ids.ts";
-import type { Command, SessionCommand } from "../../src/shard/log-op.ts";
-import { commandSpec } from "../../src/shard/log-op-table.ts";
-import type { SingleCommand, Step } from "../../src/shard/transactions/step.ts";
+import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
+import { logOpSpec } from "../../src/shard/log-op-table.ts";
+import type { SingleOp, Step } from "../../src/shard/transactions/step.ts";
 import type { Collection } from "../../src/store/value-table.ts";
 import { CallDriver } from "../commands/call-driver.ts";
 import { drained } from "../shard/shard-driver.ts";
@@ -35,7 +35,7 @@ export function collections(): readonly Collection[] {
   );
 }
 
-const command: fc.Arbitrary<Command> = fc.oneof(
+const command: fc.Arbitrary<LogOp> = fc.oneof(
   fc.record({
     type: fc.constant("restore" as const),
     key,
@@ -109,8 +109,8 @@ const command: fc.Arbitrary<Command> = fc.oneof(
       tells: fc.constantFrom("counts", "calls" as const),
     }),
   }),
-  fc.constant<Command>({ type: "clear" }),
-  fc.constant<Command>({ type: "clear-all" }),
+  fc.constant<LogOp>({ type: "clear" }),
+  fc.constant<LogOp>({ type: "clear-all" }),
   fc.record({ type: fc.constant("close-session" as const), id: whole }),
   fc.record({
     type: fc.constant("remove-expired" as const),
@@ -125,10 +125,10 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   }),
   fc
     .tuple(hex64, hex64)
-    .map(([node, boot]): Command => ({ type: "open-session", node: nodeId(node), boot: bootNonce(boot) })),
+    .map(([node, boot]): LogOp => ({ type: "open-session", node: nodeId(node), boot: bootNonce(boot) })),
 );
 
-const transaction: fc.Arbitrary<Command> = fc.record({
+const transaction: fc.Arbitrary<LogOp> = fc.record({
   type: fc.constant("transaction" as const),
   conditions: fc.array(
     fc.oneof(fc.record({ key, version: whole }), fc.record({ key, version: whole, expiresAtMs: whole })),
@@ -137,15 +137,15 @@ const transaction: fc.Arbitrary<Command> = fc.record({
   steps: fc.array(
     fc.oneof(
       command
-        .filter((one) => commandSpec(one).applied === "once")
-        .map((one) => ({ command: one as SingleCommand, query: null })),
+        .filter((one) => logOpSpec(one).applied === "once")
+        .map((one) => ({ command: one as SingleOp, query: null })),
       key.map((one): Step => ({ command: null, query: { type: "get-versioned", key: one } })),
     ),
     { maxLength: 5 },
   ),
 });
 
-export const sessionCommand: fc.Arbitrary<SessionCommand> = fc.record({
+export const sessionCommand: fc.Arbitrary<SessionOp> = fc.record({
   session: whole,
   sequence: whole,
   lowWater: whole,

@@ -2,27 +2,27 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bootNonce, nodeId } from "../../src/base/ids.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../src/base/limits.ts";
-import type { Command, SessionCommand } from "../../src/shard/log-op.ts";
+import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
 import { BatchBuilder } from "../../src/wire/batch-builder.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeBatch, decodeSessionCommand, encodeSessionCommand } from "../../src/wire/log-op-codec.ts";
+import { decodeBatch, decodeSessionOp, encodeSessionOp } from "../../src/wire/log-op-codec.ts";
 import { WireError } from "../../src/wire/wire-error.ts";
 import { damaged } from "./arbitrary-bytes.ts";
 import { sessionCommand } from "./command-arbitraries.ts";
 
-function encoded(one: SessionCommand): Uint8Array {
+function encoded(one: SessionOp): Uint8Array {
   const writer = new ByteWriter();
-  encodeSessionCommand(writer, one);
+  encodeSessionOp(writer, one);
   return writer.copy();
 }
 
-function batchOf(stampMs: number, commands: readonly SessionCommand[]): Uint8Array {
+function batchOf(stampMs: number, commands: readonly SessionOp[]): Uint8Array {
   const builder = new BatchBuilder();
   const writer = new ByteWriter();
   for (const one of commands) {
     writer.reset();
-    encodeSessionCommand(writer, one);
+    encodeSessionOp(writer, one);
     builder.append(writer.view());
   }
   return builder.finish(stampMs);
@@ -33,7 +33,7 @@ describe("command codec", () => {
     fc.assert(
       fc.property(sessionCommand, (one) => {
         const reader = new ByteReader(encoded(one));
-        expect(decodeSessionCommand(reader)).toEqual(one);
+        expect(decodeSessionOp(reader)).toEqual(one);
         reader.expectEnd();
       }),
       { numRuns: 1_000 },
@@ -50,9 +50,9 @@ describe("command codec", () => {
 
   it("refuses a transaction that holds what leaders propose by themselves", () => {
     const step = { command: { type: "evict", reason: "memory", items: [] }, query: null };
-    const holding = { type: "transaction", conditions: [], steps: [step] } as unknown as Command;
+    const holding = { type: "transaction", conditions: [], steps: [step] } as unknown as LogOp;
     const bytes = encoded({ session: 1, sequence: 1, lowWater: 1, command: holding });
-    expect(() => decodeSessionCommand(new ByteReader(bytes))).toThrow(/cannot hold/);
+    expect(() => decodeSessionOp(new ByteReader(bytes))).toThrow(/cannot hold/);
   });
 
   it("takes the empty entry of a new leader for an empty batch", () => {
@@ -81,7 +81,7 @@ describe("command codec", () => {
   it("accepts by checking alone exactly what can be decoded, damaged or not", () => {
     const accepts = (reader: ByteReader): boolean => {
       try {
-        decodeSessionCommand(reader);
+        decodeSessionOp(reader);
         reader.expectEnd();
         return true;
       } catch (error) {
@@ -126,7 +126,7 @@ describe("command codec", () => {
     ["a second form of zero", "010101" + "09" + "016b" + "0100"],
     ["an unknown command", "010101" + "12"],
   ])("refuses %s", (_, hex) => {
-    expect(() => decodeSessionCommand(new ByteReader(Buffer.from(hex, "hex")))).toThrow(WireError);
+    expect(() => decodeSessionOp(new ByteReader(Buffer.from(hex, "hex")))).toThrow(WireError);
   });
 
   it("refuses a count that the bytes cannot hold before making room for it", () => {
@@ -181,7 +181,7 @@ describe("command codec", () => {
   });
 
   it("has not changed: logs and other versions hold these bytes", () => {
-    const golden: [Command, string][] = [
+    const golden: [LogOp, string][] = [
       [
         {
           type: "set",

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FAULT_CODES, FAULTS, type Reply } from "../../src/shard/reply.ts";
+import { ERROR_REPLY_CODES, FAULTS, type Reply } from "../../src/shard/reply.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { decodeReply, encodeReply } from "../../src/wire/reply-codec.ts";
@@ -13,7 +13,7 @@ const leaf: fc.Arbitrary<Reply> = fc.oneof(
   fc.double(),
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
   binaryString(100),
-  fc.constantFrom(...FAULT_CODES).map((code) => FAULTS[code]),
+  fc.constantFrom(...ERROR_REPLY_CODES).map((code) => FAULTS[code]),
 );
 const reply: fc.Arbitrary<Reply> = fc.oneof(
   leaf,
@@ -68,7 +68,7 @@ describe("reply codec", () => {
 
   it("refuses unknown tags and fault codes", () => {
     expect(() => decoded(Buffer.of(8))).toThrow(/unknown tag/);
-    expect(() => decoded(Buffer.of(6, FAULT_CODES.length))).toThrow(/unknown code/);
+    expect(() => decoded(Buffer.of(6, ERROR_REPLY_CODES.length))).toThrow(/unknown code/);
   });
 
   it("has not changed: snapshots and other versions hold these bytes", () => {

@@ -7,23 +7,23 @@ import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
 import { faultError, promisedReply } from "../../contracts/promised-reply.ts";
-import type { RequestDoor } from "../../contracts/request-api.ts";
+import type { RequestApi } from "../../contracts/request-api.ts";
 import { keyError } from "../../replica/request-limits.ts";
 import { checkedCall } from "../../shard/execution/command-table.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
 import { keyPositions } from "../../shard/execution/shard-command.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { NO_WAIT } from "../../shard/shard-api.ts";
 import { binaryOf, type CacheValue } from "../cache-values.ts";
 
 export type { Reply };
 
-export class CollectionCalls {
-  readonly #door: RequestDoor;
+export class CollectionCommands {
+  readonly #door: RequestApi;
   readonly #defaultTimeoutMs: number;
 
-  constructor(door: RequestDoor, defaultTimeoutMs: number) {
+  constructor(door: RequestApi, defaultTimeoutMs: number) {
     this.#door = door;
     this.#defaultTimeoutMs = defaultTimeoutMs;
   }
@@ -36,7 +36,7 @@ export class CollectionCalls {
     checkOptions(options, CALL_OPTIONS);
     const args = words.map(binaryOf);
     const spec = checkedCall(args);
-    if (spec instanceof Fault) throw faultError(spec);
+    if (spec instanceof ErrorReply) throw faultError(spec);
     const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "");
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
     const call = spec.isTimed ? { args, atMs: Math.floor(this.#door.wallMs()) } : { args };

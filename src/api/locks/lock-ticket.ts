@@ -6,10 +6,10 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { Command } from "../../shard/log-op.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
-import type { LockNews, TicketListener } from "../../routing/locks/lock-news.ts";
 import { faultError } from "../../contracts/promised-reply.ts";
+import type { LockNews, TicketListener } from "../../routing/locks/lock-news.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { CERTAIN_SHARE } from "./lease.ts";
@@ -196,17 +196,17 @@ export class LockTicket implements Grant, TicketListener {
     }
   }
 
-  #send(command: Command): Promise<Reply> {
+  #send(command: LogOp): Promise<Reply> {
     const { router, cache } = this.#source;
     return new Promise((resolve, reject) =>
       router.write(this.#shard, command, cache.requestTimeoutMs, {
-        reply: (reply) => (reply instanceof Fault ? reject(this.#errorOf(reply)) : resolve(reply)),
+        reply: (reply) => (reply instanceof ErrorReply ? reject(this.#errorOf(reply)) : resolve(reply)),
         fail: reject,
       }),
     );
   }
 
-  #errorOf(fault: Fault): CremaError {
+  #errorOf(fault: ErrorReply): CremaError {
     if (fault.code !== "shard-full") return faultError(fault);
     const message = `shard ${this.#shard} has no room for more locks and waiters`;
     return new CremaError("CREMA_CAPACITY", message, { retryable: true, retryAfterMs: 1_000 });

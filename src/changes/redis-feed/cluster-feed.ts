@@ -6,11 +6,11 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId, shardId } from "../../base/ids.ts";
-import type { Feed, FeedWishes } from "../../contracts/feed.ts";
+import type { Feed, FeedOptions } from "../../contracts/feed.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { BARRIER_TIMEOUT_MS, isAboutLeader, LEADER_POLL_MS, noLeader } from "../../replica/read-barrier.ts";
 import { Crc64 } from "../../shard/rdb/crc64.ts";
-import { DUMP_FILE_END, DUMP_FILE_HEAD } from "../../shard/rdb/rdb-file.ts";
+import { RDB_EOF, RDB_HEADER } from "../../shard/rdb/rdb-file.ts";
 import { binaryFromBytes } from "../../wire/binary-text.ts";
 import { type FeedingNode, type FeedQuestion, KEEP_EVERY_MS } from "./feed-server.ts";
 
@@ -20,12 +20,12 @@ export class ClusterFeed implements Feed {
   readonly #node: FeedingNode;
   readonly #ask: AskFeeder;
   readonly #name: string;
-  readonly #wishes: FeedWishes;
+  readonly #wishes: FeedOptions;
   readonly #feeders = new Set<NodeId>();
   #keepTimer: Timer;
   #closed = false;
 
-  constructor(node: FeedingNode, ask: AskFeeder, name: string, wishes: FeedWishes) {
+  constructor(node: FeedingNode, ask: AskFeeder, name: string, wishes: FeedOptions) {
     this.#node = node;
     this.#ask = ask;
     this.#name = name;
@@ -39,7 +39,7 @@ export class ClusterFeed implements Feed {
 
   async *file(): AsyncGenerator<string, void> {
     const checksum = new Crc64();
-    let text = DUMP_FILE_HEAD;
+    let text = RDB_HEADER;
     try {
       for (let shard = 0; shard < this.#node.router.shardCount; shard++) {
         const feeder = await this.#begin(shardId(shard));
@@ -52,7 +52,7 @@ export class ClusterFeed implements Feed {
         // A file that lacks something must not get its end.
         if (this.#closed) return;
       }
-      text += DUMP_FILE_END;
+      text += RDB_EOF;
       checksum.add(text);
       yield text + checksum.text;
     } catch (error) {

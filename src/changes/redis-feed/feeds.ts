@@ -2,12 +2,12 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
-import type { Background } from "../../scheduler/background.ts";
-import type { Calls } from "../../transport/rpc.ts";
-import { WireError } from "../../wire/wire-error.ts";
+import type { Feed, FeedOptions } from "../../contracts/feed.ts";
 import { BARRIER_TIMEOUT_MS } from "../../replica/read-barrier.ts";
+import type { Background } from "../../scheduler/background.ts";
+import type { Rpc } from "../../transport/rpc.ts";
+import { WireError } from "../../wire/wire-error.ts";
 import { ClusterFeed } from "./cluster-feed.ts";
-import type { Feed, FeedWishes } from "../../contracts/feed.ts";
 import { type FeedingNode, type FeedQuestion, FeedServer, readQuestion } from "./feed-server.ts";
 
 const METHOD_FEED = "node.feed";
@@ -15,11 +15,11 @@ const CALL = Object.freeze({ timeoutMs: 2 * BARRIER_TIMEOUT_MS, needs: SINCE.fee
 
 export class Feeds {
   readonly #node: FeedingNode;
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
   readonly #server: FeedServer;
   #opened = 0;
 
-  constructor(node: FeedingNode, calls: Calls, background: Background) {
+  constructor(node: FeedingNode, calls: Rpc, background: Background) {
     this.#node = node;
     this.#calls = calls;
     this.#server = new FeedServer(node, background);
@@ -27,7 +27,7 @@ export class Feeds {
   }
 
   /** Only where the cluster version allows `SINCE.feeds`. To be closed, unless it fails. */
-  open(wishes: FeedWishes): Feed {
+  open(wishes: FeedOptions): Feed {
     const name = `${this.#node.boot}:${++this.#opened}`;
     return new ClusterFeed(this.#node, (feeder, question) => this.#ask(feeder, question), name, wishes);
   }

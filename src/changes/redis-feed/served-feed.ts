@@ -13,7 +13,7 @@ import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { Effect } from "../../shard/effects/effect.ts";
 import type { EffectListener, EffectSetting } from "../../shard/effects/effect-recorder.ts";
 import { shardPieces } from "../../shard/rdb/rdb-file.ts";
-import type { ChunkSource } from "../../shard/snapshot/snapshot-source.ts";
+import type { ShardSnapshotSource } from "../../shard/snapshot/snapshot-source.ts";
 import { FeedBacklog } from "./feed-backlog.ts";
 
 /** Of effects that wait here for one reader. */
@@ -47,8 +47,11 @@ export class ServedFeed implements EffectListener {
   readonly #followed: Followed[] = [];
   #backlog = new FeedBacklog();
   /** The shard whose keys are being read. */
-  #keys: { readonly snapshot: ChunkSource; readonly pieces: Iterator<string, void>; rest: string } | null =
-    null;
+  #keys: {
+    readonly snapshot: ShardSnapshotSource;
+    readonly pieces: Iterator<string, void>;
+    rest: string;
+  } | null = null;
   /** Answers the question that waits for effects. */
   #wake: (() => void) | null = null;
   /** Why it has ended; null: it goes on. */

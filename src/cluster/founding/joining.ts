@@ -11,7 +11,7 @@ import type { KeyHashName } from "../../base/slots.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Machine } from "../../ports/machine.ts";
 import type { Resolver } from "../../ports/network.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import {
@@ -59,7 +59,7 @@ export interface JoiningParts {
   readonly machine: Machine;
   /** Where this node listens. */
   readonly bound: Address;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly control: ControlPlane;
   /** What an earlier life of this node promised; null: nothing. */
   readonly acceptor: AcceptorState | null;

@@ -15,7 +15,7 @@ import {
 import { CremaError } from "../../base/errors.ts";
 import type { Machine } from "../../ports/machine.ts";
 import type { Resolver } from "../../ports/network.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { isIpAddress, SeedList, sameSeeds } from "./seed-list.ts";
 
 const METHOD_WHO = "node.who";
@@ -24,7 +24,7 @@ const ANSWER_WITHIN_MS = 1_000;
 
 export interface SeedResolverParts {
   readonly resolver: Resolver;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly machine: Machine;
   /** Where this node listens. */
   readonly bound: Address;

@@ -13,7 +13,7 @@ const LARGE_BYTES = 1024 * 1024;
 /** One may still be on its way while the other begins or ends. */
 const COPIES_PER_NODE_MAX = 2;
 
-export class CopyRoom {
+export class CopyLimit {
   readonly #copies = new Map<NodeId, number>();
 
   /** Notes that the group that `report` tells of is given replicas on `wanted`, or will be. */

@@ -8,11 +8,11 @@ import { planReplicas } from "../../placement/plan.ts";
 import { planSystemVoters } from "../../placement/system-voters.ts";
 import { type ClusterMap, placementMembers } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
-import { CopyRoom } from "./copy-limit.ts";
-import { isPair } from "./electorate.ts";
-import { type GroupMovement, groupMovement } from "./group-movement.ts";
 import type { GroupReport } from "../group-report.ts";
 import type { SetPlacement, WantedReplicas } from "../map-command.ts";
+import { CopyLimit } from "./copy-limit.ts";
+import { isPair } from "./electorate.ts";
+import { type GroupMovement, groupMovement } from "./group-movement.ts";
 import { MemberFacts } from "./member-facts.ts";
 import { repairOnly, sameSet, withLeader } from "./replica-lists.ts";
 
@@ -51,7 +51,7 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
   const facts = new MemberFacts(situation);
   const shards: WantedReplicas[] = [];
   const moves: Move[] = [];
-  const copies = new CopyRoom();
+  const copies = new CopyLimit();
   let moving = 0;
   for (const [shard, { wanted: current }] of map.shards.entries()) {
     const report = reports.get(groupOfShard(shardId(shard)));

@@ -17,28 +17,28 @@ import {
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { isMember } from "../../raft/configuration.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 
 const METHOD_COUNTED = "cluster.counts-replica";
 const BEAT_MS = 1_000;
 const CALL_TIMEOUT_MS = 800;
 
-export interface ReplicaTidierParts {
+export interface ReplicaCleanupDeps {
   readonly self: NodeId;
   readonly groups: MultiRaft;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly clock: Clock;
   readonly map: () => ClusterMap | null;
   readonly leaderHint: (group: GroupId) => NodeId | null;
   readonly onClosed: (group: GroupId) => void;
 }
 
-export class ReplicaTidier {
-  readonly #parts: ReplicaTidierParts;
+export class ReplicaCleanup {
+  readonly #parts: ReplicaCleanupDeps;
   #timer: Timer | null = null;
 
-  constructor(parts: ReplicaTidierParts) {
+  constructor(parts: ReplicaCleanupDeps) {
     this.#parts = parts;
     parts.calls.handle(METHOD_COUNTED, (params) => this.#isCounted(params));
     this.#arm();

@@ -20,7 +20,7 @@ import {
 import type { Gossip } from "../../host/gossip.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import { sameSet } from "../rebalancing/replica-lists.ts";
@@ -38,7 +38,7 @@ const LOOK_EVERY_MS = 100;
 export interface RecoveryParts {
   readonly self: NodeId;
   readonly clock: Clock;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly groups: MultiRaft;
   readonly gossip: Gossip;
   readonly system: SystemGroup;

@@ -1,10 +1,11 @@
 /** Bits of a string that are counted and looked for: BITCOUNT and BITPOS. */
-import { scanSteps } from "../../shard/metering/prices.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
-import { stringKind } from "../../store/values/string.ts";
+
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { scanSteps } from "../../shard/metering/prices.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import { stringKind } from "../../store/values/string.ts";
 
 const PIECE_BITS = 8 * 1_024;
 
@@ -25,10 +26,10 @@ export const BITCOUNT = singleKeyCall({
   run(call) {
     const value = call.find(call.arg(1), stringKind);
     if (value === undefined) return 0;
-    if (value instanceof Fault) return value;
+    if (value instanceof ErrorReply) return value;
     if (call.args.length === 3) return SYNTAX_ERROR;
     const range = bitRange(value, call.args, 2);
-    if (range instanceof Fault) return range;
+    if (range instanceof ErrorReply) return range;
     return call.spend(rangeSteps(range)) ?? countOnes(value, range.first, range.last);
   },
 });
@@ -42,17 +43,17 @@ export const BITPOS = singleKeyCall({
   summary: "Finds the first set (1) or clear (0) bit in a string.",
   run(call): Reply {
     const bit = integerArgument(call.arg(2));
-    if (bit instanceof Fault) return bit;
+    if (bit instanceof ErrorReply) return bit;
     if (bit !== 0 && bit !== 1) return refusal("ERR The bit argument must be 1 or 0.");
     const value = call.find(call.arg(1), stringKind);
     if (value === undefined) return bit === 0 ? 0 : -1;
-    if (value instanceof Fault) return value;
+    if (value instanceof ErrorReply) return value;
     const range = bitRange(value, call.args, 3);
-    if (range instanceof Fault) return range;
+    if (range instanceof ErrorReply) return range;
     const { first, last } = range;
     if (first > last) return -1;
     const found = findBit(call, value, bit, range);
-    if (found instanceof Fault) return found;
+    if (found instanceof ErrorReply) return found;
     // Without an end the value is taken to go on with zeros.
     return found === -1 && bit === 0 && call.args.length < 5 ? value.length * 8 : found;
   },
@@ -69,7 +70,7 @@ function rangeSteps({ first, last }: BitRange): number {
 }
 
 /** As {@link firstBit}. Charges piece by piece, because the search mostly ends early. */
-function findBit(call: ShardCall, value: string, bit: 0 | 1, range: BitRange): number | Fault {
+function findBit(call: ShardCall, value: string, bit: 0 | 1, range: BitRange): number | ErrorReply {
   for (let first = range.first; first <= range.last; first += PIECE_BITS) {
     const last = Math.min(range.last, first + PIECE_BITS - 1);
     const found = call.spend(rangeSteps({ first, last })) ?? firstBit(value, bit, first, last);
@@ -79,12 +80,12 @@ function findBit(call: ShardCall, value: string, bit: 0 | 1, range: BitRange): n
 }
 
 /** The bits that `[start [end [BYTE|BIT]]]` names, which begins at `at`. */
-function bitRange({ length }: string, args: readonly string[], at: number): BitRange | Fault {
+function bitRange({ length }: string, args: readonly string[], at: number): BitRange | ErrorReply {
   const [start = "0", end = "-1", given = "BYTE", ...more] = args.slice(at);
   const from = integerArgument(start);
-  if (from instanceof Fault) return from;
+  if (from instanceof ErrorReply) return from;
   const to = integerArgument(end);
-  if (to instanceof Fault) return to;
+  if (to instanceof ErrorReply) return to;
   const unit = given.toUpperCase();
   if (more.length > 0 || (unit !== "BYTE" && unit !== "BIT")) return SYNTAX_ERROR;
   const bits = unit === "BIT" ? 1 : 8;

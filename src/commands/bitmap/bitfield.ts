@@ -1,14 +1,14 @@
 /** BITFIELD and BITFIELD_RO: integers of any width within a string. */
 
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { valueBytes } from "../../shard/growth.ts";
 import { narrowInt64, parseInt64 } from "../../base/integer-text.ts";
-import { copySteps } from "../../shard/metering/prices.ts";
-import { FAULTS, Fault, type Reply, refusal } from "../../shard/reply.ts";
-import { stringKind } from "../../store/values/string.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import { BitPatch } from "./bit-patch.ts";
 import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { valueBytes } from "../../shard/growth.ts";
+import { copySteps } from "../../shard/metering/prices.ts";
+import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
+import { stringKind } from "../../store/values/string.ts";
+import { BitPatch } from "./bit-patch.ts";
 
 const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range");
 const TYPE_INVALID = refusal(
@@ -33,14 +33,17 @@ export const BITFIELD = singleKeyCall({
   makes(shard, args) {
     const key = args[1] as string;
     const steps = parseSteps(args);
-    return { key, bytes: Math.max(valueBytes(shard, key), steps instanceof Fault ? 0 : bytesWritten(steps)) };
+    return {
+      key,
+      bytes: Math.max(valueBytes(shard, key), steps instanceof ErrorReply ? 0 : bytesWritten(steps)),
+    };
   },
   run(call): Reply {
     const steps = parseSteps(call.args);
-    if (steps instanceof Fault) return steps;
+    if (steps instanceof ErrorReply) return steps;
     const key = call.arg(1);
     const value = call.find(key, stringKind) ?? "";
-    if (value instanceof Fault) return value;
+    if (value instanceof ErrorReply) return value;
     const needed = bytesWritten(steps);
     const refused = call.spend(
       steps.length * STEPS_PER_FIELD + copySteps(2 * Math.max(value.length, needed)),
@@ -62,10 +65,10 @@ export const BITFIELD_RO = singleKeyCall({
   summary: "Performs arbitrary read-only bitfield integer operations on strings.",
   run(call): Reply {
     const steps = parseSteps(call.args);
-    if (steps instanceof Fault) return steps;
+    if (steps instanceof ErrorReply) return steps;
     if (bytesWritten(steps) > 0) return refusal("ERR BITFIELD_RO only supports the GET subcommand");
     const value = call.find(call.arg(1), stringKind) ?? "";
-    if (value instanceof Fault) return value;
+    if (value instanceof ErrorReply) return value;
     const refused = call.spend(steps.length * STEPS_PER_FIELD);
     if (refused !== null) return refused;
     const patch = new BitPatch(value);
@@ -86,7 +89,7 @@ interface Step {
   readonly overflow: Overflow;
 }
 
-function parseSteps(args: readonly string[]): readonly Step[] | Fault {
+function parseSteps(args: readonly string[]): readonly Step[] | ErrorReply {
   const steps: Step[] = [];
   let overflow: Overflow = "WRAP";
   for (let at = 2; at < args.length; ) {

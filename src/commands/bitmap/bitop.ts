@@ -1,15 +1,15 @@
 /** BITOP: strings combined bit by bit. */
 
-import { bytesOfText, textOfBytes } from "../../store/byte-text.ts";
-import { valueBytes } from "../../shard/growth.ts";
-import { scanSteps } from "../../shard/metering/prices.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
-import { stringKind } from "../../store/values/string.ts";
-import type { Work } from "../../store/work.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { valueBytes } from "../../shard/growth.ts";
+import { scanSteps } from "../../shard/metering/prices.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import { bytesOfText, textOfBytes } from "../../store/byte-text.ts";
+import { stringKind } from "../../store/values/string.ts";
+import type { Work } from "../../store/work.ts";
 
 const PIECE_BYTES = 128 * 1024;
 /** A member that is told takes as long as some hundred of these. */
@@ -22,7 +22,7 @@ const OPERATIONS: Readonly<Record<string, (result: number, byte: number) => numb
   XOR: (result, byte) => result ^ byte,
 });
 
-export const BITOP: CallSpec = {
+export const BITOP: ShardCommand = {
   name: "bitop",
   arity: -4,
   flags: ["write", "denyoom"],
@@ -54,7 +54,7 @@ export const BITOP: CallSpec = {
       const sources: string[] = [];
       for (const key of call.args.slice(3)) {
         const value = call.find(key, stringKind);
-        if (value instanceof Fault) return value;
+        if (value instanceof ErrorReply) return value;
         sources.push(value ?? "");
       }
       const length = sources.reduce((longest, source) => Math.max(longest, source.length), 0);

@@ -1,8 +1,9 @@
 /** Places and lengths, as Redis reads them. */
+
+import { ErrorReply, refusal } from "../../shard/reply.ts";
+import { scoreArgument } from "../zset/score-arguments.ts";
 import type { Place } from "./distance.ts";
 import { LATITUDE_MAX, LONGITUDE_MAX } from "./geohash.ts";
-import { Fault, refusal } from "../../shard/reply.ts";
-import { scoreArgument } from "../zset/score-arguments.ts";
 
 const METERS: ReadonlyMap<string, number> = new Map([
   ["m", 1],
@@ -12,11 +13,11 @@ const METERS: ReadonlyMap<string, number> = new Map([
 ]);
 const UNKNOWN_UNIT = refusal("ERR unsupported unit provided. please use M, KM, FT, MI");
 
-export function placeArguments(longitudeText: string, latitudeText: string): Place | Fault {
+export function placeArguments(longitudeText: string, latitudeText: string): Place | ErrorReply {
   const longitude = scoreArgument(longitudeText);
-  if (longitude instanceof Fault) return longitude;
+  if (longitude instanceof ErrorReply) return longitude;
   const latitude = scoreArgument(latitudeText);
-  if (latitude instanceof Fault) return latitude;
+  if (latitude instanceof ErrorReply) return latitude;
   if (Math.abs(longitude) > LONGITUDE_MAX || Math.abs(latitude) > LATITUDE_MAX) {
     const told = [longitude, latitude].map((degrees) =>
       Number.isFinite(degrees) ? degrees.toFixed(6) : String(degrees).replace("Infinity", "inf"),
@@ -27,11 +28,11 @@ export function placeArguments(longitudeText: string, latitudeText: string): Pla
 }
 
 /** The meters of a unit. */
-export function unitArgument(text: string): number | Fault {
+export function unitArgument(text: string): number | ErrorReply {
   return METERS.get(text.toLowerCase()) ?? UNKNOWN_UNIT;
 }
 
 /** A length that is not negative, in whatever unit follows. `name`: what Redis calls it where it is none. */
-export function lengthArgument(text: string, name: string): number | Fault {
+export function lengthArgument(text: string, name: string): number | ErrorReply {
   return scoreArgument(text, refusal(`ERR need numeric ${name}`));
 }

@@ -1,14 +1,15 @@
 /** Places of members. They are sorted sets, whose scores are the places. */
-import { distanceBetween } from "./distance.ts";
-import { geohashOf, placeOfScore, scoreOfPlace } from "./geohash.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+
+import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { addMany } from "../zset/add-members.ts";
-import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { placeArguments, unitArgument } from "./arguments.ts";
-import { inSteps } from "../../shard/execution/incremental.ts";
 import type { Member } from "../zset/scored-members.ts";
+import { placeArguments, unitArgument } from "./arguments.ts";
+import { distanceBetween } from "./distance.ts";
+import { geohashOf, placeOfScore, scoreOfPlace } from "./geohash.ts";
 
 /** Decimals of a distance. */
 const DECIMALS = 4;
@@ -35,7 +36,7 @@ export const GEOADD = singleKeyCall({
       const members: Member[] = [];
       for (let at = first; at < args.length; at += 3) {
         const place = placeArguments(call.arg(at), call.arg(at + 1));
-        if (place instanceof Fault) return place;
+        if (place instanceof ErrorReply) return place;
         members.push([call.arg(at + 2), scoreOfPlace(place)]);
       }
       return yield* addMany(call, members, {
@@ -60,9 +61,9 @@ export const GEODIST = singleKeyCall({
     const { args } = call;
     const unit = args.length === 4 ? 1 : unitArgument(call.arg(4));
     if (args.length > 5) return SYNTAX_ERROR;
-    if (unit instanceof Fault) return unit;
+    if (unit instanceof ErrorReply) return unit;
     const set = call.find(call.arg(1), sortedSetKind);
-    if (set === undefined || set instanceof Fault) return set ?? null;
+    if (set === undefined || set instanceof ErrorReply) return set ?? null;
     const [from, to] = [set.get(call.arg(2)), set.get(call.arg(3))];
     if (from === undefined || to === undefined) return null;
     return toldDistance(distanceBetween(placeOfScore(from), placeOfScore(to)) / unit);
@@ -78,7 +79,7 @@ export const GEOHASH = singleKeyCall({
   summary: "Returns members from a geospatial index as geohash strings.",
   run(call): Reply {
     const set = call.find(call.arg(1), sortedSetKind);
-    if (set instanceof Fault) return set;
+    if (set instanceof ErrorReply) return set;
     return call.args.slice(2).map((member) => {
       const score = set?.get(member);
       return score === undefined ? null : geohashOf(placeOfScore(score));
@@ -96,7 +97,7 @@ export const GEOPOS = singleKeyCall({
   form: "places",
   run(call): Reply {
     const set = call.find(call.arg(1), sortedSetKind);
-    if (set instanceof Fault) return set;
+    if (set instanceof ErrorReply) return set;
     return call.args.slice(2).map((member) => {
       const score = set?.get(member);
       return score === undefined ? null : toldPlace(score);

@@ -1,11 +1,12 @@
 /** What GEOSEARCH and GEORADIUS are asked: where, how far, and what to tell. */
-import type { SortedSet } from "../../store/collections/sorted-set.ts";
-import type { Place } from "./distance.ts";
-import type { GeoShape } from "./shape.ts";
-import { placeOfScore } from "./geohash.ts";
-import { Fault, refusal } from "../../shard/reply.ts";
+
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { ErrorReply, refusal } from "../../shard/reply.ts";
+import type { SortedSet } from "../../store/collections/sorted-set.ts";
 import { lengthArgument, placeArguments, unitArgument } from "./arguments.ts";
+import type { Place } from "./distance.ts";
+import { placeOfScore } from "./geohash.ts";
+import type { GeoShape } from "./shape.ts";
 
 /** Which options a command knows. */
 export interface SearchCommand {
@@ -65,31 +66,31 @@ export class GeoSearchReader {
     this.#set = set;
   }
 
-  read(): GeoSearch | Fault {
+  read(): GeoSearch | ErrorReply {
     const { optionsAt, isSearch } = this.#command;
     const fault = isSearch ? null : this.#readFixed();
     if (fault !== null) return fault;
     for (let at = optionsAt; at < this.#args.length; ) {
       const taken = this.#readOption(at);
-      if (taken instanceof Fault) return taken;
+      if (taken instanceof ErrorReply) return taken;
       at += taken;
     }
     return this.#checked() ?? this.#search();
   }
 
   /** `longitude latitude radius unit`, or `member radius unit`. */
-  #readFixed(): Fault | null {
+  #readFixed(): ErrorReply | null {
     const { optionsAt } = this.#command;
     const isPlace = optionsAt === 6;
     const center = isPlace ? this.#readPlace(2) : this.#readMember(2);
-    if (center instanceof Fault) return center;
+    if (center instanceof ErrorReply) return center;
     if (!isPlace && this.#set === undefined) return null;
     const reach = this.#readRadius(optionsAt - 2);
-    return reach instanceof Fault ? reach : null;
+    return reach instanceof ErrorReply ? reach : null;
   }
 
   /** Returns how many arguments it took. */
-  #readOption(at: number): number | Fault {
+  #readOption(at: number): number | ErrorReply {
     const left = this.#args.length - at - 1;
     const word = this.#args[at]?.toUpperCase() ?? "";
     const { isSearch, mayStore } = this.#command;
@@ -132,15 +133,15 @@ export class GeoSearchReader {
     }
   }
 
-  #readCount(at: number): number | Fault {
+  #readCount(at: number): number | ErrorReply {
     const count = integerArgument(this.#text(at));
-    if (count instanceof Fault) return count;
+    if (count instanceof ErrorReply) return count;
     if (count <= 0) return refusal("ERR COUNT must be > 0");
     this.#count = count;
     return 2;
   }
 
-  #readMember(at: number): number | Fault {
+  #readMember(at: number): number | ErrorReply {
     const score = this.#set?.get(this.#text(at));
     if (this.#set !== undefined && score === undefined)
       return refusal("ERR could not decode requested zset member");
@@ -149,37 +150,37 @@ export class GeoSearchReader {
     return 2;
   }
 
-  #readPlace(at: number): number | Fault {
+  #readPlace(at: number): number | ErrorReply {
     const place = placeArguments(this.#text(at), this.#text(at + 1));
-    if (place instanceof Fault) return place;
+    if (place instanceof ErrorReply) return place;
     this.#from = "place";
     this.#center = place;
     return 3;
   }
 
-  #readRadius(at: number): number | Fault {
+  #readRadius(at: number): number | ErrorReply {
     const radius = lengthArgument(this.#text(at), "radius");
-    if (radius instanceof Fault) return radius;
+    if (radius instanceof ErrorReply) return radius;
     if (radius < 0) return refusal("ERR radius cannot be negative");
     const unit = unitArgument(this.#text(at + 1));
-    if (unit instanceof Fault) return unit;
+    if (unit instanceof ErrorReply) return unit;
     this.#reach = { type: "circle", radius: radius * unit, unit };
     return 3;
   }
 
-  #readBox(at: number): number | Fault {
+  #readBox(at: number): number | ErrorReply {
     const width = lengthArgument(this.#text(at), "width");
-    if (width instanceof Fault) return width;
+    if (width instanceof ErrorReply) return width;
     const height = lengthArgument(this.#text(at + 1), "height");
-    if (height instanceof Fault) return height;
+    if (height instanceof ErrorReply) return height;
     if (width < 0 || height < 0) return refusal("ERR height or width cannot be negative");
     const unit = unitArgument(this.#text(at + 2));
-    if (unit instanceof Fault) return unit;
+    if (unit instanceof ErrorReply) return unit;
     this.#reach = { type: "box", width: width * unit, height: height * unit, unit };
     return 4;
   }
 
-  #checked(): Fault | null {
+  #checked(): ErrorReply | null {
     const { name, isSearch, mayStore } = this.#command;
     const tells = ["WITHDIST", "WITHHASH", "WITHCOORD"].some((word) => this.#words.has(word));
     if (tells && ((isSearch && mayStore) || this.#words.has("STORE"))) {

@@ -1,19 +1,19 @@
 /** Members in a circle or a box: GEOSEARCH, and GEORADIUS that came before it. */
 
-import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
-import { cellsOver, distanceInside, type GeoShape } from "./shape.ts";
-import { placeOfScore, scoresOf } from "./geohash.ts";
+import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
+import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { nameSteps, STEPS_PER_CHANGED } from "../../shard/metering/prices.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
-import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
-import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { inOrder } from "../zset/scored-members.ts";
+import { placeOfScore, scoresOf } from "./geohash.ts";
 import { toldDistance, toldPlace } from "./members.ts";
 import { type GeoSearch, GeoSearchReader, type SearchCommand, type Told } from "./search-options.ts";
-import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
-import { inOrder } from "../zset/scored-members.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { cellsOver, distanceInside, type GeoShape } from "./shape.ts";
 
 const STEPS_PER_CELL = 200;
 
@@ -58,7 +58,7 @@ export const GEOSEARCH = searching(
 
 const SEARCH_STORE: SearchCommand = { name: "geosearchstore", optionsAt: 3, isSearch: true, mayStore: true };
 
-export const GEOSEARCHSTORE: CallSpec = {
+export const GEOSEARCHSTORE: ShardCommand = {
   name: SEARCH_STORE.name,
   arity: -8,
   flags: ["write", "denyoom"],
@@ -77,7 +77,7 @@ export const GEOSEARCHSTORE: CallSpec = {
   ),
 };
 
-function searching(command: SearchCommand, arity: number, syntax: string, summary: string): CallSpec {
+function searching(command: SearchCommand, arity: number, syntax: string, summary: string): ShardCommand {
   return singleKeyCall({
     name: command.name,
     arity,
@@ -93,7 +93,7 @@ function searching(command: SearchCommand, arity: number, syntax: string, summar
   });
 }
 
-function storingRadius(name: string, optionsAt: number, syntax: string, summary: string): CallSpec {
+function storingRadius(name: string, optionsAt: number, syntax: string, summary: string): ShardCommand {
   const command: SearchCommand = { name, optionsAt, isSearch: false, mayStore: true };
   return {
     name,
@@ -145,10 +145,10 @@ interface Found {
 /** How many places a search looks at; 0 if it will refuse. */
 function placesLookedAt(call: ShardCall, source: string, command: SearchCommand): number {
   const set = call.find(source, sortedSetKind);
-  if (set === undefined || set instanceof Fault || set.size * EFFORT_OF_MEMBER <= EFFORT_AT_ONCE_MAX)
+  if (set === undefined || set instanceof ErrorReply || set.size * EFFORT_OF_MEMBER <= EFFORT_AT_ONCE_MAX)
     return 0;
   const search = new GeoSearchReader({ ...command, name: call.arg(0) }, call.args, set).read();
-  if (search instanceof Fault || search.shape === null) return 0;
+  if (search instanceof ErrorReply || search.shape === null) return 0;
   let looked = 0;
   for (const cell of cellsOver(search.shape)) {
     const { first, end } = scoresOf(cell);
@@ -165,11 +165,11 @@ function* searchInto(
   command: SearchCommand,
 ): Work<Reply> {
   const set = call.find(source, sortedSetKind);
-  if (set instanceof Fault) return set;
+  if (set instanceof ErrorReply) return set;
   const search = new GeoSearchReader({ ...command, name: call.arg(0) }, call.args, set).read();
-  if (search instanceof Fault) return search;
+  if (search instanceof ErrorReply) return search;
   const found = yield* findPlaces(call, set, search);
-  if (found instanceof Fault) return found;
+  if (found instanceof ErrorReply) return found;
   if (target === null) {
     const told: Reply[] = [];
     for (const [at, place] of found.entries()) {
@@ -194,11 +194,11 @@ function* findPlaces(
   call: ShardCall,
   set: SortedSet | undefined,
   search: GeoSearch,
-): Work<readonly Found[] | Fault> {
+): Work<readonly Found[] | ErrorReply> {
   const { shape, count, any, order } = search;
   if (set === undefined || shape === null) return [];
   const found = yield* placesIn(call, set, shape, any ? count : Number.POSITIVE_INFINITY);
-  if (found instanceof Fault) return found;
+  if (found instanceof ErrorReply) return found;
   if (order === "none") return count === 0 ? found : found.slice(0, count);
   const sign = order === "farthest" ? -1 : 1;
   const distanceAt = (at: number): number => (found[at] as Found).distance;
@@ -208,7 +208,12 @@ function* findPlaces(
 }
 
 /** Up to `limit` members, cell by cell. */
-function* placesIn(call: ShardCall, set: SortedSet, shape: GeoShape, limit: number): Work<Found[] | Fault> {
+function* placesIn(
+  call: ShardCall,
+  set: SortedSet,
+  shape: GeoShape,
+  limit: number,
+): Work<Found[] | ErrorReply> {
   const found: Found[] = [];
   let looked = 0;
   for (const cell of cellsOver(shape)) {

@@ -1,9 +1,9 @@
 /** Fields of hashes that are counted up. */
 import { addDecimals, decimalSteps, parseDecimal } from "../../base/float-text.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
-import { FAULTS, Fault, refusal } from "../../shard/reply.ts";
-import { hashKind } from "../../store/values/hash.ts";
 import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
+import { hashKind } from "../../store/values/hash.ts";
 
 export const HINCRBY = singleKeyCall({
   name: "hincrby",
@@ -18,7 +18,7 @@ export const HINCRBY = singleKeyCall({
     const by = parseInt64(call.arg(3));
     if (by === null) return FAULTS["not-an-integer"];
     const hash = call.openOrCreate(call.arg(1), hashKind);
-    if (hash instanceof Fault) return hash;
+    if (hash instanceof ErrorReply) return hash;
     const old = parseInt64(hash.value.get(call.arg(2)) ?? "0");
     if (old === null) return refusal("ERR hash value is not an integer");
     const sum = addInt64(old, by);
@@ -43,7 +43,7 @@ export const HINCRBYFLOAT = singleKeyCall({
     if (by === null) return FAULTS["not-a-float"];
     if (by === "infinite") return refusal("ERR value is NaN or Infinity");
     const hash = call.openOrCreate(call.arg(1), hashKind);
-    if (hash instanceof Fault) return hash;
+    if (hash instanceof ErrorReply) return hash;
     const text = hash.value.get(call.arg(2)) ?? "0";
     const refused = call.spend(decimalSteps(text) + decimalSteps(call.arg(3)));
     if (refused !== null) return refused;

@@ -1,10 +1,11 @@
 /** Fields of hashes by name: HSET, HGET and their like. */
-import { Fault, type Reply } from "../../shard/reply.ts";
-import { hashKind } from "../../store/values/hash.ts";
+
 import { wrongArguments } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { forEachMember, tellEach } from "../shared/each-member.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import { hashKind } from "../../store/values/hash.ts";
+import { forEachMember, tellEach } from "../shared/each-member.ts";
 
 const SETTING = forEachMember({
   kind: hashKind,
@@ -37,11 +38,11 @@ export const HMSET = singleKeyCall({
   effort: fieldEffort,
   *work(call) {
     const added = yield* SETTING.work(call);
-    return added instanceof Fault ? added : "OK";
+    return added instanceof ErrorReply ? added : "OK";
   },
   run(call) {
     const added = setFields(call);
-    return added instanceof Fault ? added : "OK";
+    return added instanceof ErrorReply ? added : "OK";
   },
 });
 
@@ -54,7 +55,7 @@ export const HSETNX = singleKeyCall({
   summary: "Sets the value of a field in a hash only when the field doesn't exist.",
   run(call) {
     const hash = call.openOrCreate(call.arg(1), hashKind);
-    if (hash instanceof Fault) return hash;
+    if (hash instanceof ErrorReply) return hash;
     if (hash.value.has(call.arg(2))) return 0;
     hash.value.set(call.arg(2), call.arg(3));
     hash.save();
@@ -86,7 +87,7 @@ export const HGET = singleKeyCall({
   summary: "Returns the value of a field in a hash.",
   run(call) {
     const hash = call.find(call.arg(1), hashKind);
-    return hash instanceof Fault ? hash : (hash?.get(call.arg(2)) ?? null);
+    return hash instanceof ErrorReply ? hash : (hash?.get(call.arg(2)) ?? null);
   },
 });
 
@@ -110,7 +111,7 @@ export const HEXISTS = singleKeyCall({
   summary: "Determines whether a field exists in a hash.",
   run(call) {
     const hash = call.find(call.arg(1), hashKind);
-    return hash instanceof Fault ? hash : Number(hash?.has(call.arg(2)) ?? false);
+    return hash instanceof ErrorReply ? hash : Number(hash?.has(call.arg(2)) ?? false);
   },
 });
 
@@ -124,7 +125,7 @@ export const HSTRLEN = singleKeyCall({
   summary: "Returns the length of the value of a field.",
   run(call) {
     const hash = call.find(call.arg(1), hashKind);
-    return hash instanceof Fault ? hash : (hash?.get(call.arg(2))?.length ?? 0);
+    return hash instanceof ErrorReply ? hash : (hash?.get(call.arg(2))?.length ?? 0);
   },
 });
 

@@ -1,12 +1,18 @@
 /** Hashes as a whole: how large they are, and what is in them. */
-import { Fault } from "../../shard/reply.ts";
-import { hashKind } from "../../store/values/hash.ts";
-import { drawCount, MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { drawMembers } from "../shared/random-members.ts";
+
+import {
+  drawCount,
+  MEMBERS_AT_ONCE_MAX,
+  SYNTAX_ERROR,
+  TOO_MANY_MEMBERS,
+} from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
-import { scanTable } from "../shared/scan-members.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { ErrorReply } from "../../shard/reply.ts";
+import { hashKind } from "../../store/values/hash.ts";
+import { drawMembers } from "../shared/random-members.ts";
+import { scanTable } from "../shared/scan-members.ts";
 
 export const HLEN = singleKeyCall({
   name: "hlen",
@@ -18,7 +24,7 @@ export const HLEN = singleKeyCall({
   summary: "Returns the number of fields in a hash.",
   run(call) {
     const hash = call.find(call.arg(1), hashKind);
-    return hash instanceof Fault ? hash : (hash?.size ?? 0);
+    return hash instanceof ErrorReply ? hash : (hash?.size ?? 0);
   },
 });
 
@@ -65,13 +71,13 @@ export const HRANDFIELD = singleKeyCall({
     const { args } = call;
     const withValues = args.length > 3;
     const count = args.length === 2 ? null : drawCount(call.arg(2), withValues);
-    if (count instanceof Fault) return count;
+    if (count instanceof ErrorReply) return count;
     if (args.length > 4 || (withValues && call.arg(3).toUpperCase() !== "WITHVALUES")) return SYNTAX_ERROR;
     const hash = call.find(call.arg(1), hashKind);
-    if (hash instanceof Fault) return hash;
+    if (hash instanceof ErrorReply) return hash;
     if (count === null) return hash?.draw(call.random)[0] ?? null;
     const drawn = hash === undefined ? [] : yield* drawMembers(call, hash, count);
-    if (drawn instanceof Fault) return drawn;
+    if (drawn instanceof ErrorReply) return drawn;
     return withValues ? drawn : drawn.filter((_, at) => at % 2 === 0);
   }),
 });
@@ -88,13 +94,13 @@ export const HSCAN = singleKeyCall({
 
 function sizeOfHash(call: ShardCall): number {
   const hash = call.find(call.arg(1), hashKind);
-  return hash === undefined || hash instanceof Fault ? 0 : hash.size;
+  return hash === undefined || hash instanceof ErrorReply ? 0 : hash.size;
 }
 
 /** How many fields HRANDFIELD will draw, at most. */
 function drawnCount(call: ShardCall): number {
   const count = call.args.length > 2 ? drawCount(call.arg(2), false) : 1;
-  if (count instanceof Fault) return 0;
+  if (count instanceof ErrorReply) return 0;
   return count < 0 ? -count : Math.min(count, sizeOfHash(call));
 }
 
@@ -103,7 +109,7 @@ function telling(what: "names" | "values" | "both"): ReturnType<typeof inSteps> 
     sizeOfHash,
     function* (call) {
       const hash = call.find(call.arg(1), hashKind);
-      if (hash === undefined || hash instanceof Fault) return hash ?? [];
+      if (hash === undefined || hash instanceof ErrorReply) return hash ?? [];
       return hash.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* hash.collecting(what);
     },
     EFFORT_OF_TOLD,

@@ -1,4 +1,10 @@
 /** PFADD, PFCOUNT and PFMERGE: about how many different members there were. */
+
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { valueBytes } from "../../shard/growth.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import {
   DENSE_BYTES,
   isHyperLogLog,
@@ -7,12 +13,7 @@ import {
   SPARSE_BYTES_MAX,
 } from "../../store/collections/register-text.ts";
 import { Registers, withMember } from "../../store/collections/registers.ts";
-import { valueBytes } from "../../shard/growth.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
 import { stringKind } from "../../store/values/string.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 
 const NOT_ONE = refusal("WRONGTYPE Key is not a valid HyperLogLog string value.");
 const DAMAGED = refusal("INVALIDOBJ Corrupted HLL object detected");
@@ -40,18 +41,18 @@ export const PFADD = singleKeyCall({
   run(call): Reply {
     const key = call.arg(1);
     const found = find(call, key);
-    if (found instanceof Fault) return found;
+    if (found instanceof ErrorReply) return found;
     const members = call.args.slice(2);
     if (members.length > 0 && members.length <= FEW_MEMBERS_MAX) return addFew(call, key, found, members);
     const registers = unionOf(call, [key]);
-    if (registers instanceof Fault) return registers;
+    if (registers instanceof ErrorReply) return registers;
     let isChanged = found === undefined;
     for (const member of members) if (registers.add(member)) isChanged = true;
     return isChanged ? (call.put(key, String(registers), true) ?? 1) : 0;
   },
 });
 
-export const PFCOUNT: CallSpec = {
+export const PFCOUNT: ShardCommand = {
   name: "pfcount",
   arity: -2,
   flags: ["readonly"],
@@ -63,11 +64,11 @@ export const PFCOUNT: CallSpec = {
   summary: "Returns the approximated cardinality of the set(s) observed by the HyperLogLog key(s).",
   run(call) {
     const union = unionOf(call, call.args.slice(1));
-    return union instanceof Fault ? union : union.count();
+    return union instanceof ErrorReply ? union : union.count();
   },
 };
 
-export const PFMERGE: CallSpec = {
+export const PFMERGE: ShardCommand = {
   name: "pfmerge",
   arity: -2,
   flags: ["write", "denyoom"],
@@ -82,7 +83,7 @@ export const PFMERGE: CallSpec = {
   makes: (_, args) => ({ key: args[1] as string, bytes: DENSE_BYTES }),
   run(call) {
     const union = unionOf(call, call.args.slice(1));
-    return union instanceof Fault ? union : (call.put(call.arg(1), String(union), true) ?? "OK");
+    return union instanceof ErrorReply ? union : (call.put(call.arg(1), String(union), true) ?? "OK");
   },
 };
 
@@ -103,14 +104,14 @@ function addFew(call: ShardCall, key: string, found: string | undefined, members
   return changed === undefined ? 0 : (call.put(key, changed, true) ?? 1);
 }
 
-function unionOf(call: ShardCall, keys: readonly string[]): Registers | Fault {
+function unionOf(call: ShardCall, keys: readonly string[]): Registers | ErrorReply {
   const union = new Registers();
   const refused = call.spend(STEPS_PER_PASS);
   if (refused !== null) return refused;
   for (const key of new Set(keys)) {
     const text = find(call, key);
     if (text === undefined) continue;
-    if (text instanceof Fault) return text;
+    if (text instanceof ErrorReply) return text;
     const tooMuch = call.spend(Math.min(text.length, STEPS_PER_PASS));
     if (tooMuch !== null) return tooMuch;
     if (!union.merge(text)) return DAMAGED;
@@ -118,7 +119,7 @@ function unionOf(call: ShardCall, keys: readonly string[]): Registers | Fault {
   return union;
 }
 
-function find(call: ShardCall, key: string): string | undefined | Fault {
+function find(call: ShardCall, key: string): string | undefined | ErrorReply {
   const value = call.find(key, stringKind);
   return typeof value === "string" && !isHyperLogLog(value) ? NOT_ONE : value;
 }

@@ -14,7 +14,7 @@ interface ToldMoment {
   readonly lateMs: number;
 }
 
-export class ToldMoments {
+export class AbsoluteExpiries {
   /** The key that was asked about last is last. */
   readonly #moments = new Map<string, ToldMoment>();
 

@@ -1,20 +1,20 @@
 /** Writes after which a key ends at a moment that its client has chosen: EXPIREAT, SET with PXAT and their like. */
 import { SINCE } from "../../base/cluster-version.ts";
-import type { Command } from "../../shard/log-op.ts";
 import type { WithMoment } from "../../shard/expiry-moment.ts";
-import { Fault } from "../../shard/reply.ts";
-import type { Call } from "../command-context.ts";
-import { type ExpiryUnit, TTL_MS_MAX } from "./expiry-arguments.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { ErrorReply } from "../../shard/reply.ts";
+import type { CommandContext } from "../command-context.ts";
 import type { ReplyForm } from "../replies/reply-forms.ts";
+import { type ExpiryUnit, TTL_MS_MAX } from "./expiry-arguments.ts";
 
 /**
  * Sends `command`, which lets `key` end at `time`, and answers in `form`. Before cluster version 3 the shard stores only the TTL,
  * and this node remembers the chosen moment for a while.
  */
 export function writeUntil(
-  call: Call,
+  call: CommandContext,
   key: string,
-  command: Extract<Command, { readonly type: "set" | "expire" | "get-expire" }>,
+  command: Extract<LogOp, { readonly type: "set" | "expire" | "get-expire" }>,
   form: ReplyForm,
   unit: ExpiryUnit | null,
   time: string,
@@ -33,7 +33,7 @@ export function writeUntil(
   const sentMs = door.wallMs();
   door.write(door.shardOf(key), command, timeoutMs, {
     reply(value) {
-      if (!(value instanceof Fault)) call.choosesMoment?.(key, atMs, sentMs);
+      if (!(value instanceof ErrorReply)) call.choosesMoment?.(key, atMs, sentMs);
       call.answer(form, value);
     },
     fail: (error) => call.fail(error),
@@ -41,6 +41,6 @@ export function writeUntil(
 }
 
 /** The field that has a shard store `atMs` as a key's expiry time; empty if it cannot. */
-export function storedMoment({ door }: Call, atMs: number): WithMoment {
+export function storedMoment({ door }: CommandContext, atMs: number): WithMoment {
   return atMs > 0 && atMs <= TTL_MS_MAX && door.allows(SINCE.wallClockExpiry) ? { momentMs: atMs } : {};
 }

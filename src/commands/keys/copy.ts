@@ -2,14 +2,14 @@
 
 import { DATABASES, keyOf, nameIn } from "../../base/databases.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { affordableOnce, copySteps } from "../../shard/metering/prices.ts";
-import { Fault, refusal } from "../../shard/reply.ts";
+import { ErrorReply, refusal } from "../../shard/reply.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
-import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
 
-export const COPY: CallSpec = {
+export const COPY: ShardCommand = {
   name: "copy",
   arity: -3,
   flags: ["write", "denyoom"],
@@ -31,7 +31,7 @@ export const COPY: CallSpec = {
   },
   run(call) {
     const replaces = parseOptions(call.args);
-    if (replaces instanceof Fault) return replaces;
+    if (replaces instanceof ErrorReply) return replaces;
     const [, from = "", to = ""] = call.args;
     if (from === to) return refusal("ERR source and destination objects are the same");
     return call.copy(from, to, replaces);
@@ -39,17 +39,17 @@ export const COPY: CallSpec = {
 };
 
 /** The key after DB is one of that database. */
-function resolve(args: readonly string[]): readonly string[] | Fault {
+function resolve(args: readonly string[]): readonly string[] | ErrorReply {
   const at = args.findIndex((arg, index) => index > 2 && arg.toUpperCase() === "DB");
   const database = at < 0 ? Number.NaN : integerArgument(args[at + 1] ?? "");
-  if (database instanceof Fault || !(database >= 0 && database < DATABASES)) return args;
+  if (database instanceof ErrorReply || !(database >= 0 && database < DATABASES)) return args;
   const to = nameIn(database, keyOf(args[2] ?? ""));
   if (to.length > KEY_BYTES_MAX) return refusal(`ERR the key is too long for database ${database}`);
   return [...args.slice(0, 2), to, ...args.slice(3, at), ...args.slice(at + 2)];
 }
 
 /** Whether REPLACE is among the options. Another database than 0 has become a part of the key before. */
-function parseOptions(args: readonly string[]): boolean | Fault {
+function parseOptions(args: readonly string[]): boolean | ErrorReply {
   let replaces = false;
   for (let at = 3; at < args.length; at++) {
     const option = (args[at] as string).toUpperCase();
@@ -58,7 +58,7 @@ function parseOptions(args: readonly string[]): boolean | Fault {
       replaces = true;
     } else if (option === "DB" && next !== undefined) {
       const database = integerArgument(next);
-      if (database instanceof Fault) return database;
+      if (database instanceof ErrorReply) return database;
       if (database !== 0) return refusal("ERR DB index is out of range");
       at++;
     } else {

@@ -4,14 +4,14 @@
  */
 import type { CremaError } from "../../base/errors.ts";
 import { shardId } from "../../base/ids.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { keylessSpec } from "../command-spec.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { NOT_AT_ONE_MOMENT } from "../replies/error-text.ts";
-import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
 import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
+import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
 
 /** Keys in one answer. */
 const KEYS_REPLY_MAX = 1_000_000;
@@ -50,7 +50,7 @@ export const KEYS = keylessSpec({
 });
 
 class KeysWalk implements ReplySink {
-  readonly #call: Call;
+  readonly #call: CommandContext;
   readonly #pattern: string;
   readonly #keys: string[] = [];
   /** Found in the present shard, where it takes several steps: a key that is replaced meanwhile may be told again. */
@@ -59,7 +59,7 @@ class KeysWalk implements ReplySink {
   #shard = 0;
   #position = 0;
 
-  constructor(call: Call, pattern: string) {
+  constructor(call: CommandContext, pattern: string) {
     this.#call = call;
     this.#pattern = pattern;
   }
@@ -80,7 +80,7 @@ class KeysWalk implements ReplySink {
   }
 
   reply(value: Reply): void {
-    if (value instanceof Fault) {
+    if (value instanceof ErrorReply) {
       this.#call.reply(value);
       return;
     }

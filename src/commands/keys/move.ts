@@ -2,7 +2,7 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { keyOf, nameIn } from "../../base/databases.ts";
-import { Fault } from "../../shard/reply.ts";
+import { ErrorReply } from "../../shard/reply.ts";
 import { singleKeySpec } from "../command-spec.ts";
 import { databaseArgument, refusalOfKey } from "../database-arguments.ts";
 import { SAME_OBJECTS } from "../replies/error-text.ts";
@@ -38,7 +38,7 @@ export const MOVE = singleKeySpec({
     const rename = { type: "rename", from, to: nameIn(target, keyOf(from)), onlyIfAbsent: true } as const;
     door.write(door.shardOf(from), rename, timeoutMs, {
       reply(value) {
-        const isMissing = value instanceof Fault && value.code === "no-such-key";
+        const isMissing = value instanceof ErrorReply && value.code === "no-such-key";
         call.answer(integerForm, isMissing ? 0 : value);
       },
       fail: (error) => call.fail(error),

@@ -1,7 +1,7 @@
 /** OBJECT: how a value is kept, and how much it is used. */
 import { SINCE } from "../../base/cluster-version.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
-import type { Call } from "../command-context.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec, Subcommands } from "../command-spec.ts";
 import { bulkForm, integerForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
 import { runSubcommand } from "../subcommands.ts";
@@ -59,7 +59,7 @@ const SUBCOMMANDS: Subcommands = {
 };
 
 /** Gives `answer` what is known of the key; answers null by itself where there is none. */
-function describe(call: Call, answer: (facts: readonly Reply[]) => void): void {
+function describe(call: CommandContext, answer: (facts: readonly Reply[]) => void): void {
   const { door, consistency, timeoutMs } = call;
   const key = call.arg(2);
   door.read(
@@ -69,7 +69,7 @@ function describe(call: Call, answer: (facts: readonly Reply[]) => void): void {
     timeoutMs,
     {
       reply(value) {
-        if (value === null || value instanceof Fault) call.answer(bulkForm, value);
+        if (value === null || value instanceof ErrorReply) call.answer(bulkForm, value);
         else answer(replyArray(value));
       },
       fail: (error) => call.fail(error),
@@ -78,7 +78,7 @@ function describe(call: Call, answer: (facts: readonly Reply[]) => void): void {
 }
 
 /** Negative: nobody counts. */
-function answerCount(call: Call, count: number, refusal: string): void {
+function answerCount(call: CommandContext, count: number, refusal: string): void {
   if (count < 0) call.refuse(refusal);
   else call.answer(integerForm, count);
 }

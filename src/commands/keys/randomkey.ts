@@ -1,12 +1,12 @@
 /** RANDOMKEY: some key, each as likely as any other: a shard is drawn by its size, then a key of it. */
 import { shardId } from "../../base/ids.ts";
 import type { Reply } from "../../shard/reply.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { keylessSpec } from "../command-spec.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { NOT_AT_ONE_MOMENT } from "../replies/error-text.ts";
-import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
 import { bulkForm, replyNumber } from "../replies/reply-forms.ts";
+import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
 
 const DRAWS_MAX = 10;
 
@@ -24,7 +24,7 @@ export const RANDOMKEY = keylessSpec({
 });
 
 /** Draws again when the shard that was drawn is empty by then: its keys may all have expired meanwhile. */
-function draw(call: Call, draws: number): void {
+function draw(call: CommandContext, draws: number): void {
   const { door, consistency, timeoutMs } = call;
   const count = inDatabase(call, { type: "count" });
   gather(

@@ -1,12 +1,12 @@
 /** RENAME and RENAMENX: move a value with its expiry to another key. To another shard only a string moves. */
 import { NO_TTL } from "../../shard/log-op.ts";
 import type { Reply } from "../../shard/reply.ts";
-import { transactOf } from "../shared/cross-shard.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { CROSS_SLOT, NO_SUCH_KEY } from "../replies/error-text.ts";
-import { commonShard, mergeUnlessRefused } from "../shared/scatter-gather.ts";
 import { integerForm, okForm, type ReplyForm, replyArray } from "../replies/reply-forms.ts";
+import { transactOf } from "../shared/cross-shard.ts";
+import { commonShard, mergeUnlessRefused } from "../shared/scatter-gather.ts";
 
 export const RENAME = renameSpec("rename", false, okForm, "Renames a key and overwrites the destination.");
 export const RENAMENX = renameSpec(
@@ -47,14 +47,14 @@ interface Move {
 }
 
 /** Reads the value, and moves it if both keys are still the same then; else it begins again. */
-function moveFar(call: Call, { from, to, onlyIfAbsent, form }: Move): void {
+function moveFar(call: CommandContext, { from, to, onlyIfAbsent, form }: Move): void {
   const { door, timeoutMs } = call;
   const transact = transactOf(call);
   if (transact === null) {
     call.refuse(CROSS_SLOT);
     return;
   }
-  const fail = (error: Parameters<Call["fail"]>[0]): void => call.fail(error);
+  const fail = (error: Parameters<CommandContext["fail"]>[0]): void => call.fail(error);
   const source = door.shardOf(from);
   const target = door.shardOf(to);
   const move = (found: Reply, version: number): void => {

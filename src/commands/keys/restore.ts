@@ -2,18 +2,18 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { DUMP_EXPANDED_BYTES_MAX } from "../../base/limits.ts";
-import { type Command, NO_TTL } from "../../shard/log-op.ts";
+import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
 import { type Restored, restoringFrom } from "../../shard/rdb/dump-payload.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { StoredValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { singleKeySpec } from "../command-spec.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
-import { TTL_MS_MAX } from "./expiry-arguments.ts";
-import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { okForm } from "../replies/reply-forms.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { storedMoment } from "./absolute-expiry-write.ts";
+import { TTL_MS_MAX } from "./expiry-arguments.ts";
 
 const BUSY_KEY = "BUSYKEY Target key name already exists.";
 /** Of a dump that is read: a millisecond each. */
@@ -53,7 +53,7 @@ export const RESTORE = singleKeySpec({
 });
 
 /** Others have their turn while a long dump is read. */
-function read(call: Call, work: Work<Restored>, then: (restored: Restored) => void): void {
+function read(call: CommandContext, work: Work<Restored>, then: (restored: Restored) => void): void {
   for (let pieces = 0; pieces < PIECES_PER_TURN; pieces++) {
     const { done, value } = work.next();
     if (done !== true) continue;
@@ -102,7 +102,7 @@ function parseOptions(args: readonly string[]): RestoreOptions | string {
 }
 
 /** Milliseconds from now, {@link NO_TTL}, {@link OVER}, or the error to answer. */
-function ttlOf(call: Call, isAbsolute: boolean): number | string {
+function ttlOf(call: CommandContext, isAbsolute: boolean): number | string {
   const given = parseInteger(call.arg(2));
   if (given === null) return NOT_AN_INTEGER;
   if (given < 0) return "ERR Invalid TTL value, must be >= 0";
@@ -112,7 +112,7 @@ function ttlOf(call: Call, isAbsolute: boolean): number | string {
 }
 
 function store(
-  call: Call,
+  call: CommandContext,
   { replaces, isAbsolute }: RestoreOptions,
   value: StoredValue,
   ttlMs: number,
@@ -121,13 +121,13 @@ function store(
   const key = call.arg(1);
   const condition = replaces ? "always" : "if-absent";
   const moment = isAbsolute ? storedMoment(call, Number(call.arg(2))) : {};
-  const command: Command =
+  const command: LogOp =
     typeof value === "string"
       ? { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld: false, ...moment }
       : { type: "restore", key, value, from: 0, ttlMs, overwrites: replaces, ...moment };
   door.write(door.shardOf(key), command, timeoutMs, {
     reply(version: Reply) {
-      if (version instanceof Fault) call.reply(version);
+      if (version instanceof ErrorReply) call.reply(version);
       else if (version === null) call.refuse(BUSY_KEY);
       else call.ok();
     },
@@ -136,7 +136,7 @@ function store(
 }
 
 /** Goes on with `step` unless the key is in the way: as Redis, which looks for it before it looks at time and value. */
-function lookFirst(call: Call, { replaces }: RestoreOptions, step: () => void): void {
+function lookFirst(call: CommandContext, { replaces }: RestoreOptions, step: () => void): void {
   const { door, timeoutMs } = call;
   const key = call.arg(1);
   if (replaces) {

@@ -6,14 +6,14 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
 import { shardId } from "../../base/ids.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { keylessSpec } from "../command-spec.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { NOT_AN_INTEGER, NOT_AT_ONE_MOMENT, SYNTAX_ERROR } from "../replies/error-text.ts";
-import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
 
 /** As Redis: keys looked at when the client says nothing. */
 const COUNT_DEFAULT = 10;
@@ -102,7 +102,7 @@ function formatCursor(position: number, shard: number, shards: number): string {
 
 /** One call of SCAN: asks shard after shard until it has looked at enough, some thousand keys in each turn. */
 class ScanWalk implements ReplySink {
-  readonly #call: Call;
+  readonly #call: CommandContext;
   readonly #options: ScanOptions;
   readonly #keys: Reply[] = [];
   #shard = 0;
@@ -113,7 +113,7 @@ class ScanWalk implements ReplySink {
   /** Keys looked at in this turn. */
   #looked = 0;
 
-  constructor(call: Call, options: ScanOptions) {
+  constructor(call: CommandContext, options: ScanOptions) {
     this.#call = call;
     this.#options = options;
     this.#wanted = options.count;
@@ -133,7 +133,7 @@ class ScanWalk implements ReplySink {
   }
 
   reply(value: Reply): void {
-    if (value instanceof Fault) {
+    if (value instanceof ErrorReply) {
       this.#call.reply(value);
       return;
     }

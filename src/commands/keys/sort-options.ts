@@ -1,6 +1,7 @@
 /** What SORT is asked for. */
-import { Fault } from "../../shard/reply.ts";
+
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { ErrorReply } from "../../shard/reply.ts";
 
 export interface SortOptions {
   /** Pattern of the keys whose values count instead of the elements; null: these count themselves. */
@@ -30,7 +31,7 @@ const WORDS: ReadonlyMap<string, number> = new Map([
 ]);
 
 /** The options behind `SORT key`. */
-export function sortOptions(args: readonly string[]): SortOptions | Fault {
+export function sortOptions(args: readonly string[]): SortOptions | ErrorReply {
   const gets: string[] = [];
   const patternsAt: number[] = [];
   let options: SortOptions = {
@@ -48,7 +49,7 @@ export function sortOptions(args: readonly string[]): SortOptions | Fault {
     const more = WORDS.get(word);
     if (more === undefined || at + more >= args.length) return SYNTAX_ERROR;
     const changed = changedBy(word, args, at + 1);
-    if (changed instanceof Fault) return changed;
+    if (changed instanceof ErrorReply) return changed;
     options = { ...options, ...changed };
     if (word === "GET") gets.push(args[at + 1] as string);
     if (word === "GET" || word === "BY") patternsAt.push(at + 1);
@@ -57,14 +58,14 @@ export function sortOptions(args: readonly string[]): SortOptions | Fault {
   return options;
 }
 
-function changedBy(word: string, args: readonly string[], at: number): Partial<SortOptions> | Fault {
+function changedBy(word: string, args: readonly string[], at: number): Partial<SortOptions> | ErrorReply {
   const text = args[at] ?? "";
   switch (word) {
     case "LIMIT": {
       const offset = integerArgument(text);
-      if (offset instanceof Fault) return offset;
+      if (offset instanceof ErrorReply) return offset;
       const count = integerArgument(args[at + 1] ?? "");
-      return count instanceof Fault ? count : { offset: Math.max(0, offset), count };
+      return count instanceof ErrorReply ? count : { offset: Math.max(0, offset), count };
     }
     case "STORE":
       return { storeAt: at };

@@ -2,8 +2,18 @@
  * SORT and SORT_RO. Patterns name further keys: `weight_*` is the string at weight_ and the element, `data_*->field` a
  * field of the hash there, `#` the element itself. Only keys of the same shard are found.
  */
+
+import {
+  MEMBERS_AT_ONCE_MAX,
+  parseDouble,
+  SYNTAX_ERROR,
+  TOO_MANY_MEMBERS,
+} from "../../shard/execution/arguments.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { copySteps, nameSteps, STEPS_PER_RETURNED, scanSteps } from "../../shard/metering/prices.ts";
-import { FAULTS, Fault, refusal } from "../../shard/reply.ts";
+import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { collectionKindOf } from "../../store/value-table.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { listKind } from "../../store/values/list.ts";
@@ -11,12 +21,8 @@ import { setKind } from "../../store/values/set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { stringKind } from "../../store/values/string.ts";
 import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
-import { MEMBERS_AT_ONCE_MAX, parseDouble, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
-import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { inSteps } from "../../shard/execution/incremental.ts";
-import { mayRead } from "../list/push-pop.ts";
 import { unpackSteps } from "../list/prices.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { mayRead } from "../list/push-pop.ts";
 import { type SortOptions, sortOptions } from "./sort-options.ts";
 
 const STEPS_PER_PATTERN = 20;
@@ -28,7 +34,7 @@ const SHORT_BYTES_MAX = 64;
 const SYNTAX =
   "key [BY by-pattern:pattern] [LIMIT offset count] [GET get-pattern:pattern [GET get-pattern:pattern ...]] [ASC|DESC] [ALPHA]";
 
-export const SORT: CallSpec = {
+export const SORT: ShardCommand = {
   name: "sort",
   arity: -2,
   flags: ["write", "denyoom"],
@@ -37,7 +43,7 @@ export const SORT: CallSpec = {
   keyStep: 1,
   findKeys(args) {
     const options = sortOptions(args);
-    return options instanceof Fault || options.storeAt === null ? [1] : [1, options.storeAt];
+    return options instanceof ErrorReply || options.storeAt === null ? [1] : [1, options.storeAt];
   },
   access: (_, at) => (at === 1 ? "read" : "write"),
   copies: true,
@@ -50,9 +56,9 @@ export const SORT: CallSpec = {
   summary: "Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
   ...inSteps(elementCount, function* (call) {
     const options = sortOptions(call.args);
-    if (options instanceof Fault) return options;
+    if (options instanceof ErrorReply) return options;
     const sorted = yield* sort(call, options);
-    if (sorted instanceof Fault || options.storeAt === null) return sorted;
+    if (sorted instanceof ErrorReply || options.storeAt === null) return sorted;
     const refused = call.spend(
       sorted.length * STEPS_PER_RETURNED,
       sorted.reduce((bytes, text) => bytes + (text?.length ?? 0), 0),
@@ -81,19 +87,19 @@ export const SORT_RO = singleKeyCall({
   summary: "Returns the sorted elements of a list, a set, or a sorted set.",
   ...inSteps(elementCount, function* (call) {
     const options = sortOptions(call.args);
-    if (options instanceof Fault) return options;
+    if (options instanceof ErrorReply) return options;
     return options.storeAt === null ? yield* sort(call, options) : SYNTAX_ERROR;
   }),
 });
 
 function storesIn(args: readonly string[]): boolean {
   const options = sortOptions(args);
-  return options instanceof Fault || options.storeAt !== null;
+  return options instanceof ErrorReply || options.storeAt !== null;
 }
 
 function findPatterns(args: readonly string[]): readonly number[] {
   const options = sortOptions(args);
-  return options instanceof Fault ? [] : options.patternsAt.filter((at) => args[at]?.includes("*"));
+  return options instanceof ErrorReply ? [] : options.patternsAt.filter((at) => args[at]?.includes("*"));
 }
 
 /** What SORT has to go through. */
@@ -102,11 +108,11 @@ function elementCount(call: ShardCall): number {
   return value === undefined || typeof value === "string" ? 0 : collectionKindOf(value).sizeOf(value);
 }
 
-function* sort(call: ShardCall, options: SortOptions): Work<readonly (string | null)[] | Fault> {
+function* sort(call: ShardCall, options: SortOptions): Work<readonly (string | null)[] | ErrorReply> {
   const elements = yield* elementsOf(call);
-  if (elements instanceof Fault) return elements;
+  if (elements instanceof ErrorReply) return elements;
   const sorted = yield* sortedElements(call, elements, options);
-  if (sorted instanceof Fault) return sorted;
+  if (sorted instanceof ErrorReply) return sorted;
   const { offset, count, gets } = options;
   const wanted = sorted.slice(offset, count < 0 ? undefined : offset + count);
   if (gets.length === 0) return wanted;
@@ -126,31 +132,32 @@ function lookupSteps(elements: readonly string[], patterns: readonly string[]): 
 }
 
 /** What can be sorted, in the order that it has. */
-function* elementsOf(call: ShardCall): Work<readonly string[] | Fault> {
+function* elementsOf(call: ShardCall): Work<readonly string[] | ErrorReply> {
   const key = call.arg(1);
   if (elementCount(call) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const list = call.find(key, listKind);
   if (list === undefined) return [];
-  if (!(list instanceof Fault)) {
+  if (!(list instanceof ErrorReply)) {
     if (!mayRead(list, 0, list.size - 1)) return FAULTS["value-too-large"];
     return call.spend(unpackSteps(list, 0, list.size - 1)) ?? list.range(0, list.size - 1);
   }
   const sorted = call.find(key, sortedSetKind);
-  if (sorted !== undefined && !(sorted instanceof Fault)) return (yield* sorted.range(0, sorted.size)).names;
+  if (sorted !== undefined && !(sorted instanceof ErrorReply))
+    return (yield* sorted.range(0, sorted.size)).names;
   const set = call.find(key, setKind);
-  return set === undefined || set instanceof Fault ? (set ?? []) : yield* set.collecting("names");
+  return set === undefined || set instanceof ErrorReply ? (set ?? []) : yield* set.collecting("names");
 }
 
 function* sortedElements(
   call: ShardCall,
   elements: readonly string[],
   options: SortOptions,
-): Work<readonly string[] | Fault> {
+): Work<readonly string[] | ErrorReply> {
   const { by, descends, storeAt } = options;
   // A pattern that names no other keys means "leave them as they are". Members of a set have no order to be stored in, nor one that a
   // script could rely on.
   const keepsOrder = by !== null && !by.includes("*");
-  const isSet = keepsOrder && !(call.find(call.arg(1), setKind) instanceof Fault);
+  const isSet = keepsOrder && !(call.find(call.arg(1), setKind) instanceof ErrorReply);
   const sortsTexts = isSet && (storeAt !== null || call.isScripted);
   if (keepsOrder && !sortsTexts) return descends && !isSet ? [...elements].reverse() : elements;
   const asTexts = options.asTexts || sortsTexts;
@@ -208,8 +215,8 @@ function valueAt(call: ShardCall, pattern: string, element: string): string | nu
   const key = pattern.slice(0, star) + element + pattern.slice(star + 1, isField ? arrow : undefined);
   if (!isField) {
     const value = call.find(key, stringKind);
-    return value instanceof Fault ? null : (value ?? null);
+    return value instanceof ErrorReply ? null : (value ?? null);
   }
   const hash = call.find(key, hashKind);
-  return hash instanceof Fault ? null : (hash?.get(pattern.slice(arrow + 2)) ?? null);
+  return hash instanceof ErrorReply ? null : (hash?.get(pattern.slice(arrow + 2)) ?? null);
 }

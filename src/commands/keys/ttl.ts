@@ -2,9 +2,9 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
 import { integerForm, type ReplyForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
 
@@ -51,18 +51,18 @@ function momentSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
 
 /** Passes on the stored moment. For a key without one, turns what remains into a moment by the wall clock. */
 class MomentSink implements ReplySink {
-  readonly #call: Call;
+  readonly #call: CommandContext;
   readonly #form: ReplyForm;
   readonly #askedMs: number;
 
-  constructor(call: Call, form: ReplyForm) {
+  constructor(call: CommandContext, form: ReplyForm) {
     this.#call = call;
     this.#form = form;
     this.#askedMs = call.door.wallMs();
   }
 
   reply(value: Reply): void {
-    if (value instanceof Fault) {
+    if (value instanceof ErrorReply) {
       this.#call.reply(value);
       return;
     }

@@ -1,16 +1,17 @@
 /** Lists that are waited for: BLPOP, BLMOVE and their like. */
-import type { ListEnd } from "../../store/collections/text-list.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
-import { listKind } from "../../store/values/list.ts";
+
 import { countedKeys, SYNTAX_ERROR, secondsArgument, waitedMs } from "../../shard/execution/arguments.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
-import { endArgument, move, moveBack, popOfFirst, popOfSome } from "./moves.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { ListEnd } from "../../store/collections/text-list.ts";
+import { listKind } from "../../store/values/list.ts";
+import { endArgument, move, moveBack, popOfFirst, popOfSome } from "./moves.ts";
 
 export const BLPOP = popping("blpop", "left", "first");
 export const BRPOP = popping("brpop", "right", "last");
 
-export const BLMPOP: CallSpec = {
+export const BLMPOP: ShardCommand = {
   name: "blmpop",
   arity: -5,
   flags: ["write", "blocking"],
@@ -37,7 +38,7 @@ export const BLMPOP: CallSpec = {
   },
   run(call) {
     const timeout = secondsArgument(call.arg(1));
-    return timeout instanceof Fault ? timeout : popOfSome(call, 2);
+    return timeout instanceof ErrorReply ? timeout : popOfSome(call, 2);
   },
 };
 
@@ -52,7 +53,7 @@ export const BRPOPLPUSH = moving("brpoplpush", 4, "source:key destination:key ti
   "left",
 ]);
 
-function popping(name: string, end: ListEnd, which: string): CallSpec {
+function popping(name: string, end: ListEnd, which: string): ShardCommand {
   return {
     name,
     arity: -3,
@@ -75,9 +76,9 @@ function popping(name: string, end: ListEnd, which: string): CallSpec {
     },
     run(call): Reply {
       const timeout = secondsArgument(call.args.at(-1) ?? "");
-      if (timeout instanceof Fault) return timeout;
+      if (timeout instanceof ErrorReply) return timeout;
       const popped = popOfFirst(call, call.args.slice(1, -1), 1, end);
-      return popped === null || popped instanceof Fault ? popped : [popped[0], ...popped[1]];
+      return popped === null || popped instanceof ErrorReply ? popped : [popped[0], ...popped[1]];
     },
   };
 }
@@ -88,7 +89,7 @@ function moving(
   arity: number,
   syntax: string,
   ends: (args: readonly string[]) => readonly [from: ListEnd | null, to: ListEnd | null],
-): CallSpec {
+): ShardCommand {
   return {
     name,
     arity,
@@ -115,7 +116,7 @@ function moving(
     },
     run(call) {
       const timeout = secondsArgument(call.args.at(-1) ?? "");
-      if (timeout instanceof Fault) return timeout;
+      if (timeout instanceof ErrorReply) return timeout;
       const [from, to] = ends(call.args);
       return from === null || to === null ? SYNTAX_ERROR : move(call, from, to);
     },
@@ -124,5 +125,5 @@ function moving(
 
 function hasList(call: ShardCall, key: string): boolean {
   const list = call.find(key, listKind);
-  return list !== undefined && !(list instanceof Fault);
+  return list !== undefined && !(list instanceof ErrorReply);
 }

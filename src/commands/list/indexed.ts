@@ -1,8 +1,5 @@
 /** Lists by place and by what stands there. */
-import { affordableOnce, copySteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
-import { FAULTS, Fault, refusal } from "../../shard/reply.ts";
-import { listKind } from "../../store/values/list.ts";
-import { PIECE_MEMBERS } from "../../store/work.ts";
+
 import {
   BELOW_RANGE,
   INT64_MIN,
@@ -13,11 +10,15 @@ import {
   TOO_MANY_MEMBERS,
   within,
 } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
-import { mayRead } from "./push-pop.ts";
-import { repackSteps, rewriteSteps, seekSteps, unpackSteps } from "./prices.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { affordableOnce, copySteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
+import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
+import { listKind } from "../../store/values/list.ts";
+import { PIECE_MEMBERS } from "../../store/work.ts";
+import { repackSteps, rewriteSteps, seekSteps, unpackSteps } from "./prices.ts";
+import { mayRead } from "./push-pop.ts";
 
 const TOLD_PER_PIECE = 8 * PIECE_MEMBERS;
 /** Of an element that is only compared. */
@@ -32,9 +33,9 @@ export const LINDEX = singleKeyCall({
   summary: "Returns an element from a list by its index.",
   run(call) {
     const list = call.find(call.arg(1), listKind);
-    if (list === undefined || list instanceof Fault) return list ?? null;
+    if (list === undefined || list instanceof ErrorReply) return list ?? null;
     const given = integerArgument(call.arg(2));
-    if (given instanceof Fault) return given;
+    if (given instanceof ErrorReply) return given;
     const index = given < 0 ? given + list.size : given;
     if (index < 0 || index >= list.size) return null;
     return call.spend(seekSteps(list, index)) ?? list.get(index);
@@ -52,9 +53,9 @@ export const LSET = singleKeyCall({
   run(call) {
     const list = call.open(call.arg(1), listKind);
     if (list === undefined) return FAULTS["no-such-key"];
-    if (list instanceof Fault) return list;
+    if (list instanceof ErrorReply) return list;
     const given = integerArgument(call.arg(2));
-    if (given instanceof Fault) return given;
+    if (given instanceof ErrorReply) return given;
     const index = given < 0 ? given + list.value.size : given;
     if (index < 0 || index >= list.value.size) return refusal("ERR index out of range");
     const refused = call.spend(seekSteps(list.value, index) + rewriteSteps(list.value));
@@ -80,7 +81,7 @@ export const LINSERT = singleKeyCall({
       if (where !== "BEFORE" && where !== "AFTER") return SYNTAX_ERROR;
       const list = call.open(call.arg(1), listKind);
       if (list === undefined) return 0;
-      if (list instanceof Fault) return list;
+      if (list instanceof ErrorReply) return list;
       const { value } = list;
       const [pivot] = yield* value.search({
         text: call.arg(3),
@@ -109,17 +110,17 @@ export const LRANGE = singleKeyCall({
   summary: "Returns a range of elements from a list.",
   effort(call) {
     const list = call.find(call.arg(1), listKind);
-    if (list === undefined || list instanceof Fault || list.size + list.savedBytes <= EFFORT_AT_ONCE_MAX)
+    if (list === undefined || list instanceof ErrorReply || list.size + list.savedBytes <= EFFORT_AT_ONCE_MAX)
       return 0;
     const range = rangeArguments(call.arg(2), call.arg(3));
-    if (range instanceof Fault) return 0;
+    if (range instanceof ErrorReply) return 0;
     const [first, last] = within(range, list.size);
     return last - first + list.savedBetween(first, last) * EFFORT_OF_LOOK;
   },
   price(call) {
     const list = call.find(call.arg(1), listKind);
     const range = rangeArguments(call.arg(2), call.arg(3));
-    if (list === undefined || list instanceof Fault || range instanceof Fault) return 0;
+    if (list === undefined || list instanceof ErrorReply || range instanceof ErrorReply) return 0;
     const [first, last] = within(range, list.size);
     if (first > last || last - first >= MEMBERS_AT_ONCE_MAX || !mayRead(list, first, last)) return 0;
     return seekSteps(list, first) + (last - first) * STEPS_PER_RETURNED + unpackSteps(list, first, last);
@@ -127,8 +128,8 @@ export const LRANGE = singleKeyCall({
   *work(call) {
     const range = rangeArguments(call.arg(2), call.arg(3));
     const list = call.find(call.arg(1), listKind);
-    if (range instanceof Fault || list === undefined || list instanceof Fault)
-      return list instanceof Fault ? list : [];
+    if (range instanceof ErrorReply || list === undefined || list instanceof ErrorReply)
+      return list instanceof ErrorReply ? list : [];
     const [first, last] = within(range, list.size);
     if (last - first >= MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
     if (!mayRead(list, first, last)) return FAULTS["value-too-large"];
@@ -141,9 +142,9 @@ export const LRANGE = singleKeyCall({
   },
   run(call) {
     const range = rangeArguments(call.arg(2), call.arg(3));
-    if (range instanceof Fault) return range;
+    if (range instanceof ErrorReply) return range;
     const list = call.find(call.arg(1), listKind);
-    if (list === undefined || list instanceof Fault) return list ?? [];
+    if (list === undefined || list instanceof ErrorReply) return list ?? [];
     const [first, last] = within(range, list.size);
     if (last - first >= MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
     return mayRead(list, first, last) ? list.range(first, last) : FAULTS["value-too-large"];
@@ -160,10 +161,10 @@ export const LTRIM = singleKeyCall({
   form: "status",
   run(call) {
     const range = rangeArguments(call.arg(2), call.arg(3));
-    if (range instanceof Fault) return range;
+    if (range instanceof ErrorReply) return range;
     const list = call.open(call.arg(1), listKind);
     if (list === undefined) return "OK";
-    if (list instanceof Fault) return list;
+    if (list instanceof ErrorReply) return list;
     const [first, last] = within(range, list.value.size);
     const refused = call.spend(
       seekSteps(list.value, first) + seekSteps(list.value, last) + 2 * repackSteps(list.value),
@@ -187,10 +188,10 @@ export const LREM = singleKeyCall({
     sizeOfList,
     function* (call) {
       const count = integerArgument(call.arg(2));
-      if (count instanceof Fault) return count;
+      if (count instanceof ErrorReply) return count;
       const list = call.open(call.arg(1), listKind);
       if (list === undefined) return 0;
-      if (list instanceof Fault) return list;
+      if (list instanceof ErrorReply) return list;
       const { value } = list;
       const places = yield* value.search({
         text: call.arg(3),
@@ -220,10 +221,10 @@ export const LPOS = singleKeyCall({
     sizeOfList,
     function* (call) {
       const options = searchOptions(call.args);
-      if (options instanceof Fault) return options;
+      if (options instanceof ErrorReply) return options;
       const { rank, count, lengthMax } = options;
       const list = call.find(call.arg(1), listKind);
-      if (list instanceof Fault) return list;
+      if (list instanceof ErrorReply) return list;
       if (list === undefined) return count === null ? null : [];
       const places = yield* list.search({
         text: call.arg(2),
@@ -241,7 +242,7 @@ export const LPOS = singleKeyCall({
 /** Searching the whole list. Equal elements are compared to their end. */
 function searchPrice(call: ShardCall): number {
   const list = call.find(call.arg(1), listKind);
-  if (list === undefined || list instanceof Fault) return 0;
+  if (list === undefined || list instanceof ErrorReply) return 0;
   return affordableOnce(
     repackSteps(list) + list.size + Math.floor(list.savedBytes / 2) + copySteps(list.packedBytes / 4),
   );
@@ -250,7 +251,7 @@ function searchPrice(call: ShardCall): number {
 /** To unpack a byte takes as long as to look at a text. */
 function sizeOfList(call: ShardCall): number {
   const list = call.find(call.arg(1), listKind);
-  return list === undefined || list instanceof Fault ? 0 : list.size + list.savedBytes;
+  return list === undefined || list instanceof ErrorReply ? 0 : list.size + list.savedBytes;
 }
 
 interface SearchOptions {
@@ -261,7 +262,7 @@ interface SearchOptions {
   readonly lengthMax: number;
 }
 
-function searchOptions(args: readonly string[]): SearchOptions | Fault {
+function searchOptions(args: readonly string[]): SearchOptions | ErrorReply {
   let rank = 1;
   let count: number | null = null;
   let lengthMax = 0;
@@ -271,17 +272,17 @@ function searchOptions(args: readonly string[]): SearchOptions | Fault {
     const value = integerArgument(text);
     switch (args[at]?.toUpperCase()) {
       case "RANK":
-        if (value instanceof Fault) return value;
+        if (value instanceof ErrorReply) return value;
         if (text === INT64_MIN) return BELOW_RANGE;
         if (value === 0) return refusal(RANK_ZERO);
         rank = value;
         break;
       case "COUNT":
-        if (value instanceof Fault || value < 0) return refusal("ERR COUNT can't be negative");
+        if (value instanceof ErrorReply || value < 0) return refusal("ERR COUNT can't be negative");
         count = value;
         break;
       case "MAXLEN":
-        if (value instanceof Fault || value < 0) return refusal("ERR MAXLEN can't be negative");
+        if (value instanceof ErrorReply || value < 0) return refusal("ERR MAXLEN can't be negative");
         lengthMax = value;
         break;
       default:

@@ -1,14 +1,15 @@
 /** Lists that give and take: LMOVE, RPOPLPUSH and LMPOP. */
+
+import { countedKeys, popArguments, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ListEnd } from "../../store/collections/text-list.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
 import { listKind } from "../../store/values/list.ts";
 import { finish } from "../../store/work.ts";
-import { countedKeys, popArguments, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
 import { popMany } from "./push-pop.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 
-export const LMOVE: CallSpec = {
+export const LMOVE: ShardCommand = {
   name: "lmove",
   arity: 5,
   flags: ["write", "denyoom"],
@@ -23,7 +24,7 @@ export const LMOVE: CallSpec = {
   run: moveBetweenEnds,
 };
 
-export const RPOPLPUSH: CallSpec = {
+export const RPOPLPUSH: ShardCommand = {
   name: "rpoplpush",
   arity: 3,
   flags: ["write", "denyoom"],
@@ -38,7 +39,7 @@ export const RPOPLPUSH: CallSpec = {
   run: (call) => move(call, "right", "left"),
 };
 
-export const LMPOP: CallSpec = {
+export const LMPOP: ShardCommand = {
   name: "lmpop",
   arity: -4,
   flags: ["write"],
@@ -59,7 +60,7 @@ export const LMPOP: CallSpec = {
 /** LMPOP whose number of keys stands at `at`. */
 export function popOfSome(call: ShardCall, at: number): Reply {
   const told = popArguments(call.args, at, endArgument);
-  return told instanceof Fault ? told : popOfFirst(call, told.keys, told.count, told.end);
+  return told instanceof ErrorReply ? told : popOfFirst(call, told.keys, told.count, told.end);
 }
 
 /** Takes up to `count` texts from the first of `keys` that has a list: its key, and they. null: none has. */
@@ -68,13 +69,13 @@ export function popOfFirst(
   keys: readonly string[],
   count: number,
   end: ListEnd,
-): null | Fault | readonly [key: string, texts: readonly string[]] {
+): null | ErrorReply | readonly [key: string, texts: readonly string[]] {
   for (const key of keys) {
     const list = call.open(key, listKind);
-    if (list instanceof Fault) return list;
+    if (list instanceof ErrorReply) return list;
     if (list === undefined) continue;
     const texts = popMany(call, list.value, count, end);
-    if (texts instanceof Fault) return texts;
+    if (texts instanceof ErrorReply) return texts;
     list.save(poppedFrom(end));
     return [key, texts];
   }
@@ -91,10 +92,10 @@ export function moveBetweenEnds(call: ShardCall): Reply {
 /** The first element of the source moves; null when there is none. */
 export function move(call: ShardCall, from: ListEnd, to: ListEnd): Reply {
   const source = call.open(call.arg(1), listKind);
-  if (source === undefined || source instanceof Fault) return source ?? null;
+  if (source === undefined || source instanceof ErrorReply) return source ?? null;
   const isSame = call.arg(1) === call.arg(2);
   const target = isSame ? source : call.openOrCreate(call.arg(2), listKind);
-  if (target instanceof Fault) return target;
+  if (target instanceof ErrorReply) return target;
   const text = source.value.pop(from);
   if (text === undefined) return null;
   target.value.push(text, to);
@@ -116,12 +117,12 @@ function pushedTo(end: ListEnd): string {
 /** Undoes {@link move}: `text` returns to the end that it came from. Nothing happens if it is not in the destination any more. */
 export function moveBack(call: ShardCall, text: string, from: ListEnd, to: ListEnd): void {
   const target = call.open(call.arg(2), listKind);
-  if (target === undefined || target instanceof Fault) return;
+  if (target === undefined || target instanceof ErrorReply) return;
   const { value } = target;
   const places = finish(value.search({ text, from: to, skipped: 0, countMax: 1, looksMax: value.size }));
   const isSame = call.arg(1) === call.arg(2);
   const source = isSame ? target : call.openOrCreate(call.arg(1), listKind);
-  if (places.length === 0 || source instanceof Fault) return;
+  if (places.length === 0 || source instanceof ErrorReply) return;
   value.remove(places);
   source.value.push(text, from);
   if (!isSame) target.save("lrem");

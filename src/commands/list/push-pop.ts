@@ -1,11 +1,6 @@
 /** Lists at their ends: LPUSH, RPOP and their like. */
 
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
-import type { ListEnd, TextList } from "../../store/collections/text-list.ts";
-import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
-import { FAULTS, Fault } from "../../shard/reply.ts";
-import { listKind } from "../../store/values/list.ts";
-import { PIECE_MEMBERS } from "../../store/work.ts";
 import {
   fitsAnswer,
   MEMBERS_AT_ONCE_MAX,
@@ -13,10 +8,15 @@ import {
   TOO_MANY_MEMBERS,
   wrongArguments,
 } from "../../shard/execution/arguments.ts";
-import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
-import { unpackSteps } from "./prices.ts";
 import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
+import { ErrorReply, FAULTS } from "../../shard/reply.ts";
+import type { ListEnd, TextList } from "../../store/collections/text-list.ts";
+import { listKind } from "../../store/values/list.ts";
+import { PIECE_MEMBERS } from "../../store/work.ts";
+import { unpackSteps } from "./prices.ts";
 
 export const LPUSH = pushing(
   "lpush",
@@ -53,7 +53,7 @@ export const LLEN = singleKeyCall({
   summary: "Returns the length of a list.",
   run(call) {
     const list = call.find(call.arg(1), listKind);
-    return list instanceof Fault ? list : (list?.size ?? 0);
+    return list instanceof ErrorReply ? list : (list?.size ?? 0);
   },
 });
 
@@ -68,7 +68,7 @@ export function popMany(
   list: TextList,
   count: number,
   end: ListEnd,
-): readonly string[] | Fault {
+): readonly string[] | ErrorReply {
   const { size } = list;
   const taken = Math.min(count, size);
   if (taken > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
@@ -86,8 +86,8 @@ export function popMany(
 }
 
 /** `creates`: an absent list is made. */
-function pushing(name: string, end: ListEnd, summary: string, creates = true): CallSpec {
-  const open = (call: ShardCall): OpenCollection<TextList> | undefined | Fault =>
+function pushing(name: string, end: ListEnd, summary: string, creates = true): ShardCommand {
+  const open = (call: ShardCall): OpenCollection<TextList> | undefined | ErrorReply =>
     creates ? call.openOrCreate(call.arg(1), listKind) : call.open(call.arg(1), listKind);
   return singleKeyCall({
     name,
@@ -100,7 +100,7 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): C
       (call) => call.args.length - 2,
       function* (call) {
         const list = open(call);
-        if (list === undefined || list instanceof Fault) return list ?? 0;
+        if (list === undefined || list instanceof ErrorReply) return list ?? 0;
         for (let from = 2; from < call.args.length; from += PIECE_MEMBERS) {
           list.value.pushAll(call.args.slice(from, from + PIECE_MEMBERS), end);
           yield;
@@ -111,7 +111,7 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): C
       EFFORT_OF_MEMBER,
       (call) => {
         const list = open(call);
-        if (list === undefined || list instanceof Fault) return list ?? 0;
+        if (list === undefined || list instanceof ErrorReply) return list ?? 0;
         list.value.pushAll(call.args.slice(2), end);
         list.save();
         return list.value.size;
@@ -120,7 +120,7 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): C
   });
 }
 
-function popping(name: string, end: ListEnd, summary: string): CallSpec {
+function popping(name: string, end: ListEnd, summary: string): ShardCommand {
   return singleKeyCall({
     name,
     arity: -2,
@@ -133,13 +133,13 @@ function popping(name: string, end: ListEnd, summary: string): CallSpec {
     run(call) {
       if (call.args.length > 3) return wrongArguments(name);
       const count = call.args.length === 2 ? null : positiveArgument(call.arg(2));
-      if (count instanceof Fault) return count;
+      if (count instanceof ErrorReply) return count;
       const list = call.open(call.arg(1), listKind);
       if (list === undefined) return null;
-      if (list instanceof Fault) return list;
+      if (list instanceof ErrorReply) return list;
       if (count === 0) return [];
       const texts = popMany(call, list.value, count ?? 1, end);
-      if (texts instanceof Fault) return texts;
+      if (texts instanceof ErrorReply) return texts;
       list.save();
       return count === null ? (texts[0] ?? null) : texts;
     },

@@ -7,7 +7,7 @@ import { firstRelease } from "../../base/cluster-version.ts";
 import { withoutMarks } from "../../base/databases.ts";
 import type { CremaError, CremaErrorCode } from "../../base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { Fault } from "../../shard/reply.ts";
+import type { ErrorReply } from "../../shard/reply.ts";
 
 export const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
 export const NOT_A_FLOAT = "ERR value is not a valid float";
@@ -37,7 +37,7 @@ export function invalidExpireTime(command: string): string {
 }
 
 /** The refusal of a command that a shard decided. */
-export function faultText({ code, text }: Fault): string {
+export function faultText({ code, text }: ErrorReply): string {
   switch (code) {
     case "refused":
       return withoutMarks(text);

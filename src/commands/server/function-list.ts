@@ -2,14 +2,14 @@
 
 import { Glob } from "../../base/glob.ts";
 import type { Reply } from "../../shard/reply.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { type ReplyForm, replyArray } from "../replies/reply-forms.ts";
 import type { ReplyWriter } from "../replies/reply-writer.ts";
 
 /** Gives the libraries to `take`, as the query `libraries` tells them. */
-type ReadLibraries = (call: Call, take: (libraries: readonly Reply[]) => void) => void;
+type ReadLibraries = (call: CommandContext, take: (libraries: readonly Reply[]) => void) => void;
 
-export function listLibraries(call: Call, read: ReadLibraries): void {
+export function listLibraries(call: CommandContext, read: ReadLibraries): void {
   const options = call.args.slice(2);
   let glob: Glob | null = null;
   let withCode = false;
@@ -34,7 +34,7 @@ export function listLibraries(call: Call, read: ReadLibraries): void {
   });
 }
 
-export function tellStatistics(call: Call, read: ReadLibraries): void {
+export function tellStatistics(call: CommandContext, read: ReadLibraries): void {
   read(call, (libraries) => {
     const functions = libraries.reduce<number>(
       (sum, library) => sum + replyArray(replyArray(library)[2] ?? null).length,

@@ -4,10 +4,10 @@
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import { shardId } from "../../base/ids.ts";
-import type { ChangeLibrariesCommand } from "../../shard/ops/functions.ts";
+import type { ChangeLibrariesOp } from "../../shard/ops/functions.ts";
 import { dumpOfLibraries, librariesFrom } from "../../shard/rdb/libraries-dump.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
-import type { Call } from "../command-context.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { CommandContext } from "../command-context.ts";
 import { keylessSpec, type Subcommands } from "../command-spec.ts";
 import { bulkForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf } from "../shared/cross-shard.ts";
@@ -92,14 +92,14 @@ const SUBCOMMANDS: Subcommands = {
   },
 };
 
-type Wanted = Partial<Omit<ChangeLibrariesCommand, "type">>;
+type Wanted = Partial<Omit<ChangeLibrariesOp, "type">>;
 
 /** Changes the libraries of all shards, and calls `done` with the names of those that came. */
 function change(
-  call: Call,
+  call: CommandContext,
   wanted: Wanted,
   done: (names: readonly Reply[]) => void,
-  refused: (fault: Fault) => void = (fault) => call.reply(fault),
+  refused: (fault: ErrorReply) => void = (fault) => call.reply(fault),
 ): void {
   const { door, timeoutMs } = call;
   const command = { type: "change-libraries", removed: [], added: [], replaces: false, ...wanted } as const;
@@ -118,8 +118,8 @@ function change(
   const steps = shards.map((shard) => ({ shard, command, query: null }));
   transact(steps, [], timeoutMs, {
     reply(value) {
-      const names = value instanceof Fault ? value : (replyArray(value)[0] ?? null);
-      if (names instanceof Fault) refused(names);
+      const names = value instanceof ErrorReply ? value : (replyArray(value)[0] ?? null);
+      if (names instanceof ErrorReply) refused(names);
       else done(replyArray(names));
     },
     fail: (error) => call.fail(error),
@@ -127,15 +127,15 @@ function change(
 }
 
 /** Gives the libraries to `take`, as the query `libraries` tells them. */
-function read(call: Call, take: (libraries: readonly Reply[]) => void): void {
+function read(call: CommandContext, take: (libraries: readonly Reply[]) => void): void {
   const { door, consistency, timeoutMs } = call;
   door.read(shardId(0), { type: "libraries" }, consistency, timeoutMs, {
-    reply: (value) => (value instanceof Fault ? call.reply(value) : take(replyArray(value))),
+    reply: (value) => (value instanceof ErrorReply ? call.reply(value) : take(replyArray(value))),
     fail: (error) => call.fail(error),
   });
 }
 
-function load(call: Call): void {
+function load(call: CommandContext): void {
   const given = call.args.slice(2);
   const source = given.pop() ?? "";
   const unknown = given.find((option) => option.toLowerCase() !== "replace");
@@ -146,7 +146,7 @@ function load(call: Call): void {
     );
 }
 
-function restore(call: Call): void {
+function restore(call: CommandContext): void {
   const [, , dump = "", given, ...more] = call.args;
   const policy = given?.toLowerCase() ?? "append";
   const sources = librariesFrom(dump);
@@ -161,13 +161,13 @@ function restore(call: Call): void {
       replaces: policy === "replace",
     };
     // Here Redis names a library without quotes.
-    const refused = ({ text }: Fault): void =>
+    const refused = ({ text }: ErrorReply): void =>
       call.refuse(text.replace(/^ERR Library '(.*)'/, "ERR Library $1"));
     change(call, wanted, () => call.ok(), refused);
   }
 }
 
-function flush(call: Call): void {
+function flush(call: CommandContext): void {
   const [, , option, ...more] = call.args;
   if (more.length > 0) call.refuse(wrongNumber(call));
   else if (option !== undefined && !/^(?:a?sync)$/i.test(option))
@@ -175,6 +175,6 @@ function flush(call: Call): void {
   else change(call, { removed: null }, () => call.ok());
 }
 
-function wrongNumber(call: Call): string {
+function wrongNumber(call: CommandContext): string {
   return `ERR unknown subcommand or wrong number of arguments for '${call.arg(1)}'. Try FUNCTION HELP.`;
 }

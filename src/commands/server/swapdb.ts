@@ -1,14 +1,14 @@
 /** SWAPDB: two databases change their places, on all shards at one moment. */
 import { SINCE } from "../../base/cluster-version.ts";
 import type { ShardId } from "../../base/ids.ts";
-import { Fault } from "../../shard/reply.ts";
+import { ErrorReply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
-import { transactOf } from "../shared/cross-shard.ts";
 import { keylessSpec } from "../command-spec.ts";
 import { DATABASE_OUT_OF_RANGE, databaseArgument } from "../database-arguments.ts";
-import { allShards, gather, mergeUnlessRefused } from "../shared/scatter-gather.ts";
-import { parseInteger } from "../shared/number-arguments.ts";
 import { replyArray } from "../replies/reply-forms.ts";
+import { transactOf } from "../shared/cross-shard.ts";
+import { parseInteger } from "../shared/number-arguments.ts";
+import { allShards, gather, mergeUnlessRefused } from "../shared/scatter-gather.ts";
 
 export const SWAPDB = keylessSpec({
   name: "swapdb",
@@ -45,7 +45,7 @@ export const SWAPDB = keylessSpec({
     const steps = shards.map((shard) => ({ shard, command, query: null }));
     transact(steps, [], timeoutMs, {
       reply: (value) =>
-        value instanceof Fault
+        value instanceof ErrorReply
           ? call.reply(value)
           : mergeUnlessRefused(call, replyArray(value), () => call.ok()),
       fail: (error) => call.fail(error),

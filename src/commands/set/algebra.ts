@@ -1,11 +1,5 @@
 /** Several sets together: what they share, what one of them has, what only the first has. */
 
-import { NamePlaces } from "../../store/collections/name-places.ts";
-import type { TextTable } from "../../store/collections/text-table.ts";
-import { Fault, refusal } from "../../shard/reply.ts";
-import { setKind } from "../../store/values/set.ts";
-import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
-import { algebraPrice, type SetOperation } from "../shared/algebra-price.ts";
 import {
   countedKeys,
   integerArgument,
@@ -14,13 +8,19 @@ import {
   SYNTAX_ERROR,
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, refusal } from "../../shard/reply.ts";
+import { NamePlaces } from "../../store/collections/name-places.ts";
+import type { TextTable } from "../../store/collections/text-table.ts";
+import { setKind } from "../../store/values/set.ts";
+import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { algebraPrice, type SetOperation } from "../shared/algebra-price.ts";
 
 /** Sets to be combined; undefined stands for an absent key. */
 type Sets = readonly (TextTable | undefined)[];
-type Combination = (sets: Sets) => Work<readonly string[] | Fault>;
+type Combination = (sets: Sets) => Work<readonly string[] | ErrorReply>;
 
 const COMBINATIONS: Readonly<Record<SetOperation, Combination>> = {
   inter: intersection,
@@ -35,7 +35,7 @@ export const SINTERSTORE = storing("inter", "Stores the intersect of multiple se
 export const SUNIONSTORE = storing("union", "Stores the union of multiple sets in a key.");
 export const SDIFFSTORE = storing("diff", "Stores the difference of multiple sets in a key.");
 
-export const SINTERCARD: CallSpec = {
+export const SINTERCARD: ShardCommand = {
   name: "sintercard",
   arity: -3,
   flags: ["readonly"],
@@ -55,17 +55,17 @@ export const SINTERCARD: CallSpec = {
   ...inSteps(membersFrom(2), function* (call) {
     const { args } = call;
     const keys = keyCountArgument(args, 1);
-    if (keys instanceof Fault) return keys;
+    if (keys instanceof ErrorReply) return keys;
     if (keys > args.length - 2) return refusal("ERR Number of keys can't be greater than number of args");
     const limit = limitOption(args.slice(keys + 2));
-    if (limit instanceof Fault) return limit;
+    if (limit instanceof ErrorReply) return limit;
     const sets = setsOf(call, args.slice(2, keys + 2));
-    const shared = sets instanceof Fault ? sets : yield* intersection(sets, limit);
-    return shared instanceof Fault ? shared : shared.length;
+    const shared = sets instanceof ErrorReply ? sets : yield* intersection(sets, limit);
+    return shared instanceof ErrorReply ? shared : shared.length;
   }),
 };
 
-function combining(operation: SetOperation, summary: string): CallSpec {
+function combining(operation: SetOperation, summary: string): ShardCommand {
   const combine = COMBINATIONS[operation];
   return {
     name: `s${operation}`,
@@ -81,12 +81,12 @@ function combining(operation: SetOperation, summary: string): CallSpec {
     price: (call) => algebraPrice(call, operation, call.args.slice(1)),
     ...inSteps(membersFrom(1), function* (call) {
       const sets = setsOf(call, call.args.slice(1));
-      return sets instanceof Fault ? sets : yield* combine(sets);
+      return sets instanceof ErrorReply ? sets : yield* combine(sets);
     }),
   };
 }
 
-function storing(operation: SetOperation, summary: string): CallSpec {
+function storing(operation: SetOperation, summary: string): ShardCommand {
   const combine = COMBINATIONS[operation];
   return {
     name: `s${operation}store`,
@@ -103,9 +103,9 @@ function storing(operation: SetOperation, summary: string): CallSpec {
     price: (call) => algebraPrice(call, operation, call.args.slice(2)),
     ...inSteps(membersFrom(2), function* (call) {
       const sets = setsOf(call, call.args.slice(2));
-      if (sets instanceof Fault) return sets;
+      if (sets instanceof ErrorReply) return sets;
       const members = yield* combine(sets);
-      if (members instanceof Fault) return members;
+      if (members instanceof ErrorReply) return members;
       const result = call.create(setKind);
       yield* result.fill(members);
       return call.store(call.arg(1), setKind, result) ?? result.size;
@@ -113,11 +113,11 @@ function storing(operation: SetOperation, summary: string): CallSpec {
   };
 }
 
-function setsOf(call: ShardCall, keys: readonly string[]): Sets | Fault {
+function setsOf(call: ShardCall, keys: readonly string[]): Sets | ErrorReply {
   const sets: (TextTable | undefined)[] = [];
   for (const key of keys) {
     const set = call.find(key, setKind);
-    if (set instanceof Fault) return set;
+    if (set instanceof ErrorReply) return set;
     sets.push(set);
   }
   return sets;
@@ -129,7 +129,7 @@ function membersFrom(at: number): (call: ShardCall) => number {
     let members = 0;
     for (const key of call.args.slice(at)) {
       const set = call.find(key, setKind);
-      if (set instanceof Fault) return members;
+      if (set instanceof ErrorReply) return members;
       members += set?.size ?? 0;
     }
     return members;
@@ -137,14 +137,14 @@ function membersFrom(at: number): (call: ShardCall) => number {
 }
 
 /** Up to `limit` members. */
-function* intersection(sets: Sets, limit = Number.POSITIVE_INFINITY): Work<readonly string[] | Fault> {
+function* intersection(sets: Sets, limit = Number.POSITIVE_INFINITY): Work<readonly string[] | ErrorReply> {
   const all = sets.filter((set) => set !== undefined);
   const [smallest, ...others] = all.sort((left, right) => left.size - right.size);
   if (smallest === undefined || all.length < sets.length) return [];
   return yield* chosen(smallest, limit, (member) => others.every((set) => set.has(member)));
 }
 
-function* union(sets: Sets): Work<readonly string[] | Fault> {
+function* union(sets: Sets): Work<readonly string[] | ErrorReply> {
   if (sets.reduce((sum, set) => sum + (set?.size ?? 0), 0) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const members: string[] = [];
   const places = new NamePlaces();
@@ -158,7 +158,7 @@ function* union(sets: Sets): Work<readonly string[] | Fault> {
   return members;
 }
 
-function* difference([first, ...others]: Sets): Work<readonly string[] | Fault> {
+function* difference([first, ...others]: Sets): Work<readonly string[] | ErrorReply> {
   if (first === undefined) return [];
   return yield* chosen(first, Number.POSITIVE_INFINITY, (member) => !others.some((set) => set?.has(member)));
 }
@@ -167,7 +167,7 @@ function* chosen(
   set: TextTable,
   limit: number,
   belongs: (member: string) => boolean,
-): Work<readonly string[] | Fault> {
+): Work<readonly string[] | ErrorReply> {
   if (set.size > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const found: string[] = [];
   for (const [at, member] of (yield* set.collecting("names")).entries()) {
@@ -179,11 +179,11 @@ function* chosen(
 }
 
 /** `[LIMIT limit]`; 0 means no limit. */
-function limitOption(args: readonly string[]): number | Fault {
+function limitOption(args: readonly string[]): number | ErrorReply {
   const [name, text] = args;
   if (name === undefined) return Number.POSITIVE_INFINITY;
   if (args.length !== 2 || name.toUpperCase() !== "LIMIT") return SYNTAX_ERROR;
   const limit = integerArgument(text ?? "");
-  if (limit instanceof Fault || limit < 0) return refusal("ERR LIMIT can't be negative");
+  if (limit instanceof ErrorReply || limit < 0) return refusal("ERR LIMIT can't be negative");
   return limit === 0 ? Number.POSITIVE_INFINITY : limit;
 }

@@ -1,8 +1,5 @@
 /** Sets one by one: who belongs to them, and random members. */
-import { removalSteps } from "../../shard/metering/prices.ts";
-import { FAULTS, Fault, type Reply } from "../../shard/reply.ts";
-import { noteAdded, setKind } from "../../store/values/set.ts";
-import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+
 import {
   drawCount,
   fitsAnswer,
@@ -11,12 +8,16 @@ import {
   SYNTAX_ERROR,
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
-import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { drawMembers } from "../shared/random-members.ts";
-import { forEachMember, tellEach } from "../shared/each-member.ts";
 import { EFFORT_OF_MEMBER, EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
-import { scanTable } from "../shared/scan-members.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { removalSteps } from "../../shard/metering/prices.ts";
+import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
+import { noteAdded, setKind } from "../../store/values/set.ts";
+import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { forEachMember, tellEach } from "../shared/each-member.ts";
+import { drawMembers } from "../shared/random-members.ts";
+import { scanTable } from "../shared/scan-members.ts";
 
 export const SADD = singleKeyCall({
   name: "sadd",
@@ -49,7 +50,7 @@ export const SREM = singleKeyCall({
   }),
 });
 
-export const SMOVE: CallSpec = {
+export const SMOVE: ShardCommand = {
   name: "smove",
   arity: 4,
   flags: ["write", "fast"],
@@ -63,10 +64,10 @@ export const SMOVE: CallSpec = {
   run(call) {
     const member = call.arg(3);
     const source = call.open(call.arg(1), setKind);
-    if (source === undefined || source instanceof Fault) return source ?? 0;
+    if (source === undefined || source instanceof ErrorReply) return source ?? 0;
     if (call.arg(1) === call.arg(2)) return Number(source.value.has(member));
     const target = call.openOrCreate(call.arg(2), setKind);
-    if (target instanceof Fault) return target;
+    if (target instanceof ErrorReply) return target;
     if (!source.value.delete(member)) return 0;
     source.save("srem");
     if (target.value.set(member)) target.save("sadd");
@@ -84,7 +85,7 @@ export const SCARD = singleKeyCall({
   summary: "Returns the number of members in a set.",
   run(call) {
     const set = call.find(call.arg(1), setKind);
-    return set instanceof Fault ? set : (set?.size ?? 0);
+    return set instanceof ErrorReply ? set : (set?.size ?? 0);
   },
 });
 
@@ -98,7 +99,7 @@ export const SISMEMBER = singleKeyCall({
   summary: "Determines whether a member belongs to a set.",
   run(call) {
     const set = call.find(call.arg(1), setKind);
-    return set instanceof Fault ? set : Number(set?.has(call.arg(2)) ?? false);
+    return set instanceof ErrorReply ? set : Number(set?.has(call.arg(2)) ?? false);
   },
 });
 
@@ -124,7 +125,7 @@ export const SMEMBERS = singleKeyCall({
     sizeOfFirst,
     function* (call) {
       const set = call.find(call.arg(1), setKind);
-      if (set === undefined || set instanceof Fault) return set ?? [];
+      if (set === undefined || set instanceof ErrorReply) return set ?? [];
       return set.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* set.collecting("names");
     },
     EFFORT_OF_TOLD,
@@ -144,13 +145,13 @@ export const SPOP = singleKeyCall({
   ...inSteps(poppedCount, popMany, EFFORT_OF_MEMBER, (call) => {
     if (call.args.length > 3) return SYNTAX_ERROR;
     const count = call.args.length === 2 ? null : positiveArgument(call.arg(2));
-    if (count instanceof Fault) return count;
+    if (count instanceof ErrorReply) return count;
     const set = call.open(call.arg(1), setKind);
-    if (set instanceof Fault) return set;
+    if (set instanceof ErrorReply) return set;
     if (set === undefined) return count === null ? null : [];
     if (count === 0) return [];
     const members = finish(drawMembers(call, set.value, count ?? 1));
-    if (members instanceof Fault) return members;
+    if (members instanceof ErrorReply) return members;
     if (!fitsAnswer(members)) return FAULTS["value-too-large"];
     const refused = call.spend(removalSteps(members));
     if (refused !== null) return refused;
@@ -170,12 +171,12 @@ export const SRANDMEMBER = singleKeyCall({
   ...inSteps(drawnCount, function* (call) {
     if (call.args.length > 3) return SYNTAX_ERROR;
     const count = call.args.length === 2 ? null : drawCount(call.arg(2), false);
-    if (count instanceof Fault) return count;
+    if (count instanceof ErrorReply) return count;
     const set = call.find(call.arg(1), setKind);
-    if (set instanceof Fault) return set;
+    if (set instanceof ErrorReply) return set;
     if (set === undefined) return count === null ? null : [];
     const members = yield* drawMembers(call, set, count ?? 1);
-    if (members instanceof Fault) return members;
+    if (members instanceof ErrorReply) return members;
     return count === null ? (members[0] ?? null) : members;
   }),
 });
@@ -192,28 +193,28 @@ export const SSCAN = singleKeyCall({
 
 function sizeOfFirst(call: ShardCall): number {
   const set = call.find(call.arg(1), setKind);
-  return set === undefined || set instanceof Fault ? 0 : set.size;
+  return set === undefined || set instanceof ErrorReply ? 0 : set.size;
 }
 
 /** How many members SPOP will take; 0 if it will refuse. */
 function poppedCount(call: ShardCall): number {
   const count = call.args.length === 3 ? positiveArgument(call.arg(2)) : 1;
-  return count instanceof Fault ? 0 : Math.min(count, sizeOfFirst(call));
+  return count instanceof ErrorReply ? 0 : Math.min(count, sizeOfFirst(call));
 }
 
 /** How many members SRANDMEMBER will draw; 0 if it will refuse. */
 function drawnCount(call: ShardCall): number {
   const count = call.args.length === 3 ? drawCount(call.arg(2), false) : 1;
-  if (count instanceof Fault) return 0;
+  if (count instanceof ErrorReply) return 0;
   return count < 0 ? -count : Math.min(count, sizeOfFirst(call));
 }
 
 /** As SPOP does it with many members. */
 function* popMany(call: ShardCall): Work<Reply> {
   const set = call.find(call.arg(1), setKind);
-  if (set === undefined || set instanceof Fault) return set ?? [];
+  if (set === undefined || set instanceof ErrorReply) return set ?? [];
   const members = yield* drawMembers(call, set, poppedCount(call));
-  if (members instanceof Fault) return members;
+  if (members instanceof ErrorReply) return members;
   if (!fitsAnswer(members)) return FAULTS["value-too-large"];
   const refused = call.spend(removalSteps(members));
   if (refused !== null) return refused;

@@ -1,13 +1,14 @@
 /** Calls that are families of others: XGROUP CREATE, XINFO STREAM. The key follows the name of the member. */
-import { type Fault, refusal } from "../../shard/reply.ts";
+
 import { wrongArguments } from "../../shard/execution/arguments.ts";
-import type { CallMember, CallMembers, CallSpec } from "../../shard/execution/shard-command.ts";
+import type { CallMember, CallMembers, ShardCommand } from "../../shard/execution/shard-command.ts";
+import { type ErrorReply, refusal } from "../../shard/reply.ts";
 
 export function familyCall(
-  spec: Pick<CallSpec, "name" | "flags" | "group" | "summary" | "isTimed"> & {
+  spec: Pick<ShardCommand, "name" | "flags" | "group" | "summary" | "isTimed"> & {
     readonly members: CallMembers;
   },
-): CallSpec {
+): ShardCommand {
   const { name, members } = spec;
   return {
     ...spec,
@@ -30,7 +31,7 @@ export function familyCall(
 }
 
 /** Its arguments are wrong in a way that Redis takes for another member. */
-export function unknownMember(family: string, member: string): Fault {
+export function unknownMember(family: string, member: string): ErrorReply {
   const name = family.toUpperCase();
   return refusal(`ERR unknown subcommand or wrong number of arguments for '${member}'. Try ${name} HELP.`);
 }

@@ -1,10 +1,11 @@
 /** Calls that do the same with each member that they name, which may be very many. */
-import { Fault, type Reply } from "../../shard/reply.ts";
+
+import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { CollectionKind } from "../../store/value-kind.ts";
 import type { Collection } from "../../store/value-table.ts";
 import { PIECE_MEMBERS } from "../../store/work.ts";
-import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
 
 interface EachMember<Value extends Collection> {
   readonly kind: CollectionKind<Value>;
@@ -23,7 +24,7 @@ interface EachMember<Value extends Collection> {
 /** Reply: how many have come or gone. The members stand behind the key. */
 export function forEachMember<Value extends Collection>(each: EachMember<Value>): ReturnType<typeof inSteps> {
   const { width } = each;
-  const open = (call: ShardCall): OpenCollection<Value> | undefined | Fault =>
+  const open = (call: ShardCall): OpenCollection<Value> | undefined | ErrorReply =>
     each.creates ? call.openOrCreate(call.arg(1), each.kind) : call.open(call.arg(1), each.kind);
   const changeSome = (value: Value, call: ShardCall, from: number, end: number): number => {
     let changed = 0;
@@ -39,7 +40,7 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
     (call) => (call.args.length - 2) / width,
     function* (call) {
       const opened = open(call);
-      if (opened === undefined || opened instanceof Fault) return opened ?? 0;
+      if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
       let changed = 0;
       for (let from = 2; from < call.args.length; from += PIECE_MEMBERS) {
         changed += changeSome(opened.value, call, from, Math.min(from + PIECE_MEMBERS, call.args.length));
@@ -50,7 +51,7 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
     EFFORT_OF_MEMBER,
     (call) => {
       const opened = open(call);
-      if (opened === undefined || opened instanceof Fault) return opened ?? 0;
+      if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
       return save(opened, call, changeSome(opened.value, call, 2, call.args.length));
     },
   );
@@ -65,7 +66,7 @@ export function tellEach<Value extends Collection>(
     (call) => call.args.length - 2,
     function* (call) {
       const value = call.find(call.arg(1), kind);
-      if (value instanceof Fault) return value;
+      if (value instanceof ErrorReply) return value;
       const told: Reply[] = [];
       for (let at = 2; at < call.args.length; at++) {
         told.push(tell(value, call.arg(at)));
@@ -76,7 +77,7 @@ export function tellEach<Value extends Collection>(
     EFFORT_OF_MEMBER,
     (call) => {
       const value = call.find(call.arg(1), kind);
-      return value instanceof Fault ? value : call.args.slice(2).map((name) => tell(value, name));
+      return value instanceof ErrorReply ? value : call.args.slice(2).map((name) => tell(value, name));
     },
   );
 }

@@ -1,13 +1,13 @@
 /** Random members of a table, as HRANDFIELD, SRANDMEMBER and SPOP choose them. */
 
 import type { Random } from "../../base/random.ts";
-import { NamePlaces } from "../../store/collections/name-places.ts";
-import type { TextTable } from "../../store/collections/text-table.ts";
-import { scanSteps } from "../../shard/metering/prices.ts";
-import type { Fault } from "../../shard/reply.ts";
-import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { scanSteps } from "../../shard/metering/prices.ts";
+import type { ErrorReply } from "../../shard/reply.ts";
+import { NamePlaces } from "../../store/collections/name-places.ts";
+import type { TextTable } from "../../store/collections/text-table.ts";
+import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
 
 /** Where more than this part of all members is wanted, it is quicker to look at all than to draw from the table. */
 const DRAWN_PART_MAX = 1 / 3;
@@ -16,7 +16,7 @@ const DRAWN_PART_MAX = 1 / 3;
  * `count` members with their values, flat. Of a positive count none comes twice, and there are no more than the table
  * has. Of a negative one each is drawn from all.
  */
-export function* drawMembers(call: ShardCall, table: TextTable, count: number): Work<string[] | Fault> {
+export function* drawMembers(call: ShardCall, table: TextTable, count: number): Work<string[] | ErrorReply> {
   const { random } = call;
   if (Math.min(count, table.size) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const looksAtAll = Math.abs(count) > table.size * DRAWN_PART_MAX && table.size <= MEMBERS_AT_ONCE_MAX;
@@ -34,7 +34,7 @@ export function* drawMembers(call: ShardCall, table: TextTable, count: number): 
   return chosen;
 }
 
-function* drawn(call: ShardCall, table: TextTable, count: number): Work<string[] | Fault> {
+function* drawn(call: ShardCall, table: TextTable, count: number): Work<string[] | ErrorReply> {
   const { random } = call;
   const members: string[] = [];
   const names = new NamePlaces();

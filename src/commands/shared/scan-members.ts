@@ -1,12 +1,12 @@
 /** What HSCAN and its like have in common: `cursor [MATCH pattern] [COUNT count]` behind the key. */
 
 import { Glob } from "../../base/glob.ts";
-import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
-import type { CollectionKind } from "../../store/value-kind.ts";
-import type { Collection } from "../../store/value-table.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import type { CollectionKind } from "../../store/value-kind.ts";
+import type { Collection } from "../../store/value-table.ts";
 
 const COUNT_DEFAULT = 10;
 /** Members looked at in one call, whatever the client says. */
@@ -34,9 +34,9 @@ export function scanTable<Value extends Collection & Scannable>(
   if (!/^[0-9]{1,20}$/.test(call.arg(2))) return refusal("ERR invalid cursor");
   const table = call.find(call.arg(1), kind);
   if (table === undefined) return ["0", []];
-  if (table instanceof Fault) return table;
+  if (table instanceof ErrorReply) return table;
   const options = scanOptions(call.args);
-  if (options instanceof Fault) return options;
+  if (options instanceof ErrorReply) return options;
   const members: string[] = [];
   const refused = call.spend(
     Math.min(table.size, Math.max(options.count, SMALL_MEMBERS)) * table.shape.width * STEPS_PER_RETURNED,
@@ -44,10 +44,10 @@ export function scanTable<Value extends Collection & Scannable>(
   if (refused !== null) return refused;
   const next = table.scan(Number(call.arg(2)), options.count, members);
   const found = matching(call, members, table.shape.width, options.glob);
-  return found instanceof Fault ? found : [String(next), found];
+  return found instanceof ErrorReply ? found : [String(next), found];
 }
 
-function scanOptions(args: readonly string[]): ScanOptions | Fault {
+function scanOptions(args: readonly string[]): ScanOptions | ErrorReply {
   let glob: Glob | null = null;
   let count = COUNT_DEFAULT;
   for (let at = 3; at < args.length; at += 2) {
@@ -59,7 +59,7 @@ function scanOptions(args: readonly string[]): ScanOptions | Fault {
         break;
       case "COUNT": {
         const given = integerArgument(value);
-        if (given instanceof Fault) return given;
+        if (given instanceof ErrorReply) return given;
         if (given < 1) return SYNTAX_ERROR;
         count = Math.min(given, COUNT_MAX);
         break;
@@ -76,13 +76,13 @@ function matching(
   members: readonly string[],
   width: number,
   glob: Glob | null,
-): readonly string[] | Fault {
+): readonly string[] | ErrorReply {
   if (glob === null) return members;
   const found: string[] = [];
-  const pay = (steps: number, bytes: number): Fault | null => call.spend(steps, bytes);
+  const pay = (steps: number, bytes: number): ErrorReply | null => call.spend(steps, bytes);
   for (let at = 0; at < members.length; at += width) {
     const matches = glob.matchesPaying(members[at] as string, pay);
-    if (matches instanceof Fault) return matches;
+    if (matches instanceof ErrorReply) return matches;
     if (matches) found.push(...members.slice(at, at + width));
   }
   return found;

@@ -5,9 +5,9 @@
 import { CremaError } from "../../base/errors.ts";
 import { type ShardId, shardId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
-import type { ReplySink, ShardDoor } from "../../shard/shard-api.ts";
-import type { Call } from "../command-context.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { ReplySink, ShardApi } from "../../shard/shard-api.ts";
+import type { CommandContext } from "../command-context.ts";
 import { forEachKey, KEYS_AT_ONCE_MAX } from "../command-facts.ts";
 import { faultText } from "../replies/error-text.ts";
 import { replyArray } from "../replies/reply-forms.ts";
@@ -36,7 +36,7 @@ export interface KeyWork {
 }
 
 /** Groups the keys from `first` up to `end` by shard, in order of first mention. */
-function splitByShard(door: ShardDoor, keys: NamedKeys, first: number, end: number): readonly ShardPart[] {
+function splitByShard(door: ShardApi, keys: NamedKeys, first: number, end: number): readonly ShardPart[] {
   const parts = new Map<ShardId, { shard: ShardId; keys: string[]; positions: number[] }>();
   for (let position = first; position < end; position++) {
     const key = keys.keyAt(position);
@@ -53,7 +53,7 @@ function splitByShard(door: ShardDoor, keys: NamedKeys, first: number, end: numb
 }
 
 /** The shard that all of `keys` share, or null when they do not. */
-export function commonShard(door: ShardDoor, keys: readonly string[]): ShardId | null {
+export function commonShard(door: ShardApi, keys: readonly string[]): ShardId | null {
   const [first, ...rest] = keys;
   if (first === undefined) return null;
   const shard = door.shardOf(first);
@@ -61,7 +61,7 @@ export function commonShard(door: ShardDoor, keys: readonly string[]): ShardId |
 }
 
 /** The shard that all of `keys` share; null when they do not, or nobody knows it yet. */
-export function knownShard(door: ShardDoor, keys: readonly string[]): ShardId | null {
+export function knownShard(door: ShardApi, keys: readonly string[]): ShardId | null {
   try {
     return commonShard(door, keys);
   } catch {
@@ -71,14 +71,14 @@ export function knownShard(door: ShardDoor, keys: readonly string[]): ShardId | 
 }
 
 /** The same for the keys of a call, whose arity is right. */
-export function shardOfCall({ door, spec, args }: Call): ShardId | null {
+export function shardOfCall({ door, spec, args }: CommandContext): ShardId | null {
   const keys: string[] = [];
   forEachKey(spec, args, (key) => keys.push(key));
   return knownShard(door, keys);
 }
 
 /** Every shard of the cluster. */
-export function allShards(door: ShardDoor): readonly ShardId[] {
+export function allShards(door: ShardApi): readonly ShardId[] {
   return Array.from({ length: door.shardCount }, (_, shard) => shardId(shard));
 }
 
@@ -88,7 +88,7 @@ export function allShards(door: ShardDoor): readonly ShardId[] {
  * `keys` is not empty.
  */
 export function gatherByKey(
-  call: Call,
+  call: CommandContext,
   keys: NamedKeys,
   work: KeyWork,
   take: (answer: Reply, part: ShardPart) => void,
@@ -120,18 +120,18 @@ export function gatherByKey(
 
 /** Calls `merge` unless one of the `answers` of a transaction is a fault. `hasBegun`: earlier steps of the request were applied. */
 export function mergeUnlessRefused(
-  call: Call,
+  call: CommandContext,
   answers: readonly Reply[],
   merge: (answers: readonly Reply[]) => void,
   hasBegun = false,
 ): void {
-  const fault = answers.find((answer) => answer instanceof Fault);
+  const fault = answers.find((answer) => answer instanceof ErrorReply);
   if (fault === undefined) merge(answers);
-  else refuse(call, fault, hasBegun || answers.some((answer) => !(answer instanceof Fault)));
+  else refuse(call, fault, hasBegun || answers.some((answer) => !(answer instanceof ErrorReply)));
 }
 
 /** A plain error reply means that nothing changed, so a write that other shards have applied fails as ambiguous instead. */
-function refuse(call: Call, fault: Fault, othersAnswered: boolean): void {
+function refuse(call: CommandContext, fault: ErrorReply, othersAnswered: boolean): void {
   if (othersAnswered && call.spec.flags.includes("write"))
     call.fail(mayHaveChanged(new CremaError("CREMA_CAPACITY", faultText(fault))));
   else call.reply(fault);
@@ -142,7 +142,7 @@ function refuse(call: Call, fault: Fault, othersAnswered: boolean): void {
  * or refuses `call` when one of them did. `targets` is not empty. `hasBegun`: others have answered before.
  */
 export function gather<Target>(
-  call: Call,
+  call: CommandContext,
   targets: readonly Target[],
   ask: (target: Target, sink: ReplySink) => void,
   merge: (values: readonly Reply[]) => void,
@@ -160,16 +160,21 @@ export function sumOf(values: readonly Reply[]): number {
 }
 
 class Gathering {
-  readonly #call: Call;
+  readonly #call: CommandContext;
   readonly #merge: (values: readonly Reply[]) => void;
   readonly #values: Reply[];
   #left: number;
   #failure: CremaError | null = null;
-  #fault: Fault | null = null;
+  #fault: ErrorReply | null = null;
   /** Somebody has. */
   #answered: boolean;
 
-  constructor(call: Call, parts: number, merge: (values: readonly Reply[]) => void, hasBegun: boolean) {
+  constructor(
+    call: CommandContext,
+    parts: number,
+    merge: (values: readonly Reply[]) => void,
+    hasBegun: boolean,
+  ) {
     this.#answered = hasBegun;
     this.#call = call;
     this.#merge = merge;
@@ -179,7 +184,7 @@ class Gathering {
 
   answered(index: number, value: Reply): void {
     this.#values[index] = value;
-    if (value instanceof Fault) this.#fault ??= value;
+    if (value instanceof ErrorReply) this.#fault ??= value;
     else this.#answered = true;
     this.#ended();
   }

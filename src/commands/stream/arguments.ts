@@ -1,5 +1,7 @@
 /** Arguments that commands on streams share: ids, ranges of ids, how much to trim. */
 
+import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { ErrorReply, refusal } from "../../shard/reply.ts";
 import type { Whole } from "../../store/collections/number-text.ts";
 import type { Trimming } from "../../store/collections/stream.ts";
 import {
@@ -11,8 +13,6 @@ import {
   type StreamId,
   streamId,
 } from "../../store/collections/stream-id.ts";
-import { Fault, refusal } from "../../shard/reply.ts";
-import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 
 const INVALID_ID = refusal("ERR Invalid stream ID specified as stream command argument");
 const SEQUENCE_MAX = 2n ** 64n - 1n;
@@ -23,7 +23,7 @@ const GROUP_OF_DEFAULT = 100;
 const APPROXIMATE = /^~(?:\/([1-9]\d*))?$/;
 
 /** `ms` or `ms-sequence`. `sequence`: what the first form means. */
-export function idArgument(text: string, sequence: Whole = 0): StreamId | Fault {
+export function idArgument(text: string, sequence: Whole = 0): StreamId | ErrorReply {
   const dash = text.indexOf("-");
   const ms = parseWord(dash < 0 ? text : text.slice(0, dash));
   const given = dash < 0 ? sequence : parseWord(text.slice(dash + 1));
@@ -31,32 +31,32 @@ export function idArgument(text: string, sequence: Whole = 0): StreamId | Fault 
 }
 
 /** Likewise, or `-` and `+` for the first id and the last. */
-export function edgeArgument(text: string, sequence: Whole = 0): StreamId | Fault {
+export function edgeArgument(text: string, sequence: Whole = 0): StreamId | ErrorReply {
   if (text === "-") return FIRST_ID;
   return text === "+" ? LAST_ID : idArgument(text, sequence);
 }
 
-export function idArguments(texts: readonly string[]): readonly StreamId[] | Fault {
+export function idArguments(texts: readonly string[]): readonly StreamId[] | ErrorReply {
   const ids: StreamId[] = [];
   for (const text of texts) {
     const id = idArgument(text);
-    if (id instanceof Fault) return id;
+    if (id instanceof ErrorReply) return id;
     ids.push(id);
   }
   return ids;
 }
 
 /** Where a range starts: `(` in front of an id leaves it out. */
-export function startArgument(text: string): StreamId | Fault {
+export function startArgument(text: string): StreamId | ErrorReply {
   if (!isOpen(text)) return edgeArgument(text);
   const id = idArgument(text.slice(1));
-  return id instanceof Fault ? id : (idAfter(id) ?? refusal("ERR invalid start ID for the interval"));
+  return id instanceof ErrorReply ? id : (idAfter(id) ?? refusal("ERR invalid start ID for the interval"));
 }
 
-export function endArgument(text: string): StreamId | Fault {
+export function endArgument(text: string): StreamId | ErrorReply {
   if (!isOpen(text)) return edgeArgument(text, SEQUENCE_MAX);
   const id = idArgument(text.slice(1), SEQUENCE_MAX);
-  return id instanceof Fault ? id : (idBefore(id) ?? refusal("ERR invalid end ID for the interval"));
+  return id instanceof ErrorReply ? id : (idBefore(id) ?? refusal("ERR invalid end ID for the interval"));
 }
 
 function isOpen(text: string): boolean {
@@ -73,7 +73,7 @@ export interface TrimOptions {
 }
 
 /** Reads the options from position 2 on; `adds`: up to an id, as XADD has it. */
-export function trimOptions(args: readonly string[], adds: boolean): TrimOptions | Fault {
+export function trimOptions(args: readonly string[], adds: boolean): TrimOptions | ErrorReply {
   let keep: Trimming["keep"] | null = null;
   let isApproximate = false;
   let groupOf: number | undefined;
@@ -93,19 +93,19 @@ export function trimOptions(args: readonly string[], adds: boolean): TrimOptions
       if (isApproximate || (mark === "=" && at + 2 < args.length)) at++;
       const given =
         option === "MAXLEN" ? integerArgument(args[++at] as string) : idArgument(args[++at] as string);
-      if (given instanceof Fault) return given;
+      if (given instanceof ErrorReply) return given;
       if (typeof given === "number" && given < 0) return refusal("ERR The MAXLEN argument must be >= 0.");
       keep = given;
     } else if (option === "LIMIT" && hasMore) {
       const given = integerArgument(args[++at] as string);
-      if (given instanceof Fault) return given;
+      if (given instanceof ErrorReply) return given;
       if (given < 0) return refusal("ERR The LIMIT argument must be >= 0.");
       limit = given;
     } else if (adds && option === "NOMKSTREAM") {
       isExistingOnly = true;
     } else if (adds) {
       const id = option === "*" ? FIRST_ID : idArgument(option.replace(/-\*$/, ""));
-      if (id instanceof Fault) return id;
+      if (id instanceof ErrorReply) return id;
       break;
     } else {
       return SYNTAX_ERROR;

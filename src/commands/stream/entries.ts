@@ -1,5 +1,11 @@
 /** Entries of streams: XADD, XRANGE, XDEL and their like. */
 
+import { integerArgument, SYNTAX_ERROR, wrongArguments } from "../../shard/execution/arguments.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
+import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
 import type { OrderedMember } from "../../store/collections/ordered-page.ts";
 import type { Stream, Trimming } from "../../store/collections/stream.ts";
 import {
@@ -12,14 +18,8 @@ import {
   type StreamId,
   streamId,
 } from "../../store/collections/stream-id.ts";
-import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
-import { FAULTS, Fault, type Reply, refusal } from "../../shard/reply.ts";
 import { streamKind } from "../../store/values/stream.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
-import { integerArgument, SYNTAX_ERROR, wrongArguments } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 import { endArgument, idArgument, idArguments, startArgument, trimOptions } from "./arguments.ts";
 import { LAST_ENTRY_STEPS, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
 
@@ -40,11 +40,11 @@ export const XADD = singleKeyCall({
   isTimed: true,
   run(call) {
     const options = trimOptions(call.args, true);
-    if (options instanceof Fault) return options;
+    if (options instanceof ErrorReply) return options;
     const { trimming, isExistingOnly, end } = options;
     const given = call.args[end] ?? "*";
     const idOf = idMaker(given, call.nowMs);
-    if (idOf instanceof Fault) return idOf;
+    if (idOf instanceof ErrorReply) return idOf;
     const fields = call.args.slice(end + 1);
     if (fields.length === 0 || fields.length % 2 === 1) return wrongArguments("xadd");
     if (given !== "*" && !given.endsWith("-*") && idOf(FIRST_ID) === FIRST_ID)
@@ -53,7 +53,7 @@ export const XADD = singleKeyCall({
       ? call.open(call.arg(1), streamKind)
       : call.openOrCreate(call.arg(1), streamKind);
     if (stream === undefined) return null;
-    if (stream instanceof Fault) return stream;
+    if (stream instanceof ErrorReply) return stream;
     const { value } = stream;
     if (value.lastId === LAST_ID)
       return refusal("ERR The stream has exhausted the last possible ID, unable to add more items");
@@ -78,10 +78,10 @@ export const XTRIM = singleKeyCall({
   summary: "Deletes messages from the beginning of a stream.",
   run(call) {
     const options = trimOptions(call.args, false);
-    if (options instanceof Fault) return options;
+    if (options instanceof ErrorReply) return options;
     const stream = call.open(call.arg(1), streamKind);
     if (stream === undefined || options.trimming === null) return 0;
-    if (stream instanceof Fault) return stream;
+    if (stream instanceof ErrorReply) return stream;
     const refused = call.spend(trimSteps(stream.value, options.trimming));
     if (refused !== null) return refused;
     const removed = stream.value.trim(options.trimming);
@@ -102,9 +102,9 @@ export const XDEL = singleKeyCall({
     function* (call) {
       const stream = call.open(call.arg(1), streamKind);
       if (stream === undefined) return 0;
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       const ids = idArguments(call.args.slice(2));
-      if (ids instanceof Fault) return ids;
+      if (ids instanceof ErrorReply) return ids;
       let removed = 0;
       for (const [at, id] of ids.entries()) {
         if (stream.value.delete(id)) removed++;
@@ -126,7 +126,7 @@ export const XLEN = singleKeyCall({
   summary: "Return the number of messages in a stream.",
   run(call) {
     const stream = call.find(call.arg(1), streamKind);
-    return stream instanceof Fault ? stream : (stream?.length ?? 0);
+    return stream instanceof ErrorReply ? stream : (stream?.length ?? 0);
   },
 });
 
@@ -171,7 +171,7 @@ export function entryReply({ key, fields }: OrderedMember): Reply {
 }
 
 /** What gives an entry its id behind the last one of the stream: `*`, `ms-*` or an id. Null: there is none. */
-function idMaker(text: string, nowMs: number): ((lastId: StreamId) => StreamId | null) | Fault {
+function idMaker(text: string, nowMs: number): ((lastId: StreamId) => StreamId | null) | ErrorReply {
   if (text === "*") {
     return (lastId) => (partsOf(lastId)[0] < nowMs ? streamId(nowMs, 0) : idAfter(lastId));
   }
@@ -184,7 +184,7 @@ function idMaker(text: string, nowMs: number): ((lastId: StreamId) => StreamId |
     };
   }
   const id = idArgument(text);
-  return id instanceof Fault ? id : () => id;
+  return id instanceof ErrorReply ? id : () => id;
 }
 
 /** The number of entries in a range is not known in advance, so XRANGE charges each piece before it reads the next. */
@@ -202,25 +202,25 @@ function trimSteps({ length }: Stream, { keep, groupOf, limit }: Trimming): numb
 /** How many entries XRANGE and XREVRANGE may tell: `COUNT` says it, or nothing. */
 function entriesTold(call: ShardCall): number {
   const stream = call.find(call.arg(1), streamKind);
-  if (stream === undefined || stream instanceof Fault) return 0;
+  if (stream === undefined || stream instanceof ErrorReply) return 0;
   const count = call.args.length > 5 ? integerArgument(call.arg(5)) : stream.length;
-  return count instanceof Fault ? 0 : Math.min(count, stream.length);
+  return count instanceof ErrorReply ? 0 : Math.min(count, stream.length);
 }
 
 function* range(call: ShardCall, from: string, to: string, isReversed: boolean): Work<Reply> {
   const start = startArgument(from);
-  if (start instanceof Fault) return start;
+  if (start instanceof ErrorReply) return start;
   const end = endArgument(to);
-  if (end instanceof Fault) return end;
+  if (end instanceof ErrorReply) return end;
   let count = Number.POSITIVE_INFINITY;
   for (let at = 4; at < call.args.length; at += 2) {
     if (call.arg(at).toUpperCase() !== "COUNT" || at + 1 === call.args.length) return SYNTAX_ERROR;
     const given = integerArgument(call.arg(at + 1));
-    if (given instanceof Fault) return given;
+    if (given instanceof ErrorReply) return given;
     count = Math.max(0, given);
   }
   const stream = call.find(call.arg(1), streamKind);
-  if (stream instanceof Fault) return stream;
+  if (stream instanceof ErrorReply) return stream;
   const found: Reply[] = [];
   if (stream === undefined) return found;
   if (count === 0) return null;
@@ -257,7 +257,7 @@ function* range(call: ShardCall, from: string, to: string, isReversed: boolean):
 function setId(call: ShardCall): Reply {
   const { args } = call;
   const id = idArgument(call.arg(2));
-  if (id instanceof Fault) return id;
+  if (id instanceof ErrorReply) return id;
   let added: number | null = null;
   let deletedId = FIRST_ID;
   for (let at = 3; at < args.length; at += 2) {
@@ -265,12 +265,12 @@ function setId(call: ShardCall): Reply {
     const option = call.arg(at).toUpperCase();
     if (value !== undefined && option === "ENTRIESADDED") {
       const given = integerArgument(value);
-      if (given instanceof Fault) return given;
+      if (given instanceof ErrorReply) return given;
       if (given < 0) return refusal("ERR entries_added must be positive");
       added = given;
     } else if (value !== undefined && option === "MAXDELETEDID") {
       const given = idArgument(value);
-      if (given instanceof Fault) return given;
+      if (given instanceof ErrorReply) return given;
       if (id < given)
         return refusal("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
       deletedId = given;
@@ -280,7 +280,7 @@ function setId(call: ShardCall): Reply {
   }
   const stream = call.open(call.arg(1), streamKind);
   if (stream === undefined) return FAULTS["no-such-key"];
-  if (stream instanceof Fault) return stream;
+  if (stream instanceof ErrorReply) return stream;
   const { value } = stream;
   if (id < value.maxDeletedId)
     return refusal("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");

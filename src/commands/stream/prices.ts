@@ -1,8 +1,9 @@
 /** Prices of commands on streams. The names of a group and a consumer are part of the key of each pending entry, so their length counts. */
-import type { Stream } from "../../store/collections/stream.ts";
-import { copySteps } from "../../shard/metering/prices.ts";
-import type { Fault } from "../../shard/reply.ts";
+
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { copySteps } from "../../shard/metering/prices.ts";
+import type { ErrorReply } from "../../shard/reply.ts";
+import type { Stream } from "../../store/collections/stream.ts";
 
 /** Decoding one entry, or one record of a group, for a reply. */
 export const STEPS_PER_RECORD = 100;
@@ -20,7 +21,7 @@ export function pendingSteps(count: number, nameBytes: number): number {
 }
 
 /** Charges the assignment of up to `count` pending entries to a consumer. Short names are never refused for growth: a full node must let consumers drain it. */
-export function chargeDeliveries(call: ShardCall, count: number, nameBytes: number): Fault | null {
+export function chargeDeliveries(call: ShardCall, count: number, nameBytes: number): ErrorReply | null {
   const bytes = nameBytes <= SHORT_NAMES_BYTES_MAX ? 0 : 2 * count * nameBytes;
   return call.spend(pendingSteps(count, nameBytes), bytes) ?? call.refusalOfGrowth(bytes);
 }

@@ -4,7 +4,7 @@ import type { Fields } from "../../store/collections/ordered-page.ts";
 export const ENTRIES_MAX = 10_000;
 const BYTES_MAX = 8 * 1024 * 1024;
 
-export class ReadAllowance {
+export class ReadBudget {
   #entries = 0;
   #bytes = 0;
 

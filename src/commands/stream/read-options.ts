@@ -1,6 +1,7 @@
 /** What XREAD and XREADGROUP are asked: options, then the streams and an id for each. */
-import { Fault, refusal } from "../../shard/reply.ts";
+
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import { ErrorReply, refusal } from "../../shard/reply.ts";
 
 export interface ReadOptions {
   /** Entries of each stream, at most. */
@@ -32,7 +33,7 @@ export function streamPositions(args: readonly string[]): readonly number[] {
   return Array.from({ length: left / 2 }, (_, key) => first + key);
 }
 
-export function readOptions(args: readonly string[]): ReadOptions | Fault {
+export function readOptions(args: readonly string[]): ReadOptions | ErrorReply {
   const name = (args[0] as string).toLowerCase();
   const isOfGroup = name === "xreadgroup";
   let count = 0;
@@ -64,12 +65,12 @@ export function readOptions(args: readonly string[]): ReadOptions | Fault {
     }
     if (option === "BLOCK" && more > 0) {
       const timeout = integerArgument(args[++at] as string);
-      if (timeout instanceof Fault) return refusal("ERR timeout is not an integer or out of range");
+      if (timeout instanceof ErrorReply) return refusal("ERR timeout is not an integer or out of range");
       if (timeout < 0) return refusal("ERR timeout is negative");
       blockMs = timeout;
     } else if (option === "COUNT" && more > 0) {
       const given = integerArgument(args[++at] as string);
-      if (given instanceof Fault) return given;
+      if (given instanceof ErrorReply) return given;
       count = given;
     } else if (option === "GROUP" && more > 1) {
       if (!isOfGroup) return notOfGroup("GROUP");
@@ -86,7 +87,7 @@ export function readOptions(args: readonly string[]): ReadOptions | Fault {
   return SYNTAX_ERROR;
 }
 
-function notOfGroup(option: string): Fault {
+function notOfGroup(option: string): ErrorReply {
   return refusal(`ERR The ${option} option is only supported by XREADGROUP. You called XREAD instead.`);
 }
 
@@ -100,7 +101,7 @@ export function argumentsOfStreams(args: readonly string[], keys: readonly numbe
 /** For how long such a call waits; null: it does not. */
 export function blockedMs(args: readonly string[]): number | null {
   const options = readOptions(args);
-  return options instanceof Fault ? null : options.blockMs;
+  return options instanceof ErrorReply ? null : options.blockMs;
 }
 
 /** The arguments for the stream `key` alone. */

@@ -1,17 +1,17 @@
 /** XCLAIM and XAUTOCLAIM: a consumer takes over what others were given and have not acknowledged. */
 
+import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply, refusal, replyMemoryBytes } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import type { PendingEntry, StreamGroup } from "../../store/collections/stream-groups.ts";
 import { FIRST_ID, idAfter, idText, type StreamId } from "../../store/collections/stream-id.ts";
-import { Fault, type Reply, refusal, replyMemoryBytes } from "../../shard/reply.ts";
 import { streamKind } from "../../store/values/stream.ts";
-import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
 import { idArgument, startArgument } from "./arguments.ts";
+import { chargeDeliveries, groupRecordSteps, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
 import { consumerEvent, openConsumer } from "./xgroup.ts";
 import { noSuchGroup } from "./xpending.ts";
-import { chargeDeliveries, groupRecordSteps, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
 
 /** Entries that XAUTOCLAIM looks at for each that it may return. */
 const ATTEMPTS_PER_ENTRY = 10;
@@ -50,9 +50,9 @@ export const XCLAIM = singleKeyCall({
   isTimed: true,
   run(call) {
     const open = openGroup(call);
-    if (open instanceof Fault) return open;
+    if (open instanceof ErrorReply) return open;
     const options = claimOptions(call);
-    if (options instanceof Fault) return options;
+    if (options instanceof ErrorReply) return options;
     const refused = chargeClaims(call, open, options.ids, options.tellsIds);
     if (refused !== null) return refused;
     const { groups } = open.stream.value;
@@ -78,13 +78,13 @@ export const XAUTOCLAIM = singleKeyCall({
   isTimed: true,
   run(call) {
     const idleMs = integerArgument(call.arg(4));
-    if (idleMs instanceof Fault) return refusal("ERR Invalid min-idle-time argument for XAUTOCLAIM");
+    if (idleMs instanceof ErrorReply) return refusal("ERR Invalid min-idle-time argument for XAUTOCLAIM");
     const from = startArgument(call.arg(5));
-    if (from instanceof Fault) return from;
+    if (from instanceof ErrorReply) return from;
     const options = autoclaimOptions(call.args);
-    if (options instanceof Fault) return options;
+    if (options instanceof ErrorReply) return options;
     const open = openGroup(call);
-    if (open instanceof Fault) return open;
+    if (open instanceof ErrorReply) return open;
     const { count, tellsIds } = options;
     const terms = { idleMs, deliveredMs: call.nowMs, deliveries: null, tellsIds, isForced: false };
     const refused = chargeAutoclaim(call, open, from, count, terms);
@@ -162,7 +162,7 @@ function chargeClaims(
   { stream, group }: OpenGroup,
   ids: readonly StreamId[],
   tellsIds: boolean,
-): Fault | null {
+): ErrorReply | null {
   for (const id of ids) {
     const fields = stream.value.entries.get(id) ?? [];
     const refused = call.spend(
@@ -181,7 +181,7 @@ function chargeAutoclaim(
   from: StreamId,
   count: number,
   { idleMs, tellsIds }: ClaimTerms,
-): Fault | null {
+): ErrorReply | null {
   const stream = open.stream.value;
   let attempts = count * ATTEMPTS_PER_ENTRY;
   const refused = call.spend(4 * groupRecordSteps(stream, attempts));
@@ -194,22 +194,22 @@ function chargeAutoclaim(
   return chargeClaims(call, open, ids, tellsIds);
 }
 
-function openGroup(call: ShardCall): OpenGroup | Fault {
+function openGroup(call: ShardCall): OpenGroup | ErrorReply {
   const stream = call.open(call.arg(1), streamKind);
-  if (stream instanceof Fault) return stream;
+  if (stream instanceof ErrorReply) return stream;
   const group = stream?.value.groups.find(call.arg(2));
   if (stream === undefined || group === undefined) return noSuchGroup(call.arg(1), call.arg(2));
   return { stream, group };
 }
 
-function claimOptions({ args, nowMs }: ShardCall): ClaimOptions | Fault {
+function claimOptions({ args, nowMs }: ShardCall): ClaimOptions | ErrorReply {
   const idleMs = integerArgument(args[4] as string);
-  if (idleMs instanceof Fault) return refusal("ERR Invalid min-idle-time argument for XCLAIM");
+  if (idleMs instanceof ErrorReply) return refusal("ERR Invalid min-idle-time argument for XCLAIM");
   const ids: StreamId[] = [];
   let at = 5;
   for (; at < args.length; at++) {
     const id = idArgument(args[at] as string);
-    if (id instanceof Fault) break;
+    if (id instanceof ErrorReply) break;
     ids.push(id);
   }
   let deliveredMs = nowMs;
@@ -226,12 +226,12 @@ function claimOptions({ args, nowMs }: ShardCall): ClaimOptions | Fault {
       tellsIds = true;
     } else if (value !== undefined && option === "LASTID") {
       const id = idArgument(value);
-      if (id instanceof Fault) return id;
+      if (id instanceof ErrorReply) return id;
       lastId = id;
       at++;
     } else if (value !== undefined && (option === "IDLE" || option === "TIME" || option === "RETRYCOUNT")) {
       const given = integerArgument(value);
-      if (given instanceof Fault) return refusal(`ERR Invalid ${option} option argument for XCLAIM`);
+      if (given instanceof ErrorReply) return refusal(`ERR Invalid ${option} option argument for XCLAIM`);
       if (option === "RETRYCOUNT") deliveries = given < 0 ? null : given;
       else deliveredMs = option === "IDLE" ? nowMs - given : given;
       at++;
@@ -244,14 +244,14 @@ function claimOptions({ args, nowMs }: ShardCall): ClaimOptions | Fault {
   return { ids, lastId, idleMs, deliveredMs, deliveries, tellsIds, isForced };
 }
 
-function autoclaimOptions(args: readonly string[]): { count: number; tellsIds: boolean } | Fault {
+function autoclaimOptions(args: readonly string[]): { count: number; tellsIds: boolean } | ErrorReply {
   let count = COUNT_DEFAULT;
   let tellsIds = false;
   for (let at = 6; at < args.length; at++) {
     const option = (args[at] as string).toUpperCase();
     if (option === "COUNT" && at + 1 < args.length) {
       const given = integerArgument(args[++at] as string);
-      if (given instanceof Fault || given < 1 || given === Number.MAX_SAFE_INTEGER)
+      if (given instanceof ErrorReply || given < 1 || given === Number.MAX_SAFE_INTEGER)
         return refusal("ERR COUNT must be > 0");
       count = Math.min(given, COUNT_MAX);
     } else if (option === "JUSTID") {

@@ -1,15 +1,15 @@
 /** Groups that read a stream together: XGROUP, XACK. */
 
 import { UNTOLD } from "../../shard/change.ts";
+import { integerArgument } from "../../shard/execution/arguments.ts";
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import { type CallMembers, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { affordableOnce } from "../../shard/metering/prices.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import type { StreamConsumer } from "../../store/collections/stream-groups.ts";
-import { affordableOnce } from "../../shard/metering/prices.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
 import { streamKind } from "../../store/values/stream.ts";
-import { integerArgument } from "../../shard/execution/arguments.ts";
 import { familyCall, unknownMember } from "../shared/command-family.ts";
-import { type CallMembers, singleKeyCall } from "../../shard/execution/shard-command.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
 import { edgeArgument, idArgument, idArguments } from "./arguments.ts";
 import { groupRecordSteps, pendingSteps } from "./prices.ts";
 
@@ -33,7 +33,7 @@ const XGROUP_MEMBERS: CallMembers = {
     summary: "Creates a consumer in a consumer group.",
     run(call) {
       const stream = openWithGroup(call);
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       const { groups } = stream.value;
       if (groups.findConsumer(call.arg(3), call.arg(4)) !== undefined) return 0;
       groups.saveConsumer(call.arg(3), openConsumer(stream.value, call.arg(3), call.arg(4), call.nowMs));
@@ -47,7 +47,7 @@ const XGROUP_MEMBERS: CallMembers = {
     summary: "Deletes a consumer from a consumer group.",
     run(call) {
       const stream = openWithGroup(call);
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       const refused = call.spend(
         affordableOnce(
           groupRecordSteps(stream.value, 2 * stream.value.groups.pendingCount(call.arg(3), call.arg(4))),
@@ -67,7 +67,7 @@ const XGROUP_MEMBERS: CallMembers = {
     run(call) {
       const stream = call.open(call.arg(2), streamKind);
       if (stream === undefined) return NEEDS_KEY;
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       if (!stream.value.groups.delete(call.arg(3))) return 0;
       stream.save("xgroup-destroy");
       return 1;
@@ -80,11 +80,11 @@ const XGROUP_MEMBERS: CallMembers = {
     form: "status",
     run(call) {
       const options = groupOptions(call, false);
-      if (options instanceof Fault) return options;
+      if (options instanceof ErrorReply) return options;
       const stream = openWithGroup(call);
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       const id = call.arg(4) === "$" ? stream.value.lastId : edgeArgument(call.arg(4));
-      if (id instanceof Fault) return id;
+      if (id instanceof ErrorReply) return id;
       stream.value.groups.save({ name: call.arg(3), lastId: id, entriesRead: options.entriesRead });
       stream.save("xgroup-setid");
       return "OK";
@@ -111,11 +111,11 @@ export const XACK = singleKeyCall({
     "Returns the number of messages that were successfully acknowledged by the consumer group member of a stream.",
   run(call) {
     const stream = call.open(call.arg(1), streamKind);
-    if (stream instanceof Fault) return stream;
+    if (stream instanceof ErrorReply) return stream;
     const groups = stream?.value.groups;
     if (stream === undefined || groups?.find(call.arg(2)) === undefined) return 0;
     const ids = idArguments(call.args.slice(3));
-    if (ids instanceof Fault) return ids;
+    if (ids instanceof ErrorReply) return ids;
     const refused = call.spend(Math.ceil(pendingSteps(ids.length, call.arg(2).length) / 3));
     if (refused !== null) return refused;
     let removed = 0;
@@ -139,13 +139,13 @@ export function openConsumer({ groups }: Stream, group: string, name: string, no
 
 function createGroup(call: ShardCall): Reply {
   const options = groupOptions(call, true);
-  if (options instanceof Fault) return options;
+  if (options instanceof ErrorReply) return options;
   const [key, name, text] = [call.arg(2), call.arg(3), call.arg(4)];
   const found = options.makesStream ? call.openOrCreate(key, streamKind) : call.open(key, streamKind);
   if (found === undefined) return NEEDS_KEY;
-  if (found instanceof Fault) return found;
+  if (found instanceof ErrorReply) return found;
   const id = text === "$" ? found.value.lastId : idArgument(text);
-  if (id instanceof Fault) return id;
+  if (id instanceof ErrorReply) return id;
   if (found.value.groups.find(name) !== undefined)
     return refusal("BUSYGROUP Consumer Group name already exists");
   found.value.groups.save({ name, lastId: id, entriesRead: options.entriesRead });
@@ -158,7 +158,7 @@ interface GroupOptions {
   readonly entriesRead: number | null;
 }
 
-function groupOptions({ args }: ShardCall, creates: boolean): GroupOptions | Fault {
+function groupOptions({ args }: ShardCall, creates: boolean): GroupOptions | ErrorReply {
   let makesStream = false;
   let entriesRead: number | null = null;
   for (let at = 5; at < args.length; at++) {
@@ -167,7 +167,7 @@ function groupOptions({ args }: ShardCall, creates: boolean): GroupOptions | Fau
       makesStream = true;
     } else if (option === "ENTRIESREAD" && at + 1 < args.length) {
       const given = integerArgument(args[++at] as string);
-      if (given instanceof Fault) return given;
+      if (given instanceof ErrorReply) return given;
       if (given < -1) return refusal("ERR value for ENTRIESREAD must be positive or -1");
       entriesRead = given < 0 ? null : given;
     } else {
@@ -178,10 +178,10 @@ function groupOptions({ args }: ShardCall, creates: boolean): GroupOptions | Fau
 }
 
 /** The stream of a member that needs its group. */
-function openWithGroup(call: ShardCall): OpenCollection<Stream> | Fault {
+function openWithGroup(call: ShardCall): OpenCollection<Stream> | ErrorReply {
   const [key, name] = [call.arg(2), call.arg(3)];
   const stream = call.open(key, streamKind);
   if (stream === undefined) return NEEDS_KEY;
-  if (stream instanceof Fault || stream.value.groups.find(name) !== undefined) return stream;
+  if (stream instanceof ErrorReply || stream.value.groups.find(name) !== undefined) return stream;
   return refusal(`NOGROUP No such consumer group '${name}' for key name '${key}'`);
 }

@@ -1,16 +1,16 @@
 /** XINFO: what is known of a stream, its groups and their consumers. */
 
+import { integerArgument } from "../../shard/execution/arguments.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { CallMembers } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
 import type { OrderedMember } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import type { StreamGroup } from "../../store/collections/stream-groups.ts";
 import { idText, LAST_ID } from "../../store/collections/stream-id.ts";
 import { lagOf } from "../../store/collections/stream-progress.ts";
-import { FAULTS, Fault, type Reply, refusal } from "../../shard/reply.ts";
 import { streamKind } from "../../store/values/stream.ts";
-import { integerArgument } from "../../shard/execution/arguments.ts";
 import { familyCall, unknownMember } from "../shared/command-family.ts";
-import type { CallMembers } from "../../shard/execution/shard-command.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 import { entryReply } from "./entries.ts";
 import { entrySteps, groupRecordSteps, LAST_ENTRY_STEPS, summarySteps } from "./prices.ts";
 
@@ -26,7 +26,7 @@ const XINFO_MEMBERS: CallMembers = {
     run(call) {
       const [key, group] = [call.arg(2), call.arg(3)];
       const stream = existing(call);
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       const { groups } = stream;
       if (groups.find(group) === undefined)
         return refusal(`NOGROUP No such consumer group '${group}' for key name '${key}'`);
@@ -55,7 +55,7 @@ const XINFO_MEMBERS: CallMembers = {
     form: "infos",
     run(call) {
       const stream = existing(call);
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       const refused = call.spend(summarySteps(stream, null));
       if (refused !== null) return refused;
       return stream.groups
@@ -83,7 +83,7 @@ const XINFO_MEMBERS: CallMembers = {
     form: "info",
     run(call) {
       const stream = existing(call);
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       if (call.args.length === 3)
         return (
           call.spend(LAST_ENTRY_STEPS + entrySteps(stream, 2) + stream.groups.table.pages.length) ?? [
@@ -92,7 +92,7 @@ const XINFO_MEMBERS: CallMembers = {
           ]
         );
       const count = fullCount(call.args);
-      if (count instanceof Fault) return count;
+      if (count instanceof ErrorReply) return count;
       return call.spend(fullSteps(stream, count)) ?? [...factsOf(stream), ...everythingOf(stream, count)];
     },
   },
@@ -107,7 +107,7 @@ export const XINFO = familyCall({
   isTimed: true,
 });
 
-function existing(call: ShardCall): Stream | Fault {
+function existing(call: ShardCall): Stream | ErrorReply {
   return call.find(call.arg(2), streamKind) ?? FAULTS["no-such-key"];
 }
 
@@ -202,14 +202,14 @@ function groupReply(stream: Stream, group: StreamGroup, count: number): Reply {
 }
 
 /** `FULL [COUNT count]`: infinite for 0. */
-function fullCount(args: readonly string[]): number | Fault {
+function fullCount(args: readonly string[]): number | ErrorReply {
   const [, , , full, option, value] = args;
   const isKnown =
     full?.toUpperCase() === "FULL" &&
     (args.length === 4 || (args.length === 6 && option?.toUpperCase() === "COUNT"));
   if (!isKnown) return unknownMember("xinfo", args[1] as string);
   const count = value === undefined ? COUNT_DEFAULT : integerArgument(value);
-  if (count instanceof Fault) return count;
+  if (count instanceof ErrorReply) return count;
   if (count === 0) return Number.POSITIVE_INFINITY;
   return count < 0 ? COUNT_DEFAULT : count;
 }

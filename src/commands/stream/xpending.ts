@@ -1,12 +1,12 @@
 /** XPENDING: entries that were delivered and not acknowledged. */
 
-import type { Stream } from "../../store/collections/stream.ts";
-import { idText, type StreamId } from "../../store/collections/stream-id.ts";
-import { affordableOnce } from "../../shard/metering/prices.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
-import { streamKind } from "../../store/values/stream.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { affordableOnce } from "../../shard/metering/prices.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import type { Stream } from "../../store/collections/stream.ts";
+import { idText, type StreamId } from "../../store/collections/stream-id.ts";
+import { streamKind } from "../../store/values/stream.ts";
 import { endArgument, startArgument } from "./arguments.ts";
 import { groupRecordSteps, summarySteps } from "./prices.ts";
 
@@ -21,9 +21,9 @@ export const XPENDING = singleKeyCall({
   isTimed: true,
   run(call) {
     const options = call.args.length === 3 ? null : pendingOptions(call.args);
-    if (options instanceof Fault) return options;
+    if (options instanceof ErrorReply) return options;
     const stream = call.find(call.arg(1), streamKind);
-    if (stream instanceof Fault) return stream;
+    if (stream instanceof ErrorReply) return stream;
     const group = call.arg(2);
     if (stream?.groups.find(group) === undefined) return noSuchGroup(call.arg(1), group);
     if (options === null) return call.spend(summarySteps(stream, group)) ?? summaryOf(stream, group);
@@ -54,28 +54,28 @@ interface PendingOptions {
   readonly consumer?: string;
 }
 
-export function noSuchGroup(key: string, group: string): Fault {
+export function noSuchGroup(key: string, group: string): ErrorReply {
   return refusal(`NOGROUP No such key '${key}' or consumer group '${group}'`);
 }
 
-function pendingOptions(args: readonly string[]): PendingOptions | Fault {
+function pendingOptions(args: readonly string[]): PendingOptions | ErrorReply {
   if (args.length < 6 || args.length > 9) return SYNTAX_ERROR;
   let idleMs = 0;
   let at = 3;
   if (args[3]?.toUpperCase() === "IDLE") {
     const given = integerArgument(args[4] as string);
-    if (given instanceof Fault) return given;
+    if (given instanceof ErrorReply) return given;
     if (args.length < 8) return SYNTAX_ERROR;
     idleMs = given;
     at = 5;
   }
   const [start, end, most, consumer] = args.slice(at) as [string, string, string, string | undefined];
   const count = integerArgument(most);
-  if (count instanceof Fault) return count;
+  if (count instanceof ErrorReply) return count;
   const from = startArgument(start);
-  if (from instanceof Fault) return from;
+  if (from instanceof ErrorReply) return from;
   const to = endArgument(end);
-  if (to instanceof Fault) return to;
+  if (to instanceof ErrorReply) return to;
   return { idleMs, from, to, count: Math.max(0, count), ...(consumer === undefined ? {} : { consumer }) };
 }
 

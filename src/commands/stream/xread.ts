@@ -1,15 +1,15 @@
 /** XREAD: what has come to several streams since an id. */
 
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { OrderedMember } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import { FIRST_ID, idAfter, idText, type StreamId } from "../../store/collections/stream-id.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
 import { streamKind } from "../../store/values/stream.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
-import { ReadAllowance } from "./read-budget.ts";
 import { idArgument } from "./arguments.ts";
 import { entryReply } from "./entries.ts";
 import { STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
+import { ReadBudget } from "./read-budget.ts";
 import {
   argumentsOfStream,
   argumentsOfStreams,
@@ -18,7 +18,7 @@ import {
   streamPositions,
 } from "./read-options.ts";
 
-export const XREAD: CallSpec = {
+export const XREAD: ShardCommand = {
   name: "xread",
   arity: -4,
   flags: ["readonly", "blocking"],
@@ -39,7 +39,7 @@ export const XREAD: CallSpec = {
     isServed(call, key) {
       const stream = call.find(key, streamKind);
       const after = idArgument(call.args.at(-1) ?? "");
-      if (stream === undefined || stream instanceof Fault || after instanceof Fault) return false;
+      if (stream === undefined || stream instanceof ErrorReply || after instanceof ErrorReply) return false;
       return hasEntriesAfter(stream, after);
     },
     /** `$` is the last entry of the moment at which the call came. */
@@ -48,24 +48,24 @@ export const XREAD: CallSpec = {
       return call.args.map((arg, at) => {
         if (arg !== "$" || at < (keys[0] ?? 0) + keys.length) return arg;
         const stream = call.find(call.arg(at - keys.length), streamKind);
-        return idText(stream === undefined || stream instanceof Fault ? FIRST_ID : stream.lastId);
+        return idText(stream === undefined || stream instanceof ErrorReply ? FIRST_ID : stream.lastId);
       });
     },
   },
   run(call) {
     const options = readOptions(call.args);
-    if (options instanceof Fault) return options;
-    const allowance = new ReadAllowance();
+    if (options instanceof ErrorReply) return options;
+    const allowance = new ReadBudget();
     const found: Reply[] = [];
     for (const { key, id } of options.streams) {
       const stream = call.find(key, streamKind);
-      if (stream instanceof Fault) return stream;
+      if (stream instanceof ErrorReply) return stream;
       if (id === ">")
         return refusal(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
         );
       const after = id === "$" ? (stream?.lastId ?? FIRST_ID) : idArgument(id);
-      if (after instanceof Fault) return after;
+      if (after instanceof ErrorReply) return after;
       const entries = stream === undefined ? [] : entriesAfter(stream, after, options.count, allowance);
       // The allowance has limited the search; the reply is not built yet.
       const refused = call.spend(readSteps(entries));
@@ -81,7 +81,7 @@ export function entriesAfter(
   stream: Stream,
   after: StreamId,
   count: number,
-  allowance: ReadAllowance,
+  allowance: ReadBudget,
 ): readonly OrderedMember[] {
   const found: OrderedMember[] = [];
   const from = idAfter(after);
@@ -98,5 +98,5 @@ export function readSteps(entries: readonly OrderedMember[]): number {
 }
 
 export function hasEntriesAfter(stream: Stream, after: StreamId): boolean {
-  return entriesAfter(stream, after, 1, new ReadAllowance()).length > 0;
+  return entriesAfter(stream, after, 1, new ReadBudget()).length > 0;
 }

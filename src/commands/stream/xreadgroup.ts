@@ -1,19 +1,18 @@
 /** XREADGROUP: entries for one consumer of a group. */
 
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { Fields } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import type { PendingEntry, StreamConsumer, StreamGroup } from "../../store/collections/stream-groups.ts";
 import { FIRST_ID, idAfter, idText, LAST_ID, type StreamId } from "../../store/collections/stream-id.ts";
 import { advance } from "../../store/collections/stream-progress.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
 import { streamKind } from "../../store/values/stream.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
-import { ENTRIES_MAX, ReadAllowance } from "./read-budget.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 import { idArgument } from "./arguments.ts";
 import { entryReply } from "./entries.ts";
-import { consumerEvent, openConsumer } from "./xgroup.ts";
 import { chargeDeliveries, pendingSteps } from "./prices.ts";
+import { ENTRIES_MAX, ReadBudget } from "./read-budget.ts";
 import {
   argumentsOfStream,
   blockedMs,
@@ -21,11 +20,12 @@ import {
   readOptions,
   streamPositions,
 } from "./read-options.ts";
+import { consumerEvent, openConsumer } from "./xgroup.ts";
 import { entriesAfter, hasEntriesAfter, readSteps } from "./xread.ts";
 
 const NEW = ">";
 
-export const XREADGROUP: CallSpec = {
+export const XREADGROUP: ShardCommand = {
   name: "xreadgroup",
   arity: -7,
   flags: ["write", "blocking"],
@@ -48,21 +48,21 @@ export const XREADGROUP: CallSpec = {
     isServed(call, key) {
       const stream = call.find(key, streamKind);
       const options = readOptions(call.args);
-      if (stream === undefined || stream instanceof Fault || options instanceof Fault) return true;
+      if (stream === undefined || stream instanceof ErrorReply || options instanceof ErrorReply) return true;
       const group = stream.groups.find(options.group);
       return group === undefined || hasEntriesAfter(stream, group.lastId);
     },
   },
   run(call) {
     const options = readOptions(call.args);
-    if (options instanceof Fault) return options;
+    if (options instanceof ErrorReply) return options;
     const refused = refusalOfStreams(call, options) ?? chargeReads(call, options);
     if (refused !== null) return refused;
-    const allowance = new ReadAllowance();
+    const allowance = new ReadBudget();
     const found: Reply[] = [];
     for (const { key, id } of options.streams) {
       const entries = readAsConsumer(call, key, id, options, allowance);
-      if (entries instanceof Fault) return entries;
+      if (entries instanceof ErrorReply) return entries;
       if (entries.length > 0 || !isForNew(id)) found.push(key, entries);
     }
     return found.length === 0 ? null : found;
@@ -70,10 +70,10 @@ export const XREADGROUP: CallSpec = {
 };
 
 /** Why not all streams can be read, before any of them is. */
-function refusalOfStreams(call: ShardCall, { group, streams }: ReadOptions): Fault | null {
+function refusalOfStreams(call: ShardCall, { group, streams }: ReadOptions): ErrorReply | null {
   for (const { key, id } of streams) {
     const stream = call.find(key, streamKind);
-    if (stream instanceof Fault) return stream;
+    if (stream instanceof ErrorReply) return stream;
     if (stream?.groups.find(group) === undefined)
       return refusal(
         `NOGROUP No such key '${key}' or consumer group '${group}' in XREADGROUP with GROUP option`,
@@ -83,15 +83,15 @@ function refusalOfStreams(call: ShardCall, { group, streams }: ReadOptions): Fau
         "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.",
       );
     const after = id === NEW ? FIRST_ID : idArgument(id);
-    if (after instanceof Fault) return after;
+    if (after instanceof ErrorReply) return after;
   }
   return null;
 }
 
 /** Charges all streams before the first one is changed. The entries are counted by reading them, which the allowance limits. */
-function chargeReads(call: ShardCall, options: ReadOptions): Fault | null {
+function chargeReads(call: ShardCall, options: ReadOptions): ErrorReply | null {
   const { group, consumer, count, streams } = options;
-  const allowance = new ReadAllowance();
+  const allowance = new ReadBudget();
   let deliveries = 0;
   for (const { key, id } of streams) {
     const stream = call.find(key, streamKind) as Stream;
@@ -114,10 +114,10 @@ function readAsConsumer(
   key: string,
   id: string,
   options: ReadOptions,
-  allowance: ReadAllowance,
-): readonly Reply[] | Fault {
+  allowance: ReadBudget,
+): readonly Reply[] | ErrorReply {
   const open = call.open(key, streamKind);
-  if (open === undefined || open instanceof Fault) return open ?? [];
+  if (open === undefined || open instanceof ErrorReply) return open ?? [];
   const stream = open.value;
   const consumer = openConsumer(stream, options.group, options.consumer, call.nowMs);
   const found = isForNew(id)
@@ -138,7 +138,7 @@ function deliver(
   stream: Stream,
   consumer: StreamConsumer,
   { group: name, count, isAcknowledged }: ReadOptions,
-  allowance: ReadAllowance,
+  allowance: ReadBudget,
   nowMs: number,
 ): readonly Reply[] {
   const group = stream.groups.find(name) as StreamGroup;
@@ -161,7 +161,7 @@ function deliverAgain(
   stream: Stream,
   after: StreamId,
   options: ReadOptions,
-  allowance: ReadAllowance,
+  allowance: ReadBudget,
   nowMs: number,
 ): readonly Reply[] {
   const found = pendingAfter(stream, after, options, allowance);
@@ -178,7 +178,7 @@ function pendingAfter(
   { entries, groups }: Stream,
   after: StreamId,
   { group, consumer, count }: ReadOptions,
-  allowance: ReadAllowance,
+  allowance: ReadBudget,
 ): readonly { readonly pending: PendingEntry; readonly fields: Fields | undefined }[] {
   const found: { readonly pending: PendingEntry; readonly fields: Fields | undefined }[] = [];
   const from = idAfter(after);

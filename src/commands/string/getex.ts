@@ -1,12 +1,12 @@
 /** GETEX: reads a value and sets or removes its expiry in one step. Without options it is a GET. */
 
 import { NO_TTL } from "../../shard/log-op.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { singleKeySpec } from "../command-spec.ts";
-import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
-import { expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
-import { bulkForm } from "../replies/reply-forms.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
+import { expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
+import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { bulkForm } from "../replies/reply-forms.ts";
 
 export const GETEX = singleKeySpec({
   name: "getex",
@@ -42,7 +42,7 @@ export const GETEX = singleKeySpec({
 });
 
 /** As Redis, which looks for the key before it looks at the time. */
-function refuseIfPresent(call: Call, text: string): void {
+function refuseIfPresent(call: CommandContext, text: string): void {
   const { door, timeoutMs } = call;
   const key = call.arg(1);
   door.read(door.shardOf(key), { type: "exists", keys: [key] }, "linearizable", timeoutMs, {

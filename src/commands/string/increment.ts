@@ -1,10 +1,10 @@
 /** INCR, DECR, INCRBY and DECRBY: 64-bit counters. */
 
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
 import { NOT_AN_INTEGER } from "../replies/error-text.ts";
-import { narrowed, parseInteger } from "../shared/number-arguments.ts";
 import { integerForm } from "../replies/reply-forms.ts";
+import { narrowed, parseInteger } from "../shared/number-arguments.ts";
 
 const FLAGS = ["write", "denyoom", "fast"] as const;
 const INT64_MIN = -(2n ** 63n);
@@ -66,7 +66,7 @@ function stepSpec(name: string, by: number, summary: string): CommandSpec {
   });
 }
 
-function increment(call: Call, by: number | bigint): void {
+function increment(call: CommandContext, by: number | bigint): void {
   const key = call.arg(1);
   call.writeKey(key, { type: "increment", key, by }, integerForm);
 }

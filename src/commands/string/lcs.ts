@@ -1,12 +1,12 @@
 /** LCS: what two values have in common. The node that is asked compares them, some rows in each turn, wherever the keys are. */
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
-import type { Call } from "../command-context.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { bulkForm, integerForm, mapForm } from "../replies/reply-forms.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { gather } from "../shared/scatter-gather.ts";
 import { CELLS_MAX, LongestCommon } from "./longest-common-subsequence.ts";
-import { clamped, parseInteger } from "../shared/number-arguments.ts";
-import { bulkForm, integerForm, mapForm } from "../replies/reply-forms.ts";
 
 /** Cells of the table that are filled in one turn of the event loop: a millisecond or two. */
 const CELLS_PER_TURN = 500_000;
@@ -34,7 +34,7 @@ export const LCS: CommandSpec = {
       [call.arg(1), call.arg(2)],
       (key, sink) =>
         door.read(door.shardOf(key), { type: "get", key }, consistency, timeoutMs, {
-          reply: (value) => sink.reply(value instanceof Fault ? NO_STRINGS : value),
+          reply: (value) => sink.reply(value instanceof ErrorReply ? NO_STRINGS : value),
           fail: (error) => sink.fail(error),
         }),
       ([left, right]) => compare(call, String(left ?? ""), String(right ?? "")),
@@ -73,7 +73,7 @@ function parseWanted(args: readonly string[]): Wanted | string {
   return wanted;
 }
 
-function compare(call: Call, left: string, right: string): void {
+function compare(call: CommandContext, left: string, right: string): void {
   const wanted = parseWanted(call.args);
   if (typeof wanted === "string") {
     call.refuse(wanted);
@@ -92,7 +92,11 @@ function compare(call: Call, left: string, right: string): void {
   goOn();
 }
 
-function answer(call: Call, common: LongestCommon, { answer, lengthMin, withLengths }: Wanted): void {
+function answer(
+  call: CommandContext,
+  common: LongestCommon,
+  { answer, lengthMin, withLengths }: Wanted,
+): void {
   if (answer === "length") {
     call.answer(integerForm, common.length);
     return;

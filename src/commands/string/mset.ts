@@ -1,12 +1,12 @@
 /** MSET and MSETNX: several pairs at once. All are stored at one moment or none, wherever their keys are. */
 
-import { transactOf, writing } from "../shared/cross-shard.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../command-facts.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { CROSS_SLOT } from "../replies/error-text.ts";
-import { commonShard, gatherByKey, mergeUnlessRefused } from "../shared/scatter-gather.ts";
 import { integerForm, replyArray } from "../replies/reply-forms.ts";
+import { transactOf, writing } from "../shared/cross-shard.ts";
+import { commonShard, gatherByKey, mergeUnlessRefused } from "../shared/scatter-gather.ts";
 
 type Pair = readonly [key: string, value: string];
 
@@ -61,7 +61,7 @@ export const MSETNX: CommandSpec = {
 };
 
 /** All or nothing over several shards: the condition is that every key is absent. */
-function storeOnMany(call: Call, pairs: readonly Pair[]): void {
+function storeOnMany(call: CommandContext, pairs: readonly Pair[]): void {
   const transact = transactOf(call);
   if (transact === null) {
     call.refuse(CROSS_SLOT);
@@ -82,12 +82,12 @@ function storeOnMany(call: Call, pairs: readonly Pair[]): void {
   });
 }
 
-function pairAt(call: Call, position: number): Pair {
+function pairAt(call: CommandContext, position: number): Pair {
   return [call.arg(1 + 2 * position), call.arg(2 + 2 * position)];
 }
 
 /** Whether each key has a value, and one that may be stored; refuses the request otherwise. */
-function pairsFit(call: Call): boolean {
+function pairsFit(call: CommandContext): boolean {
   const { args } = call;
   if (args.length % 2 === 0) {
     call.refuseArity();

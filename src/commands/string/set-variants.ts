@@ -1,10 +1,10 @@
 /** SETNX, SETEX and PSETEX: SET with one option, under names of their own. */
 
 import { NO_TTL } from "../../shard/log-op.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
-import { invalidExpireTime } from "../replies/error-text.ts";
 import { type ExpiryUnit, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
+import { invalidExpireTime } from "../replies/error-text.ts";
 import { okForm, presenceForm } from "../replies/reply-forms.ts";
 
 export const SETNX = singleKeySpec({
@@ -42,7 +42,7 @@ function expiringSet(name: string, unit: ExpiryUnit, unitName: string): CommandS
   });
 }
 
-function setExpiring(call: Call, unit: ExpiryUnit): void {
+function setExpiring(call: CommandContext, unit: ExpiryUnit): void {
   const key = call.arg(1);
   const time = call.arg(2);
   const value = call.arg(3);

@@ -1,12 +1,12 @@
 /** SET with all its options. The plain form is the hottest path of the door and takes no detour. */
 
 import { KEEP_TTL, NO_TTL } from "../../shard/log-op.ts";
-import type { Call } from "../command-context.ts";
+import type { CommandContext } from "../command-context.ts";
 import { singleKeySpec } from "../command-spec.ts";
-import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
-import { type ExpiryUnit, expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
-import { bulkForm, okForm, okOrNullForm, oldValueForm, type ReplyForm } from "../replies/reply-forms.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
+import { type ExpiryUnit, expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
+import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { bulkForm, okForm, okOrNullForm, oldValueForm, type ReplyForm } from "../replies/reply-forms.ts";
 
 export const SET = singleKeySpec({
   name: "set",
@@ -84,7 +84,7 @@ const PLAIN: SetOptions = Object.freeze({
 const CONDITIONS = { NX: "if-absent", XX: "if-present" } as const;
 
 /** Milliseconds, or the error to answer. Zero or less with a unit means that the time has passed. */
-function ttlOf(call: Call, options: SetOptions): number | string {
+function ttlOf(call: CommandContext, options: SetOptions): number | string {
   if (options.unit === null) return options.keepTtl ? KEEP_TTL : NO_TTL;
   const invalid = invalidExpireTime("set");
   const ttlMs = parseExpiry(options.time, options.unit, call.door.wallMs(), invalid);
@@ -92,7 +92,11 @@ function ttlOf(call: Call, options: SetOptions): number | string {
   return isPositive(options.time) ? ttlMs : invalid;
 }
 
-function sendSet(call: Call, ttlMs: number, { condition, returnOld, unit, time }: SetOptions): void {
+function sendSet(
+  call: CommandContext,
+  ttlMs: number,
+  { condition, returnOld, unit, time }: SetOptions,
+): void {
   const form = returnOld ? oldValueForm : condition === "always" ? okForm : okOrNullForm;
   const key = call.arg(1);
   const value = call.arg(2);
@@ -101,7 +105,7 @@ function sendSet(call: Call, ttlMs: number, { condition, returnOld, unit, time }
 }
 
 /** A value that has expired before it is stored: what is left of SET is the removal of the key, under its condition. */
-function sendExpiredSet(call: Call, options: SetOptions): void {
+function sendExpiredSet(call: CommandContext, options: SetOptions): void {
   const key = call.arg(1);
   if (options.condition === "if-absent") {
     if (options.returnOld) call.readKey(key, { type: "get", key }, bulkForm);

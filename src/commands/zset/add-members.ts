@@ -1,10 +1,11 @@
 /** Adds members to a sorted set, or gives them other scores, under the conditions of ZADD. */
+
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { SortedSet } from "../../store/collections/sorted-set.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import type { Member } from "./scored-members.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
 
 export interface AddOptions {
   /** Only members that are not there, or only those that are. */
@@ -21,7 +22,7 @@ type Outcome = "added" | "changed" | "same" | "refused";
 /** Reply: how many are new, or changed as well if that is asked for. */
 export function addMembers(call: ShardCall, members: readonly Member[], options: AddOptions): Reply {
   const set = openFor(call, options);
-  if (set === undefined || set instanceof Fault) return set ?? 0n;
+  if (set === undefined || set instanceof ErrorReply) return set ?? 0n;
   const adding = new Adding(set, options);
   adding.add(members, 0, members.length);
   return adding.end();
@@ -30,7 +31,7 @@ export function addMembers(call: ShardCall, members: readonly Member[], options:
 /** Likewise, a piece at a time. */
 export function* addMany(call: ShardCall, members: readonly Member[], options: AddOptions): Work<Reply> {
   const set = openFor(call, options);
-  if (set === undefined || set instanceof Fault) return set ?? 0n;
+  if (set === undefined || set instanceof ErrorReply) return set ?? 0n;
   const adding = new Adding(set, options);
   for (let from = 0; from < members.length; from += PIECE_MEMBERS / 4) {
     adding.add(members, from, Math.min(from + PIECE_MEMBERS / 4, members.length));
@@ -70,7 +71,7 @@ class Adding {
 /** Adds to the score of a member. Reply: the new one, or null when `options` forbid it. */
 export function incrementMember(call: ShardCall, [name, by]: Member, options: AddOptions): Reply {
   const set = openFor(call, options);
-  if (set === undefined || set instanceof Fault) return set ?? null;
+  if (set === undefined || set instanceof ErrorReply) return set ?? null;
   const sum = (set.value.get(name) ?? 0) + by;
   if (Number.isNaN(sum)) return refusal("ERR resulting score is not a number (NaN)");
   const outcome = addMember(set.value, name, sum, options);
@@ -81,7 +82,7 @@ export function incrementMember(call: ShardCall, [name, by]: Member, options: Ad
 function openFor(
   call: ShardCall,
   { onlyPresent }: AddOptions,
-): OpenCollection<SortedSet> | undefined | Fault {
+): OpenCollection<SortedSet> | undefined | ErrorReply {
   const key = call.arg(1);
   return onlyPresent ? call.open(key, sortedSetKind) : call.openOrCreate(key, sortedSetKind);
 }

@@ -1,12 +1,5 @@
 /** Several sorted sets together. Plain sets may be among them: each of their members has the score 1. */
 
-import { NamePlaces } from "../../store/collections/name-places.ts";
-import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
-import { Fault, refusal } from "../../shard/reply.ts";
-import { setKind } from "../../store/values/set.ts";
-import { sortedSetKind } from "../../store/values/sorted-set.ts";
-import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
-import { algebraPrice, type SetOperation as Operation } from "../shared/algebra-price.ts";
 import {
   countedKeys,
   integerArgument,
@@ -15,11 +8,18 @@ import {
   SYNTAX_ERROR,
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, refusal } from "../../shard/reply.ts";
+import { NamePlaces } from "../../store/collections/name-places.ts";
+import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
+import { setKind } from "../../store/values/set.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { algebraPrice, type SetOperation as Operation } from "../shared/algebra-price.ts";
 import { scoreArgument } from "./score-arguments.ts";
 import { inOrder, toldMany } from "./scored-members.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 
 const OPTIONS = "[WEIGHTS weight:integer [weight:integer ...]] [AGGREGATE (SUM|MIN|MAX)]";
 
@@ -30,7 +30,7 @@ export const ZUNIONSTORE = storing("union", "Stores the union of multiple sorted
 export const ZINTERSTORE = storing("inter", "Stores the intersect of multiple sorted sets in a key.");
 export const ZDIFFSTORE = storing("diff", "Stores the difference of multiple sorted sets in a key.");
 
-export const ZINTERCARD: CallSpec = {
+export const ZINTERCARD: ShardCommand = {
   name: "zintercard",
   arity: -3,
   flags: ["readonly"],
@@ -44,13 +44,13 @@ export const ZINTERCARD: CallSpec = {
   price: priceAt(1, "inter"),
   ...inSteps(membersAt(1), function* (call) {
     const inputs = inputsOf(call, 1);
-    if (inputs instanceof Fault) return inputs;
+    if (inputs instanceof ErrorReply) return inputs;
     const [word, text, ...others] = inputs.options;
-    let limit: number | Fault = 0;
+    let limit: number | ErrorReply = 0;
     if (word !== undefined) {
       if (word.toUpperCase() !== "LIMIT" || text === undefined || others.length > 0) return SYNTAX_ERROR;
       limit = positiveArgument(text);
-      if (limit instanceof Fault) return refusal("ERR LIMIT can't be negative");
+      if (limit instanceof ErrorReply) return refusal("ERR LIMIT can't be negative");
     }
     const shared = yield* combine(
       "inter",
@@ -58,11 +58,11 @@ export const ZINTERCARD: CallSpec = {
       PLAIN,
       limit === 0 ? Number.POSITIVE_INFINITY : limit,
     );
-    return shared instanceof Fault ? shared : shared.names.length;
+    return shared instanceof ErrorReply ? shared : shared.names.length;
   }),
 };
 
-function combining(operation: Operation, summary: string): CallSpec {
+function combining(operation: Operation, summary: string): ShardCommand {
   return {
     name: `z${operation}`,
     arity: -3,
@@ -78,18 +78,18 @@ function combining(operation: Operation, summary: string): CallSpec {
     price: priceAt(1, operation),
     ...inSteps(membersAt(1), function* (call) {
       const inputs = inputsOf(call, 1);
-      if (inputs instanceof Fault) return inputs;
+      if (inputs instanceof ErrorReply) return inputs;
       const tellsScores = withScores(inputs.options);
       const options = inputs.options.filter((word) => word.toUpperCase() !== "WITHSCORES");
       const how = operation === "diff" ? noOptions(options) : mergeOptions(options, inputs.sets.length);
-      if (how instanceof Fault) return how;
+      if (how instanceof ErrorReply) return how;
       const found = yield* combine(operation, inputs.sets, how);
-      return found instanceof Fault ? found : yield* toldMany(yield* inOrder(found), tellsScores);
+      return found instanceof ErrorReply ? found : yield* toldMany(yield* inOrder(found), tellsScores);
     }),
   };
 }
 
-function storing(operation: Operation, summary: string): CallSpec {
+function storing(operation: Operation, summary: string): ShardCommand {
   return {
     name: `z${operation}store`,
     arity: -4,
@@ -106,12 +106,12 @@ function storing(operation: Operation, summary: string): CallSpec {
     price: priceAt(2, operation),
     ...inSteps(membersAt(2), function* (call) {
       const inputs = inputsOf(call, 2);
-      if (inputs instanceof Fault) return inputs;
+      if (inputs instanceof ErrorReply) return inputs;
       const { sets, options } = inputs;
       const how = operation === "diff" ? noOptions(options) : mergeOptions(options, sets.length);
-      if (how instanceof Fault) return how;
+      if (how instanceof ErrorReply) return how;
       const found = yield* combine(operation, sets, how);
-      if (found instanceof Fault) return found;
+      if (found instanceof ErrorReply) return found;
       const result = call.create(sortedSetKind);
       yield* result.fill(yield* inOrder(found));
       return call.store(call.arg(1), sortedSetKind, result) ?? result.size;
@@ -132,7 +132,7 @@ const NOTHING: Input = { size: 0, members: () => withScore([], 1), scoreOf: () =
 function membersAt(at: number): (call: ShardCall) => number {
   return (call) => {
     const inputs = inputsOf(call, at);
-    return inputs instanceof Fault ? 0 : inputs.sets.reduce((sum, { size }) => sum + size, 0);
+    return inputs instanceof ErrorReply ? 0 : inputs.sets.reduce((sum, { size }) => sum + size, 0);
   };
 }
 
@@ -150,26 +150,26 @@ function priceAt(at: number, operation: Operation): (call: ShardCall) => number 
 function inputsOf(
   call: ShardCall,
   at: number,
-): { readonly sets: readonly Input[]; readonly options: readonly string[] } | Fault {
+): { readonly sets: readonly Input[]; readonly options: readonly string[] } | ErrorReply {
   const { args } = call;
   const count = integerArgument(call.arg(at));
-  if (count instanceof Fault) return count;
+  if (count instanceof ErrorReply) return count;
   if (count < 1)
     return refusal(`ERR at least 1 input key is needed for '${call.arg(0).toLowerCase()}' command`);
   if (count > args.length - at - 1) return SYNTAX_ERROR;
   const sets: Input[] = [];
   for (const key of args.slice(at + 1, at + 1 + count)) {
     const input = inputOf(call, key);
-    if (input instanceof Fault) return input;
+    if (input instanceof ErrorReply) return input;
     sets.push(input);
   }
   return { sets, options: args.slice(at + 1 + count) };
 }
 
-function inputOf(call: ShardCall, key: string): Input | Fault {
+function inputOf(call: ShardCall, key: string): Input | ErrorReply {
   const sorted = call.find(key, sortedSetKind);
   if (sorted === undefined) return NOTHING;
-  if (!(sorted instanceof Fault)) {
+  if (!(sorted instanceof ErrorReply)) {
     return {
       size: sorted.size,
       members: () => sorted.range(0, sorted.size),
@@ -177,7 +177,7 @@ function inputOf(call: ShardCall, key: string): Input | Fault {
     };
   }
   const set = call.find(key, setKind);
-  if (set === undefined || set instanceof Fault) return set ?? NOTHING;
+  if (set === undefined || set instanceof ErrorReply) return set ?? NOTHING;
   return {
     size: set.size,
     members: () => withScore(set.collecting("names"), 1),
@@ -199,11 +199,11 @@ function withScores(options: readonly string[]): boolean {
   return options.some((word) => word.toUpperCase() === "WITHSCORES");
 }
 
-function noOptions(options: readonly string[]): Merging | Fault {
+function noOptions(options: readonly string[]): Merging | ErrorReply {
   return options.length === 0 ? PLAIN : SYNTAX_ERROR;
 }
 
-function mergeOptions(options: readonly string[], sets: number): Merging | Fault {
+function mergeOptions(options: readonly string[], sets: number): Merging | ErrorReply {
   let { weights, aggregate } = PLAIN;
   for (let at = 0; at < options.length; ) {
     const word = options[at]?.toUpperCase();
@@ -211,7 +211,7 @@ function mergeOptions(options: readonly string[], sets: number): Merging | Fault
       const given: number[] = [];
       for (const text of options.slice(at + 1, at + 1 + sets)) {
         const weight = scoreArgument(text, refusal("ERR weight value is not a float"));
-        if (weight instanceof Fault) return weight;
+        if (weight instanceof ErrorReply) return weight;
         given.push(weight);
       }
       weights = given;
@@ -245,7 +245,7 @@ function* combine(
   sets: readonly Input[],
   { weights, aggregate }: Merging,
   limit = Number.POSITIVE_INFINITY,
-): Work<ScoredMembers | Fault> {
+): Work<ScoredMembers | ErrorReply> {
   const sizes = sets.map(({ size }) => size);
   const [firstSize = 0] = sizes;
   const looked = {

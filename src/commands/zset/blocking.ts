@@ -1,16 +1,17 @@
 /** Sorted sets that are waited for: BZPOPMIN, BZPOPMAX and BZMPOP. */
-import { Fault, type Reply } from "../../shard/reply.ts";
-import { sortedSetKind } from "../../store/values/sorted-set.ts";
+
 import { countedKeys, secondsArgument, waitedMs } from "../../shard/execution/arguments.ts";
-import type { CallSpec } from "../../shard/execution/shard-command.ts";
-import type { Member } from "./scored-members.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { popOfFirst, popOfSome } from "./removals.ts";
+import type { Member } from "./scored-members.ts";
 
 export const BZPOPMIN = popping("bzpopmin", false, "lowest");
 export const BZPOPMAX = popping("bzpopmax", true, "highest");
 
-export const BZMPOP: CallSpec = {
+export const BZMPOP: ShardCommand = {
   name: "bzmpop",
   arity: -5,
   flags: ["write", "blocking"],
@@ -34,11 +35,11 @@ export const BZMPOP: CallSpec = {
   },
   run(call) {
     const timeout = secondsArgument(call.arg(1));
-    return timeout instanceof Fault ? timeout : popOfSome(call, 2);
+    return timeout instanceof ErrorReply ? timeout : popOfSome(call, 2);
   },
 };
 
-function popping(name: string, isLast: boolean, which: string): CallSpec {
+function popping(name: string, isLast: boolean, which: string): ShardCommand {
   return {
     name,
     arity: -3,
@@ -61,9 +62,9 @@ function popping(name: string, isLast: boolean, which: string): CallSpec {
     },
     run(call): Reply {
       const timeout = secondsArgument(call.args.at(-1) ?? "");
-      if (timeout instanceof Fault) return timeout;
+      if (timeout instanceof ErrorReply) return timeout;
       const popped = popOfFirst(call, call.args.slice(1, -1), 1, isLast);
-      return popped === null || popped instanceof Fault ? popped : [popped[0], ...popped[1].flat()];
+      return popped === null || popped instanceof ErrorReply ? popped : [popped[0], ...popped[1].flat()];
     },
   };
 }
@@ -75,5 +76,5 @@ function adding(key: Reply | undefined, members: readonly Member[]): readonly st
 
 function hasSortedSet(call: ShardCall, key: string): boolean {
   const set = call.find(key, sortedSetKind);
-  return set !== undefined && !(set instanceof Fault);
+  return set !== undefined && !(set instanceof ErrorReply);
 }

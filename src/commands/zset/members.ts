@@ -1,14 +1,15 @@
 /** Members of sorted sets by name: ZADD, ZSCORE and their like. */
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
-import { sortedSetKind } from "../../store/values/sorted-set.ts";
-import { type AddOptions, addMany, addMembers, incrementMember } from "./add-members.ts";
+
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { forEachMember, tellEach } from "../shared/each-member.ts";
 import { EFFORT_OF_MEMBER } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { forEachMember, tellEach } from "../shared/each-member.ts";
+import { type AddOptions, addMany, addMembers, incrementMember } from "./add-members.ts";
 import { scoreArgument } from "./score-arguments.ts";
 import type { Member } from "./scored-members.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 
 export const ZADD = singleKeyCall({
   name: "zadd",
@@ -22,7 +23,7 @@ export const ZADD = singleKeyCall({
   effort: (call) => (call.args.length - 2) * (EFFORT_OF_MEMBER / 2),
   *work(call) {
     const given = givenMembers(call, false);
-    return given instanceof Fault ? given : yield* addMany(call, given.members, given.options);
+    return given instanceof ErrorReply ? given : yield* addMany(call, given.members, given.options);
   },
   run: (call) => addScored(call, false),
 });
@@ -65,7 +66,7 @@ export const ZCARD = singleKeyCall({
   summary: "Returns the number of members in a sorted set.",
   run(call) {
     const set = call.find(call.arg(1), sortedSetKind);
-    return set instanceof Fault ? set : (set?.size ?? 0);
+    return set instanceof ErrorReply ? set : (set?.size ?? 0);
   },
 });
 
@@ -79,7 +80,7 @@ export const ZSCORE = singleKeyCall({
   form: "scored",
   run(call) {
     const set = call.find(call.arg(1), sortedSetKind);
-    return set instanceof Fault ? set : (set?.get(call.arg(2)) ?? null);
+    return set instanceof ErrorReply ? set : (set?.get(call.arg(2)) ?? null);
   },
 });
 
@@ -97,7 +98,7 @@ export const ZMSCORE = singleKeyCall({
 /** `[options] score member [score member ...]` behind the key. */
 function addScored(call: ShardCall, increments: boolean): Reply {
   const given = givenMembers(call, increments);
-  if (given instanceof Fault) return given;
+  if (given instanceof ErrorReply) return given;
   const { members, options } = given;
   const [first] = members;
   return options.increments && first !== undefined
@@ -108,13 +109,13 @@ function addScored(call: ShardCall, increments: boolean): Reply {
 function givenMembers(
   call: ShardCall,
   increments: boolean,
-): { readonly members: readonly Member[]; readonly options: GivenOptions } | Fault {
+): { readonly members: readonly Member[]; readonly options: GivenOptions } | ErrorReply {
   const options = addOptions(call.args, increments);
-  if (options instanceof Fault) return options;
+  if (options instanceof ErrorReply) return options;
   const members: Member[] = [];
   for (let at = options.at; at < call.args.length; at += 2) {
     const score = scoreArgument(call.arg(at));
-    if (score instanceof Fault) return score;
+    if (score instanceof ErrorReply) return score;
     members.push([call.arg(at + 1), score]);
   }
   return { members, options };
@@ -138,7 +139,7 @@ const NO_OPTIONS: GivenOptions = Object.freeze({
 /** Digits, signs and the point come before it, the letters of options behind. */
 const FIRST_LETTER = 0x41;
 
-function addOptions(args: readonly string[], increments: boolean): GivenOptions | Fault {
+function addOptions(args: readonly string[], increments: boolean): GivenOptions | ErrorReply {
   if (!increments && args.length % 2 === 0 && (args[2] ?? "").charCodeAt(0) < FIRST_LETTER) return NO_OPTIONS;
   const given = new Set<string>(increments ? ["INCR"] : []);
   let at = 2;

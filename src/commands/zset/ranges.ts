@@ -1,13 +1,14 @@
 /** Members of a sorted set between two places: ZRANGE and what came before it. */
 
-import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
+import { MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
+import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { nameSteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
-import { Fault, type Reply, refusal } from "../../shard/reply.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import type { Work } from "../../store/work.ts";
-import { MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
-import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
 import {
   type Limit,
   limitArguments,
@@ -18,7 +19,6 @@ import {
   rangeFinder,
 } from "./score-arguments.ts";
 import { type Member, membersOf, toldMany, toldMembers } from "./scored-members.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 
 /** What a command says about its range by its name alone; null: its options say it. */
 interface FixedRange {
@@ -66,7 +66,7 @@ export const ZREVRANGEBYLEX = ranging(
   "Returns members in a sorted set within a lexicographical range in reverse order.",
 );
 
-export const ZRANGESTORE: CallSpec = {
+export const ZRANGESTORE: ShardCommand = {
   name: "zrangestore",
   arity: -5,
   flags: ["write", "denyoom"],
@@ -81,13 +81,13 @@ export const ZRANGESTORE: CallSpec = {
   ...inSteps(
     (call) => {
       const range = rangeOptions(call.args.slice(3), BY_OPTIONS, false);
-      return range instanceof Fault ? 0 : countMembers(call, call.arg(2), range);
+      return range instanceof ErrorReply ? 0 : countMembers(call, call.arg(2), range);
     },
     function* (call) {
       const range = rangeOptions(call.args.slice(3), BY_OPTIONS, false);
-      if (range instanceof Fault) return range;
+      if (range instanceof ErrorReply) return range;
       const found = yield* findMany(call, call.arg(2), range);
-      if (found instanceof Fault) return found;
+      if (found instanceof ErrorReply) return found;
       const refused = call.spend(nameSteps(found.names));
       if (refused !== null) return refused;
       const stored = call.create(sortedSetKind);
@@ -97,7 +97,7 @@ export const ZRANGESTORE: CallSpec = {
   ),
 };
 
-function ranging(name: string, fixed: FixedRange, syntax: string, summary: string): CallSpec {
+function ranging(name: string, fixed: FixedRange, syntax: string, summary: string): ShardCommand {
   return singleKeyCall({
     name,
     arity: -4,
@@ -109,21 +109,21 @@ function ranging(name: string, fixed: FixedRange, syntax: string, summary: strin
       args.some((arg, at) => at > 3 && arg.toUpperCase() === "WITHSCORES") ? "scores" : "plain",
     effort(call) {
       const set = call.find(call.arg(1), sortedSetKind);
-      if (set === undefined || set instanceof Fault || set.size <= EFFORT_AT_ONCE_MAX) return 0;
+      if (set === undefined || set instanceof ErrorReply || set.size <= EFFORT_AT_ONCE_MAX) return 0;
       const range = rangeOptions(call.args.slice(2), fixed, true);
-      return range instanceof Fault ? 0 : countMembers(call, call.arg(1), range);
+      return range instanceof ErrorReply ? 0 : countMembers(call, call.arg(1), range);
     },
     *work(call) {
       const range = rangeOptions(call.args.slice(2), fixed, true);
-      if (range instanceof Fault) return range;
+      if (range instanceof ErrorReply) return range;
       const found = yield* findMany(call, call.arg(1), range);
-      return found instanceof Fault ? found : yield* toldMany(found, range.withScores, range.isReverse);
+      return found instanceof ErrorReply ? found : yield* toldMany(found, range.withScores, range.isReverse);
     },
     run(call): Reply {
       const range = rangeOptions(call.args.slice(2), fixed, true);
-      if (range instanceof Fault) return range;
+      if (range instanceof ErrorReply) return range;
       const found = findMembers(call, call.arg(1), range);
-      return found instanceof Fault ? found : toldMembers(found, range.withScores);
+      return found instanceof ErrorReply ? found : toldMembers(found, range.withScores);
     },
   });
 }
@@ -140,7 +140,7 @@ function rangeOptions(
   args: readonly string[],
   fixed: FixedRange,
   mayTellScores: boolean,
-): AskedRange | Fault {
+): AskedRange | ErrorReply {
   let { kind, isReverse } = fixed;
   let limit: Limit | null = null;
   let withScores = false;
@@ -150,7 +150,7 @@ function rangeOptions(
       withScores = true;
     } else if (word === "LIMIT" && at + 2 < args.length) {
       const given = limitArguments(args[at + 1] as string, args[at + 2] as string);
-      if (given instanceof Fault) return given;
+      if (given instanceof ErrorReply) return given;
       limit = given;
       at += 2;
     } else if (word === "REV" && isReverse === null) {
@@ -174,14 +174,14 @@ function rangeOptions(
     isSwapped ? first : second,
     isReverse ?? false,
   );
-  return find instanceof Fault
+  return find instanceof ErrorReply
     ? find
     : { find, isReverse: isReverse ?? false, limit: isByRank ? null : limit, withScores };
 }
 
-function findMembers(call: ShardCall, key: string, range: AskedRange): readonly Member[] | Fault {
+function findMembers(call: ShardCall, key: string, range: AskedRange): readonly Member[] | ErrorReply {
   const set = call.find(key, sortedSetKind);
-  if (set === undefined || set instanceof Fault) return set ?? [];
+  if (set === undefined || set instanceof ErrorReply) return set ?? [];
   const ranks = ranksIn(set, range);
   // The effort, and so the price, leaves out small sets.
   const unpriced = set.size <= EFFORT_AT_ONCE_MAX ? Math.min(ranks.end, set.size) - ranks.from : 0;
@@ -190,15 +190,15 @@ function findMembers(call: ShardCall, key: string, range: AskedRange): readonly 
 
 function countMembers(call: ShardCall, key: string, range: AskedRange): number {
   const set = call.find(key, sortedSetKind);
-  if (set === undefined || set instanceof Fault) return 0;
+  if (set === undefined || set instanceof ErrorReply) return 0;
   const { from, end } = ranksIn(set, range);
   return Math.min(end, set.size) - from;
 }
 
 /** In their order, whatever `range` says of it. */
-function* findMany(call: ShardCall, key: string, range: AskedRange): Work<ScoredMembers | Fault> {
+function* findMany(call: ShardCall, key: string, range: AskedRange): Work<ScoredMembers | ErrorReply> {
   const set = call.find(key, sortedSetKind);
-  if (set === undefined || set instanceof Fault) return set ?? { names: [], scores: [] };
+  if (set === undefined || set instanceof ErrorReply) return set ?? { names: [], scores: [] };
   const { from, end } = ranksIn(set, range);
   if (Math.min(end, set.size) - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   return yield* set.range(from, end);

@@ -1,8 +1,9 @@
 /** Where members stand, and how many stand between two places. */
-import { Fault, type Reply } from "../../shard/reply.ts";
-import { sortedSetKind } from "../../store/values/sorted-set.ts";
+
 import { SYNTAX_ERROR, wrongArguments } from "../../shard/execution/arguments.ts";
-import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { type RangeKind, rangeFinder } from "./score-arguments.ts";
 
 export const ZRANK = ranking("zrank", false, "ascending");
@@ -21,7 +22,7 @@ export const ZLEXCOUNT = counting(
   "Returns the number of members in a sorted set within a lexicographical range.",
 );
 
-function ranking(name: string, isReverse: boolean, order: string): CallSpec {
+function ranking(name: string, isReverse: boolean, order: string): ShardCommand {
   return singleKeyCall({
     name,
     arity: -3,
@@ -35,7 +36,7 @@ function ranking(name: string, isReverse: boolean, order: string): CallSpec {
       if (args.length > 4) return wrongArguments(name);
       if (args.length === 4 && call.arg(3).toUpperCase() !== "WITHSCORE") return SYNTAX_ERROR;
       const set = call.find(call.arg(1), sortedSetKind);
-      if (set instanceof Fault) return set;
+      if (set instanceof ErrorReply) return set;
       const before = set?.rankOf(call.arg(2));
       if (set === undefined || before === undefined) return null;
       const rank = isReverse ? set.size - 1 - before : before;
@@ -44,7 +45,7 @@ function ranking(name: string, isReverse: boolean, order: string): CallSpec {
   });
 }
 
-function counting(name: string, kind: RangeKind, syntax: string, summary: string): CallSpec {
+function counting(name: string, kind: RangeKind, syntax: string, summary: string): ShardCommand {
   return singleKeyCall({
     name,
     arity: 4,
@@ -54,9 +55,9 @@ function counting(name: string, kind: RangeKind, syntax: string, summary: string
     summary,
     run(call): Reply {
       const find = rangeFinder(kind, call.arg(2), call.arg(3));
-      if (find instanceof Fault) return find;
+      if (find instanceof ErrorReply) return find;
       const set = call.find(call.arg(1), sortedSetKind);
-      if (set === undefined || set instanceof Fault) return set ?? 0;
+      if (set === undefined || set instanceof ErrorReply) return set ?? 0;
       const { from, end } = find(set);
       return Math.max(0, end - from);
     },

@@ -1,10 +1,5 @@
 /** Members of sorted sets that are removed by their place: ranges, and the first or last ones. */
 
-import type { SortedSet } from "../../store/collections/sorted-set.ts";
-import { removalSteps, STEPS_PER_CHANGED, scanSteps } from "../../shard/metering/prices.ts";
-import { FAULTS, Fault, type Reply } from "../../shard/reply.ts";
-import { sortedSetKind } from "../../store/values/sorted-set.ts";
-import type { Work } from "../../store/work.ts";
 import {
   countedKeys,
   fitsAnswer,
@@ -14,11 +9,16 @@ import {
   SYNTAX_ERROR,
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
-import { type CallSpec, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
+import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { removalSteps, STEPS_PER_CHANGED, scanSteps } from "../../shard/metering/prices.ts";
+import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
+import type { SortedSet } from "../../store/collections/sorted-set.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import type { Work } from "../../store/work.ts";
 import { type RangeKind, type RankRange, rangeFinder } from "./score-arguments.ts";
 import { type Member, membersOf, toldMany, toldMembers } from "./scored-members.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
 
 export const ZREMRANGEBYRANK = removing("zremrangebyrank", "rank", "start stop:integer", "indexes");
 export const ZREMRANGEBYSCORE = removing("zremrangebyscore", "score", "min:double max:double", "scores");
@@ -26,7 +26,7 @@ export const ZREMRANGEBYLEX = removing("zremrangebylex", "name", "min max", "nam
 export const ZPOPMIN = popping("zpopmin", false, "lowest");
 export const ZPOPMAX = popping("zpopmax", true, "highest");
 
-export const ZMPOP: CallSpec = {
+export const ZMPOP: ShardCommand = {
   name: "zmpop",
   arity: -4,
   flags: ["write"],
@@ -47,7 +47,7 @@ export const ZMPOP: CallSpec = {
 /** ZMPOP whose number of keys stands at `at`. */
 export function popOfSome(call: ShardCall, at: number): Reply {
   const told = popArguments(call.args, at, isHighest);
-  return told instanceof Fault ? told : popOfFirst(call, told.keys, told.count, told.end);
+  return told instanceof ErrorReply ? told : popOfFirst(call, told.keys, told.count, told.end);
 }
 
 /** null: the word names no end. */
@@ -62,20 +62,20 @@ export function popOfFirst(
   keys: readonly string[],
   count: number,
   isLast: boolean,
-): null | Fault | readonly [key: string, members: readonly Member[]] {
+): null | ErrorReply | readonly [key: string, members: readonly Member[]] {
   for (const key of keys) {
     const set = call.open(key, sortedSetKind);
-    if (set instanceof Fault) return set;
+    if (set instanceof ErrorReply) return set;
     if (set === undefined) continue;
     const members =
       call.spend(Math.min(count, set.value.size, MEMBERS_AT_ONCE_MAX) * STEPS_PER_CHANGED) ??
       pop(call, set, count, isLast);
-    return members instanceof Fault ? members : [key, members];
+    return members instanceof ErrorReply ? members : [key, members];
   }
   return null;
 }
 
-function removing(name: string, kind: RangeKind, syntax: string, what: string): CallSpec {
+function removing(name: string, kind: RangeKind, syntax: string, what: string): ShardCommand {
   return singleKeyCall({
     name,
     arity: 4,
@@ -87,7 +87,7 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
       (call) => {
         const set = call.find(call.arg(1), sortedSetKind);
         const find = rangeFinder(kind, call.arg(2), call.arg(3));
-        return find instanceof Fault || set === undefined || set instanceof Fault
+        return find instanceof ErrorReply || set === undefined || set instanceof ErrorReply
           ? 0
           : removed(set, find(set));
       },
@@ -95,9 +95,9 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
       EFFORT_OF_MEMBER,
       (call) => {
         const find = rangeFinder(kind, call.arg(2), call.arg(3));
-        if (find instanceof Fault) return find;
+        if (find instanceof ErrorReply) return find;
         const set = call.open(call.arg(1), sortedSetKind);
-        if (set === undefined || set instanceof Fault) return set ?? 0;
+        if (set === undefined || set instanceof ErrorReply) return set ?? 0;
         const { size } = set.value;
         const { from, end } = find(set.value);
         if (end <= from) return 0;
@@ -105,7 +105,7 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
           set.value.clear();
         } else {
           const members = membersOf(set.value, { from, end });
-          if (members instanceof Fault) return members;
+          if (members instanceof ErrorReply) return members;
           const refused = call.spend(removalSteps(members.map(([name]) => name)));
           if (refused !== null) return refused;
           for (const [name] of members) set.value.delete(name);
@@ -117,7 +117,7 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
   });
 }
 
-function popping(name: string, isLast: boolean, which: string): CallSpec {
+function popping(name: string, isLast: boolean, which: string): ShardCommand {
   return singleKeyCall({
     name,
     arity: -2,
@@ -131,7 +131,7 @@ function popping(name: string, isLast: boolean, which: string): CallSpec {
       (call) => {
         const set = call.find(call.arg(1), sortedSetKind);
         const count = call.args.length === 3 ? positiveArgument(call.arg(2)) : 1;
-        if (count instanceof Fault || set === undefined || set instanceof Fault) return 0;
+        if (count instanceof ErrorReply || set === undefined || set instanceof ErrorReply) return 0;
         const { from, end } = endOf(set, count, isLast);
         return end - from;
       },
@@ -140,11 +140,11 @@ function popping(name: string, isLast: boolean, which: string): CallSpec {
       (call) => {
         if (call.args.length > 3) return SYNTAX_ERROR;
         const count = call.args.length === 2 ? 1 : positiveArgument(call.arg(2));
-        if (count instanceof Fault) return count;
+        if (count instanceof ErrorReply) return count;
         const set = call.open(call.arg(1), sortedSetKind);
-        if (set === undefined || set instanceof Fault) return set ?? [];
+        if (set === undefined || set instanceof ErrorReply) return set ?? [];
         const members = pop(call, set, count, isLast);
-        return members instanceof Fault ? members : toldMembers(members, true);
+        return members instanceof ErrorReply ? members : toldMembers(members, true);
       },
     ),
   });
@@ -156,9 +156,9 @@ function pop(
   set: OpenCollection<SortedSet>,
   count: number,
   isLast: boolean,
-): readonly Member[] | Fault {
+): readonly Member[] | ErrorReply {
   const members = membersOf(set.value, endOf(set.value, count, isLast), isLast);
-  if (members instanceof Fault || members.length === 0) return members;
+  if (members instanceof ErrorReply || members.length === 0) return members;
   const names = members.map(([name]) => name);
   if (!fitsAnswer(names)) return FAULTS["value-too-large"];
   const refused = call.spend(removalSteps(names));
@@ -181,9 +181,9 @@ function removed({ size }: SortedSet, { from, end }: RankRange): number {
 /** As ZREMRANGEBYRANK and its like do it with many members. */
 function* removeMany(call: ShardCall, kind: RangeKind): Work<Reply> {
   const find = rangeFinder(kind, call.arg(2), call.arg(3));
-  if (find instanceof Fault) return find;
+  if (find instanceof ErrorReply) return find;
   const set = call.find(call.arg(1), sortedSetKind);
-  if (set === undefined || set instanceof Fault) return set ?? 0;
+  if (set === undefined || set instanceof ErrorReply) return set ?? 0;
   const { from, end } = find(set);
   if (end - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const refused = call.spend(Math.floor((scanSteps(set.bytes) * (end - from)) / set.size));
@@ -195,9 +195,9 @@ function* removeMany(call: ShardCall, kind: RangeKind): Work<Reply> {
 /** As ZPOPMIN and ZPOPMAX do it with many members. */
 function* popMany(call: ShardCall, isLast: boolean): Work<Reply> {
   const count = positiveArgument(call.arg(2));
-  if (count instanceof Fault) return count;
+  if (count instanceof ErrorReply) return count;
   const set = call.find(call.arg(1), sortedSetKind);
-  if (set === undefined || set instanceof Fault) return set ?? [];
+  if (set === undefined || set instanceof ErrorReply) return set ?? [];
   const { from, end } = endOf(set, count, isLast);
   if (end - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const members = yield* set.range(from, end);

@@ -1,15 +1,20 @@
 /** Some members of a sorted set, whatever their scores: at random, or all in steps. */
 import type { Random } from "../../base/random.ts";
+import {
+  drawCount,
+  MEMBERS_AT_ONCE_MAX,
+  SYNTAX_ERROR,
+  TOO_MANY_MEMBERS,
+} from "../../shard/execution/arguments.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
+import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { ErrorReply } from "../../shard/reply.ts";
 import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
-import { Fault } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { PIECE_MEMBERS } from "../../store/work.ts";
-import { drawCount, MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { inSteps } from "../../shard/execution/incremental.ts";
 import { scanTable } from "../shared/scan-members.ts";
 import { toldMany } from "./scored-members.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 
 export const ZRANDMEMBER = singleKeyCall({
   name: "zrandmember",
@@ -23,10 +28,10 @@ export const ZRANDMEMBER = singleKeyCall({
     const { args } = call;
     const withScores = args.length > 3;
     const count = args.length === 2 ? null : drawCount(call.arg(2), withScores);
-    if (count instanceof Fault) return count;
+    if (count instanceof ErrorReply) return count;
     if (args.length > 4 || (withScores && call.arg(3).toUpperCase() !== "WITHSCORES")) return SYNTAX_ERROR;
     const set = call.find(call.arg(1), sortedSetKind);
-    if (set instanceof Fault) return set;
+    if (set instanceof ErrorReply) return set;
     if (set === undefined) return count === null ? null : [];
     if (Math.min(count ?? 1, set.size) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
     const drawn: ScoredMembers = { names: [], scores: [] };
@@ -55,7 +60,7 @@ export const ZSCAN = singleKeyCall({
 function drawnCount(call: ShardCall): number {
   const count = call.args.length > 2 ? drawCount(call.arg(2), false) : 1;
   const set = call.find(call.arg(1), sortedSetKind);
-  if (count instanceof Fault || set === undefined || set instanceof Fault) return 0;
+  if (count instanceof ErrorReply || set === undefined || set instanceof ErrorReply) return 0;
   return count < 0 ? -count : Math.min(count, set.size);
 }
 

@@ -1,15 +1,24 @@
 /** Scores, and ranges of scores and of names, as Redis reads them. */
 
-import type { SortedSet } from "../../store/collections/sorted-set.ts";
 import { parseInt64 } from "../../base/integer-text.ts";
-import { FAULTS, Fault, refusal } from "../../shard/reply.ts";
-import { type GivenRange, integerArgument, parseDouble, rangeArguments, within } from "../../shard/execution/arguments.ts";
+import {
+  type GivenRange,
+  integerArgument,
+  parseDouble,
+  rangeArguments,
+  within,
+} from "../../shard/execution/arguments.ts";
+import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
+import type { SortedSet } from "../../store/collections/sorted-set.ts";
 
 const NOT_A_RANGE = refusal("ERR min or max is not a float");
 const NOT_A_NAME_RANGE = refusal("ERR min or max not valid string range item");
 
 /** A double that is neither NaN nor beyond the range of doubles; `otherwise` if `text` is none. */
-export function scoreArgument(text: string, otherwise: Fault = FAULTS["not-a-float"]): number | Fault {
+export function scoreArgument(
+  text: string,
+  otherwise: ErrorReply = FAULTS["not-a-float"],
+): number | ErrorReply {
   const whole = parseInt64(text);
   if (typeof whole === "number") return whole;
   const score = /^\s|^$/.test(text) ? null : parseDouble(text);
@@ -37,10 +46,10 @@ export function rangeFinder(
   min: string,
   max: string,
   isReverse = false,
-): RangeFinder | Fault {
+): RangeFinder | ErrorReply {
   if (kind === "rank") {
     const given = rangeArguments(min, max);
-    return given instanceof Fault ? given : (set) => ranksOf(given, set.size, isReverse);
+    return given instanceof ErrorReply ? given : (set) => ranksOf(given, set.size, isReverse);
   }
   const first = kind === "score" ? scoreEdge(min) : nameEdge(min);
   const last = kind === "score" ? scoreEdge(max) : nameEdge(max);
@@ -78,11 +87,11 @@ export interface Limit {
   readonly count: number;
 }
 
-export function limitArguments(offset: string, count: string): Limit | Fault {
+export function limitArguments(offset: string, count: string): Limit | ErrorReply {
   const from = integerArgument(offset);
-  if (from instanceof Fault) return from;
+  if (from instanceof ErrorReply) return from;
   const most = integerArgument(count);
-  return most instanceof Fault ? most : { offset: from, count: most };
+  return most instanceof ErrorReply ? most : { offset: from, count: most };
 }
 
 /** The part of `range` that `limit` leaves, counted from its last member if `isReverse`. */

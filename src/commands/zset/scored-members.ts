@@ -1,8 +1,9 @@
 /** Members of sorted sets with their scores, on their way into an answer or another set. */
-import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
-import type { Fault, Reply } from "../../shard/reply.ts";
-import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+
 import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
+import type { ErrorReply, Reply } from "../../shard/reply.ts";
+import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
+import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import type { RankRange } from "./score-arguments.ts";
 
 export type Member = readonly [name: string, score: number];
@@ -12,7 +13,7 @@ export function membersOf(
   set: SortedSet,
   { from, end }: RankRange,
   isReverse = false,
-): readonly Member[] | Fault {
+): readonly Member[] | ErrorReply {
   if (Math.min(end, set.size) - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const found: Member[] = [];
   set.visit(from, end, (name, score) => found.push([name, score]));

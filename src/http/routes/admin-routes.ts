@@ -1,10 +1,8 @@
-/**
- * What an operator can order by HTTP: join other seeds, drain a node, recover from a lost majority, finish an upgrade.
- */
 import { type Address, parseAddress } from "../../base/address.ts";
 import { isHex64, type NodeId, nodeId, SHARDS_MAX, shardId } from "../../base/ids.ts";
 import type { SkipOrder } from "../../contracts/quarantine.ts";
-import { badRequest } from "../http-failure.ts";
+import { EVENT_STREAMS_MAX } from "../event-streams.ts";
+import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
@@ -153,6 +151,28 @@ export function debugRoutes({ admin, processFacts }: HttpServices): readonly Rou
       path: "/debug",
       right: "crema|status",
       run: () => ({ body: { nodeId: admin.nodeId, ...processFacts() } }),
+    },
+  ];
+}
+
+/**
+ * The route of the event streams.
+ */
+export function eventRoutes({ events }: HttpServices): readonly Route[] {
+  return [
+    {
+      method: "GET",
+      path: "/events",
+      right: "crema|status",
+      streams: true,
+      run({ response, caller }) {
+        if (events.size >= EVENT_STREAMS_MAX) {
+          const message = `${EVENT_STREAMS_MAX} event streams are open already`;
+          throw new HttpFailure(503, "TOO_MANY_STREAMS", message);
+        }
+        events.add(response, () => caller.mayKnow);
+        return null;
+      },
     },
   ];
 }

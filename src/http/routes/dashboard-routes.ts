@@ -6,7 +6,7 @@
  */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import type { MemberStatus } from "../../server/vocabulary.ts";
+import type { MemberStatus } from "../../contracts/status.ts";
 import { HttpFailure } from "../http-failure.ts";
 import type { HttpAnswer, Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";

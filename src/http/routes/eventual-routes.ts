@@ -2,17 +2,17 @@
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../base/errors.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { KeyspaceDoor } from "../../node/keyspaces/keyspace-api.ts";
+import type { KeyspaceApi } from "../../node/keyspaces/keyspace-api.ts";
 import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
-import { order } from "./admin-routes.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
+import { order } from "./admin-routes.ts";
 
 export function eventualRoutes(services: HttpServices): readonly Route[] {
-  const doorOf = (): KeyspaceDoor => {
+  const doorOf = (): KeyspaceApi => {
     if (services.keyspaces !== null) return services.keyspaces;
     throw new CremaError("CREMA_NOT_READY", "this node has no eventual keyspaces");
   };

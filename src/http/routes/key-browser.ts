@@ -3,12 +3,13 @@
  */
 import { inspect } from "node:util";
 import { type ShardId, shardId } from "../../base/ids.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
+import { promisedReply } from "../../contracts/promised-reply.ts";
+import type { Query } from "../../shard/query.ts";
+import type { Reply } from "../../shard/reply.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import { isPacked, unpackValue } from "../../wire/packed-values.ts";
 import { WireError } from "../../wire/wire-error.ts";
-import type { Query, Reply } from "../../server/vocabulary.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";

@@ -4,11 +4,14 @@
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
-import { knownShard } from "../../commands/shared/scatter-gather.ts";
 import { replyArray } from "../../commands/replies/reply-forms.ts";
+import { knownShard } from "../../commands/shared/scatter-gather.ts";
+import { promisedReply } from "../../contracts/promised-reply.ts";
+import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
+import type { Query } from "../../shard/query.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { Consistency } from "../../shard/shard-api.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
-import { type Command, type Consistency, NO_TTL, type Query, type Reply } from "../../server/vocabulary.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { HttpAnswer, Route } from "../http-route.ts";
@@ -118,7 +121,7 @@ class Values {
     return promisedReply((sink) => door.read(door.shardOf(key), query, consistency, requestTimeoutMs, sink));
   }
 
-  #write(key: string, command: Command): Promise<Reply> {
+  #write(key: string, command: LogOp): Promise<Reply> {
     const { door, requestTimeoutMs } = this.#services;
     return promisedReply((sink) => door.write(door.shardOf(key), command, requestTimeoutMs, sink));
   }

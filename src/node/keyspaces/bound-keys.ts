@@ -5,9 +5,9 @@
 import { CremaError } from "../../base/errors.ts";
 import { NO_SHARD, type ShardId } from "../../base/ids.ts";
 import type { KeyHashName } from "../../base/slots.ts";
-import type { RequestDoor } from "../../contracts/request-api.ts";
+import type { RequestApi } from "../../contracts/request-api.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
-import { type Command, NO_TTL } from "../../shard/log-op.ts";
+import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
 import type { Query } from "../../shard/query.ts";
 import { type Reply, refusal } from "../../shard/reply.ts";
 import type {
@@ -19,7 +19,7 @@ import type {
   WaitingCall,
 } from "../../shard/shard-api.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
-import type { KeyspaceDoor, Wait } from "./keyspace-api.ts";
+import type { KeyspaceApi, Wait } from "./keyspace-api.ts";
 import { allWrites } from "./write-outcome.ts";
 
 const REFUSED = refusal(
@@ -37,13 +37,13 @@ export function bindingOf(text: string): Binding {
   return { prefix: binaryFromText(text.slice(0, at)), keyspace: binaryFromText(text.slice(at + 1)) };
 }
 
-export class BoundKeys implements RequestDoor {
-  readonly #door: RequestDoor;
-  readonly #keyspaces: KeyspaceDoor;
+export class BoundKeys implements RequestApi {
+  readonly #door: RequestApi;
+  readonly #keyspaces: KeyspaceApi;
   readonly #bindings: readonly Binding[];
 
   /** Of two bindings that fit, the first counts. */
-  constructor(door: RequestDoor, keyspaces: KeyspaceDoor, bindings: readonly Binding[]) {
+  constructor(door: RequestApi, keyspaces: KeyspaceApi, bindings: readonly Binding[]) {
     this.#door = door;
     this.#keyspaces = keyspaces;
     this.#bindings = bindings;
@@ -65,7 +65,7 @@ export class BoundKeys implements RequestDoor {
     return this.#keyspaceOf(key) === null ? this.#door.shardOf(key) : NO_SHARD;
   }
 
-  write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void {
+  write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     if (shard !== NO_SHARD) this.#door.write(shard, command, timeoutMs, sink);
     else answer(this.#write(command, { timeoutMs }), sink);
   }
@@ -85,9 +85,9 @@ export class BoundKeys implements RequestDoor {
     else this.#door.transact(steps, conditions, timeoutMs, sink);
   }
 
-  readWidely(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
+  readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
     if (questions.some(isBound)) sink.fail(notAtOneMoment());
-    else this.#door.readWidely(questions, timeoutMs, sink);
+    else this.#door.readAcrossShards(questions, timeoutMs, sink);
   }
 
   wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
@@ -108,7 +108,7 @@ export class BoundKeys implements RequestDoor {
     return this.#door.randomU32();
   }
 
-  async #write(command: Command, wait: Wait): Promise<Reply> {
+  async #write(command: LogOp, wait: Wait): Promise<Reply> {
     if (command.type === "set") {
       const { key, value, ttlMs, condition, returnOld } = command;
       if (condition !== "always" || returnOld || ttlMs < NO_TTL) return REFUSED;

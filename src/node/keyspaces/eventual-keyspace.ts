@@ -8,7 +8,7 @@ import { keyError, valueError } from "../../replica/request-limits.ts";
 import { binaryFromText, bytesFromBinary, textFromBinary } from "../../wire/binary-text.ts";
 import { EventualCounter } from "./eventual-counter.ts";
 import { EventualSet } from "./eventual-set.ts";
-import type { EventualOptions, KeyspaceDoor } from "./keyspace-api.ts";
+import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
 
 export interface EventualPutOptions extends EventualOptions {
   /** The value ends so many milliseconds from now; 0, the default: when the keyspace says so. */
@@ -41,9 +41,9 @@ const NO_OPTIONS: EventualPutOptions = Object.freeze({});
 export class EventualKeyspace {
   readonly name: string;
   readonly #binaryName: string;
-  readonly #door: KeyspaceDoor;
+  readonly #door: KeyspaceApi;
 
-  constructor(name: string, door: KeyspaceDoor) {
+  constructor(name: string, door: KeyspaceApi) {
     if (typeof name !== "string") throw new TypeError("a keyspace is named by a string");
     this.name = name;
     this.#binaryName = checkedKey(name);

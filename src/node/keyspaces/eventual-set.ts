@@ -1,7 +1,7 @@
 /** A set of an eventual keyspace as a program uses it. */
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
-import type { EventualOptions, KeyspaceDoor } from "./keyspace-api.ts";
+import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
 
 const NO_OPTIONS: EventualOptions = Object.freeze({});
 
@@ -9,11 +9,11 @@ const NO_OPTIONS: EventualOptions = Object.freeze({});
 export class EventualSet {
   readonly #keyspace: string;
   readonly #key: string;
-  readonly #door: KeyspaceDoor;
+  readonly #door: KeyspaceApi;
   readonly #check: (options: EventualOptions) => void;
 
   /** `keyspace` and `key` are binary. `check` throws for options that are none. */
-  constructor(keyspace: string, key: string, door: KeyspaceDoor, check: (options: EventualOptions) => void) {
+  constructor(keyspace: string, key: string, door: KeyspaceApi, check: (options: EventualOptions) => void) {
     this.#keyspace = keyspace;
     this.#key = key;
     this.#door = door;

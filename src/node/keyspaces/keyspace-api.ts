@@ -29,7 +29,7 @@ export interface KeyspaceStatus {
 }
 
 /** All reject with CREMA_NOT_READY, CREMA_CLOSED, and CREMA_TOO_FEW_ANSWERS. */
-export interface KeyspaceDoor {
+export interface KeyspaceApi {
   /** `ttlMs` 0: the value stays as long as the keyspace lets it. Rejects with CREMA_CAPACITY, too. */
   put(keyspace: string, key: string, value: string, ttlMs: number, wait: Wait): Promise<void>;
   /** Rejects with an error that names the first failure when all have ended. */

@@ -3,18 +3,18 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Stamp } from "../../crdt/stamp.ts";
 import { TooFewAnswersError } from "../../eventual/consistency.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { encodeValue, STRUCTURED_VALUE_BYTES_MAX, UnsendableValueError } from "../../wire/value-codec.ts";
 import { ServedStreams } from "../services/served-streams.ts";
-import type { KeyspaceDoor } from "./keyspace-api.ts";
-import { type EventualSource, OwnKeyspaces } from "./local-keyspaces.ts";
+import type { KeyspaceApi } from "./keyspace-api.ts";
+import { type EventualSource, LocalKeyspaces } from "./local-keyspaces.ts";
 
 export const METHOD_KEYSPACES = "keyspaces";
 export const METHOD_WATCH = "watch-keyspace";
 
 /** The calls with one request and one response. */
 export type Method =
-  | Exclude<keyof KeyspaceDoor, "watch">
+  | Exclude<keyof KeyspaceApi, "watch">
   | "reserve"
   | "planExclude"
   | "planForgetCounter"
@@ -78,8 +78,8 @@ const FITS_BYTES = STRUCTURED_VALUE_BYTES_MAX / 4;
 const WATCH_WAIT_MS = 2_000;
 
 /** Answers clients, and whoever else asks by a call. */
-export function serveKeyspaces(calls: Calls, node: EventualSource): void {
-  const door = new OwnKeyspaces(() => node);
+export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
+  const door = new LocalKeyspaces(() => node);
   const streams = new ServedStreams(node.clock);
   calls.handle(METHOD_WATCH, (params) => {
     const [stream, keyspace, prefix] = Array.isArray(params) ? (params as readonly unknown[]) : [];
@@ -107,7 +107,7 @@ export function serveKeyspaces(calls: Calls, node: EventualSource): void {
 }
 
 async function answerOf(
-  door: OwnKeyspaces,
+  door: LocalKeyspaces,
   method: Method,
   given: readonly unknown[],
 ): Promise<KeyspaceAnswer> {

@@ -1,15 +1,15 @@
 /** All eventual keyspaces of a cluster, as a program sets them up. */
 import type { KeyspaceSettings } from "../../eventual/settings.ts";
 import { resolveSettings } from "../../eventual/settings.ts";
-import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import { keyError } from "../../replica/request-limits.ts";
-import type { KeyspaceDoor, KeyspaceStatus } from "./keyspace-api.ts";
+import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
+import type { KeyspaceApi, KeyspaceStatus } from "./keyspace-api.ts";
 
 /** A keyspace needs no setting up: without it, every member holds all of it in memory. */
 export class Keyspaces {
-  readonly #door: KeyspaceDoor;
+  readonly #door: KeyspaceApi;
 
-  constructor(door: KeyspaceDoor) {
+  constructor(door: KeyspaceApi) {
     this.#door = door;
   }
 

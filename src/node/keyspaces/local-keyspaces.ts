@@ -16,7 +16,7 @@ import { type KeyedRecord, recordBytes } from "../../eventual/replica.ts";
 import { type KeyspaceSettings, resolveSettings } from "../../eventual/settings.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { changeCounter, countOf } from "./counters.ts";
-import type { EntriesPage, KeyspaceDoor, KeyspaceStatus, Wait } from "./keyspace-api.ts";
+import type { EntriesPage, KeyspaceApi, KeyspaceStatus, Wait } from "./keyspace-api.ts";
 import { KeyspaceWatch } from "./keyspace-watch.ts";
 import { isStamp, type Plan, type PreparedWrite, type Reservation, recordsOf } from "./prepared-write.ts";
 import { expiryOf, reserve, retraction, settingsChange } from "./preparing.ts";
@@ -33,7 +33,7 @@ export interface EventualSource {
   readonly capacity: { hasMemoryFor(bytes: number): boolean };
 }
 
-export class OwnKeyspaces implements KeyspaceDoor {
+export class LocalKeyspaces implements KeyspaceApi {
   readonly #source: () => EventualSource;
   /** The id of the values of the keyspace that was written last: joining texts takes longer than comparing them. */
   #name = "";

@@ -4,13 +4,13 @@ import { CremaError } from "../../base/errors.ts";
 import { type NodeId, nodeId } from "../../base/ids.ts";
 import { compareStamps, type Stamp } from "../../crdt/stamp.ts";
 import { TooFewAnswersError } from "../../eventual/consistency.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { UnsendableValueError } from "../../wire/value-codec.ts";
 import { type KeyspaceAnswer, METHOD_KEYSPACES, METHODS, type Method, tooLarge } from "./keyspace-calls.ts";
 import { asAmbiguous } from "./write-outcome.ts";
 
-export interface DistantParts {
-  readonly calls: Calls;
+export interface RemoteKeyspaceDeps {
+  readonly calls: Rpc;
   /** Living members, the best one to ask first. */
   members(): readonly NodeId[];
   readonly requestTimeoutMs: number;
@@ -27,13 +27,13 @@ export class LegacyMembersError extends CremaError {
 }
 
 export class MemberCalls {
-  readonly #parts: DistantParts;
+  readonly #parts: RemoteKeyspaceDeps;
   /** The member that answered last. It has this client's latest writes, and is known to be running. */
   #preferred: NodeId | null = null;
   /** The latest time that a member has reported. */
   #seen: Stamp | null = null;
 
-  constructor(parts: DistantParts) {
+  constructor(parts: RemoteKeyspaceDeps) {
     this.#parts = parts;
   }
 

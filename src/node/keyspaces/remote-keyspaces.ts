@@ -8,10 +8,10 @@ import { CremaError } from "../../base/errors.ts";
 import { KINDS } from "../../eventual/collection.ts";
 import type { StreamItems } from "../services/served-streams.ts";
 import { CallOrder } from "./call-order.ts";
+import type { KeyspaceApi, Wait } from "./keyspace-api.ts";
 import { METHOD_WATCH, type Method } from "./keyspace-calls.ts";
-import type { KeyspaceDoor, Wait } from "./keyspace-api.ts";
 import type { BinaryChange } from "./keyspace-watch.ts";
-import { type DistantParts, LegacyMembersError, MemberCalls } from "./member-calls.ts";
+import { LegacyMembersError, MemberCalls, type RemoteKeyspaceDeps } from "./member-calls.ts";
 import type { Plan, Reservation } from "./prepared-write.ts";
 import { inclusion } from "./sets.ts";
 
@@ -21,7 +21,7 @@ const WATCH_TIMEOUT_MS = 10_000;
 type Given = readonly [keyspace: string, ...more: unknown[]];
 
 /** The keyspaces of a client. */
-export function distantKeyspaces(parts: DistantParts): KeyspaceDoor {
+export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
   const members = new MemberCalls(parts);
   const order = new CallOrder();
   const ask = <Result>(method: Method, ...given: readonly unknown[]): Promise<Result> =>
@@ -127,7 +127,7 @@ function orderKey([keyspace, key]: Given): string {
 
 /** Of the first member that is connected: it ends with that one's connection, for what came meanwhile is not known. */
 async function* watchFrom(
-  { calls, members }: DistantParts,
+  { calls, members }: RemoteKeyspaceDeps,
   keyspace: string,
   prefix: string,
   signal: AbortSignalLike | null,

@@ -6,10 +6,10 @@
 import { CremaError } from "../../base/errors.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 import { lossText } from "../../cluster/loss.ts";
+import type { Router } from "../../routing/router.ts";
+import { acceptsLoss, lessPatient, type Patience } from "./drain-policy.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
 import { lossNow } from "./leave-check.ts";
-import { acceptsLoss, lessPatient, type Patience } from "./drain-policy.ts";
-import type { Router } from "../../routing/router.ts";
 import type { StoppingMember } from "./stopping.ts";
 import { canHandOver, decidesAlone, isSurvivor, isWholeStop, otherMembers } from "./whole-stop.ts";
 
@@ -36,21 +36,21 @@ export interface LeaveManner {
   readonly patience?: Patience;
 }
 
-export interface DepartureParts extends Required<LeaveManner> {
+export interface DepartureDeps extends Required<LeaveManner> {
   readonly node: LeavingMember;
-  readonly closeDoors: () => Promise<void>;
+  readonly closeServers: () => Promise<void>;
   /** Whether gossip has said the farewell often enough. */
   readonly farewellSpread: () => boolean;
 }
 
 export class Departure {
-  readonly #parts: DepartureParts;
+  readonly #parts: DepartureDeps;
   readonly #node: LeavingMember;
   readonly #beganMs: number;
   #deadlineMs: number;
   #patience: Patience;
 
-  constructor(parts: DepartureParts) {
+  constructor(parts: DepartureDeps) {
     this.#parts = parts;
     this.#node = parts.node;
     this.#patience = parts.patience;
@@ -67,7 +67,7 @@ export class Departure {
 
   async run(): Promise<void> {
     const node = this.#node;
-    const { closeDoors, farewellSpread } = this.#parts;
+    const { closeServers, farewellSpread } = this.#parts;
     if (this.#budgetMs > 0 || !acceptsLoss(this.#patience)) {
       if (node.control.isListed && otherMembers(node).length > 0) {
         // One early attempt moves the bulk, and leaves the last hand-over little to do.
@@ -80,7 +80,7 @@ export class Departure {
         await this.#drain();
       }
       await sayWhatIsLost(node);
-      await closeDoors();
+      await closeServers();
       const untilMs = (): number =>
         acceptsLoss(this.#patience) ? this.#deadlineMs : Number.POSITIVE_INFINITY;
       await handOverEventual(node, { keepsDisk: false, untilMs });

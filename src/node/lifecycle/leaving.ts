@@ -3,10 +3,10 @@
  */
 import type { NodeId } from "../../base/ids.ts";
 import { StopNotice } from "../../cluster/stop-notice.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Router } from "../../routing/router.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { Departure, type LeaveManner, type LeavingMember } from "./drain.ts";
 import { lessPatient, type Patience } from "./drain-policy.ts";
-import type { Router } from "../../routing/router.ts";
 import type { NodeStanding } from "./standing.ts";
 import { stopForAWhile } from "./stopping.ts";
 
@@ -14,26 +14,26 @@ import { stopForAWhile } from "./stopping.ts";
 const METHOD_ACCEPT_LOSS = "node.accept-loss";
 const ACCEPT_LOSS_TIMEOUT_MS = 2_000;
 
-export interface LeavingParts {
+export interface LeavingDeps {
   readonly node: LeavingMember & {
     readonly standing: NodeStanding;
     readonly router: Pick<Router, "locks">;
     readonly farewellSpread: boolean;
   };
-  readonly calls: Calls;
+  readonly calls: Rpc;
   /** It leaves for good: what it did for its own future ends. */
   readonly onLeave: () => void;
 }
 
 export class Leaving {
-  readonly #parts: LeavingParts;
+  readonly #parts: LeavingDeps;
   readonly #stopNotice: StopNotice;
   /** null unless it leaves for good. */
   #departure: Departure | null = null;
   #patienceMost: Patience = "always";
   #stopping = false;
 
-  constructor(parts: LeavingParts) {
+  constructor(parts: LeavingDeps) {
     this.#parts = parts;
     const { node, calls } = parts;
     this.#stopNotice = new StopNotice(node.nodeId, node.groups, calls);
@@ -53,10 +53,10 @@ export class Leaving {
   }
 
   /**
-   * Drains this node within the budget: leaderships and replicas go elsewhere, the map forgets it, then `closeDoors`
+   * Drains this node within the budget: leaderships and replicas go elsewhere, the map forgets it, then `closeServers`
    * lets the clients go while requests can still be forwarded.
    */
-  async leave(closeDoors: () => Promise<void>, manner: LeaveManner): Promise<void> {
+  async leave(closeServers: () => Promise<void>, manner: LeaveManner): Promise<void> {
     const { node, onLeave } = this.#parts;
     if (this.#departure !== null || node.closed) return;
     const farewellSpread = () => node.farewellSpread;
@@ -64,7 +64,7 @@ export class Leaving {
     this.#departure = new Departure({
       node,
       patience,
-      closeDoors: this.#withLocks(closeDoors),
+      closeServers: this.#withLocks(closeServers),
       farewellSpread,
     });
     onLeave();
@@ -89,22 +89,22 @@ export class Leaving {
   }
 
   /**
-   * Stops for a while: leaderships go elsewhere, `closeDoors` lets the clients go, and the node closes. It stays a member, and its
+   * Stops for a while: leaderships go elsewhere, `closeServers` lets the clients go, and the node closes. It stays a member, and its
    * disk stays what it is.
    */
-  async stop(closeDoors: () => Promise<void>): Promise<void> {
+  async stop(closeServers: () => Promise<void>): Promise<void> {
     const { node } = this.#parts;
     if (this.#departure !== null || this.#stopping || node.closed) return;
     this.#stopping = true;
     node.events.emit({ type: "stopping" });
     node.standing.stops();
-    await stopForAWhile(node, this.#stopNotice, this.#withLocks(closeDoors));
+    await stopForAWhile(node, this.#stopNotice, this.#withLocks(closeServers));
   }
 
   /** The locks of an embedding program are released while requests can still be forwarded. */
-  #withLocks(closeDoors: () => Promise<void>): () => Promise<void> {
+  #withLocks(closeServers: () => Promise<void>): () => Promise<void> {
     return async () => {
-      await Promise.all([this.#parts.node.router.locks.releaseAll(), closeDoors()]);
+      await Promise.all([this.#parts.node.router.locks.releaseAll(), closeServers()]);
     };
   }
 }

@@ -4,7 +4,7 @@
  * a new id and the same command line, and founds nothing: it knows of a cluster that it belongs to.
  *
  * `src/run` and the simulated fleet both run nodes this way; what differs between real and virtual machines is behind
- * {@link LifeSupport}.
+ * {@link SupervisorDeps}.
  */
 import { type Address, formatAddress } from "../../base/address.ts";
 import type { NodeOptions } from "../../config/options.ts";
@@ -12,7 +12,7 @@ import type { LogLevel } from "../../contracts/node-events.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 
 /** What a machine does for the node on it. */
-export interface LifeSupport {
+export interface SupervisorDeps {
   /** Whether the present life may be followed by another one: nobody stops the node. */
   mayGoOn(): boolean;
   /** The present life ends, and has said why. It takes no request from now on. */
@@ -27,13 +27,13 @@ export interface LifeSupport {
   readonly log: (level: LogLevel, message: string) => void;
 }
 
-export class SuccessiveLives {
-  readonly #support: LifeSupport;
+export class NodeSupervisor {
+  readonly #support: SupervisorDeps;
   #node: ClusterNode;
   #change: Promise<void> | null = null;
 
   /** `first` is not started yet: whoever opened it does so. */
-  constructor(first: ClusterNode, support: LifeSupport) {
+  constructor(first: ClusterNode, support: SupervisorDeps) {
     this.#support = support;
     this.#node = first;
     this.#adopt(first);

@@ -4,21 +4,21 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
-import type { ClusterNode } from "../cluster-node.ts";
 import type { LeaveOptions } from "../../contracts/admin-api.ts";
-import { refuseLoss, refuseLossAtEnd } from "./leave-check.ts";
+import type { ClusterNode } from "../cluster-node.ts";
 import type { Patience } from "./drain-policy.ts";
+import { refuseLoss, refuseLossAtEnd } from "./leave-check.ts";
 
-export interface EndingsParts {
+export interface EndingsDeps {
   /** The node as it is now: it may have come back under another id. */
   readonly current: () => ClusterNode;
-  readonly closeDoors: () => Promise<void>;
+  readonly closeServers: () => Promise<void>;
   /** Closes everything at once. */
   readonly shut: () => Promise<void>;
 }
 
 export class Endings {
-  readonly #parts: EndingsParts;
+  readonly #parts: EndingsDeps;
   /** Leaving or stopping in order. */
   #order: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -26,7 +26,7 @@ export class Endings {
   /** The program ends, or the loss is accepted: nothing is refused any more. */
   #mustEnd = false;
 
-  constructor(parts: EndingsParts) {
+  constructor(parts: EndingsDeps) {
     this.#parts = parts;
   }
 
@@ -99,14 +99,14 @@ export class Endings {
         throw error;
       }
     }
-    await node.leave(this.#parts.closeDoors, { patience });
+    await node.leave(this.#parts.closeServers, { patience });
     await this.terminate();
   }
 
   async #end(): Promise<void> {
     const node = this.#parts.current();
-    if (node.durable) await node.stop(this.#parts.closeDoors);
-    else await node.leave(this.#parts.closeDoors);
+    if (node.durable) await node.stop(this.#parts.closeServers);
+    else await node.leave(this.#parts.closeServers);
     await this.terminate();
   }
 

@@ -2,13 +2,14 @@
  * How a node with a disk stops for a while: others take over what it decides, its clients go, and it closes. It stays a member, and its
  * disk stays what it is.
  */
+
+import type { MessageApi } from "../../api/message-api.ts";
+import type { Watches } from "../../changes/watches.ts";
 import type { StopNotice } from "../../cluster/stop-notice.ts";
+import type { Member } from "../../contracts/member.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
-import type { Member } from "../../contracts/member.ts";
-import type { MessageApi } from "../../api/message-api.ts";
-import type { Watches } from "../../changes/watches.ts";
 
 /** A member that can end. */
 export interface StoppingMember extends Member {
@@ -24,12 +25,12 @@ const HAND_OVER_MS_MAX = 5_000;
 export async function stopForAWhile(
   node: StoppingMember,
   notice: StopNotice,
-  closeDoors: () => Promise<void>,
+  closeServers: () => Promise<void>,
 ): Promise<void> {
   const budgetMs = Math.min(HAND_OVER_MS_MAX, node.options.drainTimeoutMs);
   const untilMs = node.clock.nowMs() + node.options.drainTimeoutMs;
   if (budgetMs > 0) await node.waitFor(() => !isNeeded(node) || !hasHeir(node), budgetMs);
-  await closeDoors();
+  await closeServers();
   if (budgetMs > 0) await handOverEventual(node, { keepsDisk: true, untilMs: () => untilMs });
   if (budgetMs > 0) await notice.give();
   node.watches.finish();

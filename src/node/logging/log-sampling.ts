@@ -8,7 +8,7 @@ const LINES_MAX = 5;
 const PERIOD_MS = 10_000;
 
 /** A kind of line that can come by the thousand: the first ones of each period are written, and the others counted. */
-export class FewLines {
+export class LogRateLimit {
   readonly #clock: Clock;
   readonly #write: (line: string) => void;
   readonly #others: string;
@@ -50,7 +50,7 @@ const NEXT_MS = 10_000;
  * Tells people of things that may happen thousands of times a second: of the worst one, soon after the first and then every ten seconds at
  * most, with the number of the others.
  */
-export class WorstOfMany<Item> {
+export class WorstCaseSampler<Item> {
   readonly #clock: Clock;
   readonly #tell: (worst: Item, others: number) => void;
   /** What nobody was told of. */

@@ -3,9 +3,9 @@
  */
 import type { Clock } from "../../ports/clock.ts";
 import type { LongTurn } from "../../scheduler/turn-watch.ts";
-import { WorstOfMany } from "./log-sampling.ts";
+import { WorstCaseSampler } from "./log-sampling.ts";
 
-export interface LongTurnLogParts {
+export interface LongTurnLogDeps {
   readonly clock: Clock;
   /** How long this thread collected garbage between two moments of the monotonic clock. */
   readonly garbageMs: (fromMs: number, toMs: number) => number;
@@ -13,12 +13,12 @@ export interface LongTurnLogParts {
 }
 
 export class LongTurnLog {
-  readonly #parts: LongTurnLogParts;
-  readonly #turns: WorstOfMany<LongTurn>;
+  readonly #parts: LongTurnLogDeps;
+  readonly #turns: WorstCaseSampler<LongTurn>;
 
-  constructor(parts: LongTurnLogParts) {
+  constructor(parts: LongTurnLogDeps) {
     this.#parts = parts;
-    this.#turns = new WorstOfMany(parts.clock, (longest, others) => this.#write(longest, others));
+    this.#turns = new WorstCaseSampler(parts.clock, (longest, others) => this.#write(longest, others));
   }
 
   note(turn: LongTurn): void {

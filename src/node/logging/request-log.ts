@@ -6,7 +6,7 @@
 import type { CremaError, CremaErrorCode } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { FewLines, WorstOfMany } from "./log-sampling.ts";
+import { LogRateLimit, WorstCaseSampler } from "./log-sampling.ts";
 
 /** What the doors say of requests. The functions that they give are called at once or never. */
 export interface RequestNotes {
@@ -42,17 +42,17 @@ const FAULTS_OF_THE_CLUSTER: ReadonlySet<CremaErrorCode> = new Set([
 
 export class RequestLog implements RequestNotes {
   readonly #clock: Clock;
-  readonly #slow: WorstOfMany<string>;
-  readonly #failures: FewLines;
-  readonly #strangers: FewLines;
+  readonly #slow: WorstCaseSampler<string>;
+  readonly #failures: LogRateLimit;
+  readonly #strangers: LogRateLimit;
 
   constructor(clock: Clock, write: (line: string) => void) {
     this.#clock = clock;
-    this.#slow = new WorstOfMany(clock, (slowest, others) =>
+    this.#slow = new WorstCaseSampler(clock, (slowest, others) =>
       write(`slow request: ${slowest}${others === 0 ? "" : `; ${others} more were slow`}`),
     );
-    this.#failures = new FewLines(clock, "requests failed", write);
-    this.#strangers = new FewLines(clock, "clients were refused", write);
+    this.#failures = new LogRateLimit(clock, "requests failed", write);
+    this.#strangers = new LogRateLimit(clock, "clients were refused", write);
   }
 
   slow(tookMs: number, describe: () => string, shardOf: () => ShardId | null): void {

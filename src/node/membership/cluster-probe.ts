@@ -30,7 +30,7 @@ export function listenMs(port: number, preset: SwimPreset): number {
   return port === 0 ? 0 : LISTEN_MS[preset];
 }
 
-export interface LookoutParts {
+export interface ClusterProbeDeps {
   readonly self: NodeId;
   readonly preset: SwimPreset;
   readonly clock: Clock;
@@ -49,15 +49,15 @@ interface Place {
   nextAtMs: number;
 }
 
-export class Lookout {
-  readonly #parts: LookoutParts;
+export class ClusterProbe {
+  readonly #parts: ClusterProbeDeps;
   readonly #intervalMs: number;
   #places = new Map<string, Place>();
   #timer: Timer | null = null;
   #closed = false;
   readonly counters = { looks: 0 };
 
-  constructor(parts: LookoutParts) {
+  constructor(parts: ClusterProbeDeps) {
     this.#parts = parts;
     this.#intervalMs = LISTEN_MS[parts.preset] / LOOKS_WHILE_LISTENING;
   }

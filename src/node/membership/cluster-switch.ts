@@ -11,7 +11,7 @@ import { lossText } from "../../cluster/loss.ts";
 import type { JoinOptions } from "../../contracts/admin-api.ts";
 import type { Member } from "../../contracts/member.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { lossNow } from "../lifecycle/leave-check.ts";
 
 /** A member that can ask who lives elsewhere. */
@@ -83,9 +83,9 @@ const ASK_TIMEOUT_MS = 2_000;
  * Who lives at an address: asked before anything is given up for them.
  */
 export class Neighbours {
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
 
-  constructor(calls: Calls, self: NodeId) {
+  constructor(calls: Rpc, self: NodeId) {
     this.#calls = calls;
     calls.handle(METHOD_WHO, () => self);
   }

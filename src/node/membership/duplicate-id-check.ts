@@ -12,7 +12,7 @@ import type { NodeId } from "../../base/ids.ts";
 import { decodeMap } from "../../cluster/cluster-codec.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 import type { StoredPast } from "../../ports/log-store.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 
 const METHOD_WHO = "node.who";
 /** A machine that is gone answers nothing; a return must not wait long for that. */
@@ -25,7 +25,7 @@ export function formerAddress(past: StoredPast | undefined, node: NodeId): Addre
 }
 
 /** Why the process at `address` is this very node, in the words of the handshake; null when nobody there is. */
-export async function formerSelfAt(address: Address, calls: Calls): Promise<string | null> {
+export async function formerSelfAt(address: Address, calls: Rpc): Promise<string | null> {
   try {
     await calls.callAddress(address, METHOD_WHO, null, { timeoutMs: ANSWER_WITHIN_MS });
     return null;

@@ -6,20 +6,20 @@ import { type Address, formatAddress } from "../../base/address.ts";
 import { unreachable } from "../../base/assert.ts";
 import type { ClusterId } from "../../base/ids.ts";
 import { MAP_RUMOUR } from "../../cluster/map-spread.ts";
-import type { SwimEvent } from "../../swim/output.ts";
-import { WireError } from "../../wire/wire-error.ts";
+import type { Member } from "../../contracts/member.ts";
 import { memberSilent } from "../../routing/group-quorum.ts";
 import type { LeaderGossip } from "../../routing/leader-gossip.ts";
-import type { LoneStarts } from "./seedless-starts.ts";
-import type { Member } from "../../contracts/member.ts";
-import type { Encounter, OtherClusters } from "./other-clusters.ts";
+import type { SwimEvent } from "../../swim/output.ts";
+import { WireError } from "../../wire/wire-error.ts";
 import type { PortWatch } from "../status/port-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
+import type { Encounter, OtherClusters } from "./other-clusters.ts";
+import type { SeedlessStarts } from "./seedless-starts.ts";
 
 /** A member, and those who want to hear what gossip says. */
 export interface ListeningMember extends Member {
   readonly moves: ShardMoves;
-  readonly loneStarts: LoneStarts;
+  readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
   readonly portWatch: PortWatch;
   /** Gossip has said this node's farewell often enough. */
@@ -30,7 +30,7 @@ export interface ListeningMember extends Member {
 
 type GossipMember = Extract<SwimEvent, { type: "member-died" }>["member"];
 
-export function hearGossip(node: ListeningMember, hints: LeaderGossip, event: SwimEvent): void {
+export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event: SwimEvent): void {
   switch (event.type) {
     case "member-suspected":
     case "member-died":

@@ -2,21 +2,21 @@
  * Where other members may be, and where somebody may be started who belongs to them.
  */
 import { type Address, formatAddress } from "../../base/address.ts";
-import type { LoneStarts } from "./seedless-starts.ts";
-import type { Lookout } from "./cluster-probe.ts";
 import type { Member } from "../../contracts/member.ts";
+import type { ClusterProbe } from "./cluster-probe.ts";
 import type { OtherClusters } from "./other-clusters.ts";
+import type { SeedlessStarts } from "./seedless-starts.ts";
 
 export interface SeekingMember extends Member {
   readonly address: Address;
   /** It had a life before this one. */
   readonly isBack: boolean;
-  readonly lookout: Lookout;
-  readonly loneStarts: LoneStarts;
+  readonly lookout: ClusterProbe;
+  readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
 }
 
-export class MemberPlaces {
+export class MemberAddresses {
   readonly #node: SeekingMember;
   /** Addresses behind the configured seeds, as last resolved. */
   #seeds: readonly Address[] = [];

@@ -16,12 +16,12 @@ import { parseSeed } from "../../config/options.ts";
 import type { LogLevel, NodeEvent } from "../../contracts/node-events.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import type { Router } from "../../routing/router.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
 import type { OutageWatch } from "../status/outage-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
 import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
-import type { MemberPlaces, SeekingMember } from "./member-addresses.ts";
+import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
 
 /** A node that a cluster may take in, and give up again. */
 export interface BelongingNode extends SeekingMember {
@@ -37,11 +37,11 @@ export interface BelongingNode extends SeekingMember {
   close(): Promise<void>;
 }
 
-export interface MembershipParts {
+export interface MembershipDeps {
   readonly node: BelongingNode;
   readonly ports: NodePorts;
-  readonly calls: Calls;
-  readonly places: MemberPlaces;
+  readonly calls: Rpc;
+  readonly places: MemberAddresses;
   readonly listening: Listening;
   readonly storeVersion: StoreVersion;
   readonly speaks: number;
@@ -53,7 +53,7 @@ export class Membership {
   removed = false;
   /** When this process became part of its cluster, on the monotonic clock. */
   enteredAtMs = Number.NEGATIVE_INFINITY;
-  readonly #parts: MembershipParts;
+  readonly #parts: MembershipDeps;
   readonly #memory: NodeMemory;
   readonly #joining: Joining;
   readonly #relocation: Relocation;
@@ -61,7 +61,7 @@ export class Membership {
   /** Its next life will know of this one: it may tell others of itself. */
   #entered = false;
 
-  constructor(parts: MembershipParts) {
+  constructor(parts: MembershipDeps) {
     const { node, ports, calls, places, listening, storeVersion, speaks, random } = parts;
     const { options, clock, control } = node;
     const past = ports.past?.node ?? null;

@@ -8,7 +8,7 @@ import type { Identity } from "../../wire/handshake-codec.ts";
 /** Processes remembered. With more, some are told of again. */
 const TOLD_MAX = 1_000;
 
-export class OldPrograms {
+export class OutdatedPeers {
   readonly #log: (message: string) => void;
   readonly #told = new Set<BootNonce>();
 

@@ -10,7 +10,7 @@ import type { Whereabouts } from "../../ports/machine.ts";
 
 const LOOK_EVERY_MS = 2_000;
 
-export interface OwnAddressParts {
+export interface OwnAddressDeps {
   readonly clock: Clock;
   /** What it is at the start. */
   readonly address: Address;
@@ -21,12 +21,12 @@ export interface OwnAddressParts {
 }
 
 export class OwnAddress {
-  readonly #parts: OwnAddressParts;
+  readonly #parts: OwnAddressDeps;
   #address: Address;
   #problem: string | null = null;
   #timer: Timer | null = null;
 
-  constructor(parts: OwnAddressParts) {
+  constructor(parts: OwnAddressDeps) {
     this.#parts = parts;
     this.#address = parts.address;
   }

@@ -5,10 +5,10 @@
  */
 import { type Address, formatAddress } from "../../base/address.ts";
 import { readAddress, writeAddress } from "../../cluster/cluster-codec.ts";
+import type { Member } from "../../contracts/member.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
-import type { Member } from "../../contracts/member.ts";
 
 const KEY_PREFIX = "alone/";
 /** The rest of a key that names an address. What is longer is told apart by its beginning. */
@@ -17,7 +17,7 @@ const KEY_ADDRESS_MAX = 56;
 const PLACES_MAX = 16;
 const NOBODY = new Uint8Array(0);
 
-export interface LoneStartsParts {
+export interface SeedlessStartsDeps {
   readonly gossip: Pick<Gossip, "broadcast">;
   /** Where this node is, and whether it is started without seeds; null: it cannot tell, or has no cluster to tell. */
   readonly own: () => { readonly address: Address; readonly isLone: boolean } | null;
@@ -27,19 +27,19 @@ export interface LoneStartsParts {
 /** null: `node` cannot tell how it was started, or has no cluster to tell. */
 export function ownStart(
   node: Pick<Member, "options" | "clusterId"> & { readonly address: Address },
-): ReturnType<LoneStartsParts["own"]> {
+): ReturnType<SeedlessStartsDeps["own"]> {
   const { port, seeds, bootstrap } = node.options;
   // In a later life than the first the options are not those of the command line.
   if (node.clusterId === null || port === 0 || bootstrap === "never") return null;
   return { address: node.address, isLone: seeds.length === 0 };
 }
 
-export class LoneStarts {
-  readonly #parts: LoneStartsParts;
+export class SeedlessStarts {
+  readonly #parts: SeedlessStartsDeps;
   /** By key, the newest last. */
   readonly #places = new Map<string, Address>();
 
-  constructor(parts: LoneStartsParts) {
+  constructor(parts: SeedlessStartsDeps) {
     this.#parts = parts;
   }
 

@@ -1,6 +1,6 @@
 /** What services of a program look like: functions by name, each of which takes one value and answers one, or many one after the other. */
 import type { NodeId } from "../../base/ids.ts";
-import type { RemoteCallOptions } from "../../transport/rpc.ts";
+import type { RpcOptions } from "../../transport/rpc.ts";
 
 /** Who calls, and what it says beside the value. */
 export interface ServiceCall {
@@ -22,7 +22,7 @@ export interface ServiceOptions {
   /** Longest wait for the answer, of a stream for each value. Default: the node's `requestTimeoutMs`. */
   readonly timeoutMs?: number;
   readonly headers?: Readonly<Record<string, string>>;
-  readonly signal?: NonNullable<RemoteCallOptions["signal"]>;
+  readonly signal?: NonNullable<RpcOptions["signal"]>;
 }
 
 /** Whom to ask: a member by its id, or the one that leads the shard of a key. */

@@ -3,10 +3,10 @@ import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import { decodeValue, encodeValue } from "../../wire/value-codec.ts";
-import type { Member } from "../../contracts/member.ts";
 import type { ServiceAnswer, ServiceRegistry, ServiceRequest } from "./service-registry.ts";
 import {
   type GivenTo,
@@ -25,13 +25,13 @@ const NO_OPTIONS: ServiceOptions = Object.freeze({});
 /** What it needs of the node. */
 export interface ServiceSource
   extends Pick<Member, "nodeId" | "clock" | "control" | "leaderOf" | "options" | "waitFor"> {
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly version: { allows(needed: number): boolean };
   readonly router: { shardOf(key: string): Parameters<typeof groupOfShard>[0] };
   readonly services: ServiceRegistry;
 }
 
-export function serveServices(calls: Calls, services: ServiceRegistry): void {
+export function serveServices(calls: Rpc, services: ServiceRegistry): void {
   calls.handle(METHOD_SERVICE, (params, from, timeoutMs) =>
     services.answer(requestOf(params), from.node, timeoutMs),
   );

@@ -12,7 +12,7 @@ import { unsafeToStop } from "../../cluster/safe-to-stop.ts";
 import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../../contracts/status.ts";
 import type { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { MemberTroubles, type ServingMember } from "./member-health.ts";
 import type { MemberReleases } from "./member-releases.ts";
 
@@ -38,7 +38,7 @@ export class ClusterView {
   #gathering: Promise<Gathered> | null = null;
   #gatheredAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(node: ReportingMember, calls: Calls) {
+  constructor(node: ReportingMember, calls: Rpc) {
     this.#node = node;
     this.#troubles = new MemberTroubles(node, calls);
   }

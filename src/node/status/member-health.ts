@@ -5,7 +5,7 @@
 import type { NodeId } from "../../base/ids.ts";
 import type { Member } from "../../contracts/member.ts";
 import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../../contracts/status.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
 import type { OtherClusters } from "../membership/other-clusters.ts";
 
@@ -60,9 +60,9 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
 
 export class MemberTroubles {
   readonly #node: ServingMember;
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
 
-  constructor(node: ServingMember, calls: Calls) {
+  constructor(node: ServingMember, calls: Rpc) {
     this.#node = node;
     this.#calls = calls;
     calls.handle(METHOD_TROUBLE, () => {

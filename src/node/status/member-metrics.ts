@@ -2,20 +2,20 @@
  * The figures that the doors of a member keep of its last hour, for the doors of the others. What is in them is the doors' own business.
  */
 import type { NodeId } from "../../base/ids.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 
 const METHOD_FIGURES = "node.figures";
 /** The first cluster version whose programs answer it. */
 const ASKED_SINCE = 2;
 const CALL_TIMEOUT_MS = 2_000;
 
-export class MemberFigures {
+export class MemberMetrics {
   readonly #self: NodeId;
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
   /** Set by whoever opens the doors. null: they keep none. */
   tell: (question: unknown) => unknown = () => null;
 
-  constructor(self: NodeId, calls: Calls) {
+  constructor(self: NodeId, calls: Rpc) {
     this.#self = self;
     this.#calls = calls;
     calls.handle(METHOD_FIGURES, (question) => this.tell(question));

@@ -8,7 +8,7 @@ import type { Member } from "../../contracts/member.ts";
 import type { MemberState, NodeMetrics } from "../../contracts/status.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import type { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
-import type { Messages } from "../../pubsub/pubsub.ts";
+import type { PubSub } from "../../pubsub/pubsub.ts";
 import type { Backups } from "../../replica/backups.ts";
 import type { Capacity } from "../../replica/capacity/capacity.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
@@ -28,7 +28,7 @@ export interface MeteredNode extends Member {
   readonly router: Router;
   readonly forwarding: Forwarding;
   readonly watches: Watches;
-  readonly messages: Messages;
+  readonly messages: PubSub;
   readonly eventual: Eventual;
   readonly capacity: Capacity;
   readonly bulk: Bulk;

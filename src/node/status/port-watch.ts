@@ -23,7 +23,7 @@ const DOUBT = { datagram: 0, relay: 1, stream: 3 } as const;
 const DOUBT_MAX = 8;
 const NAMED_MAX = 3;
 
-export interface PortWatchParts {
+export interface PortWatchDeps {
   readonly clock: Clock;
   readonly gossip: Pick<Gossip, "members" | "member" | "heardFromAtMs">;
   readonly links: Pick<PeerLinks, "blockedSinceMs">;
@@ -34,7 +34,7 @@ export interface PortWatchParts {
 type Protocol = "udp" | "tcp";
 
 export class PortWatch {
-  readonly #parts: PortWatchParts;
+  readonly #parts: PortWatchDeps;
   /** Of members that have not answered over UDP lately. */
   readonly #doubts = new Map<NodeId, { readonly sinceMs: number; readonly count: number }>();
   readonly #looksInVain = new Map<NodeId, number>();
@@ -44,7 +44,7 @@ export class PortWatch {
   readonly #noticed = new Set<Protocol>();
   #timer: Timer | null = null;
 
-  constructor(parts: PortWatchParts) {
+  constructor(parts: PortWatchDeps) {
     this.#parts = parts;
   }
 

@@ -7,16 +7,16 @@ import { CremaError } from "../../base/errors.ts";
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { RebalanceStatus } from "../../contracts/status.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 
 const METHOD_MOVES_MAX = "cluster.movesMax";
 const CALL_TIMEOUT_MS = 800;
 
 export class Rebalancing {
   readonly #node: Member;
-  readonly #calls: Calls;
+  readonly #calls: Rpc;
 
-  constructor(node: Member, calls: Calls) {
+  constructor(node: Member, calls: Rpc) {
     this.#node = node;
     this.#calls = calls;
     calls.handle(METHOD_MOVES_MAX, () => node.options.rebalanceMovesMax);

@@ -16,7 +16,7 @@ import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { Query } from "../../shard/query.ts";
 import { HeatMeter } from "../../store/heat.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { ShardMachine } from "../shard-machine.ts";
 import type { ShardService } from "../shard-service.ts";
 import { CapacityLimits, type Holding } from "./capacity-limits.ts";
@@ -29,10 +29,10 @@ import {
   type UsedKeys,
   usedKeysOf,
 } from "./capacity-messages.ts";
-import { waterLevel } from "./fair-share.ts";
+import { fairShare } from "./fair-share.ts";
 import { GrowthGate } from "./growth-gate.ts";
 import { IdleRemoval } from "./idle-removal.ts";
-import { type HeldBytes, MemoryRoom } from "./memory-headroom.ts";
+import { type HeldBytes, MemoryHeadroom } from "./memory-headroom.ts";
 import { ShardEvictions } from "./shard-evictions.ts";
 import { ShardHoldings } from "./shard-holdings.ts";
 import { UseHints } from "./use-hints.ts";
@@ -50,7 +50,7 @@ const LEFT_SHARE = 0.9;
 const SMALLEST_KEY: Holding = Object.freeze({ bytes: ENTRY_OVERHEAD_BYTES, entries: 1 });
 
 /** What it needs of the node. */
-export interface CapacitySurroundings {
+export interface CapacityDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly options: NodeOptions;
@@ -61,7 +61,7 @@ export interface CapacitySurroundings {
   /** What lies in its memory beside the shards. */
   readonly beside: HeldBytes;
   readonly shards: ShardService;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   groups(): Iterable<RaftGroup<unknown>>;
   leaderOf(shard: ShardId): NodeId | null;
   emit(event: NodeEvent): void;
@@ -70,11 +70,11 @@ export interface CapacitySurroundings {
 export class Capacity {
   #limits: CapacityLimits;
   readonly held = new ShardHoldings();
-  readonly #memory: MemoryRoom;
+  readonly #memory: MemoryHeadroom;
   readonly gate: GrowthGate;
   /** For the machines of this node. */
   readonly meter: HeatMeter;
-  readonly #node: CapacitySurroundings;
+  readonly #node: CapacityDeps;
   readonly #evictions: ShardEvictions;
   readonly #idle: IdleRemoval;
   readonly #hints = new UseHints();
@@ -93,20 +93,20 @@ export class Capacity {
   #askedAtMs = Number.NEGATIVE_INFINITY;
   #hintsSentAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(node: CapacitySurroundings) {
+  constructor(node: CapacityDeps) {
     const { clock, options, shards, calls } = node;
     this.#node = node;
     this.#limits = new CapacityLimits(options);
     const { idleTtlMs, usesMax } = this.limits;
     const nowMs = (): number => clock.nowMs();
     this.meter = new HeatMeter(usesMax, idleTtlMs > 0 ? nowMs : null);
-    this.#memory = new MemoryRoom(node.memory, this.held, node.beside);
+    this.#memory = new MemoryHeadroom(node.memory, this.held, node.beside);
     this.gate = new GrowthGate(
       this.limits,
       this.held,
       this.#memory,
       nowMs,
-      new MemoryRoom(node.memory ?? node.processMemory, this.held, node.beside),
+      new MemoryHeadroom(node.memory ?? node.processMemory, this.held, node.beside),
     );
     // A write may be too large for a node that is not full.
     this.gate.onFull = () => this.#tellCrossing(this.usedShare >= LEFT_SHARE);
@@ -307,7 +307,7 @@ export class Capacity {
       if (held[unit] <= limit[unit]) return Number.POSITIVE_INFINITY;
       const shared = all.reduce((left, { pinned }) => left - pinned[unit], target[unit]);
       const amounts = all.map(({ size, pinned }) => Math.max(0, size[unit] - pinned[unit]));
-      return waterLevel(amounts, Math.max(0, shared));
+      return fairShare(amounts, Math.max(0, shared));
     };
     const [bytes, entries] = [level("bytes"), Math.floor(level("entries"))];
     for (const { shard, size, pinned } of all) {

@@ -7,7 +7,7 @@
  * The level L with sum(min(usage, L)) = `total`; Infinity when the sum is not above `total` anyway.
  * Equal usages give equal levels, on whichever node it is worked out.
  */
-export function waterLevel(usages: readonly number[], total: number): number {
+export function fairShare(usages: readonly number[], total: number): number {
   const ascending = [...usages].sort((left, right) => left - right);
   let left = Math.max(0, total);
   for (const [at, usage] of ascending.entries()) {

@@ -17,10 +17,10 @@ import type { Growth } from "../../shard/growth.ts";
 import type { EntryLimits } from "../../shard/metering/entry-meter.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
-import { decodeSessionCommand } from "../../wire/log-op-codec.ts";
+import { decodeSessionOp } from "../../wire/log-op-codec.ts";
 import type { ShardMachine } from "../shard-machine.ts";
 import type { CapacityLimits } from "./capacity-limits.ts";
-import type { MemoryRoom } from "./memory-headroom.ts";
+import type { MemoryHeadroom } from "./memory-headroom.ts";
 import type { ShardHoldings } from "./shard-holdings.ts";
 
 /** The free memory of the process is divided among at most this many shards, and no share is smaller than the minimum. */
@@ -34,8 +34,8 @@ type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 export class GrowthGate {
   limits: CapacityLimits;
   readonly #held: ShardHoldings;
-  readonly #memory: MemoryRoom;
-  readonly #processMemory: MemoryRoom;
+  readonly #memory: MemoryHeadroom;
+  readonly #processMemory: MemoryHeadroom;
   /** Estimated growth of proposed commands that add much more than they carry. */
   readonly #expected = new Map<ShardId, number>();
   readonly #nowMs: () => number;
@@ -52,9 +52,9 @@ export class GrowthGate {
   constructor(
     limits: CapacityLimits,
     held: ShardHoldings,
-    memory: MemoryRoom,
+    memory: MemoryHeadroom,
     nowMs: () => number,
-    processMemory: MemoryRoom = memory,
+    processMemory: MemoryHeadroom = memory,
   ) {
     this.#processMemory = processMemory;
     this.limits = limits;
@@ -83,7 +83,7 @@ export class GrowthGate {
     const counts = (this.limits.policy === "none" && this.limits.isLimited) || this.#memory.isNearlyFull;
     const onHold = this.#isOnHold(shard);
     if (!counts && !onHold && !this.limits.isBeyondCeiling(this.#held, ANYTHING)) return sink;
-    const growth = machine.cache.growthOf(decodeSessionCommand(new ByteReader(command)).command);
+    const growth = machine.cache.growthOf(decodeSessionOp(new ByteReader(command)).command);
     if (growth.bytes <= 0 && growth.entries <= 0) return sink;
     const hasRoom = this.#hasRoom(growth);
     if (onHold || !hasRoom) {

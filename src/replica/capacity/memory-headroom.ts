@@ -19,7 +19,7 @@ export interface HeldBytes {
 
 const NOTHING: HeldBytes = Object.freeze({ bytes: 0, heapBytes: 0 });
 
-export class MemoryRoom {
+export class MemoryHeadroom {
   readonly #bounds: DataBounds;
   readonly #held: HeldBytes;
   readonly #beside: HeldBytes;

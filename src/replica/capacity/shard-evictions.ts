@@ -6,9 +6,9 @@
  * once, removes once; and a removal that was lost on the way is simply proposed again.
  */
 import type { ShardId } from "../../base/ids.ts";
-import type { EvictCommand, EvictItem } from "../../shard/ops/evict.ts";
-import type { Reply } from "../../shard/reply.ts";
 import type { OutcomeSink } from "../../host/state-machine.ts";
+import type { EvictItem, EvictOp } from "../../shard/ops/evict.ts";
+import type { Reply } from "../../shard/reply.ts";
 import type { ShardService } from "../shard-service.ts";
 import type { Holding } from "./capacity-limits.ts";
 
@@ -66,7 +66,7 @@ export class ShardEvictions {
     this.#propose(shard, "memory", cache.coldest({ bytes, entries }, EVICTIONS_PER_ENTRY_MAX));
   }
 
-  #propose(shard: ShardId, reason: EvictCommand["reason"], items: readonly EvictItem[]): void {
+  #propose(shard: ShardId, reason: EvictOp["reason"], items: readonly EvictItem[]): void {
     if (items.length === 0) return;
     this.#proposed.add(shard);
     this.counters.proposals++;

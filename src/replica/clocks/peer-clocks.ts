@@ -3,7 +3,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { BootNonce, NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import type { ClockReading } from "./elapsed-time.ts";
 
 const METHOD_CLOCKS = "node.clocks";
@@ -17,13 +17,13 @@ export class PeerClocks {
   readonly #self: NodeId;
   readonly #boot: BootNonce;
   readonly #clock: Clock;
-  readonly #calls: Pick<Calls, "call">;
+  readonly #calls: Pick<Rpc, "call">;
   readonly #readings = new Map<NodeId, ClockReading>();
   readonly #asking = new Set<NodeId>();
   /** Called when a reading of `node` has arrived. */
   onReading: (node: NodeId) => void = () => {};
 
-  constructor(self: NodeId, boot: BootNonce, clock: Clock, calls: Pick<Calls, "call" | "handle">) {
+  constructor(self: NodeId, boot: BootNonce, clock: Clock, calls: Pick<Rpc, "call" | "handle">) {
     this.#self = self;
     this.#boot = boot;
     this.#clock = clock;

@@ -8,13 +8,13 @@
  */
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { type NodeId, type ShardId, shardOfGroup } from "../../base/ids.ts";
-import type { CacheMachine } from "../../shard/cache-machine.ts";
-import { CLOCK_MARKS_MAX, type ClockMarks } from "../../store/clock-marks.ts";
-import type { Reply } from "../../shard/reply.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Member } from "../../contracts/member.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import type { Configuration } from "../../raft/configuration.ts";
-import type { Member } from "../../contracts/member.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { Reply } from "../../shard/reply.ts";
+import { CLOCK_MARKS_MAX, type ClockMarks } from "../../store/clock-marks.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import type { ShardService } from "../shard-service.ts";
 import { marksFrom, provenTime } from "./elapsed-time.ts";
 import { PeerClocks, READING_FRESH_MS } from "./peer-clocks.ts";
@@ -54,7 +54,7 @@ export class ShardClocks {
   readonly #peers: PeerClocks;
   readonly #leads = new Map<ShardId, Lead>();
 
-  constructor(node: ClockKeeper, calls: Calls) {
+  constructor(node: ClockKeeper, calls: Rpc) {
     this.#node = node;
     this.#peers = new PeerClocks(node.nodeId, node.boot, node.clock, calls);
     this.#peers.onReading = (peer) => this.#readingArrived(peer);

@@ -1,13 +1,14 @@
 /** Describes the commands of a log entry for an operator, and finds the keys that a failed step may have damaged. Values are never shown. */
-import type { Command, SessionCommand } from "../../shard/log-op.ts";
-import { commandSpec } from "../../shard/log-op-table.ts";
-import { STEPS_PER_COMMAND, WHOLE_ENTRY } from "../../shard/entry-steps.ts";
+
+import type { EntryCommand } from "../../contracts/quarantine.ts";
 import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
+import { STEPS_PER_COMMAND, WHOLE_ENTRY } from "../../shard/entry-steps.ts";
+import type { LogOp, SessionOp } from "../../shard/log-op.ts";
+import { logOpSpec } from "../../shard/log-op-table.ts";
 import { textFromBinary } from "../../wire/binary-text.ts";
 import { decodeBatch } from "../../wire/log-op-codec.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import type { SetAsideState } from "../shard-machine.ts";
-import type { EntryCommand } from "../../contracts/quarantine.ts";
 
 const COMMANDS_LISTED_MAX = 20;
 /** Keys that are named in a plan, per list. */
@@ -15,7 +16,7 @@ export const KEYS_LISTED_MAX = 10;
 const KEY_BYTES_SHOWN_MAX = 100;
 
 /** Empty for an entry that cannot be decoded. */
-export function commandsIn(data: Uint8Array): readonly SessionCommand[] {
+export function commandsIn(data: Uint8Array): readonly SessionOp[] {
   try {
     return isSkipRecord(data) ? [] : decodeBatch(data).commands;
   } catch (error) {
@@ -25,7 +26,7 @@ export function commandsIn(data: Uint8Array): readonly SessionCommand[] {
 }
 
 /** The first commands of an entry, and the one at which `step` failed. */
-export function describeCommands(commands: readonly SessionCommand[], step: number): readonly EntryCommand[] {
+export function describeCommands(commands: readonly SessionOp[], step: number): readonly EntryCommand[] {
   const failed = positionOf(step);
   return commands.flatMap(({ command }, position) => {
     if (position >= COMMANDS_LISTED_MAX && position !== failed) return [];
@@ -38,7 +39,7 @@ export function describeCommands(commands: readonly SessionCommand[], step: numb
 /** The keys that a salvage removes: those that the failed step changed or named. */
 export function doubtfulKeys(
   { cache, changedKeys }: SetAsideState,
-  commands: readonly SessionCommand[],
+  commands: readonly SessionOp[],
   step: number,
 ): ReadonlySet<string> {
   const keys = new Set(changedKeys);
@@ -57,13 +58,13 @@ function positionOf(step: number): number {
   return Math.floor(step / STEPS_PER_COMMAND);
 }
 
-function namedKeys(command: Command): readonly string[] {
+function namedKeys(command: LogOp): readonly string[] {
   const keys: string[] = [];
-  commandSpec(command).carry(command, { key: (key) => void keys.push(key), value: () => {} });
+  logOpSpec(command).carry(command, { key: (key) => void keys.push(key), value: () => {} });
   return keys;
 }
 
-function nameOf(command: Command): string {
+function nameOf(command: LogOp): string {
   if (command.type === "call") return command.args[0] ?? command.type;
   if (command.type === "end") return "end of a transaction";
   return command.type === "run-script" || command.type === "call-function"

@@ -24,7 +24,7 @@ import type { RaftGroup } from "../../host/raft-group.ts";
 import type { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
 import type { LogStore } from "../../ports/log-store.ts";
 import type { Background } from "../../scheduler/background.ts";
-import type { Calls } from "../../transport/rpc.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import { HaltedReplica } from "./halted-replica.ts";
 import { healthOf, type ReplicaHealth, readHealth } from "./replica-health.ts";
@@ -41,7 +41,7 @@ const LOOK_EVERY_MS = 100;
 
 export interface QuarantineMember extends Member {
   readonly version: VersionGate;
-  readonly calls: Calls;
+  readonly calls: Rpc;
   readonly transfers: SnapshotTransfer;
 }
 

@@ -13,15 +13,15 @@ const TIMER_MS_MAX = 86_400_000;
 export interface WaitingLine {
   readonly clock: Clock;
   /** Sends the call under a new ticket. */
-  begin(client: WaitingClient): void;
+  begin(client: BlockedClient): void;
   /** Fetches the answer if there is one, and ends the waiting. */
-  fetch(client: WaitingClient): void;
+  fetch(client: BlockedClient): void;
   /** Ends the waiting and puts back what was taken. Returns whether the shard still has the answer, and so can do that by itself. */
-  abandon(client: WaitingClient): boolean;
+  abandon(client: BlockedClient): boolean;
   putBack(args: readonly string[], answer: Reply): void;
 }
 
-export class WaitingClient implements WaitingCall, ReplySink {
+export class BlockedClient implements WaitingCall, ReplySink {
   readonly call: CallArguments;
   /** For the shard to answer. */
   readonly timeoutMs: number;

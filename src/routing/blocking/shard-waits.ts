@@ -12,17 +12,17 @@ import type { Clock, Timer } from "../../ports/clock.ts";
 import { SILENCE_MS as DROPPED_AFTER_MS } from "../../replica/long-polls.ts";
 import { isReversible, UNKNOWN_TICKET, undoing } from "../../shard/blocking/blocked-clients.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
-import type { Command } from "../../shard/log-op.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
-import type { LaneSurroundings } from "../shard-lane.ts";
+import type { LaneDeps } from "../shard-lane.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
-import { WaitingClient, type WaitingLine } from "./blocked-client.ts";
-import { PutBacks } from "./undo-queue.ts";
+import { BlockedClient, type WaitingLine } from "./blocked-client.ts";
+import { UndoQueue } from "./undo-queue.ts";
 
 /** After a question that nobody took. */
 const RETRY_MS = 50;
@@ -38,15 +38,15 @@ const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
 export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly clock: Clock;
   readonly #shard: ShardId;
-  readonly #node: Omit<LaneSurroundings, "finish" | "counters">;
+  readonly #node: Omit<LaneDeps, "finish" | "counters">;
   readonly #writes: ShardWrites;
   /** By ticket, the oldest first. */
-  readonly #waiting = new Map<number, WaitingClient>();
+  readonly #waiting = new Map<number, BlockedClient>();
   /** Tickets whose end is on its way. */
   readonly #ending = new Set<number>();
   /** Calls for which a command is in flight that may bring an element. */
-  readonly #unanswered = new Set<WaitingClient>();
-  readonly #putBacks: PutBacks;
+  readonly #unanswered = new Set<BlockedClient>();
+  readonly #putBacks: UndoQueue;
   /** When the current question was sent, and when the last one was that a leader answered. */
   #askedMs = 0;
   #heardMs = 0;
@@ -57,7 +57,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
 
   constructor(
     shard: ShardId,
-    node: Omit<LaneSurroundings, "finish" | "counters">,
+    node: Omit<LaneDeps, "finish" | "counters">,
     writes: ShardWrites,
     clock: Clock,
   ) {
@@ -65,11 +65,11 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#node = node;
     this.#writes = writes;
     this.clock = clock;
-    this.#putBacks = new PutBacks(shard, writes, clock);
+    this.#putBacks = new UndoQueue(shard, writes, clock);
   }
 
-  wait(call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingClient {
-    const client = new WaitingClient(this, call, forMs, timeoutMs, sink);
+  wait(call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): BlockedClient {
+    const client = new BlockedClient(this, call, forMs, timeoutMs, sink);
     this.begin(client);
     return client;
   }
@@ -79,7 +79,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     return this.#putBacks.isBusy || [...this.#unanswered].some(({ isAwaited }) => !isAwaited);
   }
 
-  begin(client: WaitingClient): void {
+  begin(client: BlockedClient): void {
     client.waits = false;
     client.mayBeDropped = false;
     if (!client.mayWait) {
@@ -114,11 +114,11 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     });
   }
 
-  fetch({ ticket, timeoutMs }: WaitingClient): void {
+  fetch({ ticket, timeoutMs }: BlockedClient): void {
     if (this.#waiting.has(ticket) && !this.#ending.has(ticket)) this.#fetch([ticket], timeoutMs);
   }
 
-  abandon(client: WaitingClient): boolean {
+  abandon(client: BlockedClient): boolean {
     const { ticket } = client;
     if (!this.#waiting.has(ticket) || this.#ending.has(ticket)) return false;
     this.#waiting.delete(ticket);
@@ -133,8 +133,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
 
   /** Sends a command whose reply may carry elements for `clients`. It outlives its deadline, so that a late element can be put back. */
   #send(
-    command: Command,
-    clients: readonly WaitingClient[],
+    command: LogOp,
+    clients: readonly BlockedClient[],
     timeoutMs: number,
     sink: Required<ReplySink>,
   ): void {
@@ -212,7 +212,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     const command = { type: "end-waits", owner: this.#node.boot, tickets, givesBack: false } as const;
     this.#send(command, clients, timeoutMs, {
       reply: (replies) => {
-        if (replies instanceof Fault) {
+        if (replies instanceof ErrorReply) {
           fail(faultError(replies));
           return;
         }
@@ -229,7 +229,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   }
 
   /** `reply`: as `end-waits` tells it. `client` may have given up since the fetch was sent: it then puts the answer back. */
-  #fetched(ticket: number, client: WaitingClient | undefined, reply: Reply): void {
+  #fetched(ticket: number, client: BlockedClient | undefined, reply: Reply): void {
     this.#ending.delete(ticket);
     this.#waiting.delete(ticket);
     if (Array.isArray(reply)) client?.answered((reply as readonly Reply[])[0] ?? null);

@@ -5,13 +5,13 @@
 import type { ShardId } from "../../base/ids.ts";
 import { faultError } from "../../contracts/promised-reply.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import type { Command } from "../../shard/log-op.ts";
-import { Fault } from "../../shard/reply.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { ErrorReply } from "../../shard/reply.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 
 const RETRY_MS = 1_000;
 
-export class PutBacks {
+export class UndoQueue {
   readonly #shard: ShardId;
   readonly #writes: ShardWrites;
   readonly #clock: Clock;
@@ -29,7 +29,7 @@ export class PutBacks {
   }
 
   /** Sends `command` until it is applied, then calls `done`. After an ambiguous failure it is not repeated: an element could be added twice. */
-  send(command: Command, done: () => void = () => {}): void {
+  send(command: LogOp, done: () => void = () => {}): void {
     const ended = (repeats: boolean): void => {
       this.#sent--;
       if (repeats) this.#retryLater(command, done);
@@ -37,7 +37,7 @@ export class PutBacks {
     };
     this.#sent++;
     this.#writes.send(this.#shard, command, Number.POSITIVE_INFINITY, {
-      reply: (reply) => ended(reply instanceof Fault && isTemporary(reply)),
+      reply: (reply) => ended(reply instanceof ErrorReply && isTemporary(reply)),
       fail: ({ ambiguous, code }) => ended(!ambiguous && code !== "CREMA_CLOSED"),
       overdue: () => {},
     });
@@ -48,7 +48,7 @@ export class PutBacks {
     this.#retries.clear();
   }
 
-  #retryLater(command: Command, done: () => void): void {
+  #retryLater(command: LogOp, done: () => void): void {
     const timer = this.#clock.setTimer(RETRY_MS, () => {
       this.#retries.delete(timer);
       this.send(command, done);
@@ -57,7 +57,7 @@ export class PutBacks {
   }
 }
 
-function isTemporary(fault: Fault): boolean {
+function isTemporary(fault: ErrorReply): boolean {
   const { retryable, code } = faultError(fault);
   return retryable || code === "CREMA_CAPACITY";
 }

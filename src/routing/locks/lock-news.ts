@@ -10,7 +10,7 @@ import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
-import type { LaneSurroundings } from "../shard-lane.ts";
+import type { LaneDeps } from "../shard-lane.ts";
 
 /** After a query that no leader accepted. */
 const RETRY_MS = 50;
@@ -18,7 +18,7 @@ const RETRY_MS = 50;
 const SILENCE_MS = 1_500;
 const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
 
-export type NewsSurroundings = Omit<LaneSurroundings, "finish" | "counters">;
+export type NewsSurroundings = Omit<LaneDeps, "finish" | "counters">;
 
 export interface TicketListener {
   granted(token: number, isOffer: boolean): void;

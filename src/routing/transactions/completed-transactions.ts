@@ -1,6 +1,6 @@
 /**
  * Transactions that are done everywhere, until their deciding shards have been told that they need not remember them. Nobody waits for that, so
- * many share a command. What is lost on the way is found by {@link LeftTransactions}.
+ * many share a command. What is lost on the way is found by {@link OrphanedTransactions}.
  */
 import type { ShardId } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
@@ -18,7 +18,7 @@ interface Done {
   readonly sequences: number[];
 }
 
-export class DoneTransactions {
+export class CompletedTransactions {
   readonly #writes: Pick<ShardWrites, "send" | "nowMs">;
   readonly #clock: Clock;
   #done = new Map<ShardId, Done>();

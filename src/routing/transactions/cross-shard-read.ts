@@ -8,7 +8,7 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { RequestDoor } from "../../contracts/request-api.ts";
+import type { RequestApi } from "../../contracts/request-api.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { KeysQuestion, ReplySink } from "../../shard/shard-api.ts";
 
@@ -16,15 +16,15 @@ import type { KeysQuestion, ReplySink } from "../../shard/shard-api.ts";
 const ROUNDS = 4;
 const MARKED = Object.freeze({ "get-many": "marked-get-many", exists: "marked-exists" } as const);
 
-export interface WideReadDoor extends Pick<RequestDoor, "read" | "transact"> {
+export interface CrossShardReadDeps extends Pick<RequestApi, "read" | "transact"> {
   nowMs(): number;
 }
 
 /** By shard, an entry that it had applied when it was last asked. */
 export type KnownEntries = Map<ShardId, number>;
 
-export class WideRead {
-  readonly #door: WideReadDoor;
+export class CrossShardRead {
+  readonly #door: CrossShardReadDeps;
   readonly #known: KnownEntries;
   readonly #questions: readonly KeysQuestion[];
   readonly #deadlineMs: number;
@@ -32,7 +32,7 @@ export class WideRead {
   #rounds = 0;
 
   constructor(
-    door: WideReadDoor,
+    door: CrossShardReadDeps,
     known: KnownEntries,
     questions: readonly KeysQuestion[],
     deadlineMs: number,

@@ -9,7 +9,7 @@ import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { nameOfTransaction } from "../../shard/transactions/transaction-id.ts";
 import type { DecisionRecord } from "../../shard/transactions/transaction-records.ts";
-import type { PrepareCommand } from "../../shard/transactions/two-phase-ops.ts";
+import type { PrepareOp } from "../../shard/transactions/two-phase-ops.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 
 /** A transaction that holds keys for so long is looked after. Longer than one takes that waits for others. */
@@ -19,7 +19,7 @@ const SLOW_AFTER_MS = 200;
 /** For one command. What fails is begun again. */
 const PATIENCE_MS = 5_000;
 
-export class LeftTransactions {
+export class OrphanedTransactions {
   readonly #groups: MultiRaft;
   readonly #writes: ShardWrites;
   readonly #isDead: (node: NodeId) => boolean;
@@ -54,7 +54,7 @@ export class LeftTransactions {
    * What is prepared on `shard` ends as the deciding shard says. If its process has not ended it by then, the `queued` parts of that process are
    * resolved at once: gossip knows nothing of a dead client, and each of its parts would hold the keys for the full time in turn.
    */
-  #ask(shard: ShardId, { id }: PrepareCommand, queued: () => readonly PrepareCommand[] = () => []): void {
+  #ask(shard: ShardId, { id }: PrepareOp, queued: () => readonly PrepareOp[] = () => []): void {
     const name = `${shard}<${nameOfTransaction(id)}`;
     if (!this.#begin(name)) return;
     const { session, sequence } = id;

@@ -5,7 +5,7 @@
 import type { ShardId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Query } from "../../shard/query.ts";
-import { Fault } from "../../shard/reply.ts";
+import { ErrorReply } from "../../shard/reply.ts";
 import { keysOfSteps } from "../../shard/transactions/step.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import type { ShardPart } from "./shard-parts.ts";
@@ -57,7 +57,7 @@ export class PromisedParts {
     };
     this.#writes.send(shard, { type: "end", id, commits: true }, this.#writes.nowMs + PATIENCE_MS, {
       // null: somebody else has ended it.
-      reply: (reply) => (reply instanceof Fault ? again() : ended()),
+      reply: (reply) => (reply instanceof ErrorReply ? again() : ended()),
       fail: again,
     });
   }

@@ -3,7 +3,7 @@
  * before it is sent.
  */
 import type { ShardId } from "../../base/ids.ts";
-import type { Command } from "../../shard/log-op.ts";
+import type { LogOp } from "../../shard/log-op.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import type { CommandNumber } from "../pending-request.ts";
@@ -12,7 +12,7 @@ import type { ShardPart } from "./shard-parts.ts";
 export interface ShardWrites {
   readonly nowMs: number;
   /** `deadlineMs` is on the clock of {@link nowMs}. `number`: what {@link reserve} gave; it is sent under no other. */
-  send(shard: ShardId, command: Command, deadlineMs: number, sink: ReplySink, number?: CommandNumber): void;
+  send(shard: ShardId, command: LogOp, deadlineMs: number, sink: ReplySink, number?: CommandNumber): void;
   /** null: no session is open. Any command opens one. Each is to be sent, or to be given back. */
   reserve(shard: ShardId): CommandNumber | null;
   /** Nothing was ever sent under `number`, and nothing will be. */

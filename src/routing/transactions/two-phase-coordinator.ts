@@ -10,8 +10,8 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { Command } from "../../shard/log-op.ts";
-import { Fault, type Reply } from "../../shard/reply.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, TransactionStep } from "../../shard/shard-api.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import { VOTE } from "../../shard/transactions/two-phase-ops.ts";
@@ -19,13 +19,13 @@ import type { CommandNumber } from "../pending-request.ts";
 import { inOrderOf, type ShardPart } from "./shard-parts.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 
-/** How long keys are freed for that a transaction holds whose caller has been answered. Who is left then is found by {@link LeftTransactions}. */
+/** How long keys are freed for that a transaction holds whose caller has been answered. Who is left then is found by {@link OrphanedTransactions}. */
 const FREEING_MS = 5_000;
 
 /** What one shard said when it was asked to prepare. */
 type Vote = number | CremaError;
 
-export class WideTransaction {
+export class TwoPhaseCoordinator {
   readonly #writes: ShardWrites;
   readonly #steps: readonly TransactionStep[];
   readonly #deciding: ShardPart;
@@ -37,8 +37,8 @@ export class WideTransaction {
   /** Shards that may hold keys for this transaction. */
   readonly #prepared = new Set<ShardId>();
   /** What shards that are prepared will answer, where they know it. */
-  readonly #foretold = new Map<ShardId, readonly Reply[]>();
-  readonly #foretells: boolean;
+  readonly #predicted = new Map<ShardId, readonly Reply[]>();
+  readonly #predicts: boolean;
 
   /** `parts`: two at least, by ascending shards. */
   constructor(
@@ -56,7 +56,7 @@ export class WideTransaction {
     this.#others = others;
     this.#deadlineMs = deadlineMs;
     this.#sink = sink;
-    this.#foretells = steps.every(
+    this.#predicts = steps.every(
       ({ command, ignoresVersion }) => command?.type !== "set" || ignoresVersion === true,
     );
   }
@@ -71,7 +71,7 @@ export class WideTransaction {
       return;
     }
     // Any command opens a session.
-    const opening: Command = { type: "forget", session: 0, sequences: [] };
+    const opening: LogOp = { type: "forget", session: 0, sequences: [] };
     this.#send(shard, opening, {
       reply: () => this.begin(),
       fail: (error) => this.#sink.fail(unchanged(error)),
@@ -141,17 +141,17 @@ export class WideTransaction {
     this.#prepared.add(shard);
     this.#send(
       shard,
-      { type: "prepare", id: this.#name, waits, foretells: this.#foretells, steps, conditions },
+      { type: "prepare", id: this.#name, waits, predicts: this.#predicts, steps, conditions },
       {
         reply: (reply) => {
-          const foretold = Array.isArray(reply) ? (reply as readonly Reply[]) : null;
-          const vote = foretold === null ? reply : VOTE.yes;
+          const predicted = Array.isArray(reply) ? (reply as readonly Reply[]) : null;
+          const vote = predicted === null ? reply : VOTE.yes;
           // It may be asked again, and have changed meanwhile.
-          if (foretold === null) this.#foretold.delete(shard);
-          else this.#foretold.set(shard, foretold);
+          if (predicted === null) this.#predicted.delete(shard);
+          else this.#predicted.set(shard, predicted);
           if (vote !== VOTE.yes) this.#prepared.delete(shard);
           // In cluster version 2 a part that was ended while it waited also votes "no".
-          const wasEnded = vote instanceof Fault || (vote === VOTE.no && conditions.length === 0);
+          const wasEnded = vote instanceof ErrorReply || (vote === VOTE.no && conditions.length === 0);
           voted(wasEnded ? inUse() : (vote as number));
         },
         fail: voted,
@@ -168,9 +168,9 @@ export class WideTransaction {
       {
         reply: (reply) => {
           // Somebody found it old and decided against it, or its session is forgotten.
-          if (reply instanceof Fault) this.#fail(inUse());
+          if (reply instanceof ErrorReply) this.#fail(inUse());
           else if (reply === null) this.#answerNothing();
-          else if (this.#foretold.size === this.#others.length) this.#promise(reply as readonly Reply[]);
+          else if (this.#predicted.size === this.#others.length) this.#promise(reply as readonly Reply[]);
           else this.#end(reply as readonly Reply[]);
         },
         fail: (error) => {
@@ -184,9 +184,9 @@ export class WideTransaction {
 
   /** It has committed, and what the others will answer is known. Whoever asks for their keys from now on comes behind their parts. */
   #promise(own: readonly Reply[]): void {
-    this.#foretold.set(this.#deciding.shard, own);
+    this.#predicted.set(this.#deciding.shard, own);
     this.#writes.carryOut(this.#name, this.#others);
-    this.#sink.reply(inOrderOf(this.#steps, this.#foretold));
+    this.#sink.reply(inOrderOf(this.#steps, this.#predicted));
   }
 
   /** It has committed: the others do their parts, and their replies make the answer whole. */
@@ -274,7 +274,7 @@ export class WideTransaction {
     return this.#id;
   }
 
-  #send(shard: ShardId, command: Command, sink: ReplySink, number?: CommandNumber): void {
+  #send(shard: ShardId, command: LogOp, sink: ReplySink, number?: CommandNumber): void {
     this.#writes.send(shard, command, this.#deadlineMs, sink, number);
   }
 }

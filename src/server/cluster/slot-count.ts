@@ -3,8 +3,9 @@ import type { CremaError } from "../../base/errors.ts";
 import { shardId } from "../../base/ids.ts";
 import { slotOf } from "../../base/slots.ts";
 import { integerForm, replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
 import type { Request } from "../request.ts";
-import { Fault, type Reply, type ReplySink } from "../vocabulary.ts";
 
 /** Keys looked at in one turn of the event loop. */
 const LOOKED_AT_ONCE = 5_000;
@@ -30,7 +31,7 @@ export class SlotCount implements ReplySink {
   }
 
   reply(value: Reply): void {
-    if (value instanceof Fault) {
+    if (value instanceof ErrorReply) {
       this.#request.reply(value);
       return;
     }

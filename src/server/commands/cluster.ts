@@ -2,14 +2,14 @@
 import { parseAddress } from "../../base/address.ts";
 import { SLOTS, slotOf } from "../../base/slots.ts";
 import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
-import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { bulkForm, integerForm, plainForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
+import type { MemberStatus } from "../../contracts/status.ts";
 import { SlotCount } from "../cluster/slot-count.ts";
 import { rangesOfShards, type SlotRange, spreadSlots } from "../cluster/slots.ts";
 import type { Request } from "../request.ts";
 import type { RespServices } from "../resp-services.ts";
-import type { MemberStatus } from "../vocabulary.ts";
 
 export const CLUSTER = keylessSpec<Request>({
   name: "cluster",

@@ -4,14 +4,14 @@ import { findCategory } from "../../base/categories.ts";
 import { arityAllows, forEachKey, hasKeys } from "../../commands/command-facts.ts";
 import type { Subcommands } from "../../commands/command-spec.ts";
 import { keylessSpec } from "../../commands/command-spec.ts";
-import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { keyFlagsOf } from "../../commands/key-flags.ts";
+import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { integerForm, plainForm, type ReplyForm } from "../../commands/replies/reply-forms.ts";
 import type { ReplyWriter } from "../../commands/replies/reply-writer.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import { writeCommandDocs } from "../command-docs.ts";
 import { categoriesOf, rightsOf } from "../command-rights.ts";
-import type { CommandTable, DoorCommand } from "../command-table.ts";
+import type { CommandTable, ServerCommand } from "../command-table.ts";
 import { namePattern } from "../name-pattern.ts";
 import type { Request } from "../request.ts";
 
@@ -87,7 +87,7 @@ function describe(request: Request, names: readonly string[] | null): void {
   request.answer(form, null);
 }
 
-function writeInfo(writer: ReplyWriter, spec: DoorCommand | undefined): void {
+function writeInfo(writer: ReplyWriter, spec: ServerCommand | undefined): void {
   if (spec === undefined) {
     writer.null();
     return;
@@ -148,7 +148,7 @@ function list(request: Request): void {
 }
 
 /** Gives `take` the keys of the command that `request` asks about. */
-function withKeys(request: Request, take: (spec: DoorCommand, keys: readonly string[]) => void): void {
+function withKeys(request: Request, take: (spec: ServerCommand, keys: readonly string[]) => void): void {
   const args = request.args.slice(2);
   const spec = tableOf(request).find(args[0] as string)?.spec;
   if (spec === undefined) {
@@ -164,7 +164,7 @@ function withKeys(request: Request, take: (spec: DoorCommand, keys: readonly str
   }
 }
 
-function tellFlags(request: Request, spec: DoorCommand, keys: readonly string[]): void {
+function tellFlags(request: Request, spec: ServerCommand, keys: readonly string[]): void {
   const args = request.args.slice(2);
   request.answer((writer) => {
     writer.array(keys.length);

@@ -3,8 +3,8 @@ import { createHash } from "node:crypto";
 import { SINCE } from "../../base/cluster-version.ts";
 import { nameIn } from "../../base/databases.ts";
 import { listForm, replyArray } from "../../commands/replies/reply-forms.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { Request } from "../request.ts";
-import { Fault, type Reply } from "../vocabulary.ts";
 
 const ABSENT = "0".repeat(40);
 
@@ -40,7 +40,7 @@ function ask(request: Request, key: string, what: string, answered: (reply: Repl
   const query =
     what === "type" ? ({ type: "type-of", key } as const) : ({ type: "call", args: [what, key] } as const);
   door.read(door.shardOf(key), query, consistency, timeoutMs, {
-    reply: (value) => (value instanceof Fault ? request.reply(value) : answered(value)),
+    reply: (value) => (value instanceof ErrorReply ? request.reply(value) : answered(value)),
     fail: (error) => request.fail(error),
   });
 }

@@ -2,12 +2,12 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { nameIn } from "../../base/databases.ts";
 import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
-import { SLEEP_SECONDS_MAX, sleepMsOf } from "../../commands/server/debug-sleep.ts";
-import { exampleOf } from "../../commands/server/debug-protocol.ts";
 import { replyArray, statusForm } from "../../commands/replies/reply-forms.ts";
+import { exampleOf } from "../../commands/server/debug-protocol.ts";
+import { SLEEP_SECONDS_MAX, sleepMsOf } from "../../commands/server/debug-sleep.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
+import { ErrorReply } from "../../shard/reply.ts";
 import type { Request } from "../request.ts";
-import { Fault } from "../vocabulary.ts";
 import { digestValues } from "./debug-digest.ts";
 
 export const DEBUG = keylessSpec<Request>({
@@ -140,7 +140,7 @@ function describeKey(request: Request): void {
   door.read(door.shardOf(key), query, "local", timeoutMs, {
     reply(value) {
       if (value === null) request.refuse("ERR no such key");
-      else if (value instanceof Fault) request.reply(value);
+      else if (value instanceof ErrorReply) request.reply(value);
       else {
         const [encoding, idleMs, , bytes] = replyArray(value);
         const idleSeconds = Math.max(0, Math.floor(Number(idleMs) / 1_000));

@@ -5,9 +5,9 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../../commands/command-spec.ts";
 import { CROSS_SLOT, NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
+import { ErrorReply } from "../../shard/reply.ts";
 import type { Request } from "../request.ts";
 import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../script-orders.ts";
-import { Fault } from "../vocabulary.ts";
 
 export const EVAL = evalSpec("eval", false, "Executes a server-side Lua script.");
 export const EVAL_RO = evalSpec("eval_ro", true, "Executes a read-only server-side Lua script.");
@@ -52,7 +52,7 @@ function evaluate(request: Request, isNamed: boolean, isReadOnly: boolean): void
       order: placed,
     }),
     heard: (shard, value) =>
-      scripts.note(name, shard, !(value instanceof Fault && value.text.startsWith("NOSCRIPT "))),
+      scripts.note(name, shard, !(value instanceof ErrorReply && value.text.startsWith("NOSCRIPT "))),
   });
 }
 

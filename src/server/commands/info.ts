@@ -3,8 +3,10 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { DATABASES } from "../../base/databases.ts";
 import type { CremaError } from "../../base/errors.ts";
 import { keylessSpec } from "../../commands/command-spec.ts";
-import { allShards } from "../../commands/shared/scatter-gather.ts";
 import { replyArray, replyNumber, verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { allShards } from "../../commands/shared/scatter-gather.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
 import {
   INFO_DEFAULT_SECTIONS,
   INFO_SECTIONS,
@@ -13,7 +15,6 @@ import {
   shardCountOf,
 } from "../info-text.ts";
 import type { Request } from "../request.ts";
-import { Fault, type Reply, type ReplySink } from "../vocabulary.ts";
 
 /** Longest wait for the shards' key counts: INFO is what people call when something is wrong. */
 const COUNT_TIMEOUT_MS = 1_000;
@@ -73,7 +74,7 @@ class KeyCount implements ReplySink {
   }
 
   reply(value: Reply): void {
-    if (value instanceof Fault) this.#keys = null;
+    if (value instanceof ErrorReply) this.#keys = null;
     const counts = typeof value === "number" ? [value] : value;
     this.#keys =
       this.#keys?.map((keys, database) => keys + replyNumber(replyArray(counts)[database] ?? 0)) ?? null;

@@ -1,9 +1,10 @@
 /** PING on a connection that may listen to channels: among messages, which are arrays, a status would be taken for the end of them. */
-import { PING as ANYWHERE } from "../../commands/server/ping.ts";
-import { plainForm } from "../../commands/replies/reply-forms.ts";
-import type { DoorCommand } from "../command-table.ts";
 
-export const PING: DoorCommand = {
+import { plainForm } from "../../commands/replies/reply-forms.ts";
+import { PING as ANYWHERE } from "../../commands/server/ping.ts";
+import type { ServerCommand } from "../command-table.ts";
+
+export const PING: ServerCommand = {
   ...ANYWHERE,
   run(request) {
     const { subscriber, version } = request.client;

@@ -1,18 +1,18 @@
 /** PUBLISH and SPUBLISH: a message to everybody in the cluster who listens. */
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
-import type { ChannelKind } from "../../pubsub/topic-table.ts";
 import { keylessSpec } from "../../commands/command-spec.ts";
 import { channelTooLong } from "../../commands/replies/error-text.ts";
 import { integerForm } from "../../commands/replies/reply-forms.ts";
-import type { DoorCommand } from "../command-table.ts";
+import type { ChannelKind } from "../../pubsub/topic-table.ts";
+import type { ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 import { QueuedRequest } from "../transactions/queued-request.ts";
 
 export const PUBLISH = publishingSpec("publish", "channel", "Posts a message to a channel.");
 export const SPUBLISH = publishingSpec("spublish", "shard-channel", "Post a message to a shard channel");
 
-function publishingSpec(name: string, kind: ChannelKind, summary: string): DoorCommand {
+function publishingSpec(name: string, kind: ChannelKind, summary: string): ServerCommand {
   return keylessSpec<Request>({
     name,
     arity: 3,

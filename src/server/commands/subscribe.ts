@@ -5,12 +5,12 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
-import type { TopicKind } from "../../pubsub/topic-table.ts";
 import { KEYS_AT_ONCE_MAX } from "../../commands/command-facts.ts";
 import { keylessSpec } from "../../commands/command-spec.ts";
 import { channelTooLong } from "../../commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.ts";
-import type { DoorCommand } from "../command-table.ts";
+import type { TopicKind } from "../../pubsub/topic-table.ts";
+import type { ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 import { QueuedRequest } from "../transactions/queued-request.ts";
 
@@ -59,7 +59,7 @@ const goneForm: ReplyForm = (writer, value) => {
   writer.integer(Number(left));
 };
 
-function comingSpec(name: string, kind: TopicKind, summary: string): DoorCommand {
+function comingSpec(name: string, kind: TopicKind, summary: string): ServerCommand {
   const noun = kind === "pattern" ? "pattern" : "channel";
   return keylessSpec<Request>({
     ...COMMON,
@@ -74,7 +74,7 @@ function comingSpec(name: string, kind: TopicKind, summary: string): DoorCommand
   });
 }
 
-function goingSpec(name: string, kind: TopicKind, summary: string): DoorCommand {
+function goingSpec(name: string, kind: TopicKind, summary: string): ServerCommand {
   const noun = kind === "pattern" ? "pattern" : "channel";
   return keylessSpec<Request>({
     ...COMMON,

@@ -5,10 +5,10 @@
 import { CremaError } from "../../base/errors.ts";
 import { keylessSpec } from "../../commands/command-spec.ts";
 import { NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
-import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { integerForm } from "../../commands/replies/reply-forms.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import type { ClusterStatus } from "../../contracts/status.ts";
 import type { Request } from "../request.ts";
-import type { ClusterStatus } from "../vocabulary.ts";
 
 export const WAIT = keylessSpec<Request>({
   name: "wait",

@@ -1,6 +1,6 @@
 /** What one Redis client listens to, and how it hears of it. */
 import type { Listener, Message } from "../../pubsub/listeners.ts";
-import type { MessageDoor } from "../../pubsub/pubsub-api.ts";
+import type { PubSubApi } from "../../pubsub/pubsub-api.ts";
 import { TOPIC_KINDS, type Topic, type TopicKind } from "../../pubsub/topic-table.ts";
 import { type MessageTexts, pushText } from "./message-texts.ts";
 import { type PushedConnection, type PushLimits, PushLine } from "./push-line.ts";
@@ -30,7 +30,7 @@ export interface ListeningClient {
   readonly connection: PushedConnection;
   readonly version: 2 | 3;
   readonly services: {
-    readonly messages: MessageDoor;
+    readonly messages: PubSubApi;
     readonly messageTexts: MessageTexts;
     readonly pushLimits: PushLimits;
   };

@@ -5,9 +5,10 @@
 import { randomBytes } from "node:crypto";
 import { CremaError } from "../../base/errors.ts";
 import { failureText } from "../../commands/replies/error-text.ts";
+import type { AdminApi } from "../../contracts/admin-api.ts";
+import type { Feed } from "../../contracts/feed.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 import type { Logger } from "../logger.ts";
-import type { AdminDoor, Feed } from "../vocabulary.ts";
 import { CommandStream } from "./command-stream.ts";
 import type { ReplicaSettings } from "./replica-settings.ts";
 
@@ -49,7 +50,7 @@ export interface ReplicaRequest {
 
 export interface ReplicaParts {
   readonly connection: ReplicaConnection;
-  readonly admin: Pick<AdminDoor, "openFeed">;
+  readonly admin: Pick<AdminApi, "openFeed">;
   readonly settings: ReplicaSettings;
   readonly logger: Logger;
   readonly wishes: ReplicaWishes;

@@ -4,7 +4,7 @@
  */
 import { keyStart } from "../../base/databases.ts";
 import { type CommandFacts, forEachKey, hasKeys } from "../../commands/command-facts.ts";
-import type { RequestDoor } from "../vocabulary.ts";
+import type { RequestApi } from "../../contracts/request-api.ts";
 import { HeardWrites } from "./heard-writes.ts";
 import { OwnWrites } from "./own-writes.ts";
 import type { ForgetCause, KeepingClient, TrackingTable } from "./tracking-table.ts";
@@ -46,7 +46,7 @@ interface OpenWrite {
 export class ClientTracking implements KeepingClient {
   readonly wishes: TrackingWishes;
   /** Through which the client writes. */
-  readonly door: RequestDoor;
+  readonly door: RequestApi;
   /** null: it does not mind to hear of its own changes. */
   readonly #ownWrites: OwnWrites | null;
   readonly #client: number;
@@ -77,7 +77,7 @@ export class ClientTracking implements KeepingClient {
     wishes: TrackingWishes,
     table: TrackingTable,
     tell: TellForget,
-    door: RequestDoor,
+    door: RequestApi,
   ) {
     this.wishes = wishes;
     this.#client = client;

@@ -3,28 +3,24 @@
  * the change, and the client would find the old value in its cache. So the answer waits for the news, and both go out together.
  */
 import { NO_SHARD, type ShardId } from "../../base/ids.ts";
-import type { ChangeDoor } from "../../changes/change-tap.ts";
-import { CurrentDoor } from "../../routing/current-request-api.ts";
-import type {
-  Command,
-  ReplySink,
-  RequestDoor,
-  TransactionCondition,
-  TransactionStep,
-} from "../vocabulary.ts";
+import type { ChangeApi } from "../../changes/change-tap.ts";
+import type { RequestApi } from "../../contracts/request-api.ts";
+import { CurrentRequestApi } from "../../routing/current-request-api.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import type { ReplySink, TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 
-export class HeardWrites extends CurrentDoor {
-  readonly #changes: Pick<ChangeDoor, "catchUp">;
+export class HeardWrites extends CurrentRequestApi {
+  readonly #changes: Pick<ChangeApi, "catchUp">;
   readonly #forgetAll: () => void;
 
   /** `forgetAll`: tells the client so, where the news do not come. */
-  constructor(door: RequestDoor, changes: Pick<ChangeDoor, "catchUp">, forgetAll: () => void) {
+  constructor(door: RequestApi, changes: Pick<ChangeApi, "catchUp">, forgetAll: () => void) {
     super(door);
     this.#changes = changes;
     this.#forgetAll = forgetAll;
   }
 
-  override write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void {
+  override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     super.write(shard, command, timeoutMs, this.#behindNews([shard], sink));
   }
 

@@ -4,18 +4,12 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { ShardId } from "../../base/ids.ts";
-import { CurrentDoor } from "../../routing/current-request-api.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
-import {
-  type Command,
-  Fault,
-  isSingle,
-  type Reply,
-  type ReplySink,
-  type RequestDoor,
-  type TransactionCondition,
-  type TransactionStep,
-} from "../vocabulary.ts";
+import type { RequestApi } from "../../contracts/request-api.ts";
+import { CurrentRequestApi } from "../../routing/current-request-api.ts";
+import { isSingle, type LogOp } from "../../shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { ReplySink, TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 
 /** Writes whose changes have yet to come. Of an older one the client is told after all. */
 const RANGES_MAX = 1_000;
@@ -35,7 +29,7 @@ interface Doubtful {
 }
 
 /** The door of a client that does not want to hear of its own changes. */
-export class OwnWrites extends CurrentDoor {
+export class OwnWrites extends CurrentRequestApi {
   #ranges: readonly Range[] = [];
   #doubtful: readonly Doubtful[] = [];
   /** By shard: writes that are not answered. */
@@ -43,7 +37,7 @@ export class OwnWrites extends CurrentDoor {
   /** Told of changes that were doubtful, and are those of others. */
   readonly #tell: (key: string) => void;
 
-  constructor(door: RequestDoor, tell: (key: string) => void) {
+  constructor(door: RequestApi, tell: (key: string) => void) {
     super(door);
     this.#tell = tell;
   }
@@ -57,10 +51,10 @@ export class OwnWrites extends CurrentDoor {
     return false;
   }
 
-  override write(shard: ShardId, command: Command, timeoutMs: number, sink: ReplySink): void {
+  override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     assert(isSingle(command), "clients ask for single commands");
     this.transact([{ shard, command, query: null }], [], timeoutMs, {
-      reply: (value) => sink.reply(value instanceof Fault ? value : (replyArray(value)[0] ?? null)),
+      reply: (value) => sink.reply(value instanceof ErrorReply ? value : (replyArray(value)[0] ?? null)),
       fail: (error) => sink.fail(error),
     });
   }
@@ -76,7 +70,7 @@ export class OwnWrites extends CurrentDoor {
     for (const shard of shards) this.#unanswered.set(shard, (this.#unanswered.get(shard) ?? 0) + 1);
     super.transact([...questions, ...steps, ...questions], conditions, timeoutMs, {
       reply: (value) => {
-        const answers = value === null || value instanceof Fault ? null : replyArray(value);
+        const answers = value === null || value instanceof ErrorReply ? null : replyArray(value);
         const after = steps.length + shards.length;
         for (const [at, shard] of shards.entries())
           this.#answered(shard, revisionOf(answers?.[at]), revisionOf(answers?.[after + at]));
@@ -117,7 +111,7 @@ export class OwnWrites extends CurrentDoor {
 
 /** The third of what a `stats` query answers. */
 function revisionOf(stats: Reply | undefined): number | null {
-  return stats === undefined || stats === null || stats instanceof Fault
+  return stats === undefined || stats === null || stats instanceof ErrorReply
     ? null
     : replyNumber(replyArray(stats)[2]);
 }

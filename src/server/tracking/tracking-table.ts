@@ -4,7 +4,7 @@
  */
 import { keyStart } from "../../base/databases.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { Change, ChangeDoor, ChangeListener } from "../../changes/change-tap.ts";
+import type { Change, ChangeApi, ChangeListener } from "../../changes/change-tap.ts";
 
 const KEYS_MAX_DEFAULT = 1_000_000;
 
@@ -27,14 +27,14 @@ export type FindClient = (id: number) => KeepingClient | null;
 
 export class TrackingTable implements ChangeListener {
   readonly needsProof = true;
-  readonly #changes: ChangeDoor;
+  readonly #changes: ChangeApi;
   readonly #find: FindClient;
   /** Clients by the keys that they have read since these last changed. Some may be gone. */
   readonly #readers = new Map<string, Set<number>>();
   readonly #clients = new Set<KeepingClient>();
   #keysMax = KEYS_MAX_DEFAULT;
 
-  constructor(changes: ChangeDoor, find: FindClient) {
+  constructor(changes: ChangeApi, find: FindClient) {
     this.#changes = changes;
     this.#find = find;
   }
@@ -82,7 +82,7 @@ export class TrackingTable implements ChangeListener {
     this.#changes.leave(this);
   }
 
-  /** @see ChangeDoor.catchUp */
+  /** @see ChangeApi.catchUp */
   catchUp(shard: ShardId, done: (isHeard: boolean) => void): void {
     this.#changes.catchUp(shard, done);
   }

@@ -4,9 +4,10 @@
  */
 import type { CremaError } from "../../base/errors.ts";
 import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { ReplySink, TransactionCondition } from "../../shard/shard-api.ts";
 import { refusalInExec } from "../access-check.ts";
 import type { Request, RequestOwner } from "../request.ts";
-import { Fault, type Reply, type ReplySink, type TransactionCondition } from "../vocabulary.ts";
 import { QueuedRequest } from "./queued-request.ts";
 import { RecordedSteps } from "./recorded-steps.ts";
 import type { QueuedCommand } from "./transaction.ts";
@@ -47,7 +48,7 @@ export class Execution implements RequestOwner, ReplySink {
       this.#exec.answer(changedForm, null);
       return;
     }
-    if (value instanceof Fault) {
+    if (value instanceof ErrorReply) {
       this.#exec.reply(value);
       return;
     }

@@ -1,25 +1,25 @@
 /** A command of a transaction while EXEC carries it out. Its answer is a part of that of EXEC. */
-import type { ShardDoor } from "../../shard/shard-api.ts";
+import type { ShardApi } from "../../shard/shard-api.ts";
 import type { Client } from "../client.ts";
 import { Request, type RequestOwner } from "../request.ts";
 import type { QueuedCommand } from "./transaction.ts";
 
 export class QueuedRequest extends Request {
-  readonly #door: ShardDoor;
+  readonly #door: ShardApi;
 
   constructor(
     client: Client,
     { entry, args, database }: QueuedCommand,
     startedMs: number,
     owner: RequestOwner,
-    door: ShardDoor,
+    door: ShardApi,
   ) {
     super(client, entry, args, startedMs, owner);
     this.#door = door;
     this.enter(database);
   }
 
-  override get door(): ShardDoor {
+  override get door(): ShardApi {
     return this.#door;
   }
 }

@@ -7,28 +7,22 @@ import { assert } from "../../base/assert.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { KeyHashName } from "../../base/slots.ts";
-import {
-  type Command,
-  type Consistency,
-  isSingle,
-  type Query,
-  type Reply,
-  type ReplySink,
-  type ShardDoor,
-  type TransactionStep,
-} from "../vocabulary.ts";
+import { isSingle, type LogOp } from "../../shard/log-op.ts";
+import type { Query } from "../../shard/query.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { Consistency, ReplySink, ShardApi, TransactionStep } from "../../shard/shard-api.ts";
 
-export class RecordedSteps implements ShardDoor {
+export class RecordedSteps implements ShardApi {
   readonly steps: TransactionStep[] = [];
   readonly transact = null;
-  readonly readWidely = null;
+  readonly readAcrossShards = null;
   readonly wait = null;
-  readonly #door: ShardDoor;
+  readonly #door: ShardApi;
   readonly #sinks: ReplySink[] = [];
   #isAnswered = false;
 
   /** `door`: knows the cluster. */
-  constructor(door: ShardDoor) {
+  constructor(door: ShardApi) {
     this.#door = door;
   }
 
@@ -56,7 +50,7 @@ export class RecordedSteps implements ShardDoor {
     return this.#door.randomU32();
   }
 
-  write(shard: ShardId, command: Command, _timeoutMs: number, sink: ReplySink): void {
+  write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
     assert(isSingle(command), "no command is a transaction itself");
     this.#note({ shard, command, query: null, ignoresVersion: true }, sink);
   }

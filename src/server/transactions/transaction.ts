@@ -3,10 +3,10 @@
  */
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
-import { SELECT } from "../../commands/server/select.ts";
 import type { ReplyForm } from "../../commands/replies/reply-forms.ts";
+import { SELECT } from "../../commands/server/select.ts";
 import { refusalOfMember } from "../../commands/subcommands.ts";
-import type { CommandEntry, DoorCommand } from "../command-table.ts";
+import type { CommandEntry, ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 
 /** Arguments of all its commands, for they are carried out in one turn of the event loop. */
@@ -91,7 +91,7 @@ export class Transaction {
 }
 
 function refusalOfArguments(
-  { name, subcommands, refusedInMulti }: DoorCommand,
+  { name, subcommands, refusedInMulti }: ServerCommand,
   args: readonly string[],
 ): string | null {
   const isMember = subcommands !== undefined && args.length > 1;

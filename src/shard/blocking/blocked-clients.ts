@@ -7,11 +7,11 @@
  */
 
 import type { BootNonce } from "../../base/ids.ts";
-import { type CallSpec, keyPositions, type Waiting } from "../execution/shard-command.ts";
 import { checkedCall } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
 import { ShardCall } from "../execution/shard-call.ts";
-import { Fault, type Reply, refusal } from "../reply.ts";
+import { keyPositions, type ShardCommand, type Waiting } from "../execution/shard-command.ts";
+import { ErrorReply, type Reply, refusal } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { NewsWanted, WaitLine, WaitRecord } from "./wait-line.ts";
 
@@ -20,12 +20,12 @@ export const UNKNOWN_TICKET = 0;
 
 interface Waiter {
   readonly record: WaitRecord;
-  readonly spec: CallSpec;
+  readonly spec: ShardCommand;
   readonly waiting: Waiting;
   readonly keys: readonly string[];
 }
 
-export class Waits implements WaitLine {
+export class BlockedClients implements WaitLine {
   readonly #shard: ShardState;
   /** Both by owner and ticket, in their order. */
   #waiting = new Map<string, Waiter>();
@@ -57,7 +57,7 @@ export class Waits implements WaitLine {
 
   begin({ owner, ticket, args, atMs }: Parameters<WaitLine["begin"]>[0]): Reply {
     const spec = checkedCall(args);
-    if (spec instanceof Fault) return spec;
+    if (spec instanceof ErrorReply) return spec;
     const { waits } = spec;
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
     const call = new ShardCall(this.#shard, { args, atMs }, true);
@@ -130,7 +130,7 @@ export class Waits implements WaitLine {
 
   #add(record: WaitRecord): void {
     const spec = checkedCall(record.args);
-    if (spec instanceof Fault || spec.waits === undefined) return;
+    if (spec instanceof ErrorReply || spec.waits === undefined) return;
     const positions = spec.waits.keys?.(record.args) ?? keyPositions(spec, record.args);
     const keys = [...new Set(positions.map((at) => record.args[at] as string))];
     const waiter: Waiter = { record, spec, waiting: spec.waits, keys };
@@ -215,7 +215,7 @@ export class Waits implements WaitLine {
       }
       const undo = undoing(args, answer);
       const spec = undo === null ? null : checkedCall(undo);
-      if (undo === null || spec === null || spec instanceof Fault) continue;
+      if (undo === null || spec === null || spec instanceof ErrorReply) continue;
       this.#recorded(undo, spec.run(new ShardCall(this.#shard, { args: undo }, true)));
     }
   }
@@ -242,7 +242,7 @@ export function isRepeatable(args: readonly string[]): boolean {
 /** Whether the shard can put back everything that the call `args` takes. True for calls that only read. */
 export function isReversible(args: readonly string[]): boolean {
   const spec = checkedCall(args);
-  if (spec instanceof Fault || !spec.flags.includes("write")) return true;
+  if (spec instanceof ErrorReply || !spec.flags.includes("write")) return true;
   return (spec.waits?.undo ?? spec.waits?.moveBack) !== undefined;
 }
 
@@ -255,7 +255,7 @@ function canBeginAnew({ args, answer }: WaitRecord): boolean {
 
 function waitingOf(args: readonly string[]): Waiting | undefined {
   const spec = checkedCall(args);
-  return spec instanceof Fault ? undefined : spec.waits;
+  return spec instanceof ErrorReply ? undefined : spec.waits;
 }
 
 function nameOf(owner: BootNonce, ticket: number): string {

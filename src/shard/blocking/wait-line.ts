@@ -35,9 +35,9 @@ export interface WaitLine {
   changed(key: string | null): void;
   /** Does the call. Answers null if it found nothing, and waits from now on. */
   begin(call: Omit<WaitRecord, "type" | "sinceMs" | "answer">): Reply;
-  /** Ends waiting. @see EndWaitsCommand */
+  /** Ends waiting. @see EndWaitsOp */
   end(owner: BootNonce, tickets: readonly number[], givesBack: boolean): Reply[];
-  /** Ends the calls of a node that is taken for dead. Answers how many. @see DropWaitsCommand */
+  /** Ends the calls of a node that is taken for dead. Answers how many. @see DropWaitsOp */
   drop(owner: BootNonce, mayLive: boolean): number;
   /** Tickets that have their answer, or that this shard should know and does not. */
   news(wanted: NewsWanted): number[];

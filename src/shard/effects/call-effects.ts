@@ -5,8 +5,8 @@
  */
 import { databaseOf, keyOf } from "../../base/databases.ts";
 import { countedKeys } from "../execution/arguments.ts";
-import { type CallSpec, keyPositions } from "../execution/shard-command.ts";
 import { callSpec } from "../execution/command-table.ts";
+import { keyPositions, type ShardCommand } from "../execution/shard-command.ts";
 import type { Reply } from "../reply.ts";
 import { type Aftermath, type Effect, onKey, onKeyWith } from "./effect.ts";
 import { addingEntry, claiming, readingAsGroup, trimming } from "./stream-effects.ts";
@@ -60,7 +60,7 @@ export function callEffects(
   return BY_OUTCOME[spec.name]?.(args, reply, after) ?? null;
 }
 
-function withKeys(spec: CallSpec, args: readonly string[]): Effect {
+function withKeys(spec: ShardCommand, args: readonly string[]): Effect {
   const positions = keyPositions(spec, args);
   const database = databaseOf(args[positions[0] ?? 0] ?? "");
   if (database === 0) return { database, args };

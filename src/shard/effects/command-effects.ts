@@ -1,13 +1,13 @@
 /** The effects of commands for which there is something shorter than the whole values of their keys. */
 import { databaseOf, keyOf } from "../../base/databases.ts";
-import type { Command } from "../log-op.ts";
+import type { LogOp } from "../log-op.ts";
 import type { Reply } from "../reply.ts";
 import { KEEP_TTL } from "../time-to-live.ts";
 import { callEffects } from "./call-effects.ts";
 import { type Aftermath, type Effect, onKey } from "./effect.ts";
 
 /** Of a command that has changed something and answered `reply`; null: the keys have to be told whole. */
-export function commandEffects(after: Aftermath, command: Command, reply: Reply): readonly Effect[] | null {
+export function commandEffects(after: Aftermath, command: LogOp, reply: Reply): readonly Effect[] | null {
   switch (command.type) {
     case "call":
       return callEffects(after, command.args, reply);

@@ -6,13 +6,12 @@
  */
 import { databaseOf } from "../../base/databases.ts";
 import type { Change } from "../change.ts";
-import type { Command } from "../log-op.ts";
+import type { LogOp } from "../log-op.ts";
 import { dumpOfLibraries } from "../rdb/libraries-dump.ts";
-import { Fault, type Reply } from "../reply.ts";
+import { ErrorReply, type Reply } from "../reply.ts";
 import type { LibraryStore } from "../scripts/library-store.ts";
-import type { ShardState } from "../shard-state.ts";
+import type { EffectNotes, ShardState } from "../shard-state.ts";
 import { commandEffects } from "./command-effects.ts";
-import type { EffectNotes } from "./effect.ts";
 import { Aftermath, type Effect, onKey } from "./effect.ts";
 
 /** Keys of a shard that are told one by one, for a command that names none. */
@@ -75,14 +74,15 @@ export class EffectRecorder implements EffectNotes {
     }
   }
 
-  applied(command: Command | null, reply: Reply): void {
+  applied(command: LogOp | null, reply: Reply): void {
     if (this.#libraries !== this.#after.shard.libraries) this.#tellLibraries();
     if (this.#changed.size === 0) return;
     const after = this.#after;
     if (command?.type === "swap-databases" && this.#changed.size > KEYS_TOLD_MAX) {
       this.#lose(`more than ${KEYS_TOLD_MAX} keys of a shard changed their database`);
     } else {
-      const short = command === null || reply instanceof Fault ? null : commandEffects(after, command, reply);
+      const short =
+        command === null || reply instanceof ErrorReply ? null : commandEffects(after, command, reply);
       for (const effect of short ?? Array.from(this.#changed, (name) => after.whole(name)))
         this.#effects.push(effect);
     }

@@ -7,8 +7,6 @@ import { databaseOf, keyOf } from "../../base/databases.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import { type Collection, collectionKindOf, type StoredValue } from "../../store/value-table.ts";
-import type { Change } from "../change.ts";
-import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 
 export interface Effect {
@@ -72,16 +70,4 @@ export function onKey(command: string, name: string, ...more: readonly string[])
 /** The same with any number of arguments. */
 export function onKeyWith(command: string, name: string, more: readonly string[]): Effect {
   return { database: databaseOf(name), args: [command, keyOf(name)].concat(more) };
-}
-
-/** What a shard tells whoever records its effects. @see effect-recorder.ts */
-export interface EffectNotes {
-  /** The value or the expiry of a key changes. */
-  changed(name: string, type: Change["type"]): void;
-  /** All keys of a database, or of all (null), are about to be removed. */
-  clearing(database: number | null): void;
-  /** What has changed since the last call was done by `command`; null: by nothing that clients can ask for. */
-  applied(command: { readonly type: string } | null, reply: Reply): void;
-  /** What was applied since the last call happened at one moment. */
-  ended(): void;
 }

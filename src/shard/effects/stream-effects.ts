@@ -5,7 +5,7 @@ import { type ReadOptions, readOptions } from "../../commands/stream/read-option
 import type { Stream } from "../../store/collections/stream.ts";
 import type { StreamGroup } from "../../store/collections/stream-groups.ts";
 import { idText, type StreamId } from "../../store/collections/stream-id.ts";
-import { Fault, type Reply } from "../reply.ts";
+import { ErrorReply, type Reply } from "../reply.ts";
 import { type Aftermath, type Effect, onKey, onKeyWith } from "./effect.ts";
 
 /** Where XCLAIM names its first id. */
@@ -69,7 +69,7 @@ function namedIds(args: readonly string[]): readonly StreamId[] {
   const ids: StreamId[] = [];
   for (const arg of args.slice(IDS_AT)) {
     const id = idArgument(arg);
-    if (id instanceof Fault) break;
+    if (id instanceof ErrorReply) break;
     ids.push(id);
   }
   return ids;

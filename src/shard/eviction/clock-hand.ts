@@ -12,7 +12,7 @@ import type { ShardState } from "../shard-state.ts";
 /** Changes that a resting hand survives even in a tiny shard. */
 const RESTING_CHANGES_MIN = 1_024;
 
-export class KeyspaceWalk {
+export class ClockHand {
   readonly #shard: ShardState;
   #keyspace: Keyspace | null = null;
   #iterator: IterableIterator<[string, CacheEntry]> | null = null;

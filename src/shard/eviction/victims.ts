@@ -16,7 +16,7 @@ import { entryBytes } from "../../store/memory-cost.ts";
 import { isKeyLease } from "../locks/key-leases.ts";
 import type { EvictItem } from "../ops/evict.ts";
 import type { ShardState } from "../shard-state.ts";
-import { KeyspaceWalk } from "./clock-hand.ts";
+import { ClockHand } from "./clock-hand.ts";
 
 /** Keys looked at for one victim. If all were used, the least used one is taken. */
 const STEPS_PER_VICTIM_MAX = 32;
@@ -37,8 +37,8 @@ export interface Wanted {
 
 export class Victims {
   readonly #shard: ShardState;
-  readonly #hand: KeyspaceWalk;
-  readonly #idleHand: KeyspaceWalk;
+  readonly #hand: ClockHand;
+  readonly #idleHand: ClockHand;
   /** Victims that were chosen here and are not known to be removed yet. */
   #chosenHere = 0;
   #skipsLeft = 0;
@@ -48,8 +48,8 @@ export class Victims {
 
   constructor(shard: ShardState) {
     this.#shard = shard;
-    this.#hand = new KeyspaceWalk(shard);
-    this.#idleHand = new KeyspaceWalk(shard);
+    this.#hand = new ClockHand(shard);
+    this.#idleHand = new ClockHand(shard);
   }
 
   /** Keys whose removal frees what is `wanted`, up to `keysMax` of them. Costs O(answer). */
@@ -106,7 +106,7 @@ export class Victims {
     }
   }
 
-  /** @see KeyspaceWalk.sweep */
+  /** @see ClockHand.sweep */
   sweep(): void {
     this.#hand.sweep();
     this.#idleHand.sweep();

@@ -1,7 +1,8 @@
 /** Arguments of calls, read as strictly as Redis reads them, and its refusals of those that are none. */
-import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
+
 import { parseInt64 } from "../../base/integer-text.ts";
-import { FAULTS, Fault, refusal, replyBytes } from "../reply.ts";
+import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
+import { ErrorReply, FAULTS, refusal, replyBytes } from "../reply.ts";
 
 export const SYNTAX_ERROR = refusal("ERR syntax error");
 const MUST_BE_POSITIVE = refusal("ERR value is out of range, must be positive");
@@ -14,13 +15,13 @@ export const BELOW_RANGE = refusal(
 export const OUT_OF_RANGE = refusal("ERR value is out of range");
 
 /** An integer of 64 bits; one beyond the safe integers as the nearest of those, for counts and positions. */
-export function integerArgument(text: string): number | Fault {
+export function integerArgument(text: string): number | ErrorReply {
   const value = parseInt64(text);
   if (value === null) return FAULTS["not-an-integer"];
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, Number(value)));
 }
 
-export function wrongArguments(name: string): Fault {
+export function wrongArguments(name: string): ErrorReply {
   return refusal(`ERR wrong number of arguments for '${name}' command`);
 }
 
@@ -31,9 +32,9 @@ export const TOO_MANY_MEMBERS = refusal(
 );
 
 /** How many random members are wanted; negative: with repetition. `doubled`: each is told with its value. */
-export function drawCount(text: string, doubled: boolean): number | Fault {
+export function drawCount(text: string, doubled: boolean): number | ErrorReply {
   const count = integerArgument(text);
-  if (count instanceof Fault) return count;
+  if (count instanceof ErrorReply) return count;
   if (text === INT64_MIN) return BELOW_RANGE;
   const isTooMany = doubled && Math.abs(Number(text)) > Number(INT64_MAX) / 2;
   return isTooMany || count < -MEMBERS_AT_ONCE_MAX ? OUT_OF_RANGE : count;
@@ -45,19 +46,19 @@ export function fitsAnswer(texts: readonly string[]): boolean {
 }
 
 /** A count that is not negative. */
-export function positiveArgument(text: string): number | Fault {
+export function positiveArgument(text: string): number | ErrorReply {
   const value = integerArgument(text);
-  return value instanceof Fault || value < 0 ? MUST_BE_POSITIVE : value;
+  return value instanceof ErrorReply || value < 0 ? MUST_BE_POSITIVE : value;
 }
 
 /** First and last place as a client gives them; negative ones count from the end. */
 export type GivenRange = readonly [first: number, last: number];
 
-export function rangeArguments(first: string, last: string): GivenRange | Fault {
+export function rangeArguments(first: string, last: string): GivenRange | ErrorReply {
   const from = integerArgument(first);
-  if (from instanceof Fault) return from;
+  if (from instanceof ErrorReply) return from;
   const to = integerArgument(last);
-  return to instanceof Fault ? to : [from, to];
+  return to instanceof ErrorReply ? to : [from, to];
 }
 
 /** The places of `range` that exist among `size`; the first is greater than the last if there are none. */
@@ -67,16 +68,16 @@ export function within([first, last]: GivenRange, size: number): [first: number,
 }
 
 /** `numkeys key [key ...]` at `at`: how many keys there are, or why there are none. */
-export function keyCountArgument(args: readonly string[], at: number): number | Fault {
+export function keyCountArgument(args: readonly string[], at: number): number | ErrorReply {
   const count = integerArgument(args[at] ?? "");
-  if (count instanceof Fault || count < 1) return refusal("ERR numkeys should be greater than 0");
+  if (count instanceof ErrorReply || count < 1) return refusal("ERR numkeys should be greater than 0");
   return count;
 }
 
 /** The positions of the keys behind a number of keys at `at`; none if the number is none. */
 export function countedKeys(args: readonly string[], at: number): readonly number[] {
   const count = keyCountArgument(args, at);
-  if (count instanceof Fault) return [];
+  if (count instanceof ErrorReply) return [];
   return Array.from({ length: Math.max(0, Math.min(count, args.length - at - 1)) }, (_, key) => at + 1 + key);
 }
 
@@ -89,16 +90,16 @@ export function parseDouble(text: string): number | null {
 }
 
 /** `[COUNT count]`, 1 if left out. */
-export function countOption(args: readonly string[]): number | Fault {
+export function countOption(args: readonly string[]): number | ErrorReply {
   const [name, text] = args;
   if (name === undefined) return 1;
   if (args.length !== 2 || name.toUpperCase() !== "COUNT") return SYNTAX_ERROR;
   const count = integerArgument(text ?? "");
-  return count instanceof Fault || count < 1 ? refusal("ERR count should be greater than 0") : count;
+  return count instanceof ErrorReply || count < 1 ? refusal("ERR count should be greater than 0") : count;
 }
 
 /** How long to wait, given in seconds, in whole milliseconds; 0: for ever. */
-export function secondsArgument(text: string): number | Fault {
+export function secondsArgument(text: string): number | ErrorReply {
   // C reads hexadecimal numbers, too.
   const seconds = text === "" ? null : /^0x[0-9a-f]+$/i.test(text) ? Number(text) : parseDouble(text);
   if (seconds === null) return refusal("ERR timeout is not a float or out of range");
@@ -110,7 +111,7 @@ export function secondsArgument(text: string): number | Fault {
 /** Likewise; null where it is wrong. */
 export function waitedMs(text: string | undefined): number | null {
   const ms = secondsArgument(text ?? "");
-  return ms instanceof Fault ? null : ms;
+  return ms instanceof ErrorReply ? null : ms;
 }
 
 /** What LMPOP and ZMPOP are told, whose number of keys stands at `at`: the keys, the end to take from, and how many. `endOf` reads that end. */
@@ -118,11 +119,11 @@ export function popArguments<End>(
   args: readonly string[],
   at: number,
   endOf: (word: string) => End | null,
-): Fault | { readonly keys: readonly string[]; readonly end: End; readonly count: number } {
+): ErrorReply | { readonly keys: readonly string[]; readonly end: End; readonly count: number } {
   const keys = keyCountArgument(args, at);
-  if (keys instanceof Fault) return keys;
+  if (keys instanceof ErrorReply) return keys;
   const end = endOf(args[at + keys + 1] ?? "");
   if (end === null) return SYNTAX_ERROR;
   const count = countOption(args.slice(at + keys + 2));
-  return count instanceof Fault ? count : { keys: args.slice(at + 1, at + keys + 1), end, count };
+  return count instanceof ErrorReply ? count : { keys: args.slice(at + 1, at + keys + 1), end, count };
 }

@@ -1,12 +1,13 @@
 /** The calls among what a command does. Every entry is searched for those that take long, and most have none. */
-import type { CallArguments } from "./shard-call.ts";
-import type { Command } from "../log-op.ts";
+
+import type { LogOp } from "../log-op.ts";
 import type { Step } from "../transactions/step.ts";
+import type { CallArguments } from "./shard-call.ts";
 
 /** Not frozen: V8 walks frozen lists slowly. */
 const NONE: readonly CallArguments[] = [];
 
-export function callsIn(command: Command): readonly CallArguments[] {
+export function callsIn(command: LogOp): readonly CallArguments[] {
   switch (command.type) {
     case "call":
       return [command];

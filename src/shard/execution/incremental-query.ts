@@ -1,20 +1,20 @@
 /** The answer to a query that goes through many members: worked out a piece at a time, for the moment at which it began. */
 
-import { keyPositions } from "./shard-command.ts";
-import { callSpec } from "./command-table.ts";
-import { isLong } from "./effort.ts";
-import { ReadView } from "./read-view.ts";
-import { priceOf } from "./run-command.ts";
-import { ShardCall } from "./shard-call.ts";
+import type { Work } from "../../store/work.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUpMany } from "../key-lookup.ts";
 import { DeferredCharges } from "../metering/call-charges.ts";
 import type { CallQuery } from "../queries/call.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import type { Work } from "../../store/work.ts";
+import { callSpec } from "./command-table.ts";
+import { isLong } from "./effort.ts";
+import { ReadView } from "./read-view.ts";
+import { priceOf } from "./run-command.ts";
+import { ShardCall } from "./shard-call.ts";
+import { keyPositions } from "./shard-command.ts";
 
-export class LongAnswer {
+export class IncrementalQuery {
   /** Of the last entry that it shows. */
   readonly index: number;
   readonly #work: Work<Reply>;
@@ -27,7 +27,7 @@ export class LongAnswer {
   }
 
   /** Begins to answer `query`; null when it takes little or too much, or a key has to expire first: then it is asked as any other. */
-  static begin(shard: ShardState, query: CallQuery, nowMs: number | null): LongAnswer | null {
+  static begin(shard: ShardState, query: CallQuery, nowMs: number | null): IncrementalQuery | null {
     if (!isLong(shard, query)) return null;
     const { args } = query;
     const spec = callSpec(args[0] ?? "");
@@ -39,7 +39,7 @@ export class LongAnswer {
     const view = new ReadView(shard, keys, (spec.findPatterns?.(args).length ?? 0) > 0);
     const call = new ShardCall(shard, query, false, charges);
     call.enter(view);
-    return new LongAnswer(shard.appliedIndex, spec.work(call), view);
+    return new IncrementalQuery(shard.appliedIndex, spec.work(call), view);
   }
 
   /** Does the next piece; undefined when there are more. */

@@ -1,8 +1,9 @@
 /** How a call is declared that may go through many members. */
-import type { Reply } from "../reply.ts";
+
 import { finish, type Work } from "../../store/work.ts";
-import type { CallSpec } from "./shard-command.ts";
+import type { Reply } from "../reply.ts";
 import type { ShardCall } from "./shard-call.ts";
+import type { ShardCommand } from "./shard-command.ts";
 
 /** What takes more is done a piece at a time where that is possible: this is a few milliseconds. */
 export const EFFORT_AT_ONCE_MAX = 8_192;
@@ -10,7 +11,7 @@ export const EFFORT_AT_ONCE_MAX = 8_192;
 export const EFFORT_OF_TOLD = 1;
 export const EFFORT_OF_MEMBER = 4;
 
-type LongCall = Required<Pick<CallSpec, "effort" | "run" | "work">>;
+type LongCall = Required<Pick<ShardCommand, "effort" | "run" | "work">>;
 
 /**
  * A call that does all its work in `work`. `members`: how many it goes through, at most; each counts `weight`. `brief` does the same at once where

@@ -6,19 +6,19 @@
  * only if all that it has read still has the same versions, and the same numbers were drawn before it.
  */
 
-import type { Chance } from "../../store/deterministic-random.ts";
-import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
-import { Fault, type Reply, replyMemoryBytes } from "../reply.ts";
-import type { ShardState } from "../shard-state.ts";
+import type { DeterministicRandom } from "../../store/deterministic-random.ts";
 import { bytesOf, collectionKindOf, type StoredValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
+import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
+import { ErrorReply, type Reply, replyMemoryBytes } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
 import { type CallArguments, type CallStage, type PlannedChange, ShardCall } from "./shard-call.ts";
 
 /** The entry that a call belongs to, and what earlier calls of it will have done. */
 export interface ComingEntry {
   readonly index: number;
   readonly timeMs: number;
-  readonly chance: Chance;
+  readonly chance: DeterministicRandom;
   /** The newest planned changes by key. */
   readonly planned: Map<string, Planned>;
 }
@@ -35,7 +35,7 @@ interface Look {
   readonly version: number | Planned;
 }
 
-export class Rehearsal implements CallStage {
+export class Precomputation implements CallStage {
   /** What the call has charged while it ran. */
   readonly charges: DeferredCharges;
   readonly #shard: ShardState;
@@ -108,13 +108,13 @@ export class Rehearsal implements CallStage {
     const call = new ShardCall(shard, this.#call, true);
     for (const [change, planned] of this.#changes) {
       const refused = this.#change(call, change);
-      if (refused instanceof Fault) return refused;
+      if (refused instanceof ErrorReply) return refused;
       planned.version = shard.keyspace.entries.get(change.key)?.version ?? 0;
     }
     return this.#reply;
   }
 
-  #change(call: ShardCall, { key, value, isNew, event }: PlannedChange): Fault | null | undefined {
+  #change(call: ShardCall, { key, value, isNew, event }: PlannedChange): ErrorReply | null | undefined {
     if (typeof value === "string") return call.put(key, value);
     if (value === null) call.remove(key);
     else if (isNew) return call.store(key, collectionKindOf(value), value);

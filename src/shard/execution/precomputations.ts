@@ -4,35 +4,35 @@
  * replicas agree, whether they rehearse or not
  */
 
-import { checkedCall } from "./command-table.ts";
-import { isLong } from "./effort.ts";
-import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER } from "./incremental.ts";
-import { type ComingEntry, Rehearsal } from "./precomputation.ts";
-import { priceOf } from "./run-command.ts";
-import { ShardCall } from "./shard-call.ts";
-import { callsIn } from "./commands-in.ts";
-import { Chance } from "../../store/deterministic-random.ts";
-import type { Command, SessionCommand } from "../log-op.ts";
-import { type RestoreCommand, restoring } from "../ops/restore.ts";
-import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
-import type { RehearsedCalls } from "./precomputed-results.ts";
-import { Fault, type Reply } from "../reply.ts";
-import type { ShardState } from "../shard-state.ts";
+import { DeterministicRandom } from "../../store/deterministic-random.ts";
 import { type Collection, collectionKindOf } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
+import type { LogOp, SessionOp } from "../log-op.ts";
+import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
+import { type RestoreOp, restoring } from "../ops/restore.ts";
+import { ErrorReply, type Reply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { checkedCall } from "./command-table.ts";
+import { callsIn } from "./commands-in.ts";
+import { isLong } from "./effort.ts";
+import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER } from "./incremental.ts";
+import { type ComingEntry, Precomputation } from "./precomputation.ts";
+import type { PrecomputedResults } from "./precomputed-results.ts";
+import { priceOf } from "./run-command.ts";
+import { ShardCall } from "./shard-call.ts";
 
 /** What holds keys or waits for them, which the end of a transaction carries out. */
 export interface WaitingCalls {
   /** Whether there are calls among it. */
   readonly haveCalls: boolean;
   /** All of it, in order of arrival. */
-  waitingCommands(): readonly Command[];
+  waitingCommands(): readonly LogOp[];
 }
 
-export class Rehearsals implements RehearsedCalls {
+export class Precomputations implements PrecomputedResults {
   readonly #shard: ShardState;
   /** By the arguments themselves, not by what they say. */
-  #done = new Map<readonly string[], Rehearsal>();
+  #done = new Map<readonly string[], Precomputation>();
   /** Collections from elsewhere: what becomes of them, and how many numbers were drawn before. */
   #restored = new Map<Collection, { readonly value: Collection; readonly seedsBefore: number }>();
   #underWay: Work<void> | null = null;
@@ -54,7 +54,7 @@ export class Rehearsals implements RehearsedCalls {
   prepare(
     index: number,
     stampMs: number,
-    commands: readonly SessionCommand[],
+    commands: readonly SessionOp[],
     claimed: WaitingCalls,
     isTimeUp: () => boolean,
   ): boolean {
@@ -64,7 +64,7 @@ export class Rehearsals implements RehearsedCalls {
       this.#index = index;
     }
     if (this.#underWay === null && !this.#haveLong(commands, claimed)) return true;
-    this.#underWay ??= this.#rehearse(index, stampMs, commands, claimed);
+    this.#underWay ??= this.#precompute(index, stampMs, commands, claimed);
     while (this.#underWay.next().done !== true) if (isTimeUp()) return false;
     this.#underWay = null;
     return true;
@@ -87,13 +87,13 @@ export class Rehearsals implements RehearsedCalls {
     return this.#done.get(args)?.carryOut(charges);
   }
 
-  #haveLong(commands: readonly SessionCommand[], claimed: WaitingCalls): boolean {
+  #haveLong(commands: readonly SessionOp[], claimed: WaitingCalls): boolean {
     for (const { command } of commands) if (this.#takesLong(command, claimed)) return true;
     return false;
   }
 
   /** Nearly none does. */
-  #takesLong(command: Command, claimed: WaitingCalls): boolean {
+  #takesLong(command: LogOp, claimed: WaitingCalls): boolean {
     if (command.type === "set" || command.type === "prepare") return false;
     if (command.type === "call") return isLong(this.#shard, command);
     if (command.type === "restore") return isLarge(command);
@@ -102,25 +102,26 @@ export class Rehearsals implements RehearsedCalls {
     return false;
   }
 
-  *#rehearse(
+  *#precompute(
     index: number,
     stampMs: number,
-    commands: readonly SessionCommand[],
+    commands: readonly SessionOp[],
     claimed: WaitingCalls,
   ): Work<void> {
     const timeMs = Math.max(stampMs, this.#shard.machineTimeMs);
-    const entry: ComingEntry = { index, timeMs, chance: new Chance(), planned: new Map() };
+    const entry: ComingEntry = { index, timeMs, chance: new DeterministicRandom(), planned: new Map() };
     const budget = new DeferredCharges(this.#shard.entryMeter);
     for (const { command } of commands) {
       // What was prepared is carried out when its transaction ends, and then comes the turn of who waits for that.
       if (command.type === "end")
-        for (const waiting of claimed.waitingCommands()) yield* this.#rehearseCalls(waiting, entry, budget);
+        for (const waiting of claimed.waitingCommands())
+          yield* this.#precomputeCommands(waiting, entry, budget);
       else if (command.type === "restore") yield* this.#restore(command, entry);
-      else if (command.type !== "prepare") yield* this.#rehearseCalls(command, entry, budget);
+      else if (command.type !== "prepare") yield* this.#precomputeCommands(command, entry, budget);
     }
   }
 
-  *#restore(command: RestoreCommand, { index, timeMs, chance }: ComingEntry): Work<void> {
+  *#restore(command: RestoreOp, { index, timeMs, chance }: ComingEntry): Work<void> {
     if (!isLarge(command)) return;
     const seedsBefore = chance.drawnFor(index);
     const value = yield* restoring(command.value, chance.next(index, timeMs));
@@ -128,31 +129,31 @@ export class Rehearsals implements RehearsedCalls {
   }
 
   /** Stops when the entry has used `budget`: the meter is likely to refuse the rest. */
-  *#rehearseCalls(command: Command, entry: ComingEntry, budget: DeferredCharges): Work<void> {
+  *#precomputeCommands(command: LogOp, entry: ComingEntry, budget: DeferredCharges): Work<void> {
     const calls = callsIn(command);
     // A long step of a transaction sees what short ones have done before it.
     const takesAll = calls.length > 1 && calls.some((each) => isLong(this.#shard, each));
     for (const each of calls) {
       const spec = checkedCall(each.args);
       // How texts lie in memory is said for calls that do not pause.
-      if (spec instanceof Fault || each.packedBytesMax !== undefined) continue;
+      if (spec instanceof ErrorReply || each.packedBytesMax !== undefined) continue;
       const { work, run } = spec;
       if (work === undefined) continue;
-      const rehearsal = new Rehearsal(this.#shard, each, entry);
-      const call = new ShardCall(this.#shard, each, false, rehearsal.charges);
-      call.enter(rehearsal);
+      const precomputation = new Precomputation(this.#shard, each, entry);
+      const call = new ShardCall(this.#shard, each, false, precomputation.charges);
+      call.enter(precomputation);
       const isLongCall = (spec.effort?.(call) ?? 0) > EFFORT_AT_ONCE_MAX;
       if (!isLongCall && !takesAll) continue;
       if (budget.spend(priceOf(spec, call), 0) !== null) return;
-      yield* rehearsal.run(() => (isLongCall ? work(call) : run(call)));
-      this.#done.set(each.args, rehearsal);
-      budget.spend(rehearsal.charges.steps, rehearsal.resultBytes);
+      yield* precomputation.run(() => (isLongCall ? work(call) : run(call)));
+      this.#done.set(each.args, precomputation);
+      budget.spend(precomputation.charges.steps, precomputation.resultBytes);
       if (!isLongCall) yield;
     }
   }
 }
 
 /** One that follows another part is always small. */
-function isLarge({ value, from }: RestoreCommand): boolean {
+function isLarge({ value, from }: RestoreOp): boolean {
   return from === 0 && collectionKindOf(value).sizeOf(value) * EFFORT_OF_MEMBER > EFFORT_AT_ONCE_MAX;
 }

@@ -1,10 +1,11 @@
 /** Calls that were gone through before their entry is applied. */
+
+import type { Collection } from "../../store/value-table.ts";
 import type { MeteredCharges } from "../metering/call-charges.ts";
 import type { Reply } from "../reply.ts";
-import type { Collection } from "../../store/value-table.ts";
 
 /** Finds them while the entry is applied. */
-export interface RehearsedCalls {
+export interface PrecomputedResults {
   /** Nearly always 0: ask this first. */
   readonly count: number;
   /** Carries out the call with just these arguments; undefined: it was not rehearsed, or the shard has changed since. */
@@ -13,7 +14,7 @@ export interface RehearsedCalls {
   restored(value: Collection): Collection | undefined;
 }
 
-export const NOTHING_REHEARSED: RehearsedCalls = Object.freeze({
+export const NOTHING_PRECOMPUTED: PrecomputedResults = Object.freeze({
   count: 0,
   carryOut: () => undefined,
   restored: () => undefined,

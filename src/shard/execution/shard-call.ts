@@ -3,15 +3,15 @@
 import { assert } from "../../base/assert.ts";
 import { Random } from "../../base/random.ts";
 import type { CacheEntry } from "../../store/entry.ts";
-import type { KeyNote } from "../change.ts";
-import { isExpired } from "../key-lookup.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import type { Charges } from "../metering/call-charges.ts";
-import { FAULTS, Fault } from "../reply.ts";
-import type { ShardState } from "../shard-state.ts";
-import { refusalOfValue, store } from "../store-value.ts";
 import type { CollectionKind, ValueKind } from "../../store/value-kind.ts";
 import { bytesOf, type Collection, kindOf, type StoredValue } from "../../store/value-table.ts";
+import type { KeyNote } from "../change.ts";
+import { isExpired } from "../key-lookup.ts";
+import type { Charges } from "../metering/call-charges.ts";
+import { ErrorReply, FAULTS } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { refusalOfValue, store } from "../store-value.ts";
 
 /** What a call brings along. */
 export interface CallArguments {
@@ -80,12 +80,12 @@ export class ShardCall {
   }
 
   /** Charges work that is about to be done, and memory that it keeps. If this returns a fault, the command must return it and change nothing. */
-  spend(steps: number, bytes = 0): Fault | null {
+  spend(steps: number, bytes = 0): ErrorReply | null {
     return this.#charges === null ? null : this.#charges.spend(steps, bytes);
   }
 
   /** Why the shard cannot grow by `bytes` in this entry; null if it can. */
-  refusalOfGrowth(bytes: number): Fault | null {
+  refusalOfGrowth(bytes: number): ErrorReply | null {
     return this.#shard.entryMeter.refusalOfGrowth(bytes, 0);
   }
 
@@ -95,7 +95,7 @@ export class ShardCall {
   }
 
   /** The value of `key`, undefined when absent, or the fault `wrong-type`. Not to be changed. */
-  find<Value>(key: string, kind: ValueKind<Value>): Value | undefined | Fault {
+  find<Value>(key: string, kind: ValueKind<Value>): Value | undefined | ErrorReply {
     const value = this.valueOf(key);
     if (value === undefined) return undefined;
     return kind.is(value) ? value : FAULTS["wrong-type"];
@@ -110,10 +110,10 @@ export class ShardCall {
   open<Value extends Collection>(
     key: string,
     kind: CollectionKind<Value>,
-  ): OpenCollection<Value> | undefined | Fault {
+  ): OpenCollection<Value> | undefined | ErrorReply {
     if (this.#stage !== null) {
       const found = this.find(key, kind);
-      return found === undefined || found instanceof Fault
+      return found === undefined || found instanceof ErrorReply
         ? found
         : this.#staged(key, kind.freeze(found), false);
     }
@@ -128,7 +128,7 @@ export class ShardCall {
   openOrCreate<Value extends Collection>(
     key: string,
     kind: CollectionKind<Value>,
-  ): OpenCollection<Value> | Fault {
+  ): OpenCollection<Value> | ErrorReply {
     const found = this.open(key, kind);
     if (found !== undefined) return found;
     if (this.#shard.full) return FAULTS["shard-full"];
@@ -147,7 +147,11 @@ export class ShardCall {
   }
 
   /** Gives `key` this value instead of whatever it has, and no expiry; an empty one removes the key. Returns why it did not. */
-  store<Value extends Collection>(key: string, kind: CollectionKind<Value>, value: Value): Fault | undefined {
+  store<Value extends Collection>(
+    key: string,
+    kind: CollectionKind<Value>,
+    value: Value,
+  ): ErrorReply | undefined {
     if (this.#stage !== null) {
       this.#stage.change({ key, value, isNew: true });
       return undefined;
@@ -181,7 +185,7 @@ export class ShardCall {
   }
 
   /** Gives `key` the value `value`, whatever it had. Its expiry ends, unless `keepsExpiry`. Returns the fault if the shard cannot take it. */
-  put(key: string, value: StoredValue, keepsExpiry = false): Fault | null {
+  put(key: string, value: StoredValue, keepsExpiry = false): ErrorReply | null {
     if (this.#stage !== null) {
       this.#stage.change({ key, value, isNew: true });
       return null;
@@ -195,7 +199,7 @@ export class ShardCall {
   }
 
   /** Gives `to` the value of `from` and its expiry. Answers 0 when there is none, or `to` exists and is not to be replaced. */
-  copy(from: string, to: string, replaces: boolean): 0 | 1 | Fault {
+  copy(from: string, to: string, replaces: boolean): 0 | 1 | ErrorReply {
     assert(this.#stage === null, "to copy takes little, so it never pauses");
     const source = this.#shard.live(from);
     if (source === undefined || (!replaces && this.#shard.live(to) !== undefined)) return 0;

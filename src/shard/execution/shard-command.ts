@@ -1,8 +1,8 @@
 /** What a call declares: everything that a door, a script or a program has to know of a Redis command on collections. */
 import type { Category, KeyAccess } from "../../base/categories.ts";
-import type { Fault, Reply } from "../reply.ts";
-import type { ShardState } from "../shard-state.ts";
 import type { Work } from "../../store/work.ts";
+import type { ErrorReply, Reply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
 import type { ShardCall } from "./shard-call.ts";
 
 /** Redis' own flags. `write` and `readonly` also decide whether a call goes through the log. */
@@ -68,13 +68,13 @@ export interface Waiting {
   readonly moveBack?: (call: ShardCall, text: string) => void;
 }
 
-export interface CallSpec {
+export interface ShardCommand {
   /** Lower case. */
   readonly name: string;
   /** Arguments including the name; -n means at least n. */
   readonly arity: number;
   readonly flags: readonly CallFlag[];
-  /** Position of the first key. 0 with {@link CallSpec.findKeys} where the arguments decide it, as Redis has it. */
+  /** Position of the first key. 0 with {@link ShardCommand.findKeys} where the arguments decide it, as Redis has it. */
   readonly firstKey: number;
   /** Position of the last key; negative counts from the end. */
   readonly lastKey: number;
@@ -93,7 +93,7 @@ export interface CallSpec {
   /** One sentence. */
   readonly summary: string;
   /** Its arguments without a database that they choose for a key, which gets its name there instead; or why they are refused. */
-  readonly resolve?: (args: readonly string[]) => readonly string[] | Fault;
+  readonly resolve?: (args: readonly string[]) => readonly string[] | ErrorReply;
   /** Where its answer names keys: it begins with one, or every other item is one. Left out: nowhere. */
   readonly tellsKeys?: "first" | "every-other";
   /** Default: plain. */
@@ -117,11 +117,11 @@ export interface CallSpec {
   /** How long it will take, told by the members that it goes through. Changes nothing, and takes little itself. Left out: never long. @see in-steps.ts */
   readonly effort?: (call: ShardCall) => number;
   /**
-   * Steps that the meter is charged before the command starts. Left out: they follow from {@link CallSpec.effort}. A command without either calls
+   * Steps that the meter is charged before the command starts. Left out: they follow from {@link ShardCommand.effort}. A command without either calls
    * {@link ShardCall.spend} before any work that is not proportional to its arguments.
    */
   readonly price?: (call: ShardCall) => number;
-  /** The same as {@link CallSpec.run} a piece at a time. It finds all keys through `call`, and changes nothing before its last piece. */
+  /** The same as {@link ShardCommand.run} a piece at a time. It finds all keys through `call`, and changes nothing before its last piece. */
   readonly work?: (call: ShardCall) => Work<Reply>;
   /** What it does, in the same way on every replica. A refused call changes nothing. */
   readonly run: (call: ShardCall) => Reply;
@@ -131,7 +131,7 @@ export interface CallSpec {
 export interface CallMember {
   /** Arguments with both names; -n means at least n. */
   readonly arity: number;
-  /** How to call it: its name in capitals, then as `CallSpec.syntax`. */
+  /** How to call it: its name in capitals, then as `ShardCommand.syntax`. */
   readonly usage: string;
   readonly summary: string;
   readonly form?: CallForm;
@@ -142,12 +142,12 @@ export interface CallMember {
 export type CallMembers = Readonly<Record<string, CallMember>>;
 
 /** A call on one key, its first argument. */
-export function singleKeyCall(spec: Omit<CallSpec, "firstKey" | "lastKey" | "keyStep">): CallSpec {
+export function singleKeyCall(spec: Omit<ShardCommand, "firstKey" | "lastKey" | "keyStep">): ShardCommand {
   return { ...spec, firstKey: 1, lastKey: 1, keyStep: 1 };
 }
 
 /** Where the keys stand among `args`, in order. */
-export function keyPositions(spec: CallSpec, args: readonly string[]): readonly number[] {
+export function keyPositions(spec: ShardCommand, args: readonly string[]): readonly number[] {
   if (spec.findKeys !== undefined) return spec.findKeys(args);
   const { firstKey, lastKey, keyStep } = spec;
   if (firstKey === lastKey && firstKey < args.length) return [firstKey];

@@ -2,9 +2,7 @@
  * The commands of the lock table; every export is one. All need `SINCE.lockTable`. They name no keys, so they do not wait for transactions,
  * cannot be part of one, and are accepted at the memory limit: the table has a limit of its own.
  */
-import type { BootNonce } from "../../base/ids.ts";
-import { LOCK_PERMITS_MAX } from "../../base/limits.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+
 import {
   type FieldReader,
   type FieldWriter,
@@ -14,42 +12,45 @@ import {
   writeKey,
   writeKeys,
 } from "../../base/field-codec.ts";
+import type { BootNonce } from "../../base/ids.ts";
+import { LOCK_PERMITS_MAX } from "../../base/limits.ts";
 import { neverGrows } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../metering/prices.ts";
 import type { ShardState } from "../shard-state.ts";
 import { type LockRequest, SWEEP_ITEMS_MAX, type TicketName } from "./lock-table.ts";
 
 /** @see LockTable.acquire */
-export interface AcquireLockCommand extends LockRequest {
+export interface AcquireLockOp extends LockRequest {
   readonly type: "acquire-lock";
 }
 
 /** @see LockTable.renew */
-export interface RenewLockCommand extends TicketName {
+export interface RenewLockOp extends TicketName {
   readonly type: "renew-lock";
 }
 
 /** Reply: 1 if the ticket was a holder, else 0. */
-export interface ReleaseLockCommand extends TicketName {
+export interface ReleaseLockOp extends TicketName {
   readonly type: "release-lock";
 }
 
 /** Proposed only by the leader. Its work is bounded by the size of the table. @see LockTable.sweep */
-export interface SweepLocksCommand {
+export interface SweepLocksOp {
   readonly type: "sweep-locks";
   readonly names: readonly string[];
   readonly absent: readonly BootNonce[];
 }
 
 /** Proposed only by the leader, ahead of the first command that may draw a token. @see FencingTokens.beginEra */
-export interface BeginTokenEraCommand {
+export interface BeginTokenEraOp {
   readonly type: "begin-token-era";
   readonly era: number;
   readonly wallMs: number;
 }
 
 /** Part of a restore: later versions are above `revision`, and later tokens above those drawn until `wallMs`. */
-export interface RaiseCountersCommand {
+export interface RaiseCountersOp {
   readonly type: "raise-counters";
   readonly revision: number;
   readonly wallMs: number;
@@ -66,20 +67,20 @@ const NONCE_BYTES = 8;
 /** Leaves enough safe integers to count on. */
 const REVISION_MAX = 2 ** 52;
 
-const KEYLESS = { carry: (): void => {}, growth: neverGrows, ignoresClaims: true } as const;
+const KEYLESS = { carry: (): void => {}, growth: neverGrows, ignoresKeyLocks: true } as const;
 
-export const acquireLockCommand: CommandSpec<AcquireLockCommand> = {
+export const acquireLockOp: LogOpSpec<AcquireLockOp> = {
   ...KEYLESS,
   type: "acquire-lock",
   tags: [ACQUIRE],
   applied: "once",
-  write(writer, command) {
-    writeTicket(writer, ACQUIRE, command);
-    writeKey(writer, command.name);
-    writer.varint(command.permits);
-    writer.varint(command.ttlMs);
-    writer.varint(command.place);
-    writer.bool(command.waits);
+  write(writer, op) {
+    writeTicket(writer, ACQUIRE, op);
+    writeKey(writer, op.name);
+    writer.varint(op.permits);
+    writer.varint(op.ttlMs);
+    writer.varint(op.place);
+    writer.bool(op.waits);
   },
   read(reader) {
     const { owner, id } = readTicket(reader);
@@ -90,34 +91,34 @@ export const acquireLockCommand: CommandSpec<AcquireLockCommand> = {
     return { type: "acquire-lock", owner, id, name, permits, ttlMs, place, waits: reader.bool() };
   },
   price: (shard, { name, permits }) => priceOfServing(shard, name, permits),
-  apply: (shard, command) => shard.locks.acquire(command),
+  apply: (shard, op) => shard.locks.acquire(op),
 };
 
-export const renewLockCommand: CommandSpec<RenewLockCommand> = {
+export const renewLockOp: LogOpSpec<RenewLockOp> = {
   ...KEYLESS,
   type: "renew-lock",
   tags: [RENEW],
   applied: "once",
-  write: (writer, command) => writeTicket(writer, RENEW, command),
+  write: (writer, op) => writeTicket(writer, RENEW, op),
   read: (reader) => ({ type: "renew-lock", ...readTicket(reader) }),
-  apply: (shard, command) => shard.locks.renew(command),
+  apply: (shard, op) => shard.locks.renew(op),
 };
 
-export const releaseLockCommand: CommandSpec<ReleaseLockCommand> = {
+export const releaseLockOp: LogOpSpec<ReleaseLockOp> = {
   ...KEYLESS,
   type: "release-lock",
   tags: [RELEASE],
   applied: "once",
-  write: (writer, command) => writeTicket(writer, RELEASE, command),
+  write: (writer, op) => writeTicket(writer, RELEASE, op),
   read: (reader) => ({ type: "release-lock", ...readTicket(reader) }),
-  price(shard, command) {
-    const ticket = shard.locks.find(command);
+  price(shard, op) {
+    const ticket = shard.locks.find(op);
     return ticket === undefined ? 0 : priceOfServing(shard, ticket.lock.name, ticket.permits);
   },
-  apply: (shard, command) => (shard.locks.release(command) ? 1 : 0),
+  apply: (shard, op) => (shard.locks.release(op) ? 1 : 0),
 };
 
-export const sweepLocksCommand: CommandSpec<SweepLocksCommand> = {
+export const sweepLocksOp: LogOpSpec<SweepLocksOp> = {
   ...KEYLESS,
   type: "sweep-locks",
   tags: [SWEEP],
@@ -140,7 +141,7 @@ export const sweepLocksCommand: CommandSpec<SweepLocksCommand> = {
   },
 };
 
-export const beginTokenEraCommand: CommandSpec<BeginTokenEraCommand> = {
+export const beginTokenEraOp: LogOpSpec<BeginTokenEraOp> = {
   ...KEYLESS,
   type: "begin-token-era",
   tags: [BEGIN_ERA],
@@ -157,7 +158,7 @@ export const beginTokenEraCommand: CommandSpec<BeginTokenEraCommand> = {
   },
 };
 
-export const raiseCountersCommand: CommandSpec<RaiseCountersCommand> = {
+export const raiseCountersOp: LogOpSpec<RaiseCountersOp> = {
   ...KEYLESS,
   type: "raise-counters",
   tags: [RAISE],

@@ -29,7 +29,7 @@ export const SWEEP_ITEMS_MAX = 256;
 const SWEEP_NAME_BYTES_MAX = 256 * 1024;
 
 /** What the table reads of its shard. */
-export interface LockSurroundings {
+export interface LockDeps {
   readonly keyspace: Keyspace;
   readonly machineTimeMs: number;
   readonly revision: number;
@@ -68,7 +68,7 @@ interface Owner {
 
 export class LockTable {
   readonly tokens = new FencingTokens();
-  readonly #shard: LockSurroundings;
+  readonly #shard: LockDeps;
   readonly #locks = new Map<string, LockQueue>();
   readonly #owners = new Map<BootNonce, Owner>();
   /** Locks that have waiters. */
@@ -77,7 +77,7 @@ export class LockTable {
   /** No lease ends earlier. Not replicated: it only spares the leader scans. */
   #nextExpiryMs = Number.POSITIVE_INFINITY;
 
-  constructor(shard: LockSurroundings) {
+  constructor(shard: LockDeps) {
     this.#shard = shard;
   }
 

@@ -1,14 +1,14 @@
 /** Commands that can make a shard grow by much more than they carry. The meter checks their growth while they are applied. */
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { MadeValue } from "../execution/shard-command.ts";
 import { callSpec, checkedCall } from "../execution/command-table.ts";
+import type { MadeValue } from "../execution/shard-command.ts";
 import { type Growth, growthOfValue, NO_GROWTH, valueBytes } from "../growth.ts";
-import { Fault } from "../reply.ts";
+import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import type { SingleCommand, Step } from "../transactions/step.ts";
+import type { SingleOp, Step } from "../transactions/step.ts";
 
 /** Scripts are not meant: their growth cannot be estimated. */
-export function amplifies(command: SingleCommand): boolean {
+export function amplifies(command: SingleOp): boolean {
   if (command.type !== "call") return command.type === "set-bit" || command.type === "set-range";
   const spec = callSpec(command.args[0] ?? "");
   return spec?.copies === true || spec?.makes !== undefined;
@@ -36,10 +36,10 @@ export function certainGrowthOf(shard: ShardState, steps: readonly Step[]): Grow
   return sum;
 }
 
-function madeBy(shard: ShardState, command: SingleCommand): MadeValue | undefined {
+function madeBy(shard: ShardState, command: SingleOp): MadeValue | undefined {
   if (command.type === "call") {
     const spec = checkedCall(command.args);
-    return spec instanceof Fault ? undefined : spec.makes?.(shard, command.args);
+    return spec instanceof ErrorReply ? undefined : spec.makes?.(shard, command.args);
   }
   if (command.type !== "set-bit" && command.type !== "set-range") return undefined;
   const { key, offset } = command;

@@ -1,13 +1,13 @@
 /** The charges of one Redis command on collections. */
 import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
-import type { Fault } from "../reply.ts";
+import type { ErrorReply } from "../reply.ts";
 import { type EntryMeter, TOO_MUCH_MEMORY, TOO_MUCH_WORK } from "./entry-meter.ts";
 import { FREE_STEPS_PER_ARGUMENT } from "./prices.ts";
 
 /** Receives the work of a command before it is done. */
 export interface Charges {
   /** `bytes`: memory that the command keeps until it ends. Returns why the command has to stop; null if it may continue. */
-  spend(steps: number, bytes: number): Fault | null;
+  spend(steps: number, bytes: number): ErrorReply | null;
 }
 
 /** Charges the meter of the shard. */
@@ -33,7 +33,7 @@ export class MeteredCharges implements Charges {
     return due <= 0 || this.#meter.refusalOfSteps(due, this.#canPause) === null;
   }
 
-  spend(steps: number, bytes: number): Fault | null {
+  spend(steps: number, bytes: number): ErrorReply | null {
     this.#bytes += bytes;
     if (bytes > 0 && this.#bytes > this.#meter.memoryBytesMax) return TOO_MUCH_MEMORY;
     const due = steps - this.#freeSteps;
@@ -55,12 +55,12 @@ export class DeferredCharges implements Charges {
   }
 
   /** Why the work had to stop; null if it did not. */
-  get refusal(): Fault | null {
+  get refusal(): ErrorReply | null {
     if (this.bytes > this.#bytesMax) return TOO_MUCH_MEMORY;
     return this.steps > COMMAND_STEPS_MAX ? TOO_MUCH_WORK : null;
   }
 
-  spend(steps: number, bytes: number): Fault | null {
+  spend(steps: number, bytes: number): ErrorReply | null {
     this.steps += steps;
     this.bytes += bytes;
     return this.refusal;

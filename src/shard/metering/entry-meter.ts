@@ -12,7 +12,7 @@ import {
   ENTRY_STEPS_MAX,
   SCRIPT_STEPS_MAX,
 } from "../../base/limits.ts";
-import { type Fault, refusal } from "../reply.ts";
+import { type ErrorReply, refusal } from "../reply.ts";
 
 /** What the leader allows the shard to hold after an entry. Entries carry it from cluster version 3 on. */
 export interface EntryLimits {
@@ -74,7 +74,7 @@ export class EntryMeter {
   #steps = 0;
   #stepsBeforeCommand = 0;
   /** Why the current command may not begin any work that has a price; null if it may. */
-  #busy: Fault | null = null;
+  #busy: ErrorReply | null = null;
   /** The replies of the current command were promised to its client, so nothing may be refused. */
   #isWaived = false;
   /** Memory of the replies that the steps of the current command have returned. */
@@ -111,7 +111,7 @@ export class EntryMeter {
   }
 
   /** Why the current command has to be retried later, if it needs any steps; null if it can run. */
-  get busy(): Fault | null {
+  get busy(): ErrorReply | null {
     return this.#busy;
   }
 
@@ -164,7 +164,7 @@ export class EntryMeter {
   }
 
   /** Why `steps` more cannot be taken; null if they can. Charges nothing. */
-  refusalOfSteps(steps: number, canPause: boolean): Fault | null {
+  refusalOfSteps(steps: number, canPause: boolean): ErrorReply | null {
     const weighted = canPause ? steps : steps * BLOCKING_WEIGHT;
     if (!this.#isApplying) return weighted > COMMAND_STEPS_MAX ? TOO_MUCH_WORK : null;
     if (this.#isWaived) return null;
@@ -179,7 +179,7 @@ export class EntryMeter {
   }
 
   /** Charges work that is about to be done; a step is about 20 ns. Returns the refusal, or ends the running script. */
-  charge(steps: number, canPause = false): Fault | null {
+  charge(steps: number, canPause = false): ErrorReply | null {
     if (steps <= 0) return null;
     if (this.#script !== null) {
       this.#chargeScript(this.#script, steps);
@@ -199,7 +199,7 @@ export class EntryMeter {
    * Why the shard cannot grow by this much; null if it can. Without limits only scripts are checked: release 0.2.0 estimates the growth of
    * all other commands before it proposes them.
    */
-  refusalOfGrowth(bytes: number, keys: number): Fault | null {
+  refusalOfGrowth(bytes: number, keys: number): ErrorReply | null {
     if (this.#isWaived) return null;
     const { accountedBytes, size } = this.#shard.keyspace;
     const exceeds =
@@ -213,7 +213,7 @@ export class EntryMeter {
   }
 
   /** Why a script cannot start; null if it can. A script starts with all its steps or not at all. */
-  refusalOfScript(): Fault | null {
+  refusalOfScript(): ErrorReply | null {
     return this.refusalOfSteps(SCRIPT_STEPS_MAX, false);
   }
 

@@ -6,9 +6,9 @@
 import { checkedCall } from "../execution/command-table.ts";
 import { priceOf } from "../execution/run-command.ts";
 import { ShardCall } from "../execution/shard-call.ts";
-import { type Command, isSingle } from "../log-op.ts";
-import { type AnyCommandSpec, commandSpec } from "../log-op-table.ts";
-import { Fault } from "../reply.ts";
+import { isSingle, type LogOp } from "../log-op.ts";
+import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
+import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { amplifies } from "./amplifiers.ts";
 
@@ -24,23 +24,23 @@ const SCRIPTS_PER_ENTRY = 2;
 const BYTES_PER_STEP = 64;
 
 /** Whether the work of such commands depends on more than their size. */
-export function hasEntryShare({ type, price, rewrites }: AnyCommandSpec): boolean {
+export function hasEntryShare({ type, price, rewrites }: AnyLogOpSpec): boolean {
   return price !== undefined || rewrites !== undefined || type === "call-function" || type === "end";
 }
 
 /** The share of an entry that `command` takes, as the bytes that could be copied in the same time. */
-export function entryShareOf(shard: ShardState, command: Command): number {
+export function entryShareOf(shard: ShardState, command: LogOp): number {
   return Math.max(ENTRY_BYTES / COMMANDS_PER_ENTRY, workOf(shard, command));
 }
 
 /** The growth that the meter should allow `command`, if it is much more than the command carries; else 0. May be an overestimate. */
-export function amplifiedBytesOf(shard: ShardState, command: Command): number {
+export function amplifiedBytesOf(shard: ShardState, command: LogOp): number {
   const commands = "steps" in command ? command.steps.map((step) => step.command) : [command];
   if (!commands.some((each) => each !== null && isSingle(each) && amplifies(each))) return 0;
-  return Math.max(0, commandSpec(command).growth(shard, command).bytes);
+  return Math.max(0, logOpSpec(command).growth(shard, command).bytes);
 }
 
-function workOf(shard: ShardState, command: Command): number {
+function workOf(shard: ShardState, command: LogOp): number {
   if (command.type === "run-script" || command.type === "call-function") {
     const steps = shard.scriptCosts.stepsOf(command.order.name) ?? Number.POSITIVE_INFINITY;
     return Math.min(ENTRY_BYTES / SCRIPTS_PER_ENTRY, steps * BYTES_PER_STEP);
@@ -50,11 +50,11 @@ function workOf(shard: ShardState, command: Command): number {
     for (const step of command.steps) if (step.command !== null) bytes += workOf(shard, step.command);
     return bytes;
   }
-  const spec = commandSpec(command);
+  const spec = logOpSpec(command);
   const rewritten = spec.rewrites?.(shard, command) ?? 0;
   if (command.type !== "call")
     return Math.max(rewritten, (spec.price?.(shard, command) ?? 0) * BYTES_PER_STEP);
   const called = checkedCall(command.args);
-  if (called instanceof Fault || called.price === undefined) return rewritten;
+  if (called instanceof ErrorReply || called.price === undefined) return rewritten;
   return Math.max(rewritten, priceOf(called, new ShardCall(shard, command, false)) * BYTES_PER_STEP);
 }

@@ -1,14 +1,14 @@
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { flatConcat } from "../../store/flat-string.ts";
 import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
 
 /** Appends; the expiry stays. Reply: the new length in bytes, or a fault. */
-export interface AppendCommand {
+export interface AppendOp {
   readonly type: "append";
   readonly key: string;
   readonly value: string;
@@ -16,7 +16,7 @@ export interface AppendCommand {
 
 const APPEND = 12;
 
-export const appendCommand: CommandSpec<AppendCommand> = {
+export const appendOp: LogOpSpec<AppendOp> = {
   type: "append",
   tags: [APPEND],
   applied: "once",

@@ -4,14 +4,14 @@ import type { BootNonce } from "../../base/ids.ts";
 import { readArguments, writeArguments } from "../execution/command-codec.ts";
 import type { CallArguments } from "../execution/shard-call.ts";
 import { neverGrows } from "../growth.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
-import { callCommand } from "./call.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
+import { callOp } from "./call.ts";
 
 /**
  * A call that waits if it finds nothing. Reply: that of the call, or null: then it waits under its ticket, and `wait-news` tells when it has its
  * answer. Needs `SINCE.blocking`.
  */
-export interface WaitCommand extends CallArguments {
+export interface WaitOp extends CallArguments {
   readonly type: "wait";
   /** The life of the node that asks. */
   readonly owner: BootNonce;
@@ -21,15 +21,15 @@ export interface WaitCommand extends CallArguments {
 
 const WAIT = 50;
 
-export const waitCommand: CommandSpec<WaitCommand> = {
+export const waitOp: LogOpSpec<WaitOp> = {
   type: "wait",
   tags: [WAIT],
   applied: "once",
-  write(writer, command) {
+  write(writer, op) {
     writer.u8(WAIT);
-    writer.hex64(command.owner);
-    writer.varint(command.ticket);
-    writeArguments(writer, command);
+    writer.hex64(op.owner);
+    writer.varint(op.ticket);
+    writeArguments(writer, op);
   },
   read: (reader) => ({
     type: "wait",
@@ -37,9 +37,9 @@ export const waitCommand: CommandSpec<WaitCommand> = {
     ticket: reader.varint(),
     ...readArguments(reader),
   }),
-  carry: (command, payload) => callCommand.carry({ ...command, type: "call" }, payload),
-  growth: (shard, command) => callCommand.growth(shard, { ...command, type: "call" }),
-  mayGrow: (command) => callCommand.mayGrow?.({ ...command, type: "call" }) ?? true,
+  carry: (op, payload) => callOp.carry({ ...op, type: "call" }, payload),
+  growth: (shard, op) => callOp.growth(shard, { ...op, type: "call" }),
+  mayGrow: (op) => callOp.mayGrow?.({ ...op, type: "call" }) ?? true,
   apply: (shard, { owner, ticket, args, atMs = 0 }) => shard.waits.begin({ owner, ticket, args, atMs }),
 };
 
@@ -47,7 +47,7 @@ export const waitCommand: CommandSpec<WaitCommand> = {
  * Ends calls that wait, and forgets their answers. Reply for each: null if it had none, 0 if the shard does not know it, else its answer as the only
  * member of an array. Needs `SINCE.blocking`.
  */
-export interface EndWaitsCommand {
+export interface EndWaitsOp {
   readonly type: "end-waits";
   readonly owner: BootNonce;
   /** Empty: all of the owner. */
@@ -58,7 +58,7 @@ export interface EndWaitsCommand {
 
 const END_WAITS = 51;
 
-export const endWaitsCommand: CommandSpec<EndWaitsCommand> = {
+export const endWaitsOp: LogOpSpec<EndWaitsOp> = {
   type: "end-waits",
   tags: [END_WAITS],
   applied: "once",
@@ -84,7 +84,7 @@ export const endWaitsCommand: CommandSpec<EndWaitsCommand> = {
  * Proposed only by the leader: ends what waits for a node that asks for no news any more, and puts back what was taken for it. Reply: how many calls
  * it were, or null: nothing was done, because transactions are under way. Needs `SINCE.blocking`.
  */
-export interface DropWaitsCommand {
+export interface DropWaitsOp {
   readonly type: "drop-waits";
   readonly owner: BootNonce;
   /** It is not certain that the node is dead: only those are ended that it can begin anew, as if nothing had happened. */
@@ -93,7 +93,7 @@ export interface DropWaitsCommand {
 
 const DROP_WAITS = 52;
 
-export const dropWaitsCommand: CommandSpec<DropWaitsCommand> = {
+export const dropWaitsOp: LogOpSpec<DropWaitsOp> = {
   type: "drop-waits",
   tags: [DROP_WAITS],
   applied: "idempotent",

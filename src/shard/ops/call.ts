@@ -1,24 +1,24 @@
+import { packingUpTo } from "../../store/collections/packed-texts.ts";
+import { bytesInSortedSet } from "../../store/collections/sorted-set.ts";
+import { overheadOf } from "../../store/memory-cost.ts";
+import { bytesOf, type StoredValue } from "../../store/value-table.ts";
+import { setKind } from "../../store/values/set.ts";
 import { carryCall, readCall, writeArguments } from "../execution/command-codec.ts";
-import { type CallSpec, keyPositions, type MadeValue } from "../execution/shard-command.ts";
 import { callSpec, checkedCall } from "../execution/command-table.ts";
 import { effortOf } from "../execution/effort.ts";
 import { runCall } from "../execution/run-command.ts";
 import type { CallArguments } from "../execution/shard-call.ts";
-import { packingUpTo } from "../../store/collections/packed-texts.ts";
-import { bytesInSortedSet } from "../../store/collections/sorted-set.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+import { keyPositions, type MadeValue, type ShardCommand } from "../execution/shard-command.ts";
 import { growthOfValue, NO_GROWTH } from "../growth.ts";
-import { overheadOf } from "../../store/memory-cost.ts";
-import { Fault } from "../reply.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
+import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { bytesOf, type StoredValue } from "../../store/value-table.ts";
-import { setKind } from "../../store/values/set.ts";
 
 /**
  * One of Redis' commands on collections, with its own arguments, name first. Reply: as it declares, or a fault. Needs
  * `SINCE.collections`.
  */
-export interface CallCommand extends CallArguments {
+export interface CallOp extends CallArguments {
   readonly type: "call";
 }
 
@@ -36,22 +36,22 @@ const REORDERED_BYTES = 2_048;
 /** Likewise for a member that is only told. */
 const EFFORT_BYTES = 128;
 
-export const callCommand: CommandSpec<CallCommand> = {
+export const callOp: LogOpSpec<CallOp> = {
   type: "call",
   tags: [CALL],
   applied: "once",
-  write(writer, command) {
+  write(writer, op) {
     writer.u8(CALL);
-    writeArguments(writer, command);
+    writeArguments(writer, op);
   },
   read: readCall,
   carry: ({ args }, payload) => carryCall(args, payload),
   mayGrow,
   /** At most: who gives a member another value may add less. */
-  growth(shard, command) {
-    const { args } = command;
+  growth(shard, op) {
+    const { args } = op;
     const spec = callSpec(args[0] ?? "");
-    if (spec === undefined || !mayGrow(command)) return NO_GROWTH;
+    if (spec === undefined || !mayGrow(op)) return NO_GROWTH;
     const made = madeBy(shard, args);
     if (made !== undefined) return growthOfValue(shard, made.key, made.bytes);
     let bytes = 0;
@@ -80,17 +80,17 @@ export const callCommand: CommandSpec<CallCommand> = {
     const bytes = isOrdered(callSpec(args[0] ?? "")) ? REORDERED_BYTES : REWRITTEN_BYTES;
     return args.length * bytes + effortOf(shard, call) * EFFORT_BYTES;
   },
-  apply(shard, command) {
-    const { args, packedBytesMax } = command;
+  apply(shard, op) {
+    const { args, packedBytesMax } = op;
     const spec = checkedCall(args);
-    if (spec instanceof Fault) return spec;
-    if (packedBytesMax === undefined) return runCall(shard, spec, command, true);
-    return packingUpTo(packedBytesMax, () => runCall(shard, spec, command, true));
+    if (spec instanceof ErrorReply) return spec;
+    if (packedBytesMax === undefined) return runCall(shard, spec, op, true);
+    return packingUpTo(packedBytesMax, () => runCall(shard, spec, op, true));
   },
 };
 
 /** Whether it is about members with scores. */
-function isOrdered(spec: CallSpec | undefined): boolean {
+function isOrdered(spec: ShardCommand | undefined): boolean {
   return spec?.group === "sorted-set" || spec?.group === "geo";
 }
 
@@ -102,9 +102,9 @@ function copiedBytes(value: StoredValue, isInOrder: boolean): number {
 
 function madeBy(shard: ShardState, args: readonly string[]): MadeValue | undefined {
   const spec = checkedCall(args);
-  return spec instanceof Fault ? undefined : spec.makes?.(shard, args);
+  return spec instanceof ErrorReply ? undefined : spec.makes?.(shard, args);
 }
 
-function mayGrow({ args }: CallCommand): boolean {
+function mayGrow({ args }: CallOp): boolean {
   return callSpec(args[0] ?? "")?.flags.includes("denyoom") ?? false;
 }

@@ -1,17 +1,17 @@
 /** Log operations that remove all keys of a shard or of one database. */
 import { readDatabase } from "../../base/field-codec.ts";
 import { neverGrows } from "../growth.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { affordableOnce, STEPS_PER_LOOKUP } from "../metering/prices.ts";
 
 /** Removes every key of the shard. Reply: how many there were. */
-export interface ClearCommand {
+export interface ClearOp {
   readonly type: "clear";
 }
 
 const CLEAR = 15;
 
-export const clearCommand: CommandSpec<ClearCommand> = {
+export const clearOp: LogOpSpec<ClearOp> = {
   type: "clear",
   tags: [CLEAR],
   applied: "once",
@@ -40,13 +40,13 @@ export const clearCommand: CommandSpec<ClearCommand> = {
  * Removes every key of the shard, expired ones with the others: `clear` expires each of those by itself, which takes as long as there are
  * many. Reply: how many lived. Needs `SINCE.clearAll`.
  */
-export interface ClearAllCommand {
+export interface ClearAllOp {
   readonly type: "clear-all";
 }
 
 const CLEAR_ALL = 20;
 
-export const clearAllCommand: CommandSpec<ClearAllCommand> = {
+export const clearAllOp: LogOpSpec<ClearAllOp> = {
   type: "clear-all",
   tags: [CLEAR_ALL],
   applied: "once",
@@ -63,14 +63,14 @@ export const clearAllCommand: CommandSpec<ClearAllCommand> = {
 };
 
 /** Removes every key of one database from the shard. Reply: how many lived. Needs `SINCE.databases`. */
-export interface ClearDatabaseCommand {
+export interface ClearDatabaseOp {
   readonly type: "clear-database";
   readonly database: number;
 }
 
 const CLEAR_DATABASE = 55;
 
-export const clearDatabaseCommand: CommandSpec<ClearDatabaseCommand> = {
+export const clearDatabaseOp: LogOpSpec<ClearDatabaseOp> = {
   type: "clear-database",
   tags: [CLEAR_DATABASE],
   applied: "once",

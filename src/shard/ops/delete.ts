@@ -2,18 +2,18 @@
 
 import { readKey, readKeys, writeKey, writeKeys } from "../../base/field-codec.ts";
 import { neverGrows } from "../growth.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 
 /** Removes keys. Reply: how many existed. */
-export interface DeleteCommand {
+export interface DeleteOp {
   readonly type: "delete";
   readonly keys: readonly string[];
 }
 
 const DELETE = 3;
 
-export const deleteCommand: CommandSpec<DeleteCommand> = {
+export const deleteOp: LogOpSpec<DeleteOp> = {
   type: "delete",
   tags: [DELETE],
   applied: "once",
@@ -40,7 +40,7 @@ export const deleteCommand: CommandSpec<DeleteCommand> = {
 };
 
 /** Removes `key` if its version is `expectedVersion`. Reply: 1 or 0. */
-export interface DeleteIfVersionCommand {
+export interface DeleteIfVersionOp {
   readonly type: "delete-if-version";
   readonly key: string;
   readonly expectedVersion: number;
@@ -48,7 +48,7 @@ export interface DeleteIfVersionCommand {
 
 const DELETE_IF_VERSION = 4;
 
-export const deleteIfVersionCommand: CommandSpec<DeleteIfVersionCommand> = {
+export const deleteIfVersionOp: LogOpSpec<DeleteIfVersionOp> = {
   type: "delete-if-version",
   tags: [DELETE_IF_VERSION],
   applied: "once",
@@ -73,14 +73,14 @@ export const deleteIfVersionCommand: CommandSpec<DeleteIfVersionCommand> = {
 };
 
 /** Removes `key`. Reply: the value it had, null, or a fault. */
-export interface GetDeleteCommand {
+export interface GetDeleteOp {
   readonly type: "get-delete";
   readonly key: string;
 }
 
 const GET_DELETE = 5;
 
-export const getDeleteCommand: CommandSpec<GetDeleteCommand> = {
+export const getDeleteOp: LogOpSpec<GetDeleteOp> = {
   type: "get-delete",
   tags: [GET_DELETE],
   applied: "once",

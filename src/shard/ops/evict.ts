@@ -1,6 +1,6 @@
-import type { CommandSpec } from "../log-op-spec.ts";
 import { choiceAt, readKey, writeKey } from "../../base/field-codec.ts";
 import { neverGrows } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import type { EvictionReason } from "../shard-state.ts";
 
 /**
@@ -8,7 +8,7 @@ import type { EvictionReason } from "../shard-state.ts";
  * keys by what it knows about their use. Once committed, the removal is the same on every replica. Reply: how
  * many were removed.
  */
-export interface EvictCommand {
+export interface EvictOp {
   readonly type: "evict";
   readonly reason: EvictionReason;
   readonly items: readonly EvictItem[];
@@ -22,7 +22,7 @@ export interface EvictItem {
 const EVICT = 18;
 const REASONS: readonly EvictionReason[] = ["memory", "idle"];
 
-export const evictCommand: CommandSpec<EvictCommand> = {
+export const evictOp: LogOpSpec<EvictOp> = {
   type: "evict",
   tags: [EVICT],
   applied: "idempotent",

@@ -6,12 +6,12 @@ import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { neverGrows } from "../growth.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
 /** Sets the expiry; `ttlMs` <= 0 removes the key. Reply: 1, or 0 when absent or the condition failed. */
-export interface ExpireCommand extends WithMoment {
+export interface ExpireOp extends WithMoment {
   readonly type: "expire";
   readonly key: string;
   readonly ttlMs: number;
@@ -24,7 +24,7 @@ export interface ExpireCommand extends WithMoment {
 
 const EXPIRE = 7;
 const EXPIRE_WITH_MOMENT = 91;
-const CONDITIONS: readonly ExpireCommand["condition"][] = [
+const CONDITIONS: readonly ExpireOp["condition"][] = [
   "always",
   "if-none",
   "if-some",
@@ -33,7 +33,7 @@ const CONDITIONS: readonly ExpireCommand["condition"][] = [
   "if-some-earlier",
 ];
 
-export const expireCommand: CommandSpec<ExpireCommand> = withMoment<ExpireCommand>(EXPIRE_WITH_MOMENT, {
+export const expireOp: LogOpSpec<ExpireOp> = withMoment<ExpireOp>(EXPIRE_WITH_MOMENT, {
   type: "expire",
   tags: [EXPIRE],
   applied: "once",
@@ -72,7 +72,7 @@ export const expireCommand: CommandSpec<ExpireCommand> = withMoment<ExpireComman
 });
 
 /** Redis: a key without expiry expires infinitely late. */
-function conditionHolds(condition: ExpireCommand["condition"], nowAtMs: number, nextAtMs: number): boolean {
+function conditionHolds(condition: ExpireOp["condition"], nowAtMs: number, nextAtMs: number): boolean {
   switch (condition) {
     case "always":
       return true;
@@ -92,14 +92,14 @@ function conditionHolds(condition: ExpireCommand["condition"], nowAtMs: number, 
 }
 
 /** Removes the expiry. Reply: 1, or 0 when the key is absent or has none. */
-export interface PersistCommand {
+export interface PersistOp {
   readonly type: "persist";
   readonly key: string;
 }
 
 const PERSIST = 8;
 
-export const persistCommand: CommandSpec<PersistCommand> = {
+export const persistOp: LogOpSpec<PersistOp> = {
   type: "persist",
   tags: [PERSIST],
   applied: "once",
@@ -120,7 +120,7 @@ export const persistCommand: CommandSpec<PersistCommand> = {
 };
 
 /** Sets or removes the expiry of `key` and reads it. Reply: the value, or null when absent. `ttlMs` as in `set`; < -1 never sent. */
-export interface GetExpireCommand extends WithMoment {
+export interface GetExpireOp extends WithMoment {
   readonly type: "get-expire";
   readonly key: string;
   readonly ttlMs: number;
@@ -129,31 +129,28 @@ export interface GetExpireCommand extends WithMoment {
 const GET_EXPIRE = 6;
 const GET_EXPIRE_WITH_MOMENT = 92;
 
-export const getExpireCommand: CommandSpec<GetExpireCommand> = withMoment<GetExpireCommand>(
-  GET_EXPIRE_WITH_MOMENT,
-  {
-    type: "get-expire",
-    tags: [GET_EXPIRE],
-    applied: "once",
-    write(writer, { key, ttlMs }) {
-      writer.u8(GET_EXPIRE);
-      writeKey(writer, key);
-      writer.signed(ttlMs);
-    },
-    read: (reader) => ({ type: "get-expire", key: readKey(reader), ttlMs: reader.signed() }),
-    carry: ({ key }, payload) => payload.key(key),
-    growth: neverGrows,
-    apply(shard, { key, ttlMs, momentMs }) {
-      const entry = shard.live(key);
-      if (entry === undefined) return null;
-      const { value } = entry;
-      if (typeof value !== "string") return FAULTS["wrong-type"];
-      if (ttlMs === KEEP_TTL) return value;
-      const had = shard.keyspace.expiryOf(entry) !== NEVER_MS;
-      shard.setExpiry(key, entry, ttlMs > NO_TTL ? shard.machineTimeMs + ttlMs : NEVER_MS, momentMs);
-      if (ttlMs > NO_TTL) shard.note(key, "expire");
-      else if (had) shard.note(key, "persist");
-      return value;
-    },
+export const getExpireOp: LogOpSpec<GetExpireOp> = withMoment<GetExpireOp>(GET_EXPIRE_WITH_MOMENT, {
+  type: "get-expire",
+  tags: [GET_EXPIRE],
+  applied: "once",
+  write(writer, { key, ttlMs }) {
+    writer.u8(GET_EXPIRE);
+    writeKey(writer, key);
+    writer.signed(ttlMs);
   },
-);
+  read: (reader) => ({ type: "get-expire", key: readKey(reader), ttlMs: reader.signed() }),
+  carry: ({ key }, payload) => payload.key(key),
+  growth: neverGrows,
+  apply(shard, { key, ttlMs, momentMs }) {
+    const entry = shard.live(key);
+    if (entry === undefined) return null;
+    const { value } = entry;
+    if (typeof value !== "string") return FAULTS["wrong-type"];
+    if (ttlMs === KEEP_TTL) return value;
+    const had = shard.keyspace.expiryOf(entry) !== NEVER_MS;
+    shard.setExpiry(key, entry, ttlMs > NO_TTL ? shard.machineTimeMs + ttlMs : NEVER_MS, momentMs);
+    if (ttlMs > NO_TTL) shard.note(key, "expire");
+    else if (had) shard.note(key, "persist");
+    return value;
+  },
+});

@@ -1,15 +1,15 @@
 /** Log operations that call Redis functions and change their libraries. */
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import { neverGrows } from "../growth.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { STEPS_PER_LOOKUP } from "../metering/prices.ts";
-import { Fault, refusal } from "../reply.ts";
+import { ErrorReply, refusal } from "../reply.ts";
 import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
 import { LibraryStore } from "../scripts/library-store.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
 
 /** Calls a function of a library, as `run-script` runs a script. Needs `SINCE.functions`. */
-export interface CallFunctionCommand {
+export interface CallFunctionOp {
   readonly type: "call-function";
   readonly order: ScriptOrder;
 }
@@ -18,7 +18,7 @@ const CALL_FUNCTION = 48;
 
 const NO_FUNCTION = refusal("ERR Function not found");
 
-export const callFunctionCommand: CommandSpec<CallFunctionCommand> = {
+export const callFunctionOp: LogOpSpec<CallFunctionOp> = {
   type: "call-function",
   tags: [CALL_FUNCTION],
   applied: "once",
@@ -41,7 +41,7 @@ export const callFunctionCommand: CommandSpec<CallFunctionCommand> = {
  * Changes the libraries of functions that a shard knows: all that is asked for, or nothing. Reply: the names of those that came, or a fault. To be sent to
  * every shard at one moment. Needs `SINCE.functions`.
  */
-export interface ChangeLibrariesCommand {
+export interface ChangeLibrariesOp {
   readonly type: "change-libraries";
   /** Names of those that go first; null: all. */
   readonly removed: readonly string[] | null;
@@ -53,7 +53,7 @@ export interface ChangeLibrariesCommand {
 
 const CHANGE_LIBRARIES = 47;
 
-export const changeLibrariesCommand: CommandSpec<ChangeLibrariesCommand> = {
+export const changeLibrariesOp: LogOpSpec<ChangeLibrariesOp> = {
   type: "change-libraries",
   tags: [CHANGE_LIBRARIES],
   applied: "once",
@@ -86,17 +86,17 @@ export const changeLibrariesCommand: CommandSpec<ChangeLibrariesCommand> = {
     return changes * (libraries.all().length + added.length) * STEPS_PER_LOOKUP;
   },
   apply(shard, { removed, added, replaces }) {
-    let libraries: LibraryStore | Fault = removed === null ? new LibraryStore() : shard.libraries;
+    let libraries: LibraryStore | ErrorReply = removed === null ? new LibraryStore() : shard.libraries;
     for (const name of removed ?? []) {
       libraries = libraries.without(name);
-      if (libraries instanceof Fault) return libraries;
+      if (libraries instanceof ErrorReply) return libraries;
     }
     const names: string[] = [];
     for (const source of added) {
       const library = shard.runner.readLibrary(source, shard.entryMeter);
-      if (library instanceof Fault) return library;
+      if (library instanceof ErrorReply) return library;
       libraries = libraries.with(library, replaces);
-      if (libraries instanceof Fault) return libraries;
+      if (libraries instanceof ErrorReply) return libraries;
       names.push(library.name);
     }
     shard.libraries = libraries;

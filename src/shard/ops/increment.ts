@@ -4,12 +4,12 @@ import { readKey, writeKey } from "../../base/field-codec.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../base/float-text.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
 import { growthOfNumber } from "../growth.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
 
 /** Adds to a 64-bit signed integer, absent = 0; the expiry stays. Reply: the sum (bigint beyond 2^53), or a fault. */
-export interface IncrementCommand {
+export interface IncrementOp {
   readonly type: "increment";
   readonly key: string;
   readonly by: number | bigint;
@@ -19,7 +19,7 @@ const INCREMENT = 9;
 /** `by` is a bigint. */
 const INCREMENT_LARGE = 10;
 
-export const incrementCommand: CommandSpec<IncrementCommand> = {
+export const incrementOp: LogOpSpec<IncrementOp> = {
   type: "increment",
   tags: [INCREMENT, INCREMENT_LARGE],
   applied: "once",
@@ -50,7 +50,7 @@ export const incrementCommand: CommandSpec<IncrementCommand> = {
 };
 
 /** Adds to a floating point number, absent = 0; the expiry stays. Reply: the sum as Redis prints it, or a fault. */
-export interface IncrementFloatCommand {
+export interface IncrementFloatOp {
   readonly type: "increment-float";
   readonly key: string;
   readonly by: number;
@@ -58,7 +58,7 @@ export interface IncrementFloatCommand {
 
 const INCREMENT_FLOAT = 11;
 
-export const incrementFloatCommand: CommandSpec<IncrementFloatCommand> = {
+export const incrementFloatOp: LogOpSpec<IncrementFloatOp> = {
   type: "increment-float",
   tags: [INCREMENT_FLOAT],
   applied: "once",
@@ -71,14 +71,14 @@ export const incrementFloatCommand: CommandSpec<IncrementFloatCommand> = {
   carry: ({ key }, payload) => payload.key(key),
   growth: (shard, { key }) => growthOfNumber(shard, key),
   price: (shard, { key }) => decimalSteps(shard.keyspace.entries.get(key)?.value),
-  apply(shard, command) {
-    const { key } = command;
+  apply(shard, op) {
+    const { key } = op;
     const entry = shard.live(key);
     const text = entry === undefined ? "0" : entry.value;
     if (typeof text !== "string") return FAULTS["wrong-type"];
     const old = parseDecimal(text);
     if (old === null) return FAULTS["not-a-float"];
-    const by = parseDecimal(String(command.by));
+    const by = parseDecimal(String(op.by));
     if (old === "infinite" || by === "infinite" || by === null) return FAULTS["increment-nan"];
     const sum = addDecimals(old, by);
     if (sum === null) return FAULTS["increment-nan"];

@@ -1,20 +1,20 @@
-import type { CommandSpec } from "../log-op-spec.ts";
-import type { ExpiryItem } from "../../store/expiry-index.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
+import type { ExpiryItem } from "../../store/expiry-index.ts";
 import { neverGrows } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 
 /**
  * Proposed only by the leader: removes each key that still has exactly this expiry, if that is not after the
  * entry's stamp. Reply: how many were removed.
  */
-export interface RemoveExpiredCommand {
+export interface RemoveExpiredOp {
   readonly type: "remove-expired";
   readonly items: readonly ExpiryItem[];
 }
 
 const REMOVE_EXPIRED = 16;
 
-export const removeExpiredCommand: CommandSpec<RemoveExpiredCommand> = {
+export const removeExpiredOp: LogOpSpec<RemoveExpiredOp> = {
   type: "remove-expired",
   tags: [REMOVE_EXPIRED],
   applied: "idempotent",

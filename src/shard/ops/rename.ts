@@ -1,12 +1,12 @@
 import { databaseOf } from "../../base/databases.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { neverGrows } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
 
 /** Moves value and expiry to another key of the same shard. Reply: 1, 0 when `onlyIfAbsent` and `to` exists, or fault `no-such-key`. */
-export interface RenameCommand {
+export interface RenameOp {
   readonly type: "rename";
   readonly from: string;
   readonly to: string;
@@ -15,7 +15,7 @@ export interface RenameCommand {
 
 const RENAME = 14;
 
-export const renameCommand: CommandSpec<RenameCommand> = {
+export const renameOp: LogOpSpec<RenameOp> = {
   type: "rename",
   tags: [RENAME],
   applied: "once",

@@ -1,20 +1,20 @@
-import { UNTOLD } from "../change.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
-import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
-import { growthOfValue, NO_GROWTH } from "../growth.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
+import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../../store/value-table.ts";
+import { finish, type Work } from "../../store/work.ts";
+import { UNTOLD } from "../change.ts";
+import { type WithMoment, withMoment } from "../expiry-moment.ts";
+import { growthOfValue, NO_GROWTH } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { store } from "../store-value.ts";
 import { NO_TTL } from "../time-to-live.ts";
-import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../../store/value-table.ts";
-import { finish, type Work } from "../../store/work.ts";
 
 /**
  * Stores a collection from a backup. A large one comes in several commands. Reply: the new version, or null when nothing was done.
  * Needs `SINCE.collections`.
  */
-export interface RestoreCommand extends WithMoment {
+export interface RestoreOp extends WithMoment {
   readonly type: "restore";
   readonly key: string;
   readonly value: Collection;
@@ -32,7 +32,7 @@ export interface RestoreCommand extends WithMoment {
 const RESTORE = 31;
 const RESTORE_WITH_MOMENT = 93;
 
-export const restoreCommand: CommandSpec<RestoreCommand> = withMoment<RestoreCommand>(RESTORE_WITH_MOMENT, {
+export const restoreOp: LogOpSpec<RestoreOp> = withMoment<RestoreOp>(RESTORE_WITH_MOMENT, {
   type: "restore",
   tags: [RESTORE],
   applied: "once",
@@ -71,7 +71,7 @@ export const restoreCommand: CommandSpec<RestoreCommand> = withMoment<RestoreCom
     if (from === 0) {
       if (entry !== undefined && !overwrites) return null;
       if (entry === undefined && shard.full) return FAULTS["shard-full"];
-      const restored = shard.rehearsed.restored(value) ?? copyOf(value, shard.nextSeed());
+      const restored = shard.precomputed.restored(value) ?? copyOf(value, shard.nextSeed());
       const stored = store(shard, key, entry, restored, "restore");
       shard.setExpiry(key, stored, ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + ttlMs, momentMs);
       shard.keyspace.computed.restored(stored, shard.machineTimeMs);

@@ -2,14 +2,14 @@
 
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import { neverGrows } from "../growth.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { compileSteps } from "../metering/prices.ts";
 import { refusal } from "../reply.ts";
 import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
 
 /** Makes a script known without running it. Reply: null, or a fault when it is none. Needs `SINCE.scripts`. */
-export interface LoadScriptCommand {
+export interface LoadScriptOp {
   readonly type: "load-script";
   /** SHA-1 of the source, in lower case. */
   readonly name: string;
@@ -18,7 +18,7 @@ export interface LoadScriptCommand {
 
 const LOAD_SCRIPT = 45;
 
-export const loadScriptCommand: CommandSpec<LoadScriptCommand> = {
+export const loadScriptOp: LogOpSpec<LoadScriptOp> = {
   type: "load-script",
   tags: [LOAD_SCRIPT],
   applied: "once",
@@ -42,7 +42,7 @@ export const loadScriptCommand: CommandSpec<LoadScriptCommand> = {
  * Runs a script with all replicas of a shard. Reply: as the runner encodes its result. A script that fails has done what it did until then.
  * Needs `SINCE.scripts`.
  */
-export interface RunScriptCommand {
+export interface RunScriptOp {
   readonly type: "run-script";
   /** null: the shard should know it. */
   readonly source: string | null;
@@ -53,7 +53,7 @@ const RUN_SCRIPT = 44;
 
 export const NO_SCRIPT = refusal("NOSCRIPT No matching script. Please use EVAL.");
 
-export const runScriptCommand: CommandSpec<RunScriptCommand> = {
+export const runScriptOp: LogOpSpec<RunScriptOp> = {
   type: "run-script",
   tags: [RUN_SCRIPT],
   applied: "once",
@@ -90,13 +90,13 @@ export const runScriptCommand: CommandSpec<RunScriptCommand> = {
 };
 
 /** Forgets all scripts. Reply: null. Needs `SINCE.scripts`. */
-export interface ForgetScriptsCommand {
+export interface ForgetScriptsOp {
   readonly type: "forget-scripts";
 }
 
 const FORGET_SCRIPTS = 46;
 
-export const forgetScriptsCommand: CommandSpec<ForgetScriptsCommand> = {
+export const forgetScriptsOp: LogOpSpec<ForgetScriptsOp> = {
   type: "forget-scripts",
   tags: [FORGET_SCRIPTS],
   applied: "once",

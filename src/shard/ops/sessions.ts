@@ -1,14 +1,14 @@
 /** Log operations that open and close the sessions that make writes exactly-once. */
 import type { BootNonce, NodeId } from "../../base/ids.ts";
 import { neverGrows } from "../growth.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 
 /**
  * Opens a session for one life of one node. Reply: the session id, which is the revision-independent index of the entry.
  * Commands under an unknown session are refused with the fault `session-expired`, so a forgotten session can never
  * apply anything twice. @see Raft dissertation §6.3
  */
-export interface OpenSessionCommand {
+export interface OpenSessionOp {
   readonly type: "open-session";
   readonly node: NodeId;
   readonly boot: BootNonce;
@@ -16,7 +16,7 @@ export interface OpenSessionCommand {
 
 const OPEN_SESSION = 17;
 
-export const openSessionCommand: CommandSpec<OpenSessionCommand> = {
+export const openSessionOp: LogOpSpec<OpenSessionOp> = {
   type: "open-session",
   tags: [OPEN_SESSION],
   applied: "idempotent",
@@ -34,14 +34,14 @@ export const openSessionCommand: CommandSpec<OpenSessionCommand> = {
 /**
  * Forgets a session whose owner will never use it again. Reply: 1, or 0 when it is not known any more. Needs `SINCE.clients`.
  */
-export interface CloseSessionCommand {
+export interface CloseSessionOp {
   readonly type: "close-session";
   readonly id: number;
 }
 
 const CLOSE_SESSION = 21;
 
-export const closeSessionCommand: CommandSpec<CloseSessionCommand> = {
+export const closeSessionOp: LogOpSpec<CloseSessionOp> = {
   type: "close-session",
   tags: [CLOSE_SESSION],
   applied: "idempotent",

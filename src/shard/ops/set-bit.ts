@@ -1,14 +1,14 @@
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { flatConcat } from "../../store/flat-string.ts";
 import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
 import { refusalOfValue, store } from "../store-value.ts";
 
 /** Sets one bit, padding with zero bytes; the expiry stays. Reply: the bit that was there, or a fault. */
-export interface SetBitCommand {
+export interface SetBitOp {
   readonly type: "set-bit";
   readonly key: string;
   /** From the highest bit of the first byte on. */
@@ -18,7 +18,7 @@ export interface SetBitCommand {
 
 const SET_BIT = 19;
 
-export const setBitCommand: CommandSpec<SetBitCommand> = {
+export const setBitOp: LogOpSpec<SetBitOp> = {
   type: "set-bit",
   tags: [SET_BIT],
   applied: "once",

@@ -1,13 +1,13 @@
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
-import { growthOfValue } from "../growth.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
+import { growthOfValue } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { storeCarried } from "../store-value.ts";
 
 /** Stores all pairs, clearing their expiries. Reply: 1, or 0 when `onlyIfAllAbsent` and one key exists (nothing stored then). */
-export interface SetManyCommand {
+export interface SetManyOp {
   readonly type: "set-many";
   readonly pairs: readonly (readonly [key: string, value: string])[];
   readonly onlyIfAllAbsent: boolean;
@@ -15,7 +15,7 @@ export interface SetManyCommand {
 
 const SET_MANY = 2;
 
-export const setManyCommand: CommandSpec<SetManyCommand> = {
+export const setManyOp: LogOpSpec<SetManyOp> = {
   type: "set-many",
   tags: [SET_MANY],
   applied: "once",

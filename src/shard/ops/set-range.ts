@@ -1,14 +1,14 @@
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { flatConcat } from "../../store/flat-string.ts";
 import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
 import { refusalOfValue, store } from "../store-value.ts";
 
 /** Overwrites from `offset`, padding with zero bytes; the expiry stays. Reply: the new length in bytes, or a fault. */
-export interface SetRangeCommand {
+export interface SetRangeOp {
   readonly type: "set-range";
   readonly key: string;
   readonly offset: number;
@@ -17,7 +17,7 @@ export interface SetRangeCommand {
 
 const SET_RANGE = 13;
 
-export const setRangeCommand: CommandSpec<SetRangeCommand> = {
+export const setRangeOp: LogOpSpec<SetRangeOp> = {
   type: "set-range",
   tags: [SET_RANGE],
   applied: "once",

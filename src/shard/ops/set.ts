@@ -1,19 +1,19 @@
 import { unreachable } from "../../base/assert.ts";
+import { choiceAt, readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { CacheEntry } from "../../store/entry.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
-import { type WithMoment, withMoment } from "../expiry-moment.ts";
-import { choiceAt, readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
-import { growthOfValue } from "../growth.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import { leasedName } from "../locks/key-leases.ts";
 import { EXPIRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
+import { type WithMoment, withMoment } from "../expiry-moment.ts";
+import { growthOfValue } from "../growth.ts";
+import { leasedName } from "../locks/key-leases.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { storeCarried } from "../store-value.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
 /** Stores `value`. Reply: the new version, or null when the condition failed; with `returnOld`: [that, old value or null]. */
-export interface SetCommand extends WithMoment {
+export interface SetOp extends WithMoment {
   readonly type: "set";
   readonly key: string;
   readonly value: string;
@@ -28,28 +28,28 @@ export interface SetCommand extends WithMoment {
 const SET = 1;
 const SET_WITH_MOMENT = 90;
 /** Flags: bits 0-1 the condition, bit 2 `returnOld`, bits 3-4 how the expiry is given. */
-const CONDITIONS: readonly SetCommand["condition"][] = ["always", "if-absent", "if-present", "if-version"];
+const CONDITIONS: readonly SetOp["condition"][] = ["always", "if-absent", "if-present", "if-version"];
 const RETURN_OLD = 0b0_0100;
 const WITH_KEPT_TTL = 0b0_1000;
 const WITH_TTL = 0b1_0000;
 const FLAGS_MAX = 0b1_1111;
 
-export const setCommand: CommandSpec<SetCommand> = withMoment<SetCommand>(SET_WITH_MOMENT, {
+export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
   type: "set",
   tags: [SET],
   applied: "once",
-  write(writer, command) {
-    const { ttlMs, condition } = command;
+  write(writer, op) {
+    const { ttlMs, condition } = op;
     let flags = CONDITIONS.indexOf(condition);
-    if (command.returnOld) flags |= RETURN_OLD;
+    if (op.returnOld) flags |= RETURN_OLD;
     if (ttlMs === KEEP_TTL) flags |= WITH_KEPT_TTL;
     else if (ttlMs !== NO_TTL) flags |= WITH_TTL;
     writer.u8(SET);
     writer.u8(flags);
-    writeKey(writer, command.key);
-    writeValue(writer, command.value);
+    writeKey(writer, op.key);
+    writeValue(writer, op.value);
     if ((flags & WITH_TTL) !== 0) writer.varint(ttlMs);
-    if (condition === "if-version") writer.varint(command.expectedVersion);
+    if (condition === "if-version") writer.varint(op.expectedVersion);
   },
   read(reader) {
     const flags = reader.u8();
@@ -64,45 +64,45 @@ export const setCommand: CommandSpec<SetCommand> = withMoment<SetCommand>(SET_WI
     const returnOld = (flags & RETURN_OLD) !== 0;
     return { type: "set", key, value, ttlMs, condition, expectedVersion, returnOld };
   },
-  carry(command, payload) {
-    payload.key(command.key);
-    payload.value(command.value);
+  carry(op, payload) {
+    payload.key(op.key);
+    payload.value(op.value);
   },
   growth(shard, { key, value, ttlMs }) {
     const { bytes, entries } = growthOfValue(shard, key, value.length);
     return { bytes: bytes + (ttlMs > 0 ? EXPIRY_OVERHEAD_BYTES : 0), entries };
   },
-  apply(shard, command) {
-    const { key, value } = command;
+  apply(shard, op) {
+    const { key, value } = op;
     if (value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
     const entry = shard.live(key);
-    const old = command.returnOld && entry !== undefined ? entry.value : null;
+    const old = op.returnOld && entry !== undefined ? entry.value : null;
     if (old !== null && typeof old !== "string") return FAULTS["wrong-type"];
-    if (!conditionHolds(command, entry)) return command.returnOld ? [null, old] : null;
+    if (!conditionHolds(op, entry)) return op.returnOld ? [null, old] : null;
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
-    const lock = shard.locks.isActive ? leaseTakenBy(command) : null;
+    const lock = shard.locks.isActive ? leaseTakenBy(op) : null;
     const token = lock === null ? null : shard.locks.takeByKey(lock);
-    if (token === 0) return command.returnOld ? [null, old] : null;
+    if (token === 0) return op.returnOld ? [null, old] : null;
     const stored = storeCarried(shard, key, entry, value);
     // A key-based holder uses the version as its fencing token, which must be in order with those of the lock table.
     if (token !== null) stored.version = token;
-    if (command.ttlMs > NO_TTL) {
-      shard.setExpiry(key, stored, shard.machineTimeMs + command.ttlMs, command.momentMs);
+    if (op.ttlMs > NO_TTL) {
+      shard.setExpiry(key, stored, shard.machineTimeMs + op.ttlMs, op.momentMs);
       shard.note(key, "expire");
-    } else if (command.ttlMs === NO_TTL && entry !== undefined) {
+    } else if (op.ttlMs === NO_TTL && entry !== undefined) {
       shard.setExpiry(key, stored, NEVER_MS);
     }
-    return command.returnOld ? [stored.version, old] : stored.version;
+    return op.returnOld ? [stored.version, old] : stored.version;
   },
 });
 
 /** The lock that a key-based client takes with `command`; null for any other write. */
-export function leaseTakenBy({ key, value, condition, ttlMs }: SetCommand): string | null {
+export function leaseTakenBy({ key, value, condition, ttlMs }: SetOp): string | null {
   return condition === "if-absent" && ttlMs > NO_TTL ? leasedName(key, value) : null;
 }
 
-function conditionHolds(command: SetCommand, entry: CacheEntry | undefined): boolean {
-  switch (command.condition) {
+function conditionHolds(op: SetOp, entry: CacheEntry | undefined): boolean {
+  switch (op.condition) {
     case "always":
       return true;
     case "if-absent":
@@ -110,8 +110,8 @@ function conditionHolds(command: SetCommand, entry: CacheEntry | undefined): boo
     case "if-present":
       return entry !== undefined;
     case "if-version":
-      return command.expectedVersion === (entry === undefined ? 0 : entry.version);
+      return op.expectedVersion === (entry === undefined ? 0 : entry.version);
     default:
-      return unreachable(command.condition);
+      return unreachable(op.condition);
   }
 }

@@ -1,14 +1,14 @@
 import { databaseOf, keyOf, nameIn } from "../../base/databases.ts";
-import { UNTOLD } from "../change.ts";
-import type { CommandSpec } from "../log-op-spec.ts";
 import { readDatabase } from "../../base/field-codec.ts";
+import type { StoredValue } from "../../store/value-table.ts";
+import { UNTOLD } from "../change.ts";
 import { neverGrows } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { affordableOnce, STEPS_PER_CHANGED, STEPS_PER_LOOKUP } from "../metering/prices.ts";
 import type { ShardState } from "../shard-state.ts";
-import type { StoredValue } from "../../store/value-table.ts";
 
 /** Gives each key of two databases, on this shard, to the other one. Reply: null. Takes as long as there are keys. Needs `SINCE.databases`. */
-export interface SwapDatabasesCommand {
+export interface SwapDatabasesOp {
   readonly type: "swap-databases";
   readonly first: number;
   readonly second: number;
@@ -24,7 +24,7 @@ interface Moving {
   readonly isOffHeap: boolean;
 }
 
-export const swapDatabasesCommand: CommandSpec<SwapDatabasesCommand> = {
+export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
   type: "swap-databases",
   tags: [SWAP_DATABASES],
   applied: "once",

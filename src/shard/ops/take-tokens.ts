@@ -1,6 +1,6 @@
-import type { CommandSpec } from "../log-op-spec.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { growthOfValue } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { store } from "../store-value.ts";
@@ -9,7 +9,7 @@ import { store } from "../store-value.ts";
  * Takes `count` tokens from a limit if there are so many, by the time of the shard: clocks of those who ask do not matter. Reply: [1 or 0,
  * whole tokens left, milliseconds until there are enough], or a fault. What is refused changes nothing.
  */
-export interface TakeTokensCommand {
+export interface TakeTokensOp {
   readonly type: "take-tokens";
   readonly key: string;
   /** `bucket`: `limit` tokens come back within `periodMs`, evenly. `window`: at most `limit` are taken within any `periodMs`, nearly. */
@@ -37,7 +37,7 @@ const WAYS = ["bucket", "window"] as const;
 /** Three numbers with all their digits. */
 const STATE_BYTES = 60;
 
-export const takeTokensCommand: CommandSpec<TakeTokensCommand> = {
+export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
   type: "take-tokens",
   tags: [TAKE_TOKENS],
   applied: "once",
@@ -56,24 +56,24 @@ export const takeTokensCommand: CommandSpec<TakeTokensCommand> = {
   },
   carry: ({ key }, payload) => payload.key(key),
   growth: (shard, { key }) => growthOfValue(shard, key, STATE_BYTES),
-  apply(shard, command) {
-    const { key } = command;
+  apply(shard, op) {
+    const { key } = op;
     const entry = shard.live(key);
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
     const value = entry === undefined ? "" : entry.value;
     if (typeof value !== "string") return FAULTS["wrong-type"];
     const numbers = value === "" ? [] : value.split(" ").map(Number);
     if (numbers.some(Number.isNaN)) return FAULTS["wrong-type"];
-    const take = command.way === "bucket" ? takeFromBucket : takeFromWindow;
-    const { state, left, waitMs, ttlMs } = take(command, numbers, shard.machineTimeMs);
+    const take = op.way === "bucket" ? takeFromBucket : takeFromWindow;
+    const { state, left, waitMs, ttlMs } = take(op, numbers, shard.machineTimeMs);
     if (state !== null) keep(shard, key, state, ttlMs);
     return [state === null ? 0 : 1, Math.max(0, Math.floor(left)), Math.ceil(waitMs)];
   },
 };
 
 /** `numbers`: what has to come back until the bucket is full, in tokens times `periodMs`, which is a whole number, and when that was so. */
-function takeFromBucket(command: TakeTokensCommand, numbers: readonly number[], nowMs: number): Outcome {
-  const { count, limit, periodMs, burst } = command;
+function takeFromBucket(op: TakeTokensOp, numbers: readonly number[], nowMs: number): Outcome {
+  const { count, limit, periodMs, burst } = op;
   const [missingThen = 0, atMs = nowMs] = numbers;
   const missing = Math.max(0, missingThen - (nowMs - atMs) * limit);
   const full = burst * periodMs;
@@ -84,8 +84,8 @@ function takeFromBucket(command: TakeTokensCommand, numbers: readonly number[], 
 }
 
 /** `numbers`: a period of the shard's time, and what was taken in the one before and in it. */
-function takeFromWindow(command: TakeTokensCommand, numbers: readonly number[], nowMs: number): Outcome {
-  const { count, limit, periodMs } = command;
+function takeFromWindow(op: TakeTokensOp, numbers: readonly number[], nowMs: number): Outcome {
+  const { count, limit, periodMs } = op;
   const period = Math.floor(nowMs / periodMs);
   const pastMs = nowMs - period * periodMs;
   const [then = period, earlier = 0, later = 0] = numbers;

@@ -1,12 +1,12 @@
 import { carryCall, readCall, writeArguments } from "../execution/command-codec.ts";
-import { keyPositions } from "../execution/shard-command.ts";
 import { checkedCall } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
 import type { CallArguments } from "../execution/shard-call.ts";
+import { keyPositions } from "../execution/shard-command.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUpMany } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
-import { Fault, refusal } from "../reply.ts";
+import { ErrorReply, refusal } from "../reply.ts";
 
 /**
  * One of Redis' commands on collections that only read, with its own arguments, name first. Reply: as it declares, or a
@@ -26,7 +26,7 @@ export const callQuery: QuerySpec<CallQuery> = {
   answer({ shard }, query, nowMs) {
     const { args } = query;
     const spec = checkedCall(args);
-    if (spec instanceof Fault) return spec;
+    if (spec instanceof ErrorReply) return spec;
     if (!spec.flags.includes("readonly"))
       return refusal(`ERR '${spec.name}' changes data and cannot be asked`);
     const keys = keyPositions(spec, args).map((at) => args[at] as string);

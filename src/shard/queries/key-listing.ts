@@ -5,15 +5,15 @@
 import { databaseOf, keyOf } from "../../base/databases.ts";
 import { Glob, type GlobPayer } from "../../base/glob.ts";
 import type { CacheEntry } from "../../store/entry.ts";
-import { EXPIRED_FIRST_MAX, ExpiredFirst } from "../expired-first.ts";
 import type { ExpiryItem } from "../../store/expiry-index.ts";
+import { kindOf } from "../../store/value-table.ts";
+import { EXPIRED_FIRST_MAX, ExpiredFirst } from "../expired-first.ts";
 import { isExpired } from "../key-lookup.ts";
 import { MeteredCharges } from "../metering/call-charges.ts";
 import { affordableOnce } from "../metering/prices.ts";
-import { Fault, type Reply } from "../reply.ts";
-import { ScanCursor, type ScanCursors } from "./scan-cursors.ts";
+import { ErrorReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { kindOf } from "../../store/value-table.ts";
+import { ScanCursor, type ScanCursors } from "./scan-cursors.ts";
 
 /** Up to this size a random key is chosen exactly. In larger shards a cursor moves on a little instead. */
 const EXACT_PICK_MAX = 4_096;
@@ -61,7 +61,7 @@ export function answerKeys(shard: ShardState, query: Listing, nowMs: number | nu
   for (const [key, entry] of shard.keyspace.entries) {
     if (databaseOf(key) !== 0) continue;
     const matches = glob?.matchesPaying(key, pay) ?? true;
-    if (matches instanceof Fault) return matches;
+    if (matches instanceof ErrorReply) return matches;
     if (!matches || isExpired(shard, entry, null)) continue;
     keys.push(key);
     if (keys.length >= query.limit) break;
@@ -112,7 +112,7 @@ export function answerScan(
     } else if (isOfKind(entry, query.kind)) {
       const told = database === 0 ? key : keyOf(key);
       const matches = glob?.matchesPaying(told, pay) ?? true;
-      if (matches instanceof Fault) return matches;
+      if (matches instanceof ErrorReply) return matches;
       if (matches) keys.push(told);
     }
   }
@@ -131,7 +131,7 @@ export function answerScan(
   return [position, keys];
 }
 
-function payerOf(shard: ShardState): GlobPayer<Fault> {
+function payerOf(shard: ShardState): GlobPayer<ErrorReply> {
   const charges = new MeteredCharges(shard.entryMeter, 1, false);
   return (steps, bytes) => charges.spend(steps, bytes);
 }

@@ -3,7 +3,6 @@
  * is the form of Redis 7.0 that has the fewest parts; read is every form since Redis 2.6.
  */
 
-import { parseDouble } from "../execution/arguments.ts";
 import { SortedSet } from "../../store/collections/sorted-set.ts";
 import { Stream } from "../../store/collections/stream.ts";
 import { TextList } from "../../store/collections/text-list.ts";
@@ -12,11 +11,12 @@ import type { StoredValue } from "../../store/value-table.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { setKind } from "../../store/values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { parseDouble } from "../execution/arguments.ts";
 import { DumpBudget, OversizedDump } from "./dump-budget.ts";
-import { lengthText, stringText } from "./rdb-encoding.ts";
-import { DamagedDump, DumpReader } from "./rdb-reader.ts";
 import { sealing, unsealing } from "./dump-footer.ts";
 import { integerTexts, listpackTexts, ziplistTexts } from "./packed-lists.ts";
+import { lengthText, stringText } from "./rdb-encoding.ts";
+import { DamagedDump, RdbReader } from "./rdb-reader.ts";
 import { readStream, streamText } from "./stream-dump.ts";
 
 const STRING = 0;
@@ -27,7 +27,7 @@ const SORTED_SET = 5;
 const STREAM = 19;
 
 /** How each kind of dump is read, by its first byte. */
-const READERS: Readonly<Record<number, (reader: DumpReader) => StoredValue | Work<StoredValue>>> = {
+const READERS: Readonly<Record<number, (reader: RdbReader) => StoredValue | Work<StoredValue>>> = {
   [STRING]: (reader) => reader.string(),
   *[LIST](reader) {
     return yield* listOf(yield* stringsOf(reader, 1));
@@ -82,7 +82,7 @@ export function restoredFrom(dump: string): Restored {
 export function* restoringFrom(dump: string, charge?: (steps: number) => void): Work<Restored> {
   const text = yield* unsealing(dump);
   if (text === null || text === "") return { type: "damaged" };
-  const reader = new DumpReader(text, new DumpBudget(charge));
+  const reader = new RdbReader(text, new DumpBudget(charge));
   const read = READERS[reader.byte()];
   try {
     const started = read?.(reader);
@@ -145,7 +145,7 @@ function isWork(value: StoredValue | Work<StoredValue> | undefined): value is Wo
 }
 
 /** As many strings as a count says, times `width`. */
-function* stringsOf(reader: DumpReader, width: number): Work<string[]> {
+function* stringsOf(reader: RdbReader, width: number): Work<string[]> {
   const texts: string[] = [];
   for (let left = reader.count() * width; left > 0; left--) {
     texts.push(reader.string());
@@ -192,7 +192,7 @@ function* sortedSetOf(texts: readonly string[]): Work<SortedSet> {
 }
 
 /** Scores as numbers. */
-function* readSortedSet(reader: DumpReader): Work<SortedSet> {
+function* readSortedSet(reader: RdbReader): Work<SortedSet> {
   const set = new SortedSet(0);
   for (let left = reader.count(); left > 0; left--) {
     addScored(set, reader.string(), reader.double());
@@ -203,7 +203,7 @@ function* readSortedSet(reader: DumpReader): Work<SortedSet> {
 }
 
 /** Scores as texts, before Redis 4. */
-function readScored(reader: DumpReader): Work<SortedSet> {
+function readScored(reader: RdbReader): Work<SortedSet> {
   const texts: string[] = [];
   for (let left = reader.count(); left > 0; left--) texts.push(reader.string(), reader.digits());
   return sortedSetOf(texts);
@@ -214,7 +214,7 @@ function addScored(set: SortedSet, name: string, score: number): void {
     throw new DamagedDump("a score is none, or a member comes twice");
 }
 
-function readQuicklist(reader: DumpReader): Work<TextList> {
+function readQuicklist(reader: RdbReader): Work<TextList> {
   const texts: string[] = [];
   for (let left = reader.count(); left > 0; left--) {
     const form = reader.count();

@@ -1,8 +1,8 @@
 /** The libraries of functions as FUNCTION DUMP and RESTORE carry them: their texts, each behind a mark, then what every dump ends with. */
 import { OversizedDump } from "./dump-budget.ts";
-import { stringText } from "./rdb-encoding.ts";
-import { DamagedDump, DumpReader } from "./rdb-reader.ts";
 import { sealed, unsealed } from "./dump-footer.ts";
+import { stringText } from "./rdb-encoding.ts";
+import { DamagedDump, RdbReader } from "./rdb-reader.ts";
 
 const LIBRARY = 245;
 
@@ -18,7 +18,7 @@ export function libraryText(source: string): string {
 export function librariesFrom(dump: string): readonly string[] | null {
   const text = unsealed(dump);
   if (text === null) return null;
-  const reader = new DumpReader(text);
+  const reader = new RdbReader(text);
   const sources: string[] = [];
   try {
     while (!reader.isAtEnd) {

@@ -3,16 +3,16 @@
  * an end with a checksum. Values stand in it as in a dump.
  */
 import { databaseOf, keyOf } from "../../base/databases.ts";
-import type { ChunkSource } from "../snapshot/snapshot-source.ts";
 import type { SnapshotEntry } from "../snapshot/snapshot-record.ts";
-import { lengthText, stringText } from "./rdb-encoding.ts";
+import type { ShardSnapshotSource } from "../snapshot/snapshot-source.ts";
 import { kindText, valuePieces } from "./dump-payload.ts";
 import { libraryText } from "./libraries-dump.ts";
 import { bytesOfNumber } from "./little-endian.ts";
+import { lengthText, stringText } from "./rdb-encoding.ts";
 
-export const DUMP_FILE_HEAD = "REDIS0010";
+export const RDB_HEADER = "REDIS0010";
 /** The checksum follows, of everything up to it. */
-export const DUMP_FILE_END = "\xff";
+export const RDB_EOF = "\xff";
 
 const EXPIRES_AT = "\xfc";
 const IN_DATABASE = "\xfe";
@@ -27,7 +27,7 @@ export interface DumpSetting {
 }
 
 /** What the file has of one shard, in pieces that take little time each and may be empty. `snapshot` tells collections whole. */
-export function* shardPieces(snapshot: ChunkSource, setting: DumpSetting): Generator<string, void> {
+export function* shardPieces(snapshot: ShardSnapshotSource, setting: DumpSetting): Generator<string, void> {
   let database = -1;
   for (let chunk = snapshot.next(PIECE_BYTES); chunk !== null; chunk = snapshot.next(PIECE_BYTES)) {
     let text = "";

@@ -3,13 +3,13 @@
  * anything is made of it, for a dump comes from anybody.
  */
 
+import { narrowInt64 } from "../../base/integer-text.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { unpackLzf } from "../../store/collections/lzf.ts";
 import type { Whole } from "../../store/collections/number-text.ts";
 import { detached } from "../../store/flat-string.ts";
-import { narrowInt64 } from "../../base/integer-text.ts";
 import { DumpBudget } from "./dump-budget.ts";
 import { integerOf, wholeOf } from "./little-endian.ts";
-import { unpackLzf } from "../../store/collections/lzf.ts";
 
 /** The first two bits of a length. */
 const FOURTEEN_BITS = 1;
@@ -19,7 +19,7 @@ const WORD = 0x80;
 const LONG_WORD = 0x81;
 /** Instead of a length: an integer of 1, 2 or 4 bytes, or a string that is packed. */
 const PACKED = 3;
-/** Lengths of {@link DumpReader.digits} that have a meaning of their own. */
+/** Lengths of {@link RdbReader.digits} that have a meaning of their own. */
 const DIGITS: Readonly<Record<number, string>> = { 253: "nan", 254: "inf", 255: "-inf" };
 /** Three bytes of LZF stand for at most 264. */
 const LZF_RATIO_MAX = 88;
@@ -28,7 +28,7 @@ const NEVER = "\xff".repeat(8);
 /** Thrown where a dump is not what it says; caught by who reads it. */
 export class DamagedDump extends Error {}
 
-export class DumpReader {
+export class RdbReader {
   readonly #text: string;
   readonly budget: DumpBudget;
   #at = 0;

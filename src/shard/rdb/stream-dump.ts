@@ -4,9 +4,9 @@ import { Stream } from "../../store/collections/stream.ts";
 import { FIRST_ID, partsOf, type StreamId, streamId } from "../../store/collections/stream-id.ts";
 import { entriesUpTo } from "../../store/collections/stream-progress.ts";
 import type { Work } from "../../store/work.ts";
-import { lengthText, stringText } from "./rdb-encoding.ts";
-import { DamagedDump, type DumpReader } from "./rdb-reader.ts";
 import { bytesOfNumber } from "./little-endian.ts";
+import { lengthText, stringText } from "./rdb-encoding.ts";
+import { DamagedDump, type RdbReader } from "./rdb-reader.ts";
 import { bytesOfId, entriesOf, idOfBytes, packedEntries, type StreamEntry } from "./stream-entries.ts";
 
 /** What a release of Redis has added to the form of the one before. */
@@ -78,7 +78,7 @@ function* listsOf(stream: Stream): Work<StreamEntry[][]> {
   return lists;
 }
 
-export function readStream(reader: DumpReader, { hasCounts, hasActivity }: StreamForm): Stream {
+export function readStream(reader: RdbReader, { hasCounts, hasActivity }: StreamForm): Stream {
   const stream = new Stream();
   for (let left = reader.count(); left > 0; left--) {
     for (const [id, fields] of entriesOf(reader.string(), reader.string(), reader.budget)) {
@@ -100,7 +100,7 @@ export function readStream(reader: DumpReader, { hasCounts, hasActivity }: Strea
   return stream;
 }
 
-function readGroup(reader: DumpReader, stream: Stream, { hasCounts, hasActivity }: StreamForm): void {
+function readGroup(reader: RdbReader, stream: Stream, { hasCounts, hasActivity }: StreamForm): void {
   const { groups } = stream;
   const name = reader.string();
   if (groups.find(name) !== undefined) throw new DamagedDump("a group comes twice");
@@ -137,12 +137,12 @@ function idText(id: StreamId): string {
   return lengthText(ms) + lengthText(sequence);
 }
 
-function readId(reader: DumpReader): StreamId {
+function readId(reader: RdbReader): StreamId {
   const ms = reader.whole();
   return streamId(ms, reader.whole());
 }
 
-function numberOf(reader: DumpReader): number {
+function numberOf(reader: RdbReader): number {
   const value = reader.whole();
   if (typeof value === "bigint") throw new DamagedDump("a number is too large");
   return value;

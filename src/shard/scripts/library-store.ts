@@ -3,7 +3,7 @@
  * Unlike scripts they are never forgotten by themselves.
  */
 import { LIBRARIES_BYTES_MAX } from "../../base/limits.ts";
-import { type Fault, refusal } from "../reply.ts";
+import { type ErrorReply, refusal } from "../reply.ts";
 import type { Library } from "./script-runner.ts";
 
 const NO_LIBRARY = refusal("ERR Library not found");
@@ -30,13 +30,13 @@ export class LibraryStore {
   }
 
   /** This store without the library called `name`. */
-  without(name: string): LibraryStore | Fault {
+  without(name: string): LibraryStore | ErrorReply {
     if (!this.#libraries.has(name)) return NO_LIBRARY;
     return new LibraryStore(this.all().filter((library) => library.name !== name));
   }
 
   /** This store with `library` in it. `replaces`: it may take the place of one with the same name. */
-  with(library: Library, replaces: boolean): LibraryStore | Fault {
+  with(library: Library, replaces: boolean): LibraryStore | ErrorReply {
     const { name, functions } = library;
     if (!replaces && this.#libraries.has(name)) return refusal(`ERR Library '${name}' already exists`);
     for (const { name: called } of functions) {

@@ -2,7 +2,7 @@
 
 import { InvariantError } from "../../base/assert.ts";
 import type { EntryMeter } from "../metering/entry-meter.ts";
-import type { Fault, Reply } from "../reply.ts";
+import type { ErrorReply, Reply } from "../reply.ts";
 
 /** One run of a script. */
 export interface ScriptOrder {
@@ -49,11 +49,11 @@ export interface Library {
 /** `Shard`: the state that scripts read and change. */
 export interface ScriptRunner<Shard> {
   /** Why `source` cannot run; null when it can. */
-  check(name: string, source: string, isMetered?: boolean): Fault | null;
+  check(name: string, source: string, isMetered?: boolean): ErrorReply | null;
   /** Runs a script that was checked, in the same way on every replica. `index`: of the log entry. */
   run(shard: Shard, order: ScriptOrder, source: string, index: number): Reply;
   /** The library that `source` describes, or why it is none. `meter`: of the entry that loads it; a snapshot has none. */
-  readLibrary(source: string, meter?: EntryMeter): Library | Fault;
+  readLibrary(source: string, meter?: EntryMeter): Library | ErrorReply;
   /** Runs the function of `library` that `order` names, as `run` does with a script. */
   call(shard: Shard, order: ScriptOrder, library: Library, index: number): Reply;
 }

@@ -5,11 +5,11 @@
  */
 import type { BootNonce, NodeId } from "../../base/ids.ts";
 import type { ClockMarks } from "../../store/clock-marks.ts";
-import type { LockTableRecord } from "../locks/lock-records.ts";
-import type { Reply } from "../reply.ts";
-import type { ClaimRecord, DecisionRecord } from "../transactions/transaction-records.ts";
 import type { Collection, StoredValue } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
+import type { LockTableRecord } from "../locks/lock-records.ts";
+import type { Reply } from "../reply.ts";
+import type { DecisionRecord, KeyLockRecord } from "../transactions/transaction-records.ts";
 
 export interface SnapshotHeader {
   readonly type: "header";
@@ -80,7 +80,7 @@ export interface SnapshotEnd {
 }
 
 /** Only where there is such a thing, which needs `SINCE.transactions`. */
-export type TransactionRecord = ClaimRecord | DecisionRecord;
+export type TransactionRecord = KeyLockRecord | DecisionRecord;
 
 export type SnapshotRecord =
   | SnapshotHeader

@@ -5,19 +5,22 @@
  */
 import { unreachable } from "../../base/assert.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { CacheEntry } from "../../store/entry.ts";
-import type { CacheOptions } from "../options.ts";
-import { ChangeHistory } from "../change-history.ts";
 import type { ClockMarks } from "../../store/clock-marks.ts";
+import type { CacheEntry } from "../../store/entry.ts";
 import { Keyspace } from "../../store/keyspace.ts";
+import { bytesOf, collectionKindOf, kindOf } from "../../store/value-table.ts";
+import type { WaitRecord } from "../blocking/wait-line.ts";
+import { ChangeHistory } from "../change-history.ts";
 import { LockTable } from "../locks/lock-table.ts";
-import { Fault } from "../reply.ts";
+import type { CacheOptions } from "../options.ts";
+import { ErrorReply } from "../reply.ts";
 import { LibraryStore } from "../scripts/library-store.ts";
 import type { Library } from "../scripts/script-runner.ts";
 import { ScriptStore } from "../scripts/script-store.ts";
 import { Session } from "../sessions/session.ts";
 import { SessionTable } from "../sessions/session-table.ts";
 import type { ShardState } from "../shard-state.ts";
+import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import type {
   SnapshotChunk,
   SnapshotEnd,
@@ -30,14 +33,11 @@ import type {
   SnapshotSession,
   TransactionRecord,
 } from "./snapshot-record.ts";
-import type { ShardTransactions } from "../transactions/two-phase-participant.ts";
-import { bytesOf, collectionKindOf, kindOf } from "../../store/value-table.ts";
-import type { WaitRecord } from "../blocking/wait-line.ts";
 
 /** Takes the chunks of one snapshot in order. Without `finish` it changes nothing. */
-export class ChunkSink {
+export class ShardSnapshotSink {
   readonly #shard: ShardState;
-  readonly #transactions: ShardTransactions;
+  readonly #transactions: TwoPhaseParticipant;
   readonly #options: CacheOptions;
   readonly #keyspace = new Keyspace();
   readonly #sessions: SessionTable;
@@ -56,7 +56,7 @@ export class ChunkSink {
   #entry: CacheEntry | null = null;
   #ended = false;
 
-  constructor(shard: ShardState, transactions: ShardTransactions) {
+  constructor(shard: ShardState, transactions: TwoPhaseParticipant) {
     this.#shard = shard;
     this.#transactions = transactions;
     this.#options = shard.options;
@@ -146,7 +146,7 @@ export class ChunkSink {
 
   #takeLibrary({ source }: SnapshotLibrary): void {
     const library = this.#shard.runner.readLibrary(source);
-    if (library instanceof Fault) throw damaged(`a library of functions is none: ${library.text}`);
+    if (library instanceof ErrorReply) throw damaged(`a library of functions is none: ${library.text}`);
     this.#libraries.push(library);
   }
 

@@ -5,15 +5,19 @@
  * pre-image) is kept and returned in its place. So a snapshot costs memory only for what changes while it
  * runs.
  */
-import type { CacheEntry } from "../../store/entry.ts";
+
 import { type ClockMarks, NO_MOMENT } from "../../store/clock-marks.ts";
+import type { CacheEntry } from "../../store/entry.ts";
 import { type Keyspace, NEVER_MS } from "../../store/keyspace.ts";
+import { collectionKindOf, kindOf, plainBytesOf } from "../../store/value-table.ts";
+import type { WaitRecord } from "../blocking/wait-line.ts";
 import { type LockTableRecord, TICKET_RECORD_BYTES } from "../locks/lock-records.ts";
-import { MinHeap } from "../sessions/min-heap.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import type { Library } from "../scripts/script-runner.ts";
+import { MinHeap } from "../sessions/min-heap.ts";
 import type { Session } from "../sessions/session.ts";
 import type { PreImageKeeper, ShardState } from "../shard-state.ts";
+import { payloadBytes } from "../transactions/keys-of.ts";
 import type {
   SnapshotChunk,
   SnapshotEntry,
@@ -22,9 +26,6 @@ import type {
   SnapshotSession,
   TransactionRecord,
 } from "./snapshot-record.ts";
-import { payloadBytes } from "../transactions/keys-of.ts";
-import { collectionKindOf, kindOf, plainBytesOf } from "../../store/value-table.ts";
-import type { WaitRecord } from "../blocking/wait-line.ts";
 
 /** Bytes of a record besides its text. */
 const RECORD_BYTES = 32;
@@ -41,7 +42,7 @@ interface FrozenSession {
  * One running snapshot. Close it or read it to its end, because until then it slows every change down a
  * little.
  */
-export class ChunkSource implements PreImageKeeper {
+export class ShardSnapshotSource implements PreImageKeeper {
   readonly #shard: ShardState;
   readonly #keyspace: Keyspace;
   readonly #header: SnapshotHeader;

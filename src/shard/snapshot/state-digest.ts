@@ -3,13 +3,13 @@
  * were built (by entries or by a snapshot). Its 64 bits detect accidents, not attacks.
  */
 import { NO_MOMENT } from "../../store/clock-marks.ts";
-import type { Reply } from "../reply.ts";
-import { Fault } from "../reply.ts";
-import type { ShardState } from "../shard-state.ts";
-import type { TransactionRecord } from "./snapshot-record.ts";
 import { TextHash } from "../../store/text-hash.ts";
-import { keysOf } from "../transactions/keys-of.ts";
 import { kindOf } from "../../store/value-table.ts";
+import type { Reply } from "../reply.ts";
+import { ErrorReply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { keysOf } from "../transactions/keys-of.ts";
+import type { TransactionRecord } from "./snapshot-record.ts";
 
 /** Sixteen hexadecimal digits. Costs O(keys + stored replies). */
 export function stateDigest(shard: ShardState, transactions: readonly TransactionRecord[]): string {
@@ -79,7 +79,7 @@ function hashTransaction(hash: TextHash, record: TransactionRecord, at: number):
   if (record.type === "claim") {
     hash.number(at);
     hash.number(record.heldSinceMs ?? -1);
-    hash.number((record.isSettled ? 1 : 0) + (record.isForetold ? 2 : 0));
+    hash.number((record.isSettled ? 1 : 0) + (record.isPredicted ? 2 : 0));
     hash.text(record.command.type);
     for (const key of keysOf(record.command) ?? []) hash.text(key);
   } else {
@@ -93,7 +93,7 @@ function hashReply(hash: TextHash, reply: Reply): void {
   else if (typeof reply === "number") hash.number(reply);
   else if (typeof reply === "bigint") hash.text(`n${reply}`);
   else if (typeof reply === "string") hash.text(`s${reply}`);
-  else if (reply instanceof Fault) hash.text(`f${reply.code}${reply.text}`);
+  else if (reply instanceof ErrorReply) hash.text(`f${reply.code}${reply.text}`);
   else {
     hash.number(reply.length);
     for (const part of reply) hashReply(hash, part);

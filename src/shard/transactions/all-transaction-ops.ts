@@ -1,11 +1,11 @@
 /** All commands about transactions, one per line. No transaction can hold them. */
 
-export { transactionCommand } from "./transaction.ts";
+export { transactionOp } from "./transaction.ts";
 export {
-  askCommand,
-  commitCommand,
-  decideCommand,
-  endCommand,
-  forgetCommand,
-  prepareCommand,
+  askOp,
+  commitOp,
+  decideOp,
+  endOp,
+  forgetOp,
+  prepareOp,
 } from "./two-phase-ops.ts";

@@ -7,15 +7,15 @@
 import { assert } from "../../base/assert.ts";
 import { LateResult } from "../../base/late-result.ts";
 import { callsIn } from "../execution/commands-in.ts";
-import type { Command } from "../log-op.ts";
+import type { LogOp } from "../log-op.ts";
 import type { Reply } from "../reply.ts";
 import { payloadBytes } from "./keys-of.ts";
 
-export class Claim {
+export class KeyLock {
   /** Whose reply it brings; 0 without a session. */
   readonly session: number;
   readonly sequence: number;
-  readonly command: Command;
+  readonly command: LogOp;
   /** null: all keys of the shard. */
   readonly keys: readonly string[] | null;
   /** Settled before its turn comes, it does nothing then. */
@@ -23,17 +23,17 @@ export class Claim {
   /** Of a transaction that is prepared: the machine time since when it holds its keys. null: it waits for them. */
   heldSinceMs: number | null = null;
   /** The caller may know by now what its steps will answer: they must answer that. */
-  isForetold = false;
+  isPredicted = false;
   /** Rises with every claim of this replica. */
   order = 0;
   /** Claims before it that must be released first. */
   blockers = 0;
-  readonly followers: Claim[] = [];
+  readonly followers: KeyLock[] = [];
   /** What its command carries. */
   readonly bytes: number;
   readonly hasCalls: boolean;
 
-  constructor(session: number, sequence: number, command: Command, keys: readonly string[] | null) {
+  constructor(session: number, sequence: number, command: LogOp, keys: readonly string[] | null) {
     this.session = session;
     this.sequence = sequence;
     this.command = command;
@@ -43,14 +43,14 @@ export class Claim {
   }
 }
 
-export class Claims {
+export class KeyLocks {
   /** In the order of arrival. */
-  #all = new Set<Claim>();
+  #all = new Set<KeyLock>();
   /** By key, the last claim that names it. */
-  #last = new Map<string, Claim>();
-  #lastOnAll: Claim | null = null;
+  #last = new Map<string, KeyLock>();
+  #lastOnAll: KeyLock | null = null;
   /** Not blocked any more, and not taken out yet. */
-  readonly #free = new Set<Claim>();
+  readonly #free = new Set<KeyLock>();
   #newest = 0;
   /** How many there are: nearly always none, which every command asks. */
   count = 0;
@@ -59,7 +59,7 @@ export class Claims {
   /** How many have commands with calls. */
   withCalls = 0;
 
-  values(): IterableIterator<Claim> {
+  values(): IterableIterator<KeyLock> {
     return this.#all.values();
   }
 
@@ -81,7 +81,7 @@ export class Claims {
   }
 
   /** Adds the newest claim. It is free if `blockers` is 0. */
-  add(claim: Claim): void {
+  add(claim: KeyLock): void {
     if (this.#lastOnAll !== null) follow(this.#lastOnAll, claim);
     if (claim.keys === null) {
       for (const before of this.#all) follow(before, claim);
@@ -101,7 +101,7 @@ export class Claims {
   }
 
   /** Whoever waited for nobody else is free from now on. */
-  release(claim: Claim): void {
+  release(claim: KeyLock): void {
     assert(
       claim.blockers === 0 && this.#all.delete(claim),
       "a claim is released once, and only when it was free",
@@ -122,16 +122,16 @@ export class Claims {
    * The oldest of those that have become free; null when there is none. The order is the same on every replica, also on one that knows the
    * claims from a snapshot.
    */
-  takeFree(): Claim | null {
+  takeFree(): KeyLock | null {
     if (this.#free.size === 0) return null;
-    let oldest: Claim | null = null;
+    let oldest: KeyLock | null = null;
     for (const claim of this.#free) if (oldest === null || claim.order < oldest.order) oldest = claim;
     if (oldest !== null) this.#free.delete(oldest);
     return oldest;
   }
 }
 
-function follow(before: Claim, claim: Claim): void {
+function follow(before: KeyLock, claim: KeyLock): void {
   before.followers.push(claim);
   claim.blockers++;
 }

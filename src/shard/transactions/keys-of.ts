@@ -1,10 +1,10 @@
 /** What a command concerns and carries. */
-import type { Command } from "../log-op.ts";
-import { commandSpec } from "../log-op-table.ts";
+import type { LogOp } from "../log-op.ts";
+import { logOpSpec } from "../log-op-table.ts";
 import { isSingle, keysOfSteps } from "./step.ts";
 
 /** null: all of the shard. */
-export function keysOf(command: Command): readonly string[] | null {
+export function keysOf(command: LogOp): readonly string[] | null {
   switch (command.type) {
     case "transaction":
     case "prepare":
@@ -21,11 +21,11 @@ export function keysOf(command: Command): readonly string[] | null {
 }
 
 /** Bytes of the keys and values that `command` carries. */
-export function payloadBytes(command: Command): number {
+export function payloadBytes(command: LogOp): number {
   let bytes = 0;
   const count = (text: string): void => {
     bytes += text.length;
   };
-  commandSpec(command).carry(command, { key: count, value: count });
+  logOpSpec(command).carry(command, { key: count, value: count });
   return bytes;
 }

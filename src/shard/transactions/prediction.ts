@@ -6,8 +6,8 @@
  */
 import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
 import { type CacheEntry, NO_EXPIRY_SLOT } from "../../store/entry.ts";
-import { leaseTakenBy } from "../ops/set.ts";
 import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
+import { leaseTakenBy } from "../ops/set.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import { ShardState } from "../shard-state.ts";
 import { runSteps, type Step } from "./step.ts";
@@ -28,7 +28,7 @@ const FORESEEABLE: ReadonlySet<string> = new Set([
   "set-many",
 ]);
 /** Of a value, and of all replies. What is larger is worked on once, when it is done. */
-const FORETOLD_BYTES_MAX = 16 * 1024;
+const PREDICTED_BYTES_MAX = 16 * 1024;
 /** The meter cannot refuse a part whose replies were predicted, so only cheap parts are. */
 const PREDICTED_STEPS_MAX = 1_000_000;
 
@@ -41,10 +41,10 @@ function isForeseeable({ command, query }: Step): boolean {
 function isSimple(entry: CacheEntry | undefined): boolean {
   if (entry === undefined) return true;
   const { value, expirySlot } = entry;
-  return typeof value === "string" && value.length <= FORETOLD_BYTES_MAX && expirySlot === NO_EXPIRY_SLOT;
+  return typeof value === "string" && value.length <= PREDICTED_BYTES_MAX && expirySlot === NO_EXPIRY_SLOT;
 }
 
-export class Foretelling {
+export class Prediction {
   readonly #shard: ShardState;
   /** Where steps are tried out. It holds no keys in between. */
   readonly #trial: ShardState;
@@ -82,6 +82,6 @@ export class Foretelling {
       if (entry !== undefined) tried.remove(key, entry);
     }
     if (meter.steps > (isMetered ? PREDICTED_STEPS_MAX : COMMAND_STEPS_MAX)) return null;
-    return replyBytes(replies) > FORETOLD_BYTES_MAX ? null : replies;
+    return replyBytes(replies) > PREDICTED_BYTES_MAX ? null : replies;
   }
 }

@@ -3,37 +3,37 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import { listFor } from "../../base/short-list.ts";
-import { applyCommand } from "../apply-log-op.ts";
+import { applyLogOp } from "../apply-log-op.ts";
 import { callSpec } from "../execution/command-table.ts";
-import { CommandIndex } from "../log-op-index.ts";
-import type { CommandOf, CommandSpec, Payload } from "../log-op-spec.ts";
-import * as all from "../ops/all-ops.ts";
 import { ExpiredFirst } from "../expired-first.ts";
-import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { type Growth, NO_GROWTH, neverGrows } from "../growth.ts";
+import { LogOpIndex } from "../log-op-index.ts";
+import type { LogOpOf, LogOpSpec, Payload } from "../log-op-spec.ts";
+import * as all from "../ops/all-ops.ts";
+import { ScanCursors } from "../queries/scan-cursors.ts";
 import type { Query } from "../query.ts";
 import type { Asked } from "../query-spec.ts";
 import { querySpec, querySpecOfTag } from "../query-table.ts";
 import { FAULTS, type Reply, replyBytes, replyMemoryBytes } from "../reply.ts";
-import { ScanCursors } from "../queries/scan-cursors.ts";
 import type { ShardState } from "../shard-state.ts";
 
 /** A command that is no transaction itself. */
-export type SingleCommand = CommandOf<(typeof all)[keyof typeof all]>;
+export type SingleOp = LogOpOf<(typeof all)[keyof typeof all]>;
 
 /** Exactly one of both is set. */
 export interface Step {
-  readonly command: SingleCommand | null;
+  readonly command: SingleOp | null;
   readonly query: Query | null;
 }
 
 const specs: readonly unknown[] = Object.values(all);
-const commands = new CommandIndex(specs as readonly CommandSpec<SingleCommand>[]);
+const commands = new LogOpIndex(specs as readonly LogOpSpec<SingleOp>[]);
 
 /** Whether `command` can be a step. */
-export function isSingle(command: { readonly type: string }): command is SingleCommand {
+export function isSingle(command: { readonly type: string }): command is SingleOp {
   return commands.has(command);
 }
 
@@ -131,7 +131,7 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
 
 /** Does one step. What it asks is answered at machine time. */
 export function runStep(asked: Asked, { command, query }: Step, index: number): Reply {
-  if (command !== null) return applyCommand(commands.of(command), asked.shard, command, index);
+  if (command !== null) return applyLogOp(commands.of(command), asked.shard, command, index);
   if (query === null) return null;
   const spec = querySpec(query);
   const refused =

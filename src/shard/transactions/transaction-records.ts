@@ -1,17 +1,17 @@
 /** What a snapshot tells of undecided and unfinished transactions. */
 import type { ShardId } from "../../base/ids.ts";
-import type { Command } from "../log-op.ts";
+import type { LogOp } from "../log-op.ts";
 
 /** Something that claims keys. They come in their order. @see claims.ts */
-export interface ClaimRecord {
+export interface KeyLockRecord {
   readonly type: "claim";
   readonly session: number;
   readonly sequence: number;
-  readonly command: Command;
+  readonly command: LogOp;
   /** Machine time since when a prepared transaction holds its keys; null: it waits. */
   readonly heldSinceMs: number | null;
   /** What its steps will answer was told. */
-  readonly isForetold: boolean;
+  readonly isPredicted: boolean;
   /** It has its reply. Of one that waits: it does nothing when its turn comes. */
   readonly isSettled: boolean;
 }

@@ -2,7 +2,7 @@ import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { readKey, readList, writeKey } from "../../base/field-codec.ts";
 import { type Growth, NO_GROWTH } from "../growth.ts";
 import { watchedExpiryOf } from "../key-lookup.ts";
-import type { CommandSpec, Payload } from "../log-op-spec.ts";
+import type { LogOpSpec, Payload } from "../log-op-spec.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -35,13 +35,13 @@ export interface Part {
  * All steps at one moment, in their order, or none. Reply: theirs in an array, where a refused step has its fault and the others are
  * carried out; null when a condition does not hold. Needs `SINCE.transactions`.
  */
-export interface TransactionCommand extends Part {
+export interface TransactionOp extends Part {
   readonly type: "transaction";
 }
 
 const TRANSACTION = 32;
 
-export const transactionCommand: CommandSpec<TransactionCommand> = {
+export const transactionOp: LogOpSpec<TransactionOp> = {
   type: "transaction",
   tags: [TRANSACTION],
   applied: "once",

@@ -3,7 +3,7 @@
 import { readList } from "../../base/field-codec.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { neverGrows } from "../growth.ts";
-import type { StagedCommandSpec } from "../log-op-spec.ts";
+import type { StagedLogOpSpec } from "../log-op-spec.ts";
 import type { Query } from "../query.ts";
 import { querySpec } from "../query-table.ts";
 import { readStep, writeStep } from "./step.ts";
@@ -23,13 +23,13 @@ import { readShard, readTransactionId, type TransactionId, writeTransactionId } 
  * does what the deciding shard says. Reply: a {@link VOTE}; or, for "yes", an array of the replies that the steps will have, if it was to tell
  * them and they are known.
  */
-export interface PrepareCommand extends Part {
+export interface PrepareOp extends Part {
   readonly type: "prepare";
   readonly id: TransactionId;
   /** Whether it may wait for its keys. Only who has prepared no shard below this one may, or two could wait for each other. */
   readonly waits: boolean;
   /** Whether the caller may be answered before the steps are done. The version that `set` answers is not told then. */
-  readonly foretells: boolean;
+  readonly predicts: boolean;
 }
 
 /** What a shard says to a transaction. */
@@ -43,7 +43,7 @@ export const VOTE = Object.freeze({
 
 const PREPARE = 33;
 
-export const prepareCommand: StagedCommandSpec<PrepareCommand> = {
+export const prepareOp: StagedLogOpSpec<PrepareOp> = {
   type: "prepare",
   tags: [PREPARE],
   applied: "staged",
@@ -51,15 +51,15 @@ export const prepareCommand: StagedCommandSpec<PrepareCommand> = {
     writer.u8(PREPARE);
     writeTransactionId(writer, command.id);
     writer.bool(command.waits);
-    writer.bool(command.foretells);
+    writer.bool(command.predicts);
     writePart(writer, command);
   },
   read(reader) {
     const id = readTransactionId(reader);
     const waits = reader.bool();
-    const foretells = reader.bool();
+    const predicts = reader.bool();
     const { steps, conditions } = readPart(reader);
-    return { type: "prepare", id, waits, foretells, steps, conditions };
+    return { type: "prepare", id, waits, predicts, steps, conditions };
   },
   carry: carryPart,
   growth: growthOfPart,
@@ -71,7 +71,7 @@ export const prepareCommand: StagedCommandSpec<PrepareCommand> = {
  * Decides a transaction over several shards, when all others are prepared: does the part of this shard as `transaction` does, and remembers
  * that the others have to do theirs. Null, when a condition does not hold, or a fault is the decision that they must not.
  */
-export interface CommitCommand extends Part {
+export interface CommitOp extends Part {
   readonly type: "commit";
   /** The other shards. */
   readonly participants: readonly ShardId[];
@@ -79,7 +79,7 @@ export interface CommitCommand extends Part {
 
 const COMMIT = 34;
 
-export const commitCommand: StagedCommandSpec<CommitCommand> = {
+export const commitOp: StagedLogOpSpec<CommitOp> = {
   type: "commit",
   tags: [COMMIT],
   applied: "staged",
@@ -104,7 +104,7 @@ export const commitCommand: StagedCommandSpec<CommitCommand> = {
  * Asks the deciding shard what became of the transaction that the command `sequence` of `session` commits. If it has not decided, it decides now
  * that the transaction does not commit, for good. Reply: 1 if it has committed, else 0. Only right for somebody who knows a shard that is prepared.
  */
-export interface DecideCommand {
+export interface DecideOp {
   readonly type: "decide";
   readonly session: number;
   readonly sequence: number;
@@ -112,7 +112,7 @@ export interface DecideCommand {
 
 const DECIDE = 36;
 
-export const decideCommand: StagedCommandSpec<DecideCommand> = {
+export const decideOp: StagedLogOpSpec<DecideOp> = {
   type: "decide",
   tags: [DECIDE],
   applied: "staged",
@@ -130,7 +130,7 @@ export const decideCommand: StagedCommandSpec<DecideCommand> = {
  * Ends what was prepared: does its steps if the transaction `commits`, and frees its keys. Reply: those of the steps in an array, which is empty
  * if it does not commit; null when nothing is prepared under this id, as when somebody else has ended it.
  */
-export interface EndCommand {
+export interface EndOp {
   readonly type: "end";
   readonly id: TransactionId;
   readonly commits: boolean;
@@ -138,7 +138,7 @@ export interface EndCommand {
 
 const END = 35;
 
-export const endCommand: StagedCommandSpec<EndCommand> = {
+export const endOp: StagedLogOpSpec<EndOp> = {
   type: "end",
   tags: [END],
   applied: "staged",
@@ -156,7 +156,7 @@ export const endCommand: StagedCommandSpec<EndCommand> = {
  * All shards have done their parts of the transactions that the commands `sequences` of `session` have committed: the deciding one need not
  * remember them. Reply: null.
  */
-export interface ForgetCommand {
+export interface ForgetOp {
   readonly type: "forget";
   readonly session: number;
   readonly sequences: readonly number[];
@@ -164,7 +164,7 @@ export interface ForgetCommand {
 
 const FORGET = 37;
 
-export const forgetCommand: StagedCommandSpec<ForgetCommand> = {
+export const forgetOp: StagedLogOpSpec<ForgetOp> = {
   type: "forget",
   tags: [FORGET],
   applied: "staged",
@@ -188,14 +188,14 @@ export const forgetCommand: StagedCommandSpec<ForgetCommand> = {
  * A linearizable read that met a claim on its keys: it waits its turn behind it. Proposed by the leader that was asked, without a session,
  * because asking again does no harm. Reply: what the query answers.
  */
-export interface AskCommand {
+export interface AskOp {
   readonly type: "ask";
   readonly query: Query;
 }
 
 const ASK = 38;
 
-export const askCommand: StagedCommandSpec<AskCommand> = {
+export const askOp: StagedLogOpSpec<AskOp> = {
   type: "ask",
   tags: [ASK],
   applied: "staged",

@@ -7,33 +7,33 @@
 import { assert } from "../../base/assert.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { LateResult } from "../../base/late-result.ts";
-import { applyCommand } from "../apply-log-op.ts";
+import { applyLogOp } from "../apply-log-op.ts";
 import { EntrySteps, SKIPPED } from "../entry-steps.ts";
 import type { WaitingCalls } from "../execution/precomputations.ts";
-import type { Command } from "../log-op.ts";
-import { commandSpec } from "../log-op-table.ts";
+import type { LogOp } from "../log-op.ts";
+import { logOpSpec } from "../log-op-table.ts";
 import { FAULTS, type LateReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { Claim, Claims } from "./key-locks.ts";
+import { KeyLock, KeyLocks } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
-import { Foretelling } from "./prediction.ts";
+import { Prediction } from "./prediction.ts";
 import { runSteps } from "./step.ts";
 import { conditionsHold, type Part, runCommittedPart } from "./transaction.ts";
 import { nameOfTransaction } from "./transaction-id.ts";
-import type { ClaimRecord, DecisionRecord } from "./transaction-records.ts";
-import type { CommitCommand, DecideCommand, EndCommand } from "./two-phase-ops.ts";
-import { type PrepareCommand, VOTE } from "./two-phase-ops.ts";
+import type { DecisionRecord, KeyLockRecord } from "./transaction-records.ts";
+import type { CommitOp, DecideOp, EndOp } from "./two-phase-ops.ts";
+import { type PrepareOp, VOTE } from "./two-phase-ops.ts";
 
-export class ShardTransactions implements WaitingCalls {
+export class TwoPhaseParticipant implements WaitingCalls {
   readonly #shard: ShardState;
   readonly #steps: EntrySteps;
-  claims = new Claims();
+  claims = new KeyLocks();
   /** Parts that wait for their keys or hold them, by the names of their transactions. */
-  #prepared = new Map<string, Claim>();
+  #prepared = new Map<string, KeyLock>();
   /** Committed here, and not known to be done by all others. */
   #decisions = new Map<string, DecisionRecord>();
   /** Made for the first transaction. */
-  #foretelling: Foretelling | null = null;
+  #prediction: Prediction | null = null;
 
   constructor(shard: ShardState, steps = new EntrySteps()) {
     this.#steps = steps;
@@ -46,7 +46,7 @@ export class ShardTransactions implements WaitingCalls {
   }
 
   /** Does `command`, which came as `sequence` of `session`, or lets it wait for its turn. */
-  take(session: number, sequence: number, command: Command, index: number): Reply | LateReply {
+  take(session: number, sequence: number, command: LogOp, index: number): Reply | LateReply {
     switch (command.type) {
       case "prepare":
         return this.#prepare(session, sequence, command, index);
@@ -68,38 +68,38 @@ export class ShardTransactions implements WaitingCalls {
   }
 
   /** Of all who hold keys or wait for them, in order of arrival. */
-  waitingCommands(): readonly Command[] {
+  waitingCommands(): readonly LogOp[] {
     return [...this.claims.values()].map(({ command }) => command);
   }
 
   /** The command whose work is done when `command` is applied: for the end of a transaction, its prepared part. */
-  appliedBy(command: Command): Command {
+  appliedBy(command: LogOp): LogOp {
     if (command.type !== "end") return command;
     return this.#prepared.get(nameOfTransaction(command.id))?.command ?? command;
   }
 
   /** Transactions whose keys are held here since `machineMs` or longer: whoever leads them may be dead. */
-  heldSince(machineMs: number): PrepareCommand[] {
-    const held: PrepareCommand[] = [];
+  heldSince(machineMs: number): PrepareOp[] {
+    const held: PrepareOp[] = [];
     for (const { heldSinceMs, command } of this.#prepared.values())
       if (heldSinceMs !== null && heldSinceMs <= machineMs && command.type === "prepare") held.push(command);
     return held;
   }
 
   /** The parts that wait for their keys and came in the same session as `part`. */
-  queuedWith(part: PrepareCommand): PrepareCommand[] {
+  queuedWith(part: PrepareOp): PrepareOp[] {
     const own = this.#prepared.get(nameOfTransaction(part.id))?.session;
-    const queued: PrepareCommand[] = [];
+    const queued: PrepareOp[] = [];
     for (const { session, heldSinceMs, command } of this.#prepared.values())
       if (session === own && heldSinceMs === null && command.type === "prepare") queued.push(command);
     return queued;
   }
 
   /** Transactions of processes that have ended, which hold keys here or wait for them. `isDead`: what is known of a node. */
-  leftBehind(isDead: (node: NodeId) => boolean): PrepareCommand[] {
+  leftBehind(isDead: (node: NodeId) => boolean): PrepareOp[] {
     const { sessions } = this.#shard;
     const newest = sessions.newestByNode();
-    const left: PrepareCommand[] = [];
+    const left: PrepareOp[] = [];
     for (const { session: id, command } of this.#prepared.values()) {
       const session = sessions.find(id);
       if (session === undefined || command.type !== "prepare") continue;
@@ -114,15 +114,15 @@ export class ShardTransactions implements WaitingCalls {
   }
 
   /** Everything that replicas must know, for a snapshot; nearly always nothing. */
-  records(): (ClaimRecord | DecisionRecord)[] {
+  records(): (KeyLockRecord | DecisionRecord)[] {
     const claims = [...this.claims.values()].map(
-      ({ session, sequence, command, heldSinceMs, isForetold, reply }): ClaimRecord => ({
+      ({ session, sequence, command, heldSinceMs, isPredicted, reply }): KeyLockRecord => ({
         type: "claim",
         session,
         sequence,
         command,
         heldSinceMs,
-        isForetold,
+        isPredicted,
         isSettled: reply.isSettled,
       }),
     );
@@ -130,21 +130,21 @@ export class ShardTransactions implements WaitingCalls {
   }
 
   /** Replaces everything by what a snapshot told. The sessions of the shard must be there. */
-  restore(records: readonly (ClaimRecord | DecisionRecord)[]): void {
-    this.claims = new Claims();
+  restore(records: readonly (KeyLockRecord | DecisionRecord)[]): void {
+    this.claims = new KeyLocks();
     this.#shard.claimed = this.claims;
     this.#prepared = new Map();
     this.#decisions = new Map();
     for (const record of records) {
-      if (record.type === "claim") this.#restoreClaim(record);
+      if (record.type === "claim") this.#restoreKeyLock(record);
       else this.#decisions.set(decisionName(record), record);
     }
   }
 
-  #restoreClaim({ session, sequence, command, heldSinceMs, isForetold, isSettled }: ClaimRecord): void {
-    const claim = new Claim(session, sequence, command, keysOf(command));
+  #restoreKeyLock({ session, sequence, command, heldSinceMs, isPredicted, isSettled }: KeyLockRecord): void {
+    const claim = new KeyLock(session, sequence, command, keysOf(command));
     claim.heldSinceMs = heldSinceMs;
-    claim.isForetold = isForetold;
+    claim.isPredicted = isPredicted;
     this.claims.add(claim);
     if (isSettled) claim.reply.settle(null);
     else this.#remember(claim, claim.reply);
@@ -152,20 +152,20 @@ export class ShardTransactions implements WaitingCalls {
       this.#prepared.set(nameOfTransaction(command.id), claim);
   }
 
-  #takeInLine(session: number, sequence: number, command: Command, index: number): Reply | LateReply {
+  #takeInLine(session: number, sequence: number, command: LogOp, index: number): Reply | LateReply {
     const keys = this.claims.count === 0 ? null : keysOf(command);
     if (!this.claims.blocks(keys)) return this.#run(session, sequence, command, index);
-    const claim = new Claim(session, sequence, command, keys);
+    const claim = new KeyLock(session, sequence, command, keys);
     if (this.claims.bytes + claim.bytes > this.#shard.options.waitingBytesMax) return FAULTS["queue-full"];
     this.claims.add(claim);
     return claim.reply;
   }
 
-  #prepare(session: number, sequence: number, command: PrepareCommand, index: number): Reply | LateReply {
+  #prepare(session: number, sequence: number, command: PrepareOp, index: number): Reply | LateReply {
     const keys = keysOf(command);
     const name = nameOfTransaction(command.id);
     if (this.#prepared.has(name) || (!command.waits && this.claims.blocks(keys))) return VOTE.claimed;
-    const claim = new Claim(session, sequence, command, keys);
+    const claim = new KeyLock(session, sequence, command, keys);
     this.claims.add(claim);
     this.#prepared.set(name, claim);
     if (claim.blockers > 0) return claim.reply;
@@ -175,21 +175,21 @@ export class ShardTransactions implements WaitingCalls {
   }
 
   /** It is the turn of `claim`: its keys are held from now on, unless a condition does not hold. */
-  #vote(claim: Claim, command: PrepareCommand, index: number): Reply {
+  #vote(claim: KeyLock, command: PrepareOp, index: number): Reply {
     if (conditionsHold(this.#shard, command)) {
       claim.heldSinceMs = this.#shard.machineTimeMs;
-      if (!command.foretells || claim.keys === null) return VOTE.yes;
-      this.#foretelling ??= new Foretelling(this.#shard);
-      const foretold = this.#foretelling.replies(command.steps, claim.keys, index);
-      claim.isForetold = foretold !== null;
-      return foretold ?? VOTE.yes;
+      if (!command.predicts || claim.keys === null) return VOTE.yes;
+      this.#prediction ??= new Prediction(this.#shard);
+      const predicted = this.#prediction.replies(command.steps, claim.keys, index);
+      claim.isPredicted = predicted !== null;
+      return predicted ?? VOTE.yes;
     }
     this.#prepared.delete(nameOfTransaction(command.id));
     this.claims.release(claim);
     return VOTE.no;
   }
 
-  #end({ id, commits }: EndCommand, index: number): Reply {
+  #end({ id, commits }: EndOp, index: number): Reply {
     const name = nameOfTransaction(id);
     const claim = this.#prepared.get(name);
     if (claim?.command.type !== "prepare") return null;
@@ -203,7 +203,7 @@ export class ShardTransactions implements WaitingCalls {
       return [];
     }
     // Others may have filled the shard since.
-    this.#shard.mayOverfill = claim.isForetold;
+    this.#shard.mayOverfill = claim.isPredicted;
     const replies = commits ? this.#doPart(claim.command, index) : [];
     this.#shard.mayOverfill = false;
     this.claims.release(claim);
@@ -211,7 +211,7 @@ export class ShardTransactions implements WaitingCalls {
     return replies;
   }
 
-  #decide(command: DecideCommand): Reply {
+  #decide(command: DecideOp): Reply {
     if (this.#decisions.has(decisionName(command))) return 1;
     const { session: id, sequence } = command;
     const session = this.#shard.sessions.find(id);
@@ -240,7 +240,7 @@ export class ShardTransactions implements WaitingCalls {
       this.#serve(claim, index);
   }
 
-  #serve(claim: Claim, index: number): void {
+  #serve(claim: KeyLock, index: number): void {
     const { session, sequence, command } = claim;
     this.#shard.entryMeter.beginCommand();
     if (claim.reply.isSettled) {
@@ -262,21 +262,21 @@ export class ShardTransactions implements WaitingCalls {
   }
 
   /** Whether the session still waits for the reply: if not, others may have been told that the transaction does not commit. */
-  #isAwaited({ session: id, sequence, reply }: Claim): boolean {
+  #isAwaited({ session: id, sequence, reply }: KeyLock): boolean {
     const session = this.#shard.sessions.find(id);
     return session !== undefined && sequence >= session.lowWater && session.replyTo(sequence) === reply;
   }
 
-  #run(session: number, sequence: number, command: Command, index: number): Reply {
+  #run(session: number, sequence: number, command: LogOp, index: number): Reply {
     if (command.type === "ask")
       return runSteps(this.#shard, [{ command: null, query: command.query }], index)[0] ?? null;
     if (command.type === "commit") return this.#commit(session, sequence, command, index);
-    const spec = commandSpec(command);
+    const spec = logOpSpec(command);
     assert(spec.applied !== "staged", "a staged command is carried out here", { type: command.type });
-    return applyCommand(spec, this.#shard, command, index);
+    return applyLogOp(spec, this.#shard, command, index);
   }
 
-  #commit(session: number, sequence: number, command: CommitCommand, index: number): Reply {
+  #commit(session: number, sequence: number, command: CommitOp, index: number): Reply {
     if (!conditionsHold(this.#shard, command)) return null;
     const { participants } = command;
     const decision: DecisionRecord = {
@@ -295,13 +295,13 @@ export class ShardTransactions implements WaitingCalls {
     return runCommittedPart(this.#shard, part, index);
   }
 
-  #settle(claim: Claim, reply: Reply): void {
+  #settle(claim: KeyLock, reply: Reply): void {
     this.#remember(claim, reply);
     claim.reply.settle(reply);
   }
 
   /** For a repeated command. A session that is gone, or has been told that nobody asks any more, needs nothing. */
-  #remember({ session: id, sequence }: Claim, reply: Reply | LateReply): void {
+  #remember({ session: id, sequence }: KeyLock, reply: Reply | LateReply): void {
     const session = id === 0 ? undefined : this.#shard.sessions.find(id);
     if (session === undefined || sequence < session.lowWater) return;
     if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);

@@ -6,12 +6,13 @@
  * Whoever judges the histories of clients is told of every removal: a key may vanish by one, and only by one.
  * @see docs/decisions/0012-eviction.md
  */
-import type { Change } from "../../shard/change.ts";
-import type { EvictCommand } from "../../shard/ops/evict.ts";
+
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Ready } from "../../raft/ready.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { Change } from "../../shard/change.ts";
+import type { EvictOp } from "../../shard/ops/evict.ts";
 import { decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
@@ -25,7 +26,7 @@ export interface Eviction {
   readonly version: number;
   /** Of the removal; null when nobody can say whether the key was still there in this version. */
   readonly revision: number | null;
-  readonly reason: EvictCommand["reason"];
+  readonly reason: EvictOp["reason"];
   readonly proposedAtMs: number;
   /** When the first replica applied it. */
   readonly appliedAtMs: number;
@@ -107,7 +108,7 @@ export class Evictions implements Checker {
     if (entry.kind !== "data" || machine.cache.revision === before) return;
     const changes = machine.cache.changesSince(before);
     const commands = decodeBatch(entry.data).commands.map(({ command }) => command);
-    const evictions = commands.filter((command): command is EvictCommand => command.type === "evict");
+    const evictions = commands.filter((command): command is EvictOp => command.type === "evict");
     if (changes === "compacted") this.#cannotJudge(history, entry, evictions);
     else this.#judge(life, history, entry, evictions, changes);
   }
@@ -117,7 +118,7 @@ export class Evictions implements Checker {
   }
 
   /** One entry made more changes than a shard keeps: what it named may have been removed or not. */
-  #cannotJudge(history: GroupHistory, { index, term }: Entry, evictions: readonly EvictCommand[]): void {
+  #cannotJudge(history: GroupHistory, { index, term }: Entry, evictions: readonly EvictOp[]): void {
     history.written.clear();
     const proposedAtMs = history.proposals.get(index)?.get(term) ?? 0;
     const appliedAtMs = this.#context.nowMs();
@@ -130,7 +131,7 @@ export class Evictions implements Checker {
     life: Life,
     history: GroupHistory,
     entry: Entry,
-    evictions: readonly EvictCommand[],
+    evictions: readonly EvictOp[],
     changes: readonly Change[],
   ): void {
     for (const { type, key, revision } of changes) {
@@ -145,7 +146,7 @@ export class Evictions implements Checker {
     life: Life,
     history: GroupHistory,
     { index, term }: Entry,
-    commands: readonly EvictCommand[],
+    commands: readonly EvictOp[],
     key: string,
     revision: number,
   ): void {

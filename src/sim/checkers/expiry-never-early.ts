@@ -6,12 +6,13 @@
  * Living longer than asked is allowed: the scenario `downtime` bounds that.
  * @see docs/decisions/0007; src/host/machine-clock.ts
  */
-import type { Command } from "../../shard/log-op.ts";
+
 import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import type { Ready } from "../../raft/ready.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { LogOp } from "../../shard/log-op.ts";
 import { type Batch, decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
@@ -177,7 +178,7 @@ class GroupTime {
   }
 
   /** Whether a condition held is not asked: an expiry too many is never removed and does no harm. */
-  #apply(command: Command, atMs: number): void {
+  #apply(command: LogOp, atMs: number): void {
     switch (command.type) {
       case "set":
       case "expire":

@@ -9,9 +9,9 @@ import type { RaftGroup } from "../../host/raft-group.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import { CacheMachine, type CacheStatistics } from "../../shard/cache-machine.ts";
-import type { SessionCommand } from "../../shard/log-op.ts";
+import type { SessionOp } from "../../shard/log-op.ts";
 import { DEFAULT_CACHE_OPTIONS } from "../../shard/options.ts";
-import type { DecideCommand } from "../../shard/transactions/two-phase-ops.ts";
+import type { DecideOp } from "../../shard/transactions/two-phase-ops.ts";
 import { decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
@@ -135,7 +135,7 @@ class Books {
     return outcome;
   }
 
-  #judge(index: number, { session: id, sequence, lowWater, command }: SessionCommand): keyof Outcome {
+  #judge(index: number, { session: id, sequence, lowWater, command }: SessionOp): keyof Outcome {
     if (LEADERS_OWN.has(command.type)) return "applied";
     if (command.type === "close-session") {
       this.#sessions.delete(command.id);
@@ -161,7 +161,7 @@ class Books {
   }
 
   /** What has not committed by now is answered from memory when it comes: it was refused. */
-  #decide({ session: id, sequence }: DecideCommand): void {
+  #decide({ session: id, sequence }: DecideOp): void {
     const session = this.#sessions.get(id);
     if (session === undefined || sequence < session.lowWater) return;
     if (sequence < session.lowWater + DEFAULT_CACHE_OPTIONS.sessionWindowMax) session.applied.add(sequence);

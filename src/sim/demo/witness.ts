@@ -3,7 +3,7 @@
  * term, what every replica applied, and when somebody took or lost a role.
  */
 import { type GroupId, groupId } from "../../base/ids.ts";
-import type { HostProbe } from "../../host/observers.ts";
+import type { HostProbe } from "../../host/multi-raft-events.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Role } from "../../raft/ready.ts";
 import { checksum } from "../checksum.ts";

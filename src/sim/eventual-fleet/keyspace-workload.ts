@@ -6,9 +6,9 @@ import type { Consistency } from "../../eventual/consistency.ts";
 import type { KeyspaceSettings } from "../../eventual/settings.ts";
 import { ClusterNode } from "../../node/cluster-node.ts";
 import { EventualKeyspace } from "../../node/keyspaces/eventual-keyspace.ts";
-import type { EventualOptions, KeyspaceDoor } from "../../node/keyspaces/keyspace-api.ts";
+import type { EventualOptions, KeyspaceApi } from "../../node/keyspaces/keyspace-api.ts";
 import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
-import { OwnKeyspaces } from "../../node/keyspaces/local-keyspaces.ts";
+import { LocalKeyspaces } from "../../node/keyspaces/local-keyspaces.ts";
 import type { ProgramStep, ProgramWorkload } from "../faults/program-faults.ts";
 import type { ClientProgram, Program } from "../program.ts";
 import type { ScenarioWorld } from "../scenarios/scenario-world.ts";
@@ -139,7 +139,7 @@ export class KeyspaceWorkload implements ProgramWorkload {
 
 /** Reads all of the keyspace `name` through `node`. */
 export async function contentsOf(node: ClusterNode, name: KeyspaceName): Promise<Contents> {
-  const keyspace = new EventualKeyspace(name, new OwnKeyspaces(() => node));
+  const keyspace = new EventualKeyspace(name, new LocalKeyspaces(() => node));
   const entries = new Map<string, string>();
   for await (const [key, value] of keyspace.entries()) entries.set(key, value);
   for (const member of await keyspace.set(SET).members()) entries.set(member, member);
@@ -150,8 +150,8 @@ function isClient(program: Program): program is ClientProgram {
   return program.source instanceof ClusterClient;
 }
 
-function doorOf({ source }: Program): KeyspaceDoor {
+function doorOf({ source }: Program): KeyspaceApi {
   if (source instanceof ClusterClient) return source.keyspaces;
-  if (source instanceof ClusterNode) return new OwnKeyspaces(() => source);
+  if (source instanceof ClusterNode) return new LocalKeyspaces(() => source);
   throw new TypeError("a program is a client or a member");
 }

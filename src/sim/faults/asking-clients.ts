@@ -2,7 +2,7 @@
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
-import { Fault as Refusal, type Reply } from "../../shard/reply.ts";
+import { ErrorReply as Refusal, type Reply } from "../../shard/reply.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { FleetLife } from "../machine.ts";
 import { ENTRY } from "../virtual-process.ts";

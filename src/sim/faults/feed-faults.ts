@@ -3,9 +3,9 @@
  * its file and of the effects must have each number once, and none without all that were acknowledged before it.
  */
 
-import { stringText } from "../../shard/rdb/rdb-encoding.ts";
-import { DumpReader } from "../../shard/rdb/rdb-reader.ts";
 import type { Feed } from "../../contracts/feed.ts";
+import { stringText } from "../../shard/rdb/rdb-encoding.ts";
+import { RdbReader } from "../../shard/rdb/rdb-reader.ts";
 import { RespRequestParser } from "../../wire/resp/resp-request-parser.ts";
 import type { FleetLife } from "../machine.ts";
 import { ENTRY } from "../virtual-process.ts";
@@ -61,7 +61,7 @@ export class FeedBooks {
     if (!feed.isOpen) return;
     const head = STRING + stringText(key);
     const at = file.indexOf(head);
-    const told = new Set(at < 0 ? [] : numbersIn(new DumpReader(file.slice(at + head.length)).string()));
+    const told = new Set(at < 0 ? [] : numbersIn(new RdbReader(file.slice(at + head.length)).string()));
     const check = (upTo: number): void => {
       const missing = acknowledged.find((number) => number <= upTo && !told.has(number));
       if (missing !== undefined)

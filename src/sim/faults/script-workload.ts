@@ -8,7 +8,7 @@ import type { Random } from "../../base/random.ts";
 import { sha1 } from "../../base/sha1.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 import { atReadBarrier } from "../../replica/read-barrier.ts";
-import type { RunScriptCommand } from "../../shard/ops/scripts.ts";
+import type { RunScriptOp } from "../../shard/ops/scripts.ts";
 import type { TransactionStep } from "../../shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
@@ -113,7 +113,7 @@ async function runScriptsTogether(program: Program, tags: readonly string[]): Pr
 function moveStep(
   { source: { router }, process }: Program,
   tag: string,
-): TransactionStep & { readonly command: RunScriptCommand } {
+): TransactionStep & { readonly command: RunScriptOp } {
   const shard = router.shardOf(tag);
   const order = {
     name: sha1(MOVE),

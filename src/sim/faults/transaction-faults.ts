@@ -92,7 +92,7 @@ export class TransactionBooks {
     const isRead = ++this.#audits % 2 === 0;
     const { router } = life.node;
     const balances = isRead
-      ? await asked((sink) => router.readWidely(questionsFor(life, ACCOUNTS), timeoutMs, sink))
+      ? await asked((sink) => router.readAcrossShards(questionsFor(life, ACCOUNTS), timeoutMs, sink))
       : await this.#ask(
           life,
           ACCOUNTS.map((account) => get(life, account)),

@@ -7,7 +7,7 @@ import { KINDS } from "../../eventual/collection.ts";
 import { REPAIR_INTERVAL_MS } from "../../eventual/repair.ts";
 import { TOMBSTONES_KEPT_MS } from "../../eventual/replica.ts";
 import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
-import { OwnKeyspaces } from "../../node/keyspaces/local-keyspaces.ts";
+import { LocalKeyspaces } from "../../node/keyspaces/local-keyspaces.ts";
 import { FleetReplicas } from "../eventual-fleet/fleet-replicas.ts";
 import type { Contents } from "../eventual-fleet/keyspace-books.ts";
 import {
@@ -118,7 +118,7 @@ export const eventualKeyspaces: Scenario = {
 /** Creates the keyspaces with some old keys, and sets the clocks a little wrong. */
 async function prepare(world: ScenarioWorld, workload: KeyspaceWorkload): Promise<void> {
   const { node } = world.reader();
-  const keyspaces = new Keyspaces(new OwnKeyspaces(() => node));
+  const keyspaces = new Keyspaces(new LocalKeyspaces(() => node));
   const stamp = { ms: Math.floor(node.clock.wallMs()) - 2 * TOMBSTONES_KEPT_MS, count: 0, writer: node.boot };
   for (const name of KEYSPACES) {
     for (let at = 0; at < OLD_KEYS; at++) {

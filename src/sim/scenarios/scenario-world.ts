@@ -227,12 +227,12 @@ export class ScenarioWorld {
 
   /** SIGTERM; clients of this node finish what they asked and go to another one when its doors close. */
   leave(life: FleetLife, manner: LeaveManner = {}): Promise<void> {
-    return this.fleet.leave(life, () => this.#closeDoors(life), manner);
+    return this.fleet.leave(life, () => this.#closeServers(life), manner);
   }
 
   /** SIGTERM to a node that stays a member, with its disk. */
   stop(life: FleetLife): Promise<void> {
-    return this.fleet.stop(life, () => this.#closeDoors(life));
+    return this.fleet.stop(life, () => this.#closeServers(life));
   }
 
   /** Terms of a group that began since `sinceMs`, and that no leader had asked for: elections that somebody lost a leader to. */
@@ -263,7 +263,7 @@ export class ScenarioWorld {
     );
   }
 
-  async #closeDoors(life: FleetLife): Promise<void> {
+  async #closeServers(life: FleetLife): Promise<void> {
     this.#closedDoors.add(life);
     await life.node.waitFor(() => !this.workload.isAsking(life), DOORS_CLOSE_MS);
   }

@@ -2,12 +2,12 @@ import { describe, expect, it } from "vitest";
 import type { Outcome } from "../job.ts";
 import { CHECKPOINTS } from "./checkpoints.ts";
 import type { Evidence } from "./disturbance.ts";
-import { figuresOf, objectionsTo, tablesOf } from "./steady-report.ts";
+import { metricsOf, objectionsTo, tablesOf } from "./steady-report.ts";
 import type { SteadyRow, SteadyWindow } from "./steady-run.ts";
 
 describe("the report of steady reads", () => {
   it("compares the p99 of each disturbed window with that of its quiet one", () => {
-    const [linearizable, local] = figuresOf(
+    const [linearizable, local] = metricsOf(
       rowOf(
         [windowOf(9, { checkpoints: 5 }), windowOf(3, {})],
         [windowOf(8, { checkpoints: 5 }), windowOf(2, {})],

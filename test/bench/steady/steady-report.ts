@@ -34,7 +34,7 @@ export interface SteadyFigure {
 /** Quiet windows may hold so much of what disturbs, by the second: reads are bytes, too. */
 const QUIET_SHARE_MAX = 0.05;
 
-export function figuresOf({ kind, run }: SteadyRow): readonly SteadyFigure[] {
+export function metricsOf({ kind, run }: SteadyRow): readonly SteadyFigure[] {
   const disturbed = run.pairs.map(({ ours }) => ours);
   const quiet = quietOf(run.pairs);
   return READ_SORTS.map((reads) => {
@@ -76,7 +76,7 @@ export function objectionsTo({ kind, run }: SteadyRow): readonly string[] {
 /** Two tables in Markdown: how long reads took, and what happened meanwhile. */
 export function tablesOf(rows: readonly SteadyRow[]): string {
   const latencies = rows.flatMap((row) =>
-    figuresOf(row).map(
+    metricsOf(row).map(
       ({ disturbance, reads, perSecond, quiet, disturbed, ratio, ratios, busy, missing }) => [
         `${reads} GET, ${disturbance}`,
         Math.round(perSecond).toLocaleString("en"),

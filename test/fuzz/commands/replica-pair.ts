@@ -5,16 +5,16 @@
 import { deepStrictEqual, equal, ok } from "node:assert/strict";
 import { bootNonce, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
 import { SCRIPT_MEMORY_BYTES_MAX } from "../../../src/base/limits.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { ExpiredFirst } from "../../../src/shard/cache-machine.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
 import type { EntryLimits } from "../../../src/shard/metering/entry-meter.ts";
 import type { Query } from "../../../src/shard/query.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
-import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { BatchBuilder } from "../../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { encodeLimits, encodeSessionCommand } from "../../../src/wire/log-op-codec.ts";
+import { encodeLimits, encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
 import type { ShardUnderTest } from "../../server/fake-door.ts";
 
 /** Processor time that an entry may take: for each weighted step, for each of its bytes, and for compilation and garbage collection. */
@@ -66,7 +66,7 @@ export class ReplicaPair implements ShardUnderTest {
     return this.#first.cache.heapBytes + this.#second.cache.heapBytes;
   }
 
-  write(command: Command, nowMs: number): Reply {
+  write(command: LogOp, nowMs: number): Reply {
     return this.#watch(() => this.#apply(command, nowMs, this.#session));
   }
 
@@ -114,7 +114,7 @@ export class ReplicaPair implements ShardUnderTest {
     }
   }
 
-  #apply(command: Command, nowMs: number, session: number): Reply {
+  #apply(command: LogOp, nowMs: number, session: number): Reply {
     const data = this.#entry(command, nowMs, session);
     const index = logIndex(++this.#index);
     this.#onEntry(index, data);
@@ -145,10 +145,10 @@ export class ReplicaPair implements ShardUnderTest {
     return reply as Reply;
   }
 
-  #entry(command: Command, nowMs: number, session: number): Uint8Array {
+  #entry(command: LogOp, nowMs: number, session: number): Uint8Array {
     const sequence = session === 0 ? 0 : ++this.#sequence;
     const writer = new ByteWriter();
-    encodeSessionCommand(writer, { session, sequence, lowWater: sequence, command });
+    encodeSessionOp(writer, { session, sequence, lowWater: sequence, command });
     const batch = new BatchBuilder();
     batch.append(writer.view());
     if (this.#limits === null) return batch.finish(nowMs);

@@ -2,11 +2,10 @@
 import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
 import { bootNonce } from "../../../src/base/ids.ts";
-import type { Reply } from "../../../src/shard/reply.ts";
 import { decodeMap, encodeMap } from "../../../src/cluster/cluster-codec.ts";
+import type { Reply } from "../../../src/shard/reply.ts";
 import { ByteReader } from "../../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { decodeSessionCommand, encodeSessionCommand } from "../../../src/wire/log-op-codec.ts";
 import { beginFrame, endFrame, FrameReader } from "../../../src/wire/frame.ts";
 import {
   type Hello,
@@ -16,6 +15,7 @@ import {
   readWelcome,
   writeHello,
 } from "../../../src/wire/handshake-codec.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
 import { lz4Compress, lz4Decompress } from "../../../src/wire/lz4.ts";
 import { decodeQuery, encodeQuery } from "../../../src/wire/query-codec.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "../../../src/wire/raft-codec.ts";
@@ -103,7 +103,7 @@ const structured = fc.anything({
 });
 
 const CODECS = [
-  codec("command", sessionCommand, written(encodeSessionCommand), reading(decodeSessionCommand)),
+  codec("command", sessionCommand, written(encodeSessionOp), reading(decodeSessionOp)),
   codec("query", query, written(encodeQuery), decodeQuery),
   codec("reply", reply, written(encodeReply), reading(decodeReply), ["\x07\x01", "\x07\xff\xff\x03", "\x06"]),
   codec("raft", messages, written(encodeRaftMessage), (bytes) => decodeRaftMessage(bytes, 0, FROM, TO)),

@@ -4,15 +4,15 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { SINCE } from "../../../src/base/cluster-version.ts";
 import type { CremaError } from "../../../src/base/errors.ts";
 import { shardId } from "../../../src/base/ids.ts";
-import { FAULTS, Fault } from "../../../src/shard/reply.ts";
-import { promisedReply } from "../../../src/contracts/promised-reply.ts";
 import { replyArray } from "../../../src/commands/replies/reply-forms.ts";
+import { promisedReply } from "../../../src/contracts/promised-reply.ts";
 import { RESTORE_BLOCKS_MAX } from "../../../src/http/routes/backup-routes.ts";
+import { ErrorReply, FAULTS } from "../../../src/shard/reply.ts";
 import { type BackupEntry, encodeBackupBlock } from "../../../src/wire/backup/backup-codec.ts";
 import { packLibraries } from "../../../src/wire/backup/backup-libraries.ts";
 import { BackupReader } from "../../../src/wire/backup/backup-reader.ts";
-import { blockOf, CLUSTER, entry, OTHER_CLUSTER, sectionParts } from "../../wire/backup-support.ts";
 import { clusterError } from "../../server/fake-door.ts";
+import { blockOf, CLUSTER, entry, OTHER_CLUSTER, sectionParts } from "../../wire/backup-support.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 
 let fixture: HttpDoorFixture;
@@ -215,7 +215,7 @@ test("a cluster that is full says so", async () => {
   const write = fixture.door.write.bind(fixture.door);
   fixture.door.write = (shard, command, timeoutMs, sink) => {
     if (command.type === "set" && command.key === "too many")
-      sink.reply(new Fault(FAULTS["shard-full"].code));
+      sink.reply(new ErrorReply(FAULTS["shard-full"].code));
     else write(shard, command, timeoutMs, sink);
   };
   expect(await putBack([entry("a"), entry("too many"), entry("b")])).toMatchObject({

@@ -4,10 +4,10 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Users } from "../../../src/access/users.ts";
 import { promisedReply } from "../../../src/contracts/promised-reply.ts";
+import type { KeyList, KeyValue } from "../../../src/http/key-answers.ts";
 import { rightsOf } from "../../../src/server/command-rights.ts";
 import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
-import type { KeyList, KeyValue } from "../../../src/http/key-answers.ts";
-import { type Command, NO_TTL } from "../../../src/server/vocabulary.ts";
+import { type LogOp, NO_TTL } from "../../../src/shard/log-op.ts";
 import { binaryFromText } from "../../../src/wire/binary-text.ts";
 import { packValue } from "../../../src/wire/packed-values.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
@@ -20,7 +20,7 @@ beforeEach(async () => {
 
 afterEach(() => fixture.server.close());
 
-async function write(key: string, command: Command): Promise<void> {
+async function write(key: string, command: LogOp): Promise<void> {
   const { door } = fixture;
   await promisedReply((sink) => door.write(door.shardOf(key), command, 1_000, sink));
 }

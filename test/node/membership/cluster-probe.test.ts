@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import type { Address } from "../../../src/base/address.ts";
 import { bootNonce, clusterId, nodeId } from "../../../src/base/ids.ts";
 import { Random } from "../../../src/base/random.ts";
-import { Lookout, listenMs } from "../../../src/node/membership/cluster-probe.ts";
+import { ClusterProbe, listenMs } from "../../../src/node/membership/cluster-probe.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 import type { Member, MemberState } from "../../../src/swim/member.ts";
 
@@ -18,14 +18,14 @@ const RESIDENT = nodeId("00000000000000f1");
 class Watchers {
   readonly clock = new VirtualClock();
   readonly looks: { readonly atMs: number; readonly for: string }[] = [];
-  readonly lookouts: Lookout[];
+  readonly lookouts: ClusterProbe[];
   resident: Member | undefined;
 
   constructor(size: number, seed: number, preset: "lan" | "wan" | "local" = "lan") {
     const random = new Random(seed, 0x100);
     this.lookouts = Array.from({ length: size }, (_, index) => {
       const self = nodeId((index + 1).toString(16).padStart(16, "0"));
-      return new Lookout({
+      return new ClusterProbe({
         self,
         preset,
         clock: this.clock,

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { waterLevel } from "../../../src/replica/capacity/fair-share.ts";
+import { fairShare } from "../../../src/replica/capacity/fair-share.ts";
 
 describe("the water level", () => {
   it.each([
@@ -12,7 +12,7 @@ describe("the water level", () => {
     [[3, 3], 6, Number.POSITIVE_INFINITY],
     [[], 0, Number.POSITIVE_INFINITY],
   ])("of %j under %i is %d", (usages, total, level) => {
-    expect(waterLevel(usages, total)).toBe(level);
+    expect(fairShare(usages, total)).toBe(level);
   });
 
   it("cuts only the largest, down to exactly the total", () => {
@@ -21,7 +21,7 @@ describe("the water level", () => {
         fc.array(fc.nat(1_000), { minLength: 1, maxLength: 50 }),
         fc.nat(20_000),
         (usages, total) => {
-          const level = waterLevel(usages, total);
+          const level = fairShare(usages, total);
           const kept = usages.reduce((sum, usage) => sum + Math.min(usage, level), 0);
           const sum = usages.reduce((all, usage) => all + usage, 0);
           if (sum <= total) expect(level).toBe(Number.POSITIVE_INFINITY);
@@ -38,9 +38,9 @@ describe("the water level", () => {
         fc.nat(5_000),
         fc.nat(1_000),
         (usages, total, chosen) => {
-          const level = waterLevel(usages, total);
+          const level = fairShare(usages, total);
           const some = usages.map((usage, at) => (at % 3 === chosen % 3 ? Math.min(usage, level) : usage));
-          const again = waterLevel(some, total);
+          const again = fairShare(some, total);
           if (again !== Number.POSITIVE_INFINITY) expect(again).toBeCloseTo(level, 6);
         },
       ),

@@ -4,11 +4,11 @@ import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../src/config/opti
 import type { AttemptSink } from "../../../src/contracts/attempt.ts";
 import { CapacityLimits } from "../../../src/replica/capacity/capacity-limits.ts";
 import { GrowthGate } from "../../../src/replica/capacity/growth-gate.ts";
-import { MemoryRoom } from "../../../src/replica/capacity/memory-headroom.ts";
+import { MemoryHeadroom } from "../../../src/replica/capacity/memory-headroom.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { encodeSessionCommand } from "../../../src/wire/log-op-codec.ts";
+import { encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
 import { BOOT, NODE, outside, setCommand } from "../../shard/shard-driver.ts";
 
 const SHARD = shardId(2);
@@ -24,15 +24,15 @@ class World {
   constructor(options: Partial<NodeOptions>, memoryBytes: number | null = null) {
     const limits = new CapacityLimits({ ...DEFAULT_NODE_OPTIONS, ...options });
     const bounds = memoryBytes === null ? null : { heapBytes: memoryBytes, allBytes: memoryBytes };
-    this.gate = new GrowthGate(limits, this.held, new MemoryRoom(bounds, this.held), () => this.nowMs);
+    this.gate = new GrowthGate(limits, this.held, new MemoryHeadroom(bounds, this.held), () => this.nowMs);
     const open = outside({ type: "open-session", node: NODE, boot: BOOT });
     const set = { session: 1, sequence: 1, lowWater: 1, command: setCommand("known", "12345") };
     this.machine.cache.apply(logIndex(1), 0, [open, set]);
   }
 
-  admit(command: Command): AttemptSink | null {
+  admit(command: LogOp): AttemptSink | null {
     const writer = new ByteWriter(64);
-    encodeSessionCommand(writer, { session: 1, sequence: 2, lowWater: 1, command });
+    encodeSessionOp(writer, { session: 1, sequence: 2, lowWater: 1, command });
     return this.gate.admit(SHARD, this.machine, writer.view(), SINK);
   }
 }

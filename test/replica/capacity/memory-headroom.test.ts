@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { MemoryRoom } from "../../../src/replica/capacity/memory-headroom.ts";
+import { MemoryHeadroom } from "../../../src/replica/capacity/memory-headroom.ts";
 
 const BOUNDS = { heapBytes: 1_000, allBytes: 3_000 };
 
-function roomWith(bytes: number, heapBytes: number): MemoryRoom {
-  return new MemoryRoom(BOUNDS, { bytes, heapBytes });
+function roomWith(bytes: number, heapBytes: number): MemoryHeadroom {
+  return new MemoryHeadroom(BOUNDS, { bytes, heapBytes });
 }
 
 it.each([
@@ -18,7 +18,7 @@ it.each([
 });
 
 it("a process without bounds takes anything, and is never nearly full", () => {
-  const room = new MemoryRoom(null, { bytes: 1e15, heapBytes: 1e15 });
+  const room = new MemoryHeadroom(null, { bytes: 1e15, heapBytes: 1e15 });
   expect([room.isBounded, room.usedShare, room.isNearlyFull, room.takes(1e15)]).toEqual([
     false,
     0,

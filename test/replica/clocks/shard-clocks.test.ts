@@ -1,9 +1,9 @@
 /** Expiry times on whole clusters. The scenario `downtime` covers restarts with wrong wall clocks. */
 import { expect, test } from "vitest";
-import type { Command } from "../../../src/shard/log-op.ts";
-import type { Reply } from "../../../src/shard/reply.ts";
-import { reloadReplicas } from "../../../src/replica/reload.ts";
 import { promisedReply } from "../../../src/contracts/promised-reply.ts";
+import { reloadReplicas } from "../../../src/replica/reload.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
+import type { Reply } from "../../../src/shard/reply.ts";
 import { setCommand } from "../../shard/shard-driver.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
@@ -46,7 +46,7 @@ test("without a majority, local reads show a key until its TTL is over and then 
 test("an absolute expiry time is reported and compared exactly, after a rename and a snapshot, on every node", async () => {
   const [cluster, { node }] = await fleet(3);
   const shard = node.router.shardOf("{k}");
-  const write = (command: Command): Promise<Reply> =>
+  const write = (command: LogOp): Promise<Reply> =>
     cluster.settle(promisedReply((sink) => node.router.write(shard, command, 5_000, sink)));
   const momentMs = 4_000_000_000_123;
   await write(setCommand("{k}old", "v", { ttlMs: 60_000, momentMs }));

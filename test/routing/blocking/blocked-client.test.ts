@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { CremaError } from "../../../src/base/errors.ts";
-import { WaitingClient, type WaitingLine } from "../../../src/routing/blocking/blocked-client.ts";
+import { BlockedClient, type WaitingLine } from "../../../src/routing/blocking/blocked-client.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 const TAKEN = ["list", "element"];
@@ -15,7 +15,7 @@ function waiting() {
   };
   const sink = { reply: vi.fn(), fail: vi.fn() };
   const call = { args: ["blpop", "list", "0"] };
-  return { line, sink, client: new WaitingClient(line satisfies WaitingLine, call, 0, 1_000, sink) };
+  return { line, sink, client: new BlockedClient(line satisfies WaitingLine, call, 0, 1_000, sink) };
 }
 
 test("what comes for a client that was refused meanwhile is put back", () => {

@@ -2,10 +2,10 @@
 import { expect, it } from "vitest";
 import { CremaError } from "../../../src/base/errors.ts";
 import { shardId } from "../../../src/base/ids.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
-import type { ReplySink } from "../../../src/shard/shard-api.ts";
-import type { ShardWrites } from "../../../src/routing/transactions/shard-writes.ts";
 import { ShardWaits } from "../../../src/routing/blocking/shard-waits.ts";
+import type { ShardWrites } from "../../../src/routing/transactions/shard-writes.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
+import type { ReplySink } from "../../../src/shard/shard-api.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 const SHARD = shardId(0);
@@ -15,7 +15,7 @@ const TAKEN = ["jobs", "a"];
 class AwayShard {
   readonly clock = new VirtualClock();
   readonly process = this.clock.process();
-  readonly sent: Command[] = [];
+  readonly sent: LogOp[] = [];
   /** What a write fails with, after 30 s at the latest; null: it takes them. */
   error: CremaError | null = null;
   readonly waits: ShardWaits;
@@ -24,7 +24,7 @@ class AwayShard {
     const { process } = this;
     const writes = {
       nowMs: 0,
-      send: (_: unknown, command: Command, untilMs: number, sink: ReplySink) => {
+      send: (_: unknown, command: LogOp, untilMs: number, sink: ReplySink) => {
         this.sent.push(command);
         const { error } = this;
         if (error === null) sink.reply(1);
@@ -68,7 +68,7 @@ it("is not denied to a client whose time is over while nobody knows whether it w
   const sinks = new Map<string, ReplySink>();
   const writes = {
     nowMs: 0,
-    send: (_: unknown, { type }: Command, _ms: number, sink: ReplySink) => sinks.set(type, sink),
+    send: (_: unknown, { type }: LogOp, _ms: number, sink: ReplySink) => sinks.set(type, sink),
   };
   const nowhere = {
     shards: { group: () => undefined },
@@ -102,10 +102,10 @@ it("is not denied to a client whose node closes, or serves nobody any more, befo
 
 it("is put back when a fetch brings it after the call itself was overdue", async () => {
   const clock = new VirtualClock();
-  const sent: { readonly command: Command; readonly sink: ReplySink }[] = [];
+  const sent: { readonly command: LogOp; readonly sink: ReplySink }[] = [];
   const writes = {
     nowMs: 0,
-    send: (_: unknown, command: Command, _ms: number, sink: ReplySink) => sent.push({ command, sink }),
+    send: (_: unknown, command: LogOp, _ms: number, sink: ReplySink) => sent.push({ command, sink }),
   };
   const waits = new ShardWaits(SHARD, {} as never, writes as unknown as ShardWrites, clock.process());
   waits.wait({ args: ["blpop", "jobs", "0"] }, 100, 1_000, { reply: () => {}, fail: () => {} });

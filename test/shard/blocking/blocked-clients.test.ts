@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { bootNonce, logIndex, shardId } from "../../../src/base/ids.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
-import { Fault, type Reply } from "../../../src/shard/reply.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../../src/shard/reply.ts";
 import { BOOT, drained, faultOf, restored, ShardDriver } from "../shard-driver.ts";
 
 const OTHER = bootNonce("00000000000000cc");
@@ -97,7 +97,7 @@ describe("who waits is served by the next write", () => {
     const step = (line: string) =>
       ({ command: { type: "call", args: line.split(" ") }, query: null }) as const;
     const steps = [step("rpush list a"), step("lpush list b"), step("llen list")];
-    expect(shard.run({ type: "transaction", steps, conditions: [] } as Command)).toEqual([1, 2, 2]);
+    expect(shard.run({ type: "transaction", steps, conditions: [] } as LogOp)).toEqual([1, 2, 2]);
     expect(shard.end([ticket])).toEqual([[["list", "b"]]]);
   });
 
@@ -108,7 +108,7 @@ describe("who waits is served by the next write", () => {
       command: { type: "call", args: line.split(" ") },
       query: null,
     }));
-    shard.run({ type: "transaction", steps, conditions: [] } as Command);
+    shard.run({ type: "transaction", steps, conditions: [] } as LogOp);
     expect(shard.end([ticket])).toEqual([null]);
   });
 
@@ -126,7 +126,7 @@ describe("who waits is served by the next write", () => {
     const ticket = shard.wait("blmove from to left left 0");
     const id = { shard: shardId(0), session: 7, sequence: 1 };
     const steps = [{ command: { type: "call", args: ["llen", "to"] }, query: null }] as const;
-    shard.run({ type: "prepare", id, waits: false, foretells: false, steps, conditions: [] });
+    shard.run({ type: "prepare", id, waits: false, predicts: false, steps, conditions: [] });
     shard.call("rpush from a");
     expect(shard.news()).toEqual([]);
     const copy = restored(drained(shard.machine.beginSnapshot()));
@@ -188,7 +188,7 @@ describe("groups of a stream", () => {
     const ticket = shard.wait("xreadgroup group group ann block 0 streams stream >");
     shard.run({ type: "delete", keys: ["stream"] });
     const [[told]] = shard.end([ticket]) as [[Reply]];
-    expect(told).toBeInstanceOf(Fault);
+    expect(told).toBeInstanceOf(ErrorReply);
     expect(faultOf(told)).toBe("refused");
   });
 });

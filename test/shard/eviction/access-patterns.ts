@@ -5,7 +5,7 @@ import { LRUCache } from "lru-cache";
 import { logIndex } from "../../../src/base/ids.ts";
 import { Random } from "../../../src/base/random.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { SessionCommand } from "../../../src/shard/log-op.ts";
+import type { SessionOp } from "../../../src/shard/log-op.ts";
 import { HeatMeter, USES_MAX } from "../../../src/store/heat.ts";
 import { BOOT, NODE, outside, setCommand } from "../shard-driver.ts";
 
@@ -70,7 +70,7 @@ export function shardOf(policy: "lru" | "lfu", keysMax: number, slack: number): 
   let index = 1;
   let sequence = 0;
   machine.apply(logIndex(1), 0, [outside({ type: "open-session", node: NODE, boot: BOOT })]);
-  const apply = (command: SessionCommand): void => void machine.apply(logIndex(++index), 0, [command]);
+  const apply = (command: SessionOp): void => void machine.apply(logIndex(++index), 0, [command]);
   return (key) => {
     if (machine.query({ type: "get", key }, null) !== null) return true;
     apply({ session: 1, sequence: ++sequence, lowWater: sequence, command: setCommand(key, "v") });

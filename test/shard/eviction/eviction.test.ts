@@ -2,13 +2,13 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { logIndex } from "../../../src/base/ids.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { Command, SessionCommand } from "../../../src/shard/log-op.ts";
-import type { EvictCommand, EvictItem } from "../../../src/shard/ops/evict.ts";
-import { HeatMeter, USES_MAX } from "../../../src/store/heat.ts";
+import type { LogOp, SessionOp } from "../../../src/shard/log-op.ts";
+import type { EvictItem, EvictOp } from "../../../src/shard/ops/evict.ts";
 import type { Query } from "../../../src/shard/query.ts";
+import { HeatMeter, USES_MAX } from "../../../src/store/heat.ts";
 import { BOOT, drained, NODE, outside, restored, ShardDriver, setCommand } from "../shard-driver.ts";
 
-function evict(items: readonly EvictItem[], reason: EvictCommand["reason"] = "memory"): SessionCommand {
+function evict(items: readonly EvictItem[], reason: EvictOp["reason"] = "memory"): SessionOp {
   return outside({ type: "evict", reason, items });
 }
 
@@ -77,19 +77,19 @@ describe("a committed removal", () => {
 
 const KEYS = ["a", "b", "c", "d", "e"] as const;
 const anyKey = fc.constantFrom(...KEYS);
-const anyCommand: fc.Arbitrary<Command> = fc.oneof(
+const anyCommand: fc.Arbitrary<LogOp> = fc.oneof(
   fc
     .tuple(anyKey, fc.string({ unit: "binary-ascii" }), fc.constantFrom(0, -1, 5))
     .map(([key, value, ttlMs]) => setCommand(key, value, { ttlMs })),
-  anyKey.map((key): Command => ({ type: "delete", keys: [key] })),
-  anyKey.map((key): Command => ({ type: "append", key, value: "x" })),
-  anyKey.map((key): Command => ({ type: "expire", key, ttlMs: 3, condition: "always" })),
+  anyKey.map((key): LogOp => ({ type: "delete", keys: [key] })),
+  anyKey.map((key): LogOp => ({ type: "append", key, value: "x" })),
+  anyKey.map((key): LogOp => ({ type: "expire", key, ttlMs: 3, condition: "always" })),
   fc.record({
     type: fc.constant("evict" as const),
     reason: fc.constantFrom("memory" as const, "idle" as const),
     items: fc.array(fc.record({ key: anyKey, version: fc.integer({ min: 1, max: 12 }) }), { maxLength: 4 }),
   }),
-  fc.constant<Command>({ type: "clear" }),
+  fc.constant<LogOp>({ type: "clear" }),
 );
 const anyQuery: fc.Arbitrary<Query> = fc.oneof(
   anyKey.map((key): Query => ({ type: "get", key })),
@@ -138,7 +138,7 @@ describe("replicas that are fed the same entries", () => {
         for (const [at, step] of history.entries()) {
           stampMs += step.stampMs;
           nowMs += 150;
-          const commands = step.commands.map((command): SessionCommand => {
+          const commands = step.commands.map((command): SessionOp => {
             if (command.type === "evict") return outside(command);
             return { session: 1, sequence: ++sequence, lowWater: sequence, command };
           });

@@ -1,15 +1,15 @@
 /**
- * Replicas agree whether or not they go through long calls before they apply them: what is rehearsed is what the call
+ * Replicas agree whether or not they go through long calls before they apply them: what is precomputed is what the call
  * does, or it is not used.
  */
 import { expect, it } from "vitest";
 import { bootNonce, type LogIndex, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
 import { Random } from "../../../src/base/random.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
+import type { LogOp, SessionOp } from "../../../src/shard/log-op.ts";
 import { SortedSet } from "../../../src/store/collections/sorted-set.ts";
 import { TextList } from "../../../src/store/collections/text-list.ts";
 import { TextTable } from "../../../src/store/collections/text-table.ts";
-import type { Command, SessionCommand } from "../../../src/shard/log-op.ts";
 import type { CollectionKind } from "../../../src/store/value-kind.ts";
 import type { Collection } from "../../../src/store/value-table.ts";
 import { hashKind } from "../../../src/store/values/hash.ts";
@@ -38,12 +38,12 @@ class Pair {
       node: nodeId("00000000000000aa"),
       boot: bootNonce("00000000000000bb"),
     };
-    const [id] = this.#apply([{ session: 0, sequence: 0, lowWater: 0, command: opening as Command }]);
+    const [id] = this.#apply([{ session: 0, sequence: 0, lowWater: 0, command: opening as LogOp }]);
     this.#session = Number(id);
   }
 
   /** Applies `commands` in one entry to both, and expects the same of both. */
-  entry(...commands: Command[]): unknown[] {
+  entry(...commands: LogOp[]): unknown[] {
     return this.#apply(
       commands.map((command) => {
         const sequence = ++this.#sequence;
@@ -52,7 +52,7 @@ class Pair {
     );
   }
 
-  #apply(commands: readonly SessionCommand[]): unknown[] {
+  #apply(commands: readonly SessionOp[]): unknown[] {
     const index: LogIndex = logIndex(++this.#index);
     const before = this.eager.digest();
     while (!this.eager.prepare(index, this.stampMs, commands, () => true)) this.pauses++;
@@ -64,7 +64,7 @@ class Pair {
   }
 }
 
-function call(text: string): Command {
+function call(text: string): LogOp {
   return { type: "call", args: text.split(" ") };
 }
 
@@ -88,7 +88,7 @@ function filled(): Pair {
     ];
   });
   calls.push(["hset", "hash", ...names.flatMap((name) => [name, "v"])]);
-  pair.entry(...calls.map((args): Command => ({ type: "call", args })));
+  pair.entry(...calls.map((args): LogOp => ({ type: "call", args })));
   pair.pauses = 0;
   return pair;
 }
@@ -110,7 +110,7 @@ it.each([
   "zpopmax zset:a 2100",
   "spop set:a 2800",
   "copy zset:a out",
-])("a replica that rehearses '%s' ends as one that does not", (text) => {
+])("a replica that precomputes '%s' ends as one that does not", (text) => {
   const pair = filled();
   pair.entry(call(text));
   if (!text.startsWith("copy")) expect(pair.pauses).toBeGreaterThan(2);
@@ -119,11 +119,11 @@ it.each([
   pair.entry(call("spop set:b 3"), call("rpush out more"));
 });
 
-it("so does one that rehearses what has waited for the end of a transaction", () => {
+it("so does one that precomputes what has waited for the end of a transaction", () => {
   const pair = filled();
   const id = { shard: shardId(0), session: 7, sequence: 1 };
   const steps = [{ command: setCommand("out", "held"), query: null }] as const;
-  pair.entry({ type: "prepare", id, waits: true, foretells: false, steps, conditions: [] });
+  pair.entry({ type: "prepare", id, waits: true, predicts: false, steps, conditions: [] });
   pair.entry(call("sunionstore out set:a set:b"));
   pair.pauses = 0;
   pair.entry({ type: "end", id, commits: true });
@@ -131,7 +131,7 @@ it("so does one that rehearses what has waited for the end of a transaction", ()
   expect(pair.entry(call("scard out"))).toEqual([MANY * 1.5]);
 });
 
-it("so does one that rehearses BITOP of long strings, and XDEL of many entries", () => {
+it("so does one that precomputes BITOP of long strings, and XDEL of many entries", () => {
   const pair = new Pair();
   for (const [key, letter] of [
     ["a", "p"],
@@ -148,7 +148,7 @@ it("so does one that rehearses BITOP of long strings, and XDEL of many entries",
 });
 
 it.each(["sadd", "srem", "hset", "hmset", "hdel", "zadd", "zrem", "geoadd", "rpush", "lpush"])(
-  "so does one that rehearses %s with very many members, of a key that is there and of one that is not",
+  "so does one that precomputes %s with very many members, of a key that is there and of one that is not",
   (name) => {
     const pair = filled();
     const widths: Readonly<Record<string, number>> = { hset: 2, hmset: 2, zadd: 2, geoadd: 3 };
@@ -181,7 +181,7 @@ it.each(["hash", "list", "set", "zset"])("a %s that is restored has the same pla
   expect(kind.sizeOf(value)).toBe(MANY);
 });
 
-it("a rehearsal is not used when its entry changes before it what it has read", () => {
+it("a precomputation is not used when its entry changes before it what it has read", () => {
   const pair = filled();
   pair.entry(call("zadd zset:a 1 new"), call("zunionstore out 2 zset:a zset:b"), call("srem set:a m1"));
   expect(pair.entry(call("zscore out new"))).toEqual([1]);
@@ -189,7 +189,7 @@ it("a rehearsal is not used when its entry changes before it what it has read", 
   pair.entry(call("sadd fresh member"), call("sunionstore out set:a set:b"), call("spop out 5"));
 });
 
-it("the steps of a transaction are rehearsed together, and see each other", () => {
+it("the steps of a transaction are precomputed together, and see each other", () => {
   const pair = filled();
   const steps = [
     { command: call("zadd zset:a 5 first 6 second"), query: null },
@@ -201,7 +201,7 @@ it("the steps of a transaction are rehearsed together, and see each other", () =
     { command: null, query: call("zrange out 0 -1 withscores") },
     { command: call("zinterstore out 2 out zset:a"), query: null },
   ];
-  const transaction = { type: "transaction", steps, conditions: [] } as unknown as Command;
+  const transaction = { type: "transaction", steps, conditions: [] } as unknown as LogOp;
   const [replies] = pair.entry(transaction);
   expect(replies).toEqual([2n, 2, 4_498, 0, 4_502, 2_401, expect.any(Array), expect.any(Number)]);
 });
@@ -228,14 +228,14 @@ it.each([
     command: call(line),
     query: null,
   }));
-  pair.entry({ type: "transaction", steps, conditions: [] } as unknown as Command);
+  pair.entry({ type: "transaction", steps, conditions: [] } as unknown as LogOp);
   expect(pair.pauses).toBeGreaterThan(2);
   pair.entry(call("spop set:a 3"), call("zpopmax out 3"), call("lpop list:a"));
 });
 
 it("a key that expires with the entry is absent in both", () => {
   const pair = filled();
-  pair.entry({ type: "expire", key: "zset:a", ttlMs: 50, condition: "always" } as Command);
+  pair.entry({ type: "expire", key: "zset:a", ttlMs: 50, condition: "always" } as LogOp);
   pair.stampMs += 60;
   expect(pair.entry(call("zunionstore out 2 zset:a zset:b"))).toEqual([MANY]);
 });

@@ -177,7 +177,7 @@ describe("the limit of an entry", () => {
       type: "prepare",
       id,
       waits: true,
-      foretells: false,
+      predicts: false,
       steps: steps([setBit("bits", MIB)]),
       conditions: [],
     });

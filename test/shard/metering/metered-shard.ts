@@ -1,12 +1,12 @@
 /** One shard behind the real Redis commands, which applies every request as a log entry with the given limits. */
 import { bootNonce, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
 import { sha1 } from "../../../src/base/sha1.ts";
+import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
 import { callSpec } from "../../../src/shard/execution/command-table.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
 import { type EntryLimits, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
-import { Fault, type Reply } from "../../../src/shard/reply.ts";
-import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
+import { ErrorReply, type Reply } from "../../../src/shard/reply.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 
 export const MIB = 2 ** 20;
@@ -34,7 +34,7 @@ export const transaction = (commands) =>
 
 /** The text of a refusal; anything else as it is. */
 export const outcome = (reply: unknown): unknown =>
-  reply instanceof Fault ? reply.text || reply.code : reply;
+  reply instanceof ErrorReply ? reply.text || reply.code : reply;
 
 export class MeteredShard {
   readonly machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)));
@@ -54,7 +54,7 @@ export class MeteredShard {
     this.machine.apply(logIndex(1), 1, [{ session: 0, sequence: 0, lowWater: 0, command }]);
   }
 
-  entry(commands: readonly Command[]): unknown[] {
+  entry(commands: readonly LogOp[]): unknown[] {
     const lowWater = this.#sequence + 1;
     const sent = commands.map((command) => ({ session: 1, sequence: ++this.#sequence, lowWater, command }));
     const index = logIndex(++this.#index);
@@ -62,7 +62,7 @@ export class MeteredShard {
     return this.machine.apply(index, 1, sent, this.limits).map(outcome);
   }
 
-  run(command: Command): unknown {
+  run(command: LogOp): unknown {
     return this.entry([command])[0];
   }
 

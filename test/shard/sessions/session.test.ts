@@ -1,17 +1,17 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Command, SessionCommand } from "../../../src/shard/log-op.ts";
+import type { LogOp, SessionOp } from "../../../src/shard/log-op.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
 import { Session } from "../../../src/shard/sessions/session.ts";
 import { BOOT, faultOf, NODE, outside, ShardDriver, setCommand } from "../shard-driver.ts";
 
-const increment: Command = { type: "increment", key: "n", by: 1 };
+const increment: LogOp = { type: "increment", key: "n", by: 1 };
 
 function once(
   shard: ShardDriver,
   sequence: number,
   lowWater: number,
-  command: Command = increment,
+  command: LogOp = increment,
 ): Reply | undefined {
   return shard.entry([{ session: shard.session, sequence, lowWater, command }])[0];
 }
@@ -34,7 +34,7 @@ describe("sessions", () => {
 
   it("apply a command once, however often it arrives", () => {
     const shard = new ShardDriver();
-    const command: SessionCommand = { session: shard.session, sequence: 1, lowWater: 1, command: increment };
+    const command: SessionOp = { session: shard.session, sequence: 1, lowWater: 1, command: increment };
     expect(shard.entry([command, command])).toEqual([1, 1]);
     expect(shard.entry([command])).toEqual([1]);
     expect(shard.get("n")).toBe("1");

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { nameIn } from "../../../src/base/databases.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
 import type { SnapshotChunk, SnapshotRecord } from "../../../src/shard/snapshot/snapshot-record.ts";
 import { drained, restored, ShardDriver, setCommand } from "../shard-driver.ts";
 
@@ -12,36 +12,36 @@ const key = fc
 const value = fc.string({ maxLength: 12 });
 
 /** Any change of a shard. */
-const change: fc.Arbitrary<Command> = fc.oneof(
+const change: fc.Arbitrary<LogOp> = fc.oneof(
   {
     arbitrary: fc
       .tuple(key, value, fc.constantFrom(0, 0, -1, 5, 50))
       .map(([k, v, ttlMs]) => setCommand(k, v, { ttlMs })),
     weight: 6,
   },
-  { arbitrary: key.map((k): Command => ({ type: "delete", keys: [k] })), weight: 3 },
+  { arbitrary: key.map((k): LogOp => ({ type: "delete", keys: [k] })), weight: 3 },
   {
     arbitrary: fc
       .tuple(key, key)
-      .map(([from, to]): Command => ({ type: "rename", from, to, onlyIfAbsent: false })),
+      .map(([from, to]): LogOp => ({ type: "rename", from, to, onlyIfAbsent: false })),
     weight: 2,
   },
   {
-    arbitrary: key.map((k): Command => ({ type: "expire", key: k, ttlMs: 20, condition: "always" })),
+    arbitrary: key.map((k): LogOp => ({ type: "expire", key: k, ttlMs: 20, condition: "always" })),
     weight: 2,
   },
-  { arbitrary: key.map((k): Command => ({ type: "persist", key: k })), weight: 1 },
+  { arbitrary: key.map((k): LogOp => ({ type: "persist", key: k })), weight: 1 },
   {
-    arbitrary: fc.tuple(key, value).map(([k, v]): Command => ({ type: "append", key: k, value: v })),
+    arbitrary: fc.tuple(key, value).map(([k, v]): LogOp => ({ type: "append", key: k, value: v })),
     weight: 1,
   },
-  { arbitrary: fc.constant<Command>({ type: "clear" }), weight: 1 },
-  { arbitrary: fc.constant<Command>({ type: "clear-all" }), weight: 1 },
-  { arbitrary: database.map((number): Command => ({ type: "clear-database", database: number })), weight: 1 },
+  { arbitrary: fc.constant<LogOp>({ type: "clear" }), weight: 1 },
+  { arbitrary: fc.constant<LogOp>({ type: "clear-all" }), weight: 1 },
+  { arbitrary: database.map((number): LogOp => ({ type: "clear-database", database: number })), weight: 1 },
   {
     arbitrary: fc
       .tuple(database, database)
-      .map(([first, second]): Command => ({ type: "swap-databases", first, second })),
+      .map(([first, second]): LogOp => ({ type: "swap-databases", first, second })),
     weight: 1,
   },
 );

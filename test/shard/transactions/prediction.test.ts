@@ -4,7 +4,7 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { shardId } from "../../../src/base/ids.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
 import type { Step } from "../../../src/shard/transactions/step.ts";
 import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
@@ -12,8 +12,8 @@ import { ShardDriver, setCommand } from "../shard-driver.ts";
 
 const ID = { shard: shardId(0), session: 7, sequence: 1 };
 
-function prepare(steps: readonly Step[]): Command {
-  return { type: "prepare", id: ID, waits: true, foretells: true, steps, conditions: [] };
+function prepare(steps: readonly Step[]): LogOp {
+  return { type: "prepare", id: ID, waits: true, predicts: true, steps, conditions: [] };
 }
 
 const asked = (query: Step["query"]): Step => ({ command: null, query });
@@ -57,7 +57,7 @@ function compared(steps: readonly Step[], replies: Reply): readonly Reply[] {
   });
 }
 
-it("a part answers what was foretold, however late it is done and whatever becomes of other keys", () => {
+it("a part answers what was predicted, however late it is done and whatever becomes of other keys", () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(key, text)),
@@ -65,21 +65,21 @@ it("a part answers what was foretold, however late it is done and whatever becom
       (stored, steps) => {
         const shard = new ShardDriver({ keysMax: 9 });
         for (const [name, value] of stored) shard.run(setCommand(name, value));
-        const foretold = shard.run(prepare(steps));
-        expect(Array.isArray(foretold)).toBe(true);
+        const predicted = shard.run(prepare(steps));
+        expect(Array.isArray(predicted)).toBe(true);
         for (let other = 0; other < 10; other++) shard.run(setCommand(`other${other}`, "1"));
         shard.nowMs += 60_000;
         expect(compared(steps, shard.run({ type: "end", id: ID, commits: true }))).toEqual(
-          compared(steps, foretold),
+          compared(steps, predicted),
         );
       },
     ),
   );
 });
 
-it("nothing is foretold where time, versions or more than texts decide", () => {
+it("nothing is predicted where time, versions or more than texts decide", () => {
   const ifVersion = { ...setCommand("a", "1"), condition: "if-version" } as const;
-  const cases: readonly (readonly [Command, Step])[] = [
+  const cases: readonly (readonly [LogOp, Step])[] = [
     [setCommand("a", "1", { ttlMs: 10 }), done({ type: "increment", key: "a", by: 1 })],
     [{ type: "call", args: ["sadd", "a", "1"] }, asked({ type: "exists", keys: ["a"] })],
     [setCommand("a", "1"), done({ type: "expire", key: "a", ttlMs: 10, condition: "always" })],

@@ -5,10 +5,10 @@ import { LateResult } from "../../../src/base/late-result.ts";
 import { sha1 } from "../../../src/base/sha1.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
 import { type EntryLimits, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { FAULTS, type Reply } from "../../../src/shard/reply.ts";
-import type { SingleCommand } from "../../../src/shard/transactions/step.ts";
+import type { SingleOp } from "../../../src/shard/transactions/step.ts";
 import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { BOOT, NODE, setCommand } from "../shard-driver.ts";
@@ -17,12 +17,12 @@ const MOVE = "redis.call('DECR', KEYS[1]) return redis.call('INCR', 'to')";
 const LIBRARY = `#!lua name=bank\nredis.register_function('move', function(KEYS) ${MOVE} end)`;
 const order = { ...SCRIPT_ORDER, keys: ["from"], shard: 0, shardCount: 1 };
 const script = { type: "run-script", source: MOVE, order: { ...order, name: sha1(MOVE) } } as const;
-const increment = (key: string): SingleCommand => ({ type: "increment", key, by: 1 });
+const increment = (key: string): SingleOp => ({ type: "increment", key, by: 1 });
 
 function openShard(limits: EntryLimits | null) {
   const machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)));
   let index = 0;
-  const run = (command: Command): { value: Reply | undefined } => {
+  const run = (command: LogOp): { value: Reply | undefined } => {
     const [reply] = machine.apply(
       logIndex(++index),
       1_000,
@@ -41,21 +41,21 @@ function openShard(limits: EntryLimits | null) {
 }
 
 const idOf = (sequence: number) => ({ shard: shardId(0), session: 7, sequence });
-const end = (sequence: number, commits = true): Command => ({ type: "end", id: idOf(sequence), commits });
+const end = (sequence: number, commits = true): LogOp => ({ type: "end", id: idOf(sequence), commits });
 
-function prepare(sequence: number, command: SingleCommand): Command {
+function prepare(sequence: number, command: SingleOp): LogOp {
   return {
     type: "prepare",
     id: idOf(sequence),
     waits: true,
-    foretells: false,
+    predicts: false,
     steps: [{ command, query: null }],
     conditions: [],
   };
 }
 
 describe("with a write to its undeclared key queued behind it", () => {
-  it.each<[string, readonly Command[], readonly Command[]]>([
+  it.each<[string, readonly LogOp[], readonly LogOp[]]>([
     ["a script", [script], []],
     ["a function", [{ type: "call-function", order: { ...order, name: "move" } }], []],
     [

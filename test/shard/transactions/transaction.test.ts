@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
-import { commandSpec } from "../../../src/shard/log-op-table.ts";
+import { logOpSpec } from "../../../src/shard/log-op-table.ts";
 import type { Query } from "../../../src/shard/query.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
-import type { SingleCommand, Step } from "../../../src/shard/transactions/step.ts";
+import type { SingleOp, Step } from "../../../src/shard/transactions/step.ts";
 import type { Condition } from "../../../src/shard/transactions/transaction.ts";
 import { drained, faultOf, restored, ShardDriver, setCommand } from "../shard-driver.ts";
 
-const doing = (command: SingleCommand): Step => ({ command, query: null });
+const doing = (command: SingleOp): Step => ({ command, query: null });
 const asking = (query: Query): Step => ({ command: null, query });
 const increment = (key: string): Step => doing({ type: "increment", key, by: 1 });
 const get = (key: string): Step => asking({ type: "get", key });
@@ -127,6 +127,6 @@ it("a transaction names the keys and values of its conditions and steps", () => 
   const payload = { key: (key: string) => named.push(key), value: (value: string) => named.push(value) };
   const steps = [doing(setCommand("a", "1")), get("b")];
   const command = { type: "transaction", steps, conditions: [{ key: "c", version: 1 }] } as const;
-  commandSpec(command).carry(command, payload);
+  logOpSpec(command).carry(command, payload);
   expect(named).toEqual(["c", "a", "1", "b"]);
 });

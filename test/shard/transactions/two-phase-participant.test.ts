@@ -6,9 +6,9 @@ import { describe, expect, it } from "vitest";
 import { logIndex, shardId } from "../../../src/base/ids.ts";
 import { LateResult } from "../../../src/base/late-result.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { Command } from "../../../src/shard/log-op.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
 import type { CacheOptions } from "../../../src/shard/options.ts";
-import { Fault, type LateReply, type Reply } from "../../../src/shard/reply.ts";
+import { ErrorReply, type LateReply, type Reply } from "../../../src/shard/reply.ts";
 import type { Step } from "../../../src/shard/transactions/step.ts";
 import type { Condition } from "../../../src/shard/transactions/transaction.ts";
 import type { TransactionId } from "../../../src/shard/transactions/transaction-id.ts";
@@ -30,12 +30,12 @@ class Shard {
     this.entry({ session: 0, sequence: 0, command: { type: "open-session", node: NODE, boot: BOOT } });
   }
 
-  entry(sent: { readonly session: number; readonly sequence: number; readonly command: Command }): Answer {
+  entry(sent: { readonly session: number; readonly sequence: number; readonly command: LogOp }): Answer {
     const [reply] = this.machine.apply(logIndex(++this.#index), this.nowMs, [{ lowWater: 1, ...sent }]);
     return new Answer(reply as Reply | LateReply);
   }
 
-  run(command: Command): Answer {
+  run(command: LogOp): Answer {
     return this.entry({ session: 1, sequence: ++this.sequence, command });
   }
 
@@ -61,7 +61,7 @@ class Answer {
   }
 
   settled(reply: Reply): void {
-    this.value = reply instanceof Fault ? reply.code : reply;
+    this.value = reply instanceof ErrorReply ? reply.code : reply;
   }
 }
 
@@ -77,7 +77,7 @@ function restoredFrom(machine: CacheMachine): CacheMachine {
   return restored;
 }
 
-const increment = (key: string): Command => ({ type: "increment", key, by: 1 });
+const increment = (key: string): LogOp => ({ type: "increment", key, by: 1 });
 const incrementing = (key: string): Step => ({ command: { type: "increment", key, by: 1 }, query: null });
 const idOf = (sequence: number): TransactionId => ({ shard: shardId(0), session: 7, sequence });
 
@@ -86,18 +86,18 @@ function prepare(
   keys: readonly string[],
   waits = true,
   conditions: readonly Condition[] = [],
-): Command {
+): LogOp {
   return {
     type: "prepare",
     id: idOf(sequence),
     waits,
-    foretells: false,
+    predicts: false,
     steps: keys.map(incrementing),
     conditions,
   };
 }
 
-const end = (sequence: number, commits: boolean): Command => ({ type: "end", id: idOf(sequence), commits });
+const end = (sequence: number, commits: boolean): LogOp => ({ type: "end", id: idOf(sequence), commits });
 
 describe("a shard that is prepared", () => {
   it("has changed nothing, and does its steps when the transaction has committed", () => {
@@ -150,7 +150,7 @@ describe("a shard that is prepared", () => {
     const shard = new Shard();
     shard.run(prepare(1, ["a"]));
     const order = { ...SCRIPT_ORDER, keys: ["b"] };
-    const commands: Command[] = [
+    const commands: LogOp[] = [
       { type: "run-script", source: null, order },
       { type: "call", args: ["sort", "c", "by", "w_*", "store", "c"] },
     ];
@@ -182,8 +182,8 @@ describe("a shard that is prepared", () => {
       shard.machine.query({ type: "get-versioned", key: "b" }, null) as [string, number],
     ];
     shard.run(prepare(1, ["a", "b"]));
-    const expired: Command = { type: "remove-expired", items: [{ key: "a", expiresAtMs: 1_010 }] };
-    const evicted: Command = { type: "evict", reason: "memory", items: [{ key: "b", version }] };
+    const expired: LogOp = { type: "remove-expired", items: [{ key: "a", expiresAtMs: 1_010 }] };
+    const evicted: LogOp = { type: "evict", reason: "memory", items: [{ key: "b", version }] };
     shard.nowMs = 1_010;
     for (const command of [expired, evicted])
       expect(shard.entry({ session: 0, sequence: 0, command }).value).toBe(0);
@@ -227,7 +227,7 @@ describe("a shard that is prepared", () => {
 });
 
 describe("a shard that decides", () => {
-  const commit: Command = {
+  const commit: LogOp = {
     type: "commit",
     steps: [incrementing("a")],
     conditions: [],
@@ -238,7 +238,7 @@ describe("a shard that decides", () => {
     const shard = new Shard();
     expect(shard.run(commit).value).toEqual([1]);
     const { sequence } = shard;
-    const question: Command = { type: "decide", session: 1, sequence };
+    const question: LogOp = { type: "decide", session: 1, sequence };
     shard.restore();
     expect(shard.machine.decidedSince(shard.nowMs)).toMatchObject([{ session: 1, sequence }]);
     expect(shard.run(question).value).toBe(1);
@@ -280,22 +280,22 @@ describe("a shard that decides", () => {
 const key = fc.constantFrom("a", "b", "c", "d");
 const keys = fc.array(key, { minLength: 1, maxLength: 3 });
 const number = fc.integer({ min: 1, max: 6 });
-const anything: fc.Arbitrary<Command> = fc.oneof(
+const anything: fc.Arbitrary<LogOp> = fc.oneof(
   key.map(increment),
-  fc.tuple(key, key).map(([from, to]): Command => ({ type: "rename", from, to, onlyIfAbsent: false })),
-  fc.constant<Command>({ type: "clear" }),
+  fc.tuple(key, key).map(([from, to]): LogOp => ({ type: "rename", from, to, onlyIfAbsent: false })),
+  fc.constant<LogOp>({ type: "clear" }),
   { arbitrary: fc.tuple(number, keys, fc.boolean()).map((args) => prepare(...args)), weight: 5 },
   { arbitrary: number.map((sequence) => end(sequence, false)), weight: 3 },
   keys.map(
-    (named): Command => ({
+    (named): LogOp => ({
       type: "commit",
       steps: named.map(incrementing),
       conditions: [],
       participants: [shardId(1)],
     }),
   ),
-  fc.nat(30).map((sequence): Command => ({ type: "decide", session: 1, sequence })),
-  key.map((one): Command => ({ type: "ask", query: { type: "get", key: one } })),
+  fc.nat(30).map((sequence): LogOp => ({ type: "decide", session: 1, sequence })),
+  key.map((one): LogOp => ({ type: "ask", query: { type: "get", key: one } })),
 );
 
 it("a replica that knows all from a snapshot serves the same ones in the same order", () => {

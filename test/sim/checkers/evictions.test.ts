@@ -3,10 +3,10 @@
  */
 import { expect, test } from "vitest";
 import { logIndex } from "../../../src/base/ids.ts";
-import type { SessionCommand } from "../../../src/shard/log-op.ts";
-import type { EvictCommand } from "../../../src/shard/ops/evict.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import type { DataEntry } from "../../../src/raft/entry.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import type { SessionOp } from "../../../src/shard/log-op.ts";
+import type { EvictOp } from "../../../src/shard/ops/evict.ts";
 import { type Eviction, Evictions, type EvictionsOptions } from "../../../src/sim/checkers/evictions.ts";
 import { batch, inSession, open, set } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife, persist, ready } from "./support.ts";
@@ -38,8 +38,8 @@ class World {
   }
 }
 
-function evict(version: number, reason: EvictCommand["reason"] = "memory", key = "k"): SessionCommand {
-  const command: EvictCommand = { type: "evict", reason, items: [{ key, version }] };
+function evict(version: number, reason: EvictOp["reason"] = "memory", key = "k"): SessionOp {
+  const command: EvictOp = { type: "evict", reason, items: [{ key, version }] };
   return { session: 0, sequence: 0, lowWater: 0, command };
 }
 

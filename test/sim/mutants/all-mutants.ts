@@ -1,5 +1,5 @@
 /**
- * Every mutant there is. A new one is added to the list of its room.
+ * Every mutant there is. A new one is added to the list of its module.
  */
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";

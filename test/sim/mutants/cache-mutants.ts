@@ -6,7 +6,6 @@ import type { Mutant } from "./mutant.ts";
 export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "dedupe-forgotten",
-    room: "cache",
     what: "The session is not asked whether a command was applied before: a retry increments twice.",
     edits: [
       {
@@ -20,7 +19,6 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "snapshot-without-sessions",
-    room: "cache",
     what:
       "A snapshot carries the keys and not the sessions: the replica that got it applies a retried command again, and " +
       "differs from the others.",
@@ -36,7 +34,6 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "snapshot-of-a-moving-state",
-    room: "cache",
     what: "A key that changes while a snapshot is read is handed out as it is now: the snapshot mixes two moments.",
     edits: [
       {
@@ -51,7 +48,6 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "expires-on-its-own",
-    room: "cache",
     what:
       "The leader removes an expired key from its own copy when it is asked for it, instead of by a committed entry: " +
       "replicas differ.",
@@ -67,7 +63,6 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "evicts-another-version",
-    room: "cache",
     what: "A key that was chosen for removal goes although it was written since: an acknowledged write is lost.",
     edits: [
       {
@@ -81,7 +76,6 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "evicts-on-its-own",
-    room: "cache",
     what: "The leader removes what it has chosen from its own copy at once, instead of by a committed entry.",
     edits: [
       {
@@ -95,7 +89,6 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "idle-too-early",
-    room: "cache",
     what: "Disuse is counted in ticks of double length: keys go in half their idle time.",
     edits: [
       {

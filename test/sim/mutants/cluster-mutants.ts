@@ -6,7 +6,6 @@ import type { Mutant } from "./mutant.ts";
 export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "founding-acceptor-forgets-its-promise",
-    room: "cluster",
     what:
       "A seat in the founding ballot promises a ballot and does not remember it: it endorses two founders, and one fleet " +
       "becomes two clusters.",
@@ -25,7 +24,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "founding-ballot-ignores-what-was-accepted",
-    room: "cluster",
     what:
       "A founder with a majority of promises proposes its own value, although a promise told of one that may be decided " +
       "already: one fleet becomes two clusters.",
@@ -43,7 +41,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "founding-by-a-minority",
-    room: "cluster",
     what: "Half of the seeds are enough to found a cluster: both sides of a partition found one each.",
     edits: [
       {
@@ -57,7 +54,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "member-removed-while-wanted",
-    room: "cluster",
     what:
       "A draining member leaves the map while replicas are still wanted of it: it stops before they were copied, and " +
       "groups lose their majorities.",
@@ -83,7 +79,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "founding-replica-opened-again",
-    room: "cluster",
     what:
       "A node opens the founding replica of a group again, although it held one and destroyed it: the group is founded " +
       "twice.",
@@ -104,7 +99,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "voters-removed-before-others-came",
-    room: "cluster",
     what:
       "Unwanted voters go although their successors have not come: a group has fewer replicas than it should, and the " +
       "next loss takes its majority.",
@@ -120,7 +114,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "replica-destroyed-unasked",
-    room: "cluster",
     what:
       "A node destroys a replica that the map does not want of it, although the group's leader still counts on it: what " +
       "it acknowledged is gone while it counts.",
@@ -136,7 +129,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "tombstones-not-recalled",
-    room: "cluster",
     what:
       "A node that starts from its disk does not take up what it remembered of replicas it destroyed: given such a group " +
       "again, it comes back below the term it promised.",

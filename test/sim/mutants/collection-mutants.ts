@@ -6,7 +6,6 @@ import type { Mutant } from "./mutant.ts";
 export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "growth-trusts-the-estimate",
-    room: "cache",
     what: "A command that computes a new value does not check the limit of its entry: the leader's estimate was made before its source existed.",
     edits: [
       {
@@ -20,7 +19,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "snapshot-shares-pages",
-    room: "cache",
     what: "A snapshot reads the list of pages that the collection goes on to change: a new replica has members of another moment.",
     edits: [
       {
@@ -34,7 +32,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "chance-remembers",
-    room: "cache",
     what: "What an entry draws depends on how much was drawn before it, which a new replica does not know: SPOP removes others there.",
     edits: [{ file: "src/store/deterministic-random.ts", find: "      this.#drawn = 0;\n", replace: "" }],
     world: "collections",
@@ -42,7 +39,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "waiting-is-answered-twice",
-    room: "cache",
     what: "A shard keeps the answer that a client has fetched: its element is taken for one that nobody wants, and put back.",
     edits: [
       {
@@ -56,7 +52,6 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "group-forgets-one",
-    room: "cache",
     what: "A group forgets that it has read if it was given a single entry: the next consumer gets that, too.",
     edits: [
       {

@@ -1,11 +1,9 @@
 /** Bugs by which `getOrSet` stores or serves an invalidated value, or leaves tag records behind. */
-import type { Edit, Mutant, Room } from "./mutant.ts";
+import type { Edit, Mutant } from "./mutant.ts";
 
 function mutant(name: string, what: string, edit: Edit, options: Mutant["options"] = {}): Mutant {
-  const room = edit.file.split("/")[1] as Room;
   return {
     name,
-    room,
     what,
     edits: [edit],
     world: "computed-values",

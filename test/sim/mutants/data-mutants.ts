@@ -7,7 +7,6 @@ import type { Mutant } from "./mutant.ts";
 export const DATA_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "old-cluster-not-abandoned",
-    room: "client",
     what: "A client that rejoins leaves its calls, watches and locks attached to the cluster that is gone.",
     edits: [
       {

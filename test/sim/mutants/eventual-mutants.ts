@@ -8,7 +8,6 @@ const world = "eventual-keyspaces";
 export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "owners-hand-off-to-each-other",
-    room: "eventual",
     what: "A member hands off branches that it owns, and drops them although it has confirmed them to the other owner.",
     edits: [
       {
@@ -24,7 +23,6 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "hand-off-confirmed-before-the-disk",
-    room: "eventual",
     what: "An owner confirms records that are only in its memory, and the sender deletes them from its disk.",
     edits: [
       {
@@ -38,7 +36,6 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "failed-batch-forgotten",
-    room: "eventual",
     what: "Changes that the disk refused are not written again, and count as stored after the next batch.",
     edits: [
       {
@@ -52,7 +49,6 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "retry-gets-a-new-stamp",
-    room: "node",
     what: "A member stamps a client's put when it arrives, so that a retry is a second write.",
     edits: [
       {
@@ -67,7 +63,6 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "last-attempt-decides-ambiguity",
-    room: "node",
     what: "A client reports the error of its last attempt, although an earlier one may have been applied.",
     edits: [
       {
@@ -81,7 +76,6 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "unconfirmed-write-called-unchanged",
-    room: "eventual",
     what: "A write that too few members confirmed fails with ambiguous: false, although it stays.",
     edits: [
       { file: "src/eventual/consistency.ts", find: "ambiguous: !retryable,", replace: "ambiguous: false," },
@@ -91,7 +85,6 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "no-last-hand-over",
-    room: "node",
     what: "A node ends in order without copying what only it holds.",
     edits: [
       {

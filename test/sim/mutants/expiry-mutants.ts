@@ -4,7 +4,6 @@ import type { Mutant } from "./mutant.ts";
 export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "downtime-does-not-count",
-    room: "node",
     what: "A new leader goes on from the last stamp, however long the fleet was down.",
     edits: [
       {
@@ -18,7 +17,6 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "fastest-wall-clock-wins",
-    room: "node",
     what: "One wall clock that has jumped forward decides how long the fleet was down.",
     edits: [
       {
@@ -32,7 +30,6 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "local-reads-ignore-the-clock",
-    room: "cache",
     what: "A replica without a leader serves keys for ever, because no entry says that they have expired.",
     edits: [
       {
@@ -46,7 +43,6 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "restarted-replica-trusts-its-clock",
-    room: "node",
     what: "After a restart a replica serves keys that expired during the downtime, until a leader has stepped the clock.",
     edits: [
       {

@@ -10,7 +10,6 @@ import type { Mutant } from "./mutant.ts";
 export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
   {
     name: "slices-beyond-a-piece",
-    room: "host",
     what:
       "A snapshot's slices go into a bulk stream as they are: one value beyond a piece of the stream, and its shard can never be " +
       "copied to another node.",
@@ -32,7 +31,6 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "former-life-has-its-say",
-    room: "cluster",
     what:
       "A join of a former life of a node, delayed, is taken for its newest: the map forgets what it knew of the present one, " +
       "such as that it is leaving.",
@@ -50,7 +48,6 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "drain-is-asked-once",
-    room: "node",
     what:
       "A leaving node asks once to be drained. Maps led by 0.1.0 give it up for dead when it is silent, take it back when it is " +
       "heard again, and count on it: it never gets away.",
@@ -78,7 +75,6 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "reads-overtake-held-writes",
-    room: "host",
     what:
       "While commands are held (leadership is handed over, or the leader is not ready) reads that came after them are asked: they " +
       "do not see what was asked before.",

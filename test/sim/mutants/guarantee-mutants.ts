@@ -4,7 +4,6 @@ import type { Mutant } from "./mutant.ts";
 export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "script-stops-at-a-claim",
-    room: "scripts",
     what: "A script fails halfway because a command that waits behind it names one of its undeclared keys.",
     edits: [
       {
@@ -18,7 +17,6 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "backup-ignores-prepared-parts",
-    room: "node",
     what: "A backup begins before its shard has applied its part of an acknowledged transaction.",
     edits: [
       {
@@ -32,7 +30,6 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "late-element-is-dropped",
-    room: "node",
     what: "An element that arrives after its caller has aborted is not put back.",
     edits: [
       {
@@ -46,7 +43,6 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "overdue-take-is-forgotten",
-    room: "node",
     what: "A take is given up at its deadline although the shard may have applied it.",
     edits: [
       {
@@ -60,7 +56,6 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "dropped-group-read-repeats",
-    room: "node",
     what: "A blocking XREADGROUP that the shard has dropped with its answer is silently sent again.",
     edits: [
       {
@@ -74,7 +69,6 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "group-yields-deleted-entries",
-    room: "data",
     what: "A pending entry that was deleted is yielded without its fields.",
     edits: [
       {
@@ -88,7 +82,6 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "partial-writes-deny-changes",
-    room: "base",
     what: "A call of several writes reports its first failure as unambiguous although other writes were applied.",
     edits: [
       {
@@ -102,7 +95,6 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "abort-denies-a-take",
-    room: "node",
     what: "An abort claims that nothing changed while the take is still in flight.",
     edits: [
       {

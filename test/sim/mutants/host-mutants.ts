@@ -6,7 +6,6 @@ import type { Mutant } from "./mutant.ts";
 export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "waiter-answered-by-another-leaders-entry",
-    room: "host",
     what:
       "Whoever waits for an entry goes on waiting when leadership is lost, and is answered by whatever is applied at its " +
       "index: a write is acknowledged that never happened.",
@@ -32,7 +31,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "read-before-applied",
-    room: "host",
     what:
       "A granted read is answered at once, not when the machine has applied up to the index it was granted for: it may " +
       "miss writes that were asked before it.",
@@ -49,7 +47,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "expiry-by-wall-clock",
-    room: "host",
     what: "Machine time follows the wall clock: when that jumps by an hour, keys expire an hour early.",
     edits: [
       {
@@ -75,7 +72,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "machine-time-from-the-first-stamp",
-    room: "host",
     what:
       "A follower anchors machine time at the first stamp it applied and never again: what its clock counted while the " +
       "group had no leader is added, and keys expire early.",
@@ -91,7 +87,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "tombstone-forgotten",
-    room: "host",
     what:
       "A node that destroys its replica keeps no memory of it: when it is given the group again it comes back below the " +
       "term it promised, and votes anew.",
@@ -107,7 +102,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "commands-stamped-before-ready",
-    room: "host",
     what:
       "A new leader stamps commands before it has applied what was committed before it: its idea of machine time is older, " +
       "runs through times without a leader, and keys expire early.",
@@ -123,7 +117,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "damage-forgets-the-end",
-    room: "wire",
     what:
       "A replica whose stored data is damaged forgets where its log ended: it votes for those who lack what it had " +
       "acknowledged.",
@@ -140,7 +133,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lost-log-goes-unnoticed",
-    room: "raft",
     what:
       "A voter whose disk lost its log does not say so: its leader believes that it holds what it had acknowledged, and it is " +
       "never filled again.",
@@ -157,7 +149,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "frames-over-those-that-wait",
-    room: "host",
     what:
       "The bytes of a frame are written over with the next one although the network has not taken them yet: what arrives is a " +
       "mixture of both.",
@@ -174,7 +165,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "checkpoint-of-one-slice",
-    room: "host",
     what: "A checkpoint keeps a view of each slice, and all slices lie in the same bytes: the disk gets the last one again and again.",
     edits: [
       {
@@ -189,7 +179,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "failed-state-is-kept",
-    room: "host",
     what: "A machine that failed within an entry keeps its state, and the entry is tried again on top of its own first half.",
     edits: [
       {
@@ -203,7 +192,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "deaths-are-not-counted",
-    room: "host",
     what: "Each start counts its predecessor's death as the first one, so an entry that ends the process does so for ever.",
     edits: [
       {
@@ -217,7 +205,6 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "one-stale-mark-quarantines",
-    room: "host",
     what: "One mark in the journal is enough for a quarantine, although a power loss can leave one.",
     edits: [
       {

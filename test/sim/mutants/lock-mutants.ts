@@ -6,7 +6,6 @@ import type { Mutant } from "./mutant.ts";
 export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "lock-without-an-end",
-    room: "data",
     what: "A holder that was paused believes in its lock after its lease has ended.",
     edits: [
       {
@@ -20,7 +19,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-lease-from-reply",
-    room: "data",
     what: "A holder counts its lease from the reply to a renewal, however late that is.",
     edits: [
       {
@@ -34,7 +32,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-signal-waits-for-reply",
-    room: "data",
     what: "A holder that is cut off hears of its loss only when a renewal is answered.",
     edits: [
       { file: "src/api/locks/renewal.ts", find: "leftMs - noticeMs,", replace: "leftMs - noticeMs + 5_000," },
@@ -44,7 +41,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-timeout-keeps-ticket",
-    room: "data",
     what: "A call that times out or is aborted leaves its ticket in the queue.",
     edits: [
       {
@@ -58,7 +54,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-drop-unnoticed",
-    room: "node",
     what: "A waiter that the shard has dropped does not queue again.",
     edits: [
       {
@@ -72,7 +67,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-newest-first",
-    room: "cache",
     what: "A new waiter goes to the head of the queue.",
     edits: [
       {
@@ -86,7 +80,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-token-from-place",
-    room: "cache",
     what: "The fencing token is the place in the queue, which a waiter keeps when it is passed.",
     edits: [
       {
@@ -100,7 +93,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-reader-beside-writer",
-    room: "cache",
     what: "A reader is admitted while a writer holds the lock.",
     edits: [
       {
@@ -114,7 +106,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-renewed-too-briefly",
-    room: "cache",
     what: "A renewal extends the lease on the shard by less than its holder counts on.",
     edits: [
       {
@@ -128,7 +119,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-ignores-lease-keys",
-    room: "cache",
     what: "The table grants a lock that a client of release 0.2.0 holds.",
     edits: [
       {
@@ -142,7 +132,6 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "lock-lease-key-evicted",
-    room: "cache",
     what: "The lease key of a 0.2.0 client is evicted like user data.",
     edits: [
       {

@@ -5,20 +5,6 @@
  */
 import type { RunOptions } from "../../../src/sim/run-options.ts";
 
-/** A part of the product, named after its folder in `src`. */
-export type Room =
-  | "wire"
-  | "raft"
-  | "host"
-  | "cluster"
-  | "cache"
-  | "scripts"
-  | "base"
-  | "eventual"
-  | "node"
-  | "client"
-  | "data";
-
 /** One replacement in one file. */
 export interface Edit {
   /** From the root of the repository: `src/raft/election.ts`. */
@@ -31,7 +17,6 @@ export interface Edit {
 export interface Mutant {
   /** Kebab-case, unique. */
   readonly name: string;
-  readonly room: Room;
   /** What is wrong, and which promise it breaks. */
   readonly what: string;
   /** A rule that is kept in more than one place has to be broken in each of them. */
@@ -51,4 +36,9 @@ export function applyEdit(text: string, { file, find, replace }: Edit): string {
   if (occurrences !== 1)
     throw new Error(`what a mutant replaces occurs ${occurrences} times in ${file}, not once:\n${find}`);
   return parts.join(replace);
+}
+
+/** The module of `src` that the mutant changes first. */
+export function moduleOf({ edits }: Mutant): string {
+  return edits[0]?.file.split("/")[1] ?? "";
 }

@@ -8,7 +8,7 @@ import { describe, expect, test } from "vitest";
 import { LOCK_RULES } from "../../../src/sim/faults/lock-books.ts";
 import { resolveRunOptions } from "../../../src/sim/run-options.ts";
 import { ALL_MUTANTS } from "./all-mutants.ts";
-import { applyEdit, type Mutant } from "./mutant.ts";
+import { applyEdit, type Mutant, moduleOf } from "./mutant.ts";
 import { WORLDS } from "./worlds.ts";
 
 const CHECKERS = readdirSync("src/sim/checkers").map((file) => file.replace(/\.ts$/, ""));
@@ -58,10 +58,6 @@ describe.each(ALL_MUTANTS.map((mutant) => [mutant.name, mutant] as const))("%s",
     }
   });
 
-  test("belongs to the room it changes first", () => {
-    expect(mutant.edits[0]?.file.split("/")[1]).toBe(mutant.room);
-  });
-
   test("is hunted in a world there is, and awaited by checkers there are", () => {
     const world = WORLDS[mutant.world];
     expect(world).toBeDefined();
@@ -77,9 +73,10 @@ test("every mutant has a name of its own", () => {
   for (const name of names) expect(name).toMatch(/^[a-z]+(-[a-z]+)*$/);
 });
 
-test("the rooms that keep promises have mutants", () => {
-  const rooms = new Set(ALL_MUTANTS.map(({ room }) => room));
-  for (const room of ["raft", "host", "cluster", "cache"]) expect(rooms).toContain(room);
+test("the modules that keep promises have mutants", () => {
+  const modules = new Set(ALL_MUTANTS.map(moduleOf));
+  for (const name of ["raft", "host", "cluster", "shard", "routing", "replica"])
+    expect(modules).toContain(name);
 });
 
 test("an edit that does not fit is refused loudly", () => {

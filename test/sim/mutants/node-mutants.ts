@@ -6,7 +6,6 @@ import type { Mutant } from "./mutant.ts";
 export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "address-read-once",
-    room: "node",
     what: "A node whose machine gets another address goes on naming the old one: a fleet that has moved is never whole again.",
     edits: [{ file: "src/node/membership/own-address.ts", find: "    onMoved(previous);\n", replace: "" }],
     world: "partitions",
@@ -15,7 +14,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "retry-takes-a-new-number",
-    room: "node",
     what: "A write that is sent again gets a new number in its session: the shard cannot know that it was applied before.",
     edits: [
       {
@@ -29,7 +27,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "unknown-taken-for-not-applied",
-    room: "node",
     what:
       "When the deadline passes after an attempt of unknown outcome, the caller is told that nothing was changed, though " +
       "the write may have been applied.",
@@ -45,7 +42,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "uncertain-write-refused-for-want-of-a-quorum",
-    room: "node",
     what:
       "When a shard has lost its majority, all who wait are told that nothing was changed, also those whose write may have been " +
       "applied, or will be when the majority is back.",
@@ -62,7 +58,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "own-writes-forgotten",
-    room: "node",
     what: "A replica that is behind what its own node has acknowledged answers local reads.",
     edits: [
       {
@@ -76,7 +71,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "bulk-answers-before-consensus",
-    room: "node",
     what:
       "Large answers to other nodes do not wait for room on their link, and one that cannot take them is given up: " +
       "clients that read in bulk cut the ways of consensus.",
@@ -94,7 +88,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "stale-leader-hint-sticks",
-    room: "node",
     what:
       "A hint about a leader is never replaced by one of a higher term, nor doubted when the node it names does not lead: " +
       "requests go there for ever, against the promise that every node of a whole fleet serves.",
@@ -120,7 +113,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "founds-without-listening",
-    room: "cluster",
     what: "A process without seeds founds a cluster as soon as it starts, though members of its old one reach its address.",
     edits: [
       {
@@ -134,7 +126,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "nobody-looks-for-the-founder",
-    room: "node",
     what: "Members look for a seed that is gone every ten seconds only: a founder that is started again hears nobody, and founds anew.",
     edits: [
       {
@@ -148,7 +139,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "second-cluster-answers-on",
-    room: "node",
     what: "A founder that was cut off when it was started again goes on answering when its old cluster reaches it.",
     edits: [
       {
@@ -162,7 +152,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "leaves-before-others-hold-it",
-    room: "node",
     what:
       "A node that leaves in order does not wait until others hold what it holds: two at once take the majority of a shard in memory " +
       "with them.",
@@ -178,7 +167,6 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "feed-begins-late",
-    room: "node",
     what: "A feed records the effects of a shard from a later moment than that of its snapshot: a replica of Redis misses what came between.",
     edits: [
       {

@@ -6,7 +6,6 @@ import type { Mutant } from "./mutant.ts";
 export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "votes-counted-twice",
-    room: "raft",
     what:
       "A candidate keeps the answers to its pre-vote and counts them again as votes: two candidates of one term win, " +
       "against election safety.",
@@ -22,7 +21,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "vote-forgotten",
-    room: "raft",
     what: "A granted vote is not remembered: the node votes again in the same term, against one vote per term.",
     edits: [
       {
@@ -36,7 +34,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "vote-without-log-check",
-    room: "raft",
     what:
       "A vote is granted to a candidate whose log is behind: a leader lacks what was committed, against leader " +
       "completeness.",
@@ -52,7 +49,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "older-term-committed-by-counting",
-    room: "raft",
     what:
       "A leader commits entries of an older term because a majority holds them (Raft §5.4.2, Figure 8): a later leader " +
       "may still overwrite what was acknowledged.",
@@ -68,7 +64,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "no-op-skipped",
-    room: "raft",
     what:
       "A new leader does not append the no-op of its term: what was left uncommitted stays so, and the leader is never " +
       "ready, against the promise that a whole fleet serves.",
@@ -84,7 +79,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "read-before-no-op",
-    room: "raft",
     what:
       "A new leader grants reads before it has committed an entry of its term: it does not know yet what is committed, " +
       "and grants an index from the past.",
@@ -100,7 +94,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "read-without-quorum",
-    room: "raft",
     what:
       "A leader grants a read without asking a quorum whether it still leads: a deposed one answers with what was " +
       "overwritten since, against linearizability.",
@@ -116,7 +109,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "read-round-answered-too-early",
-    room: "raft",
     what:
       "Reads that wait join the round under way, whose answers may have left before they were asked: they prove nothing " +
       "about the present, against linearizability.",
@@ -132,7 +124,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "two-voters-in-one-step",
-    room: "raft",
     what:
       "A change of several voters takes effect in one step, without a joint configuration: old and new majorities need " +
       "not meet.",
@@ -148,7 +139,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "learner-counts",
-    room: "raft",
     what:
       "A quorum is the right number of answers, but learners' answers count: entries are committed, and reads confirmed, " +
       "without a majority of the voters.",
@@ -166,7 +156,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "one-majority-decides-joint",
-    room: "raft",
     what:
       "In a joint configuration a majority of either set of voters is enough: both sets can go their own way " +
       "(Raft §6).",
@@ -182,7 +171,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "second-change-before-first-committed",
-    room: "raft",
     what:
       "A leader proposes a change of members while the last one is not committed: two changes in flight, whose " +
       "majorities need not meet.",
@@ -198,7 +186,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "conflicting-entries-kept",
-    room: "raft",
     what:
       "A follower keeps what it has at an index, also when the leader's entry there is another one: it acknowledges what it " +
       "does not hold, against log matching.",
@@ -214,7 +201,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "append-without-consistency-check",
-    room: "raft",
     what:
       "A follower appends as soon as its log is long enough, whatever the term of the entry before: logs that agree at " +
       "one entry differ below it, against log matching.",
@@ -233,7 +219,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "stale-leader-obeyed",
-    room: "raft",
     what:
       "A follower takes append requests of any leader, also of one whose term is over: it replaces entries that it " +
       "acknowledged to the newer one.",
@@ -254,7 +239,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "heartbeat-commits-what-was-not-matched",
-    room: "raft",
     what:
       "A heartbeat carries the commit index itself, not how far the follower is known to agree: the follower commits " +
       "entries of its own that the leader never had.",
@@ -270,7 +254,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "applies-skip-one-after-snapshot",
-    room: "raft",
     what: "After a snapshot the first entry behind it is not applied: the replica misses a change.",
     edits: [
       {
@@ -284,7 +267,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "acknowledged-before-durable",
-    room: "raft",
     what:
       "Votes and acknowledgements leave before they are durable: a node that loses its power comes back without what it " +
       "promised.",
@@ -300,7 +282,6 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "vote-not-persisted",
-    room: "raft",
     what:
       "Term and vote become durable only together with a commit index: a node that restarts in between comes back in an " +
       "older term, and votes again.",

@@ -6,6 +6,7 @@
  * `--mutant NAME` one mutant and its world, or several if said several times; `--seeds N` how many seeds each has; `--no-control` without the product as it is;
  * `--explain` tells what was found. Exit code 1 when a mutant survives or the control finds something.
  */
+
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,6 +14,7 @@ import { parseArgs } from "node:util";
 import { ALL_MUTANTS } from "./all-mutants.ts";
 import { type Hunt, type HuntOptions, hunt } from "./hunting.ts";
 import type { Mutant } from "./mutant.ts";
+import { moduleOf } from "./mutant.ts";
 import { growTree } from "./mutant-tree.ts";
 import { headingRow, NAME_WIDTH, verdictRow } from "./verdict-table.ts";
 import { WORLDS, type World } from "./worlds.ts";
@@ -70,25 +72,26 @@ async function control(): Promise<void> {
 }
 
 async function judge(mutant: Mutant): Promise<void> {
-  const { name, room, edits, caughtBy } = mutant;
+  const { name, edits, caughtBy } = mutant;
+  const module = moduleOf(mutant);
   const tree = join(trees, name);
   try {
     const program = await growTree(root, tree, edits);
     const found = await hunt(program, optionsFor(mutant), seedsFor(mutant));
     const ok = found.caught !== null;
     const expected = !ok || caughtBy.includes(found.caught?.checker ?? "");
-    report(name, room, `${verdictOf(found)}${expected ? "" : " (!)"}`, found, ok);
+    report(name, module, `${verdictOf(found)}${expected ? "" : " (!)"}`, found, ok);
   } catch (error) {
-    report(name, room, "NO MUTANT", null, false);
+    report(name, module, "NO MUTANT", null, false);
     console.log(indented(error instanceof Error ? error.message : String(error)));
   } finally {
     await rm(tree, { recursive: true, force: true });
   }
 }
 
-function report(name: string, room: string, verdict: string, found: Hunt | null, ok: boolean): void {
+function report(name: string, module: string, verdict: string, found: Hunt | null, ok: boolean): void {
   if (!ok) wrong++;
-  console.log(verdictRow(name, room, verdict, found));
+  console.log(verdictRow(name, module, verdict, found));
   if (found === null || (ok && !values.explain)) return;
   const { caught, broken } = found;
   if (caught !== null) console.log(indented(`seed ${caught.seed}: ${caught.message}\n${caught.details}`));

@@ -6,7 +6,6 @@ import type { Mutant } from "./mutant.ts";
 export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "claim-forgotten",
-    room: "cache",
     what: "A shard that has prepared its part lets others at the keys: they see half of a transaction, or write between its steps.",
     edits: [
       {
@@ -20,7 +19,6 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "decides-twice",
-    room: "cache",
     what:
       "Who asks about an undecided transaction is told that it does not commit, and nobody remembers that: it commits later, " +
       "without the shards that have given it up.",
@@ -38,7 +36,6 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "claim-outlives-its-transaction",
-    room: "cache",
     what: "The keys of a transaction that does not commit stay claimed: whoever wants them waits for ever.",
     edits: [
       {
@@ -53,14 +50,13 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "promises-undecided",
-    room: "node",
     what: "A caller is answered, and the other shards do their parts, though nobody knows whether the deciding one has committed.",
     edits: [
       {
         file: "src/routing/transactions/two-phase-coordinator.ts",
         find: "          if (error.ambiguous) this.#findOut(error);\n",
         replace:
-          "          if (error.ambiguous && this.#foretold.size === this.#others.length) this.#promise([]);\n" +
+          "          if (error.ambiguous && this.#predicted.size === this.#others.length) this.#promise([]);\n" +
           "          else if (error.ambiguous) this.#findOut(error);\n",
       },
     ],
@@ -69,7 +65,6 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "wide-read-trusts-one-look",
-    room: "node",
     what: "A read from several shards does not ask whether a transaction came between their answers: MGET sees half of it.",
     edits: [
       {
@@ -83,7 +78,6 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "shard-keeps-its-databases",
-    room: "cache",
     what: "One shard does not follow when two databases change their places: each of them has a part of the other.",
     edits: [
       {
@@ -97,7 +91,6 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "databases-swap-twice",
-    room: "cache",
     what: "Whoever has no answer and repeats the change of two databases has it done once more on the shard that decides: they are as before there.",
     edits: [
       {

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { logIndex } from "../../../src/base/ids.ts";
 import { Random } from "../../../src/base/random.ts";
 import type { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { SessionCommand } from "../../../src/shard/log-op.ts";
+import type { SessionOp } from "../../../src/shard/log-op.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
 import { CallDriver } from "../../commands/call-driver.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";
@@ -39,7 +39,7 @@ it("a snapshot is the moment it began, while entries come and go and groups read
 class Replicated extends CallDriver {
   replica: CacheMachine | null = null;
 
-  override entry(commands: readonly SessionCommand[]): Reply[] {
+  override entry(commands: readonly SessionOp[]): Reply[] {
     const replies = super.entry(commands);
     this.replica?.apply(logIndex(this.machine.appliedIndex), this.nowMs, commands);
     return replies;

@@ -1,0 +1,139 @@
+/**
+ * The one list of modules: their order, how pure each is, and what each may import. Whatever is not listed is forbidden.
+ * `import-table.test.ts` and `purity.test.ts` enforce it, and docs/architecture.md draws it.
+ */
+
+/**
+ * - `pure`: compiles with the language alone, without the types of Node.js or the DOM.
+ * - `deterministic`: may use Node.js for computation, but takes time, randomness, network and disk from ports.
+ * - `system`: talks to the operating system.
+ *
+ * Everything that the simulator runs is pure or deterministic.
+ */
+export type Purity = "pure" | "deterministic" | "system";
+
+export interface Module {
+  readonly purity: Purity;
+  /** Modules listed later, or single files of them ("host/standing.ts"), separated by spaces. */
+  readonly imports: string;
+  /** Packages and modules of Node.js, separated by spaces. "node:*" allows all modules of Node.js. */
+  readonly external?: string;
+}
+
+const pure = (imports: string, external = ""): Module => ({ purity: "pure", imports, external });
+const deterministic = (imports: string, external = ""): Module => ({
+  purity: "deterministic",
+  imports,
+  external,
+});
+const system = (imports: string, external = "node:*"): Module => ({ purity: "system", imports, external });
+
+const SHARD_MESSAGES = "shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts";
+const PUBLIC_TYPES = "crema-cache node api changes contracts config cluster eventual base";
+
+/** From top to bottom. A module is a folder of `src`, a file beside those folders, or one of `cli`, `web` and `examples`. */
+export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
+  examples: system("", "node:* crema-node"),
+  // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
+  web: system(
+    `cli/operator/move-text.ts cli/operator/node-labels.ts cli/operator/status-trouble.ts index
+     http/history-answer.ts http/key-answers.ts node/logging/event-text.ts`,
+    "",
+  ),
+  // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
+  cli: system(
+    `index sim run/followed-files.ts config net/secret/key-ring.ts wire/backup/backup-codec.ts
+     wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts base`,
+    "node:* jsonc-parser yargs yargs-parser pino pino-pretty",
+  ),
+
+  // Entry points of the package.
+  adapters: system(
+    "crema-cache api contracts/call-options.ts base/errors.ts",
+    "node:* express-session rate-limiter-flexible",
+  ),
+  keyv: system("crema-cache api", "node:events"),
+  opentelemetry: system("crema-cache contracts base", "@opentelemetry/api"),
+  index: deterministic(`crema-node ${PUBLIC_TYPES}`),
+  "client-index": deterministic(`crema-client client ${PUBLIC_TYPES}`),
+  "crema-node": deterministic(`run ${PUBLIC_TYPES}`),
+  "crema-client": deterministic("crema-cache run client node"),
+
+  sim: deterministic(
+    `crema-cache client node api routing replica contracts config cluster eventual host transport ports wire
+     shard store raft swim placement crdt base`,
+  ),
+  run: system(
+    `http server client node changes routing replica contracts config net disk cluster eventual pubsub host
+     scheduler ports access wire placement base`,
+  ),
+  http: system(
+    `server node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
+     net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} base`,
+    "node:* prom-client",
+  ),
+  // Servers know the requests and replies of a shard, never its state.
+  server: system(
+    `node/logging/request-log.ts changes routing/current-request-api.ts contracts config net/accepting.ts
+     net/shared-input.ts pubsub scheduler scripts/script-commands.ts scripts/script-rights.ts commands access wire
+     ${SHARD_MESSAGES} base`,
+  ),
+  "crema-cache": deterministic("api changes contracts"),
+  client: deterministic(
+    "node api changes routing replica contracts config cluster transport ports wire placement base",
+  ),
+  node: deterministic(
+    `api changes routing replica contracts config cluster eventual pubsub host transport scheduler ports scripts
+     wire shard raft swim placement crdt base`,
+  ),
+  api: deterministic(
+    "changes routing replica/request-limits.ts contracts pubsub ports wire shard base",
+    "node:async_hooks lru-cache",
+  ),
+  changes: deterministic(
+    "routing replica contracts config pubsub transport scheduler ports wire shard store base",
+  ),
+  routing: deterministic("replica contracts cluster host transport ports wire shard raft swim base"),
+  replica: deterministic(
+    "contracts config cluster host transport scheduler ports wire shard store raft base",
+  ),
+  contracts: deterministic("config cluster host transport ports shard base"),
+  config: deterministic("base"),
+  net: system("transport/name-cache.ts ports wire base"),
+  disk: system("eventual/storage.ts ports wire raft/entry.ts raft/tombstone.ts base", "node:* level"),
+  cluster: deterministic("host transport scheduler ports wire raft placement base"),
+  eventual: deterministic("transport ports wire store/memory-cost.ts placement crdt base"),
+  pubsub: deterministic("transport ports wire base"),
+  host: deterministic("transport scheduler ports wire shard/entry-steps.ts raft swim base"),
+  transport: deterministic("scheduler ports wire base"),
+  scheduler: pure("ports"),
+  ports: pure("raft base"),
+  // Scripts run on every replica.
+  scripts: pure(
+    "commands access/channel-rules.ts access/key-rules.ts access/redis-commands.ts shard store lua base",
+  ),
+  // A data command knows neither its connection nor the node.
+  commands: pure("shard store base"),
+  access: system("wire/credential-lines.ts base", "node:crypto"),
+  // `node:zlib` provides CRC-32.
+  wire: deterministic(
+    "shard store raft swim base",
+    "node:buffer node:module node:util node:zlib msgpackr lz4-wasm-nodejs",
+  ),
+  shard: pure("commands store base"),
+  store: pure("base"),
+  raft: pure("base"),
+  swim: pure("base"),
+  placement: pure("base", "xxhash-wasm"),
+  crdt: pure("base"),
+  lua: pure("base"),
+  base: pure(""),
+});
+
+export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {
+  return Object.keys(MODULES).filter((name) => purities.includes(MODULES[name].purity));
+}
+
+export function wordsOf(list = ""): readonly string[] {
+  return list.split(/\s+/).filter((word) => word !== "");
+}

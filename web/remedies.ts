@@ -1,5 +1,5 @@
 /**
- * What to do about what is wrong, by the state of a member or a shard. `docs/guides/running.md` has the long form.
+ * What to do about what is wrong, by the state of a member or a shard. `docs/guides/monitoring.md` has the long form.
  */
 
 const REMEDIES: Readonly<Record<string, string>> = Object.freeze({

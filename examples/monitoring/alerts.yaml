@@ -1,4 +1,4 @@
-# Alerts for Prometheus over what every node serves at /metrics. What each means and what to do: docs/guides/running.md, "Alarms".
+# Alerts for Prometheus over what every node serves at /metrics. What each means and what to do: docs/guides/monitoring.md, "Alerts".
 # `job` is the name that prometheus.yaml beside this file gives to the nodes.
 
 groups:

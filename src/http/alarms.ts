@@ -1,5 +1,5 @@
 /**
- * The alarms of docs/guides/running.md that one node can tell from its own figures. The others are read off the status of the cluster.
+ * The alarms of docs/guides/monitoring.md that one node can tell from its own figures. The others are read off the status of the cluster.
  */
 import { STEP_MS } from "./history-steps.ts";
 

@@ -18,13 +18,16 @@ import { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { readCurl } from "./curl.ts";
-import { DOCUMENTS, inlineCodeIn, snippetsIn } from "./markdown.ts";
+import { DOCUMENTS, inlineCodeIn, snippetsIn, TUTORIAL } from "./markdown.ts";
 import { readShell, type ShellCommand } from "./shell.ts";
 
 /** What is not run here, and why. `snippets.test.ts` checks that it is understood. */
 const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npx crema-node .*(10\.0\.0|\.example)/, "needs several machines"],
-  [/^npx crema-node .*--password-file/, "test/integration/security/users.test.ts and redis-tls.test.ts run it"],
+  [
+    /^npx crema-node .*--password-file/,
+    "test/integration/security/users.test.ts and redis-tls.test.ts run it",
+  ],
   [/^npx crema-node --eventual-keys/, "test/integration/eventual.test.ts runs it"],
   [/^npx crema local/, "test/integration/local-command.test.ts runs it"],
   [/^npx crema sim/, "test/cli/sim-*.test.ts run it, with fewer seeds"],
@@ -39,7 +42,8 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^perf /, "needs perf, and the right to use it"],
 ];
 
-const lines = DOCUMENTS.flatMap((file) => snippetsIn(file))
+const lines = DOCUMENTS.filter((file) => file !== TUTORIAL)
+  .flatMap((file) => snippetsIn(file))
   .filter(({ language }) => language === "sh")
   .flatMap(({ place, text }) => readShell(text).map((line) => ({ place, text: line.text })));
 const here = lines.filter(({ text }) => !NOT_HERE.some(([pattern]) => pattern.test(text)));

@@ -12,6 +12,12 @@ export const DOCUMENTS: readonly string[] = [
   .filter((file) => file.endsWith(".md"))
   .sort();
 
+/** Its steps depend on each other, so `tutorial.test.ts` runs them in order on a cluster of their own. */
+export const TUTORIAL = "docs/tutorial.md";
+
+/** The name under which the tutorial has its reader save the `js` block. */
+export const TUTORIAL_PROGRAM = "hello.mjs";
+
 export interface Snippet {
   /** For people: `docs/reference/http.md:40`. */
   readonly place: string;

@@ -4,9 +4,9 @@
 import { nodeId, shardId } from "../../src/base/ids.ts";
 import { describeEvent } from "../../src/index.ts";
 import { LongTurnLog } from "../../src/node/logging/long-turn-log.ts";
+import { RequestLog } from "../../src/node/logging/request-log.ts";
 import { wayBack } from "../../src/node/status/loss-advice.ts";
 import { capacityError, noQuorumError } from "../../src/routing/pending-request.ts";
-import { RequestLog } from "../../src/node/logging/request-log.ts";
 import { strangerText } from "../../src/server/sign-in.ts";
 import { HandClock } from "../host/hand-clock.ts";
 

@@ -13,7 +13,7 @@ import { rightsOf } from "../../src/server/command-rights.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { readSource, sourceFiles } from "../architecture/imports.ts";
 import { readYaml } from "../examples/read-yaml.ts";
-import { DOCUMENTS, inlineCodeIn, snippetsIn } from "./markdown.ts";
+import { DOCUMENTS, inlineCodeIn, snippetsIn, TUTORIAL } from "./markdown.ts";
 import { PRINTED_LINES } from "./printed-lines.ts";
 import { ROUTES } from "./routes.ts";
 import { readShell } from "./shell.ts";
@@ -27,6 +27,8 @@ const CHECKS: Readonly<Record<string, (text: string) => void | Promise<void>>> =
     for (const { commands } of readShell(text)) for (const command of commands) await checkCommand(command);
   },
   ts: () => undefined,
+  // Only the tutorial's JavaScript is executed. Other documents use `ts`.
+  js: (text) => expect(snippetsIn(TUTORIAL).map((snippet) => snippet.text)).toContain(text),
   json: checkJson,
   yaml: (text) => void readYaml(text),
   ini: (text) => {

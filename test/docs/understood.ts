@@ -16,6 +16,7 @@ import { ROOT, readSource } from "../architecture/imports.ts";
 import { readArguments as readBenchArguments } from "../bench/arguments.ts";
 import { ROWS } from "../bench/rows.ts";
 import { readCurl } from "./curl.ts";
+import { TUTORIAL_PROGRAM } from "./markdown.ts";
 import { ROUTES } from "./routes.ts";
 import type { ShellCommand } from "./shell.ts";
 
@@ -45,7 +46,7 @@ const PROGRAMS: Readonly<Record<string, Check>> = {
   node: (argv) => {
     const at = argv.findIndex((word) => !word.startsWith("--"));
     const [script = ""] = argv.slice(at);
-    if (at >= 0)
+    if (at >= 0 && script !== TUTORIAL_PROGRAM)
       expectThat(
         existsSync(join(ROOT, script.replace(/^dist\/(.*)\.js$/, "$1.ts"))),
         `there is no ${script}`,

@@ -126,8 +126,8 @@ describe("the alerts", () => {
     }
   });
 
-  it("are explained in docs/guides/running.md, each of them", () => {
-    const explained = [...readSource("docs/guides/running.md").matchAll(/^\| `(Crema\w+)` \|/gm)];
+  it("are explained in docs/guides/monitoring.md, each of them", () => {
+    const explained = [...readSource("docs/guides/monitoring.md").matchAll(/^\| `(Crema\w+)` \|/gm)];
     expect(explained.map(([, name]) => name)).toEqual(alerts.map(({ alert }) => alert));
   });
 

@@ -9,6 +9,6 @@ import { readSource } from "../architecture/imports.ts";
 test("the page knows each alarm that a machine raises, and the documents explain it", () => {
   const raised = Object.keys(ALARM_RULES);
   expect(Object.keys(ALARMS)).toEqual(raised);
-  const documented = readSource("docs/guides/running.md");
+  const documented = readSource("docs/guides/monitoring.md");
   expect(raised.filter((alarm) => !documented.includes(`\`${alarm}\``))).toEqual([]);
 });

@@ -18,29 +18,15 @@ export function tickElection(state: RaftState): void {
   else if (state.electionElapsedTicks % (2 * state.options.heartbeatTicks) === 0) askAgain(state);
 }
 
-/** Starts an election now, or once no former leader can still rely on our lease. */
-export function campaignSoon(state: RaftState): void {
-  if (state.options.leaseReads && state.role === "follower" && state.leaseHeld) forgetLeader(state);
-  else preCampaign(state);
-}
-
-/**
- * The leader is believed dead. Ignores its lease from now on (unless it may answer reads by it) and campaigns
- * soon.
- */
+/** The leader is believed dead: the follower may vote for others from now on, and campaigns soon. */
 export function forgetLeader(state: RaftState): void {
   if (state.role !== "follower" || state.leader === null) return;
-  let leaseTicks = 0;
-  if (state.options.leaseReads) {
-    leaseTicks = Math.max(0, state.options.electionTimeoutTicks - state.electionElapsedTicks);
-    state.leaseUntilTick = Math.max(state.leaseUntilTick, state.tick + leaseTicks);
-  }
   state.loseLeader();
-  state.hastenElection(leaseTicks);
+  state.hastenElection();
 }
 
 /** Starts a pre-vote, if this replica may lead at all. */
-function preCampaign(state: RaftState): void {
+export function preCampaign(state: RaftState): void {
   if (state.role === "leader" || !state.promotable) return;
   state.becomePreCandidate();
   askForPreVotes(state);
@@ -103,7 +89,7 @@ export function countOwnVote(state: RaftState, receipt: number): void {
 
 /** Never changes term, vote or timer, whatever the answer is. */
 export function onPreVoteRequest(state: RaftState, request: PreVoteRequest): void {
-  if (state.leaseHeld) return;
+  if (state.hasLiveLeader) return;
   const granted = mayVoteFor(state, request);
   state.send({
     type: "pre-vote-response",

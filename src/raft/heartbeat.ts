@@ -31,12 +31,9 @@ export function tickLeader(state: RaftState, leading: Leading): void {
 
 /** Sends everybody a heartbeat. It begins a read round when reads wait, and carries the one under way otherwise. */
 export function sendHeartbeats(state: RaftState, leading: Leading, quiesce: boolean): void {
-  const { reads, lease } = leading;
+  const { reads } = leading;
   leading.heartbeatDue = false;
-  let readRound = reads.underWayRound;
-  if (reads.startDue) readRound = reads.start(state.commit);
-  else if (state.options.leaseReads) readRound = reads.number();
-  if (state.options.leaseReads) lease.sent(readRound, state.tick);
+  const readRound = reads.startDue ? reads.start(state.commit) : reads.underWayRound;
   for (const peer of leading.peers) {
     state.send({
       type: "heartbeat",
@@ -74,6 +71,5 @@ export function onHeartbeatResponse(state: RaftState, leading: Leading, response
 function confirmReads(state: RaftState, leading: Leading): void {
   const round = Math.min(jointIndex(state.configuration, leading.rounds), leading.reads.lastRound);
   leading.reads.confirm(round, state.readsGranted);
-  if (state.options.leaseReads) leading.lease.confirm(round);
   if (leading.reads.startDue) leading.flushDue = true;
 }

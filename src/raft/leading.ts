@@ -5,7 +5,6 @@
  */
 import type { LogIndex, NodeId } from "../base/ids.ts";
 import { type Configuration, hasStandby, isMember } from "./configuration.ts";
-import { LeaderLease } from "./lease.ts";
 import type { RaftOptions } from "./options.ts";
 import { Progress } from "./progress.ts";
 import type { QuorumMeasure } from "./quorum.ts";
@@ -24,7 +23,6 @@ export class Leading {
   /** The no-op that opened the term. Once it is committed, so is everything before it. @see Raft §5.4.2, §8 */
   readonly termStart: LogIndex;
   readonly reads = new ReadRounds();
-  readonly lease: LeaderLease;
   /** All other nodes in the current configuration, and those that are leaving it. */
   readonly peers: Progress[] = [];
   /** Up to where this leader's own log is durable, which is what it may count for itself. */
@@ -59,7 +57,6 @@ export class Leading {
     this.self = self;
     this.termStart = termStart;
     this.selfMatch = selfMatch;
-    this.lease = new LeaderLease(options.electionTimeoutTicks);
     this.#options = options;
     const byNode = this.#byNode;
     this.matches = {

@@ -28,7 +28,7 @@ export interface VoteRequest extends Envelope {
   readonly type: "vote-request";
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** The leader asked for this election, so voters ignore its lease. */
+  /** The leader asked for this election, so voters take part although they still hear it. */
   readonly transfer: boolean;
 }
 

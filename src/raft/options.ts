@@ -21,8 +21,6 @@ export interface RaftOptions {
    * Idle heartbeat intervals, with all replicas up to date, after which the group sleeps; 0 = never. Default 30.
    */
   readonly quiesceAfterHeartbeats: number;
-  /** Answer reads by the leader's lease instead of a quorum round. Relies on clocks. Default false. */
-  readonly leaseReads: boolean;
 }
 
 export const DEFAULT_RAFT_OPTIONS: RaftOptions = Object.freeze({
@@ -34,7 +32,6 @@ export const DEFAULT_RAFT_OPTIONS: RaftOptions = Object.freeze({
   uncommittedBytesMax: 64 * 1024 * 1024,
   committedBytesPerReadyMax: 4 * 1024 * 1024,
   quiesceAfterHeartbeats: 30,
-  leaseReads: false,
 });
 
 /** Fills in defaults and validates. Throws a `RangeError` that names the option. */

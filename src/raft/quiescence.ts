@@ -23,7 +23,6 @@ export function quiesceIfIdle(state: RaftState, leading: Leading): boolean {
   leading.idleHeartbeats++;
   if (leading.idleHeartbeats < quiesceAfterHeartbeats) return false;
   state.quiesced = true;
-  leading.lease.lapse();
   state.persistence.commitIsDue();
   return true;
 }
@@ -45,8 +44,7 @@ export function wake(state: RaftState): void {
  * Wakes a leader because `node` was silent for an election timeout, and sets the age of the last contact to
  * the real one. While the group slept no tick was counted, so the contact looks newer. The node keeps a
  * quarter of an election timeout to answer the heartbeat that is sent now. Only CheckQuorum reads this age,
- * so an isolated leader steps down sooner. A lease is not affected: it counts from answered rounds, and
- * quiescence has ended it.
+ * so an isolated leader steps down sooner.
  */
 export function doubtContact(state: RaftState, node: NodeId): void {
   const peer = state.leading?.peer(node);

@@ -10,7 +10,6 @@ import type { LogIndex, NodeId, Term } from "../base/ids.ts";
 import type { Configuration } from "./configuration.ts";
 import type { MembershipChange } from "./configuration-change.ts";
 import {
-  campaignSoon,
   countOwnVote,
   forgetLeader,
   onPreVoteRequest,
@@ -18,6 +17,7 @@ import {
   onTimeoutNow,
   onVoteRequest,
   onVoteResponse,
+  preCampaign,
   tickElection,
 } from "./election.ts";
 import type { Entry } from "./entry.ts";
@@ -195,17 +195,16 @@ export class Raft {
 
   /**
    * Starts an election without waiting for silence, beginning with a pre-vote. No effect on a leader or a
-   * non-voter. With lease reads it first waits until the current leader's lease has ended.
+   * non-voter.
    */
   campaign(): void {
     wake(this.#state);
-    campaignSoon(this.#state);
+    preCampaign(this.#state);
   }
 
   /**
    * The host believes that the leader is gone. A follower forgets it, may vote for others, and campaigns
-   * within half an election timeout. With lease reads it first waits until the lease has ended, because the
-   * leader relies on it.
+   * within half an election timeout.
    */
   forgetLeader(): void {
     wake(this.#state);

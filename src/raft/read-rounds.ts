@@ -38,12 +38,6 @@ export class ReadRounds {
     this.#waiting.push(context);
   }
 
-  /** Numbers a round without reads, which the lease uses to date the answers to heartbeats. */
-  number(): number {
-    this.#lastRound++;
-    return this.#lastRound;
-  }
-
   /**
    * Starts a round for all waiting reads. `commit` is taken after they arrived, so it is late enough for
    * each.
@@ -51,7 +45,8 @@ export class ReadRounds {
   start(commit: LogIndex): number {
     this.#underWay = this.#waiting;
     this.#underWayIndex = commit;
-    this.#underWayRound = this.number();
+    this.#lastRound++;
+    this.#underWayRound = this.#lastRound;
     this.#waiting = [];
     return this.#underWayRound;
   }

@@ -5,14 +5,14 @@ import type { ReadResult } from "./outcomes.ts";
 import type { RaftState } from "./state.ts";
 
 /**
- * Grants the read at once if no other node needs to be asked (a single voter, or a valid lease), or else
+ * Grants the read at once if no other node needs to be asked (a single voter), or else
  * queues it for the next round. A leader does not know what is committed until it has committed an entry of
  * its own term, so it refuses reads before.
  */
 export function askForRead(state: RaftState, leading: Leading, context: number): ReadResult {
   if (state.commit < leading.termStart) return "not-ready";
   leading.idleHeartbeats = 0;
-  if (decidesAlone(state) || (state.options.leaseReads && leading.lease.isHeldAt(state.tick))) {
+  if (decidesAlone(state)) {
     state.readsGranted.push({ context, index: state.commit });
     return "queued";
   }

@@ -73,11 +73,6 @@ export class RaftState {
   electionWaitTicks = 0;
   /** Elections that this replica has started since it last heard a leader, or voted for another candidate. */
   #electionsBegun = 0;
-  /**
-   * Until this tick votes are refused although no leader is known. With lease reads a leader may still rely
-   * on us.
-   */
-  leaseUntilTick = 0;
   /** Nothing is sent and no time passes until something happens. */
   quiesced = false;
   /** Answers to our (pre-)candidacy. */
@@ -121,7 +116,6 @@ export class RaftState {
       lastTerm: this.log.lastTerm,
       term: this.#term,
     });
-    if (this.options.leaseReads && this.#term > 0) this.leaseUntilTick = this.options.electionTimeoutTicks;
     this.restartElectionTimer();
   }
 
@@ -178,9 +172,8 @@ export class RaftState {
    * the leader.
    * @see Raft §6, Raft dissertation §4.2.3
    */
-  get leaseHeld(): boolean {
+  get hasLiveLeader(): boolean {
     if (this.#role === "leader") return true;
-    if (this.tick < this.leaseUntilTick) return true;
     return this.#leader !== null && this.electionElapsedTicks < this.options.electionTimeoutTicks;
   }
 
@@ -295,11 +288,11 @@ export class RaftState {
     this.electionWaitTicks = least + this.#random.nextBelow(Math.max(1, timeout - least));
   }
 
-  /** Campaigns soon: 1 tick to half an election timeout after `leaseTicks`. */
-  hastenElection(leaseTicks: number): void {
+  /** Campaigns soon: after 1 tick to half an election timeout. */
+  hastenElection(): void {
     const most = Math.max(1, this.options.electionTimeoutTicks >> 1);
     this.electionElapsedTicks = 0;
-    this.electionWaitTicks = leaseTicks + 1 + this.#random.nextBelow(most);
+    this.electionWaitTicks = 1 + this.#random.nextBelow(most);
   }
 
   /** Everything up to `index` is committed. */

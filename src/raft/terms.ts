@@ -20,7 +20,7 @@ export function meetHigherTerm(state: RaftState, message: RaftMessage): boolean 
       state.becomeFollower(message.term, null);
       return false;
     case "vote-request":
-      if (state.leaseHeld && !message.transfer) return false;
+      if (state.hasLiveLeader && !message.transfer) return false;
       state.becomeFollower(message.term, null);
       return true;
     case "append-request":

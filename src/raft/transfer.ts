@@ -29,8 +29,6 @@ export function startTransfer(state: RaftState, leading: Leading, to: NodeId): T
  */
 export function handOverIfCaughtUp(state: RaftState, leading: Leading, peer: Progress): void {
   if (leading.transfer?.to !== peer.node || peer.match !== state.log.lastIndex) return;
-  // The successor's election ignores every lease, ours included.
-  leading.lease.break();
   state.send({ type: "timeout-now", from: state.self, to: peer.node, term: state.term });
 }
 

@@ -1,7 +1,7 @@
-/** Linearizable reads: §8 of the paper, §6.4 of the dissertation. And the lease that some choose instead. */
+/** Linearizable reads: §8 of the paper, §6.4 of the dissertation. */
 import { describe, expect, test } from "vitest";
 import { bytesOf, Cluster, type Host, nodeOf } from "./cluster.ts";
-import { answers, appended, heartbeatAnswer, preVote, vote } from "./messages.ts";
+import { answers, appended, heartbeatAnswer, preVote } from "./messages.ts";
 
 describe("ReadIndex", () => {
   test("a read is granted only after a majority answered a heartbeat that left after it was asked", () => {
@@ -63,124 +63,6 @@ describe("ReadIndex", () => {
     cluster.settle();
     expect(leader.readsLost).toEqual([1, 2]);
     expect(leader.reads).toEqual([]);
-  });
-});
-
-describe("lease reads", () => {
-  const lease = { raft: { leaseReads: true } };
-
-  function leaderWithLease(): { cluster: Cluster; leader: Host } {
-    const cluster = Cluster.of(3, lease);
-    const leader = cluster.elect(1);
-    cluster.tick(1);
-    return { cluster, leader };
-  }
-
-  test("are granted at once within the lease, which a quorum of heartbeat answers renews", () => {
-    const { leader } = leaderWithLease();
-    leader.raft.readIndex(1);
-    answers(leader);
-    expect(leader.reads).toHaveLength(1);
-  });
-
-  test("are not granted before any quorum has answered", () => {
-    const cluster = Cluster.of(3, lease);
-    const leader = cluster.elect(1);
-    leader.raft.readIndex(1);
-    answers(leader);
-    expect(leader.reads).toEqual([]);
-  });
-
-  test("are not granted one tick short of an election timeout after the last answered heartbeat left", () => {
-    const { cluster, leader } = leaderWithLease();
-    cluster.isolate(1);
-    for (let tick = 0; tick < 8; tick++) leader.raft.tick();
-    answers(leader);
-    leader.raft.readIndex(1);
-    answers(leader);
-    expect(leader.reads).toHaveLength(1);
-    leader.raft.tick();
-    answers(leader);
-    leader.raft.readIndex(2);
-    answers(leader);
-    expect(leader.raft.role, "still leading").toBe("leader");
-    expect(leader.reads).toHaveLength(1);
-  });
-
-  test("count the lease from when a heartbeat left, however late it was answered", () => {
-    const { cluster, leader } = leaderWithLease();
-    cluster.isolate(1);
-    leader.raft.tick();
-    const late = answers(leader).flatMap((message) =>
-      message.type === "heartbeat"
-        ? [heartbeatAnswer({ from: Number.parseInt(message.to, 16), to: 1, term: 1 }, message.readRound)]
-        : [],
-    );
-    for (let tick = 0; tick < 8; tick++) {
-      leader.raft.tick();
-      answers(leader);
-    }
-    answers(leader, ...late);
-    leader.raft.tick();
-    answers(leader);
-    leader.raft.readIndex(1);
-    answers(leader);
-    expect(leader.reads).toEqual([]);
-  });
-
-  test("fall back to a round once leadership has been handed to somebody who may still campaign", () => {
-    const { leader } = leaderWithLease();
-    expect(leader.raft.transferLeader(nodeOf(2)).type).toBe("started");
-    answers(leader);
-    for (let tick = 0; tick < 10; tick++) {
-      leader.raft.tick();
-      for (const message of answers(leader)) {
-        if (message.type === "heartbeat") {
-          answers(leader, heartbeatAnswer({ from: 3, to: 1, term: 1 }, message.readRound));
-        }
-      }
-    }
-    expect(leader.raft.status().transferee).toBeNull();
-    leader.raft.readIndex(1);
-    answers(leader);
-    expect(leader.reads).toEqual([]);
-  });
-
-  test("fall back to a round after quiescence, in which no time was counted", () => {
-    const cluster = Cluster.of(3, { raft: { leaseReads: true, quiesceAfterHeartbeats: 4 } });
-    const leader = cluster.elect(1);
-    cluster.tick(3);
-    leader.raft.readIndex(0);
-    cluster.settle();
-    expect(leader.reads.splice(0), "the lease was held").toHaveLength(1);
-    cluster.tick(5);
-    expect(leader.raft.quiesced).toBe(true);
-    leader.raft.readIndex(1);
-    answers(leader);
-    expect(leader.reads).toEqual([]);
-    cluster.settle();
-  });
-
-  test("a follower whose host gives up the leader keeps its lease, and campaigns only when it has run out", () => {
-    const { cluster } = leaderWithLease();
-    const host = cluster.host(2);
-    host.raft.forgetLeader();
-    host.raft.campaign();
-    for (let tick = 0; tick < 9; tick++) host.raft.tick();
-    expect(answers(host).filter((message) => message.type === "pre-vote-request")).toEqual([]);
-    for (let tick = 0; tick < 6; tick++) host.raft.tick();
-    expect(answers(host).filter((message) => message.type === "pre-vote-request")).not.toEqual([]);
-  });
-
-  test("a replica that restarts grants no vote for an election timeout: a lease may rest on its former life", () => {
-    const { cluster } = leaderWithLease();
-    const host = cluster.host(2);
-    host.restart();
-    const request = vote({ from: 3, to: 2, term: 7 }, [9, 1]);
-    expect(answers(host, request)).toEqual([]);
-    for (let tick = 0; tick < 10; tick++) host.raft.tick();
-    host.raft.forgetLeader();
-    expect(answers(host, request).at(-1)).toMatchObject({ granted: true });
   });
 });
 
@@ -284,17 +166,6 @@ describe("quiescence", () => {
     leader.raft.reportSilent(nodeOf(9));
     cluster.raft(2).reportSilent(nodeOf(1));
     expect([leader.raft.quiesced, cluster.raft(2).quiesced]).toEqual([true, true]);
-  });
-
-  test("a leader woken by a silence has no lease until a quorum has answered", () => {
-    const cluster = Cluster.of(3, { raft: { leaseReads: true, quiesceAfterHeartbeats: 3 } });
-    const leader = cluster.elect(1);
-    cluster.tick(6);
-    leader.raft.reportSilent(nodeOf(2));
-    cluster.isolate(1);
-    expect(leader.raft.readIndex(1)).toBe("queued");
-    leader.process();
-    expect(leader.reads).toEqual([]);
   });
 
   test("a suspicion of the leader leads to another one within an election timeout", () => {

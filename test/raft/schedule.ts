@@ -61,7 +61,6 @@ export class Schedule {
   readonly #random: Random;
   readonly #cluster: Cluster;
   readonly #safety = new Safety();
-  readonly #leaseReads: boolean;
   /** In eighths of a tick: clocks that run apart. */
   readonly #speeds: readonly number[];
   /** In tenths: how often a host gets to do its work after something happened to it. */
@@ -75,7 +74,6 @@ export class Schedule {
 
   constructor(seed: number) {
     this.#random = new Random(seed, 0);
-    this.#leaseReads = this.#random.nextBelow(4) === 0;
     this.#speeds = Array.from({ length: NODES }, () => this.#random.nextBetween(1, 8));
     this.#processChance = this.#random.nextBetween(3, 10);
     const options: Partial<RaftOptions> = {
@@ -86,7 +84,6 @@ export class Schedule {
       committedBytesPerReadyMax: this.#random.nextBetween(1, 200),
       uncommittedBytesMax: 1_000,
       quiesceAfterHeartbeats: this.#random.nextBelow(2) * 3,
-      leaseReads: this.#leaseReads,
     };
     for (const [act, weight] of Object.entries(WEIGHTS) as [Act, number][]) {
       const scaled = this.#weights.length < 3 ? weight : weight * this.#random.nextBelow(4);
@@ -227,12 +224,9 @@ export class Schedule {
     return touched;
   }
 
-  /** Leases trust clocks, so there all clocks tick together. */
   #tickSome(): readonly Host[] {
     const all = hostsOf(this.#cluster);
-    const hosts = this.#leaseReads
-      ? all
-      : all.filter((host) => this.#random.nextBelow(8) < (this.#speeds[host.number - 1] ?? 1));
+    const hosts = all.filter((host) => this.#random.nextBelow(8) < (this.#speeds[host.number - 1] ?? 1));
     for (const host of this.#random.shuffle(hosts)) host.raft.tick();
     return hosts;
   }

@@ -139,8 +139,8 @@ test("a candidate that tried again sooner does not depose the leader that was el
   expect(cluster.raft(3).term).toBe(term);
 });
 
-test("a voter that granted a lease keeps it, however often others ask", () => {
-  const host = Cluster.of(3, { raft: { leaseReads: true } }).host(1);
+test("a voter that hears its leader ignores requests for votes, however often they come", () => {
+  const host = Cluster.of(3).host(1);
   answers(host, heartbeat({ from: 3, to: 1, term: 1 }));
   for (let tick = 1; tick < ELECTION_TIMEOUT_TICKS; tick++) {
     host.raft.tick();

@@ -1,7 +1,7 @@
 /**
  * A linearizable read misses nothing that was committed when it was asked, at whichever replica that was known, in the
  * leader's own past or on the other side of a partition. Told by the index at which the core grants it.
- * Reads by lease are not covered: they trust clocks, and are off. @see Raft §8, Raft dissertation §6.4
+ * @see Raft §8, Raft dissertation §6.4
  */
 import type { RaftGroup } from "../../host/raft-group.ts";
 import type { Raft } from "../../raft/raft.ts";

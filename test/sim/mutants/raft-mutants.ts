@@ -100,7 +100,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/raft/reading.ts",
-        find: "  if (decidesAlone(state) || (state.options.leaseReads && leading.lease.isHeldAt(state.tick))) {",
+        find: "  if (decidesAlone(state)) {",
         replace: '  if (decidesAlone(state) || state.role === "leader") {',
       },
     ],

@@ -5,10 +5,9 @@
 
 import type { CallArguments } from "../shard/execution/shard-call.ts";
 import type { LogOp } from "../shard/log-op.ts";
-import type { Query } from "../shard/query.ts";
+import type { EncodingLimits, Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { Consistency, ReplySink, ShardApi } from "../shard/shard-api.ts";
-import type { EncodingLimits } from "../store/encodings.ts";
 import type { CommandFacts } from "./command-facts.ts";
 import type { ReplyForm } from "./replies/reply-forms.ts";
 
@@ -27,12 +26,10 @@ export interface CommandContext extends ReplySink {
   readonly settled: boolean;
   /** Of a command of a script. */
   readonly isScripted?: true;
-  /** By which encodings are told; left out: the usual ones. */
-  readonly encodingLimits?: EncodingLimits | null;
+  /** The settings that OBJECT ENCODING uses. Left out in scripts, which must not depend on the settings of one node. */
+  readonly encodingLimits?: EncodingLimits;
   /** So many entries of a stream go at once where it is trimmed approximately; null or left out: a page. */
   readonly trimmedEntries?: number | null;
-  /** Longer texts of lists lie apart from others in memory; null or left out: only those that have to. */
-  readonly packedBytesMax?: number | null;
   /** New lists are compressed but for so many pages at each end; 0 or left out: not at all. */
   readonly compressDepth?: number;
 

@@ -111,7 +111,7 @@ function runCall(call: CommandContext, spec: ShardCommand): void {
     return;
   }
   const asked = spec.flags.includes("write") ? (spec.asQuery?.(args) ?? null) : args;
-  if (asked === null) call.writeKey(first, withPacking(callOf(args, atMs), call, spec), form);
+  if (asked === null) call.writeKey(first, withCompression(callOf(args, atMs), call, spec), form);
   else if (call.isScripted === true && spec.findPatterns !== undefined)
     call.readKey(first, { ...callOf(asked, atMs), isScripted: true }, form);
   else call.readKey(first, callOf(asked, atMs), form);
@@ -121,11 +121,12 @@ function callOf(args: readonly string[], atMs: number | null): CallOp {
   return atMs === null ? { type: "call", args } : { type: "call", args, atMs };
 }
 
-function withPacking(command: CallOp, call: CommandContext, { group }: ShardCommand): CallOp {
-  if (group !== "list") return command;
-  const { packedBytesMax, compressDepth = 0 } = call;
-  const packed = packedBytesMax == null ? command : { ...command, packedBytesMax };
-  return compressDepth === 0 ? packed : { ...packed, compressDepth };
+function withCompression(
+  command: CallOp,
+  { compressDepth = 0 }: CommandContext,
+  { group }: ShardCommand,
+): CallOp {
+  return group !== "list" || compressDepth === 0 ? command : { ...command, compressDepth };
 }
 
 function trimmingArguments(

@@ -29,8 +29,6 @@ interface ChangeableNumber {
 export class EncodingSettings {
   #limits = ENCODING_LIMITS;
   #streamPageEntries = STREAM_PAGE_ENTRIES;
-  /** As `Call.packedBytesMax`. */
-  packedBytesMax: number | null = null;
 
   /** As `Call.compressDepth`. */
   compressDepth = 0;
@@ -40,9 +38,8 @@ export class EncodingSettings {
     return this.#streamPageEntries === STREAM_PAGE_ENTRIES ? null : this.#streamPageEntries;
   }
 
-  /** null: all are as usual. */
-  get limits(): EncodingLimits | null {
-    return SETTINGS.every(([limit]) => this.#limits[limit] === ENCODING_LIMITS[limit]) ? null : this.#limits;
+  get limits(): EncodingLimits {
+    return this.#limits;
   }
 
   /** By name: how each is read and changed. */

@@ -91,12 +91,8 @@ export class Request implements CommandContext {
     return this.client.consistency;
   }
 
-  get encodingLimits(): EncodingLimits | null {
+  get encodingLimits(): EncodingLimits {
     return this.client.services.settings.encodings.limits;
-  }
-
-  get packedBytesMax(): number | null {
-    return this.client.services.settings.encodings.packedBytesMax;
   }
 
   get compressDepth(): number {

@@ -7,4 +7,4 @@ import type { QueryOf } from "./query-spec.ts";
 export type Query = QueryOf<(typeof all)[keyof typeof all]>;
 
 /** By which a question for the encoding of a value is answered. */
-export { ENCODING_LIMITS, type EncodingLimits } from "../store/encodings.ts";
+export { ENCODING_LIMITS, type EncodingLimits } from "./queries/value-encoding.ts";

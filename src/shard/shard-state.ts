@@ -78,9 +78,6 @@ export class ShardState {
   precomputed: PrecomputedResults = NOTHING_PRECOMPUTED;
   readonly #chance = new DeterministicRandom();
   readonly #droppedGuards: string[] = [];
-  /** Strings of which a part was written last. This replica's own: as in Redis, who reads a snapshot looks at them anew. */
-  readonly #writtenInPlace = new WeakSet<CacheEntry>();
-  #hasWrittenInPlace = false;
 
   constructor(
     options: CacheOptions,
@@ -151,9 +148,7 @@ export class ShardState {
     if (event !== UNTOLD) this.note(key, "new");
     const revision = this.#recordValue(key, value, event);
     const heat = this.meter === null ? 0 : this.meter.fresh();
-    const entry = this.keyspace.insert(key, value, revision, revision, heat);
-    if (event !== undefined && event !== "append") this.#noteWay(entry, event);
-    return entry;
+    return this.keyspace.insert(key, value, revision, revision, heat);
   }
 
   /** Overwrites a present key; its expiry stays. */
@@ -163,7 +158,6 @@ export class ShardState {
     if (typeof value !== "string" && typeof entry.value === "string")
       this.#record("delete", key, null, UNTOLD);
     this.keyspace.replace(entry, value, this.#recordValue(key, value, event));
-    this.#noteWay(entry, event);
   }
 
   /** A number that looks random, 31 bits. In an entry that is being applied it is equal on all replicas. */
@@ -296,19 +290,6 @@ export class ShardState {
   /** To be called before a session is changed. */
   touchSession(session: Session): void {
     for (const keeper of this.keepers) keeper.keepSession(session);
-  }
-
-  isWrittenInPlace(entry: CacheEntry): boolean {
-    return this.#hasWrittenInPlace && this.#writtenInPlace.has(entry);
-  }
-
-  #noteWay(entry: CacheEntry, event: string | undefined): void {
-    if (event === "append" || event === "setrange" || event === "setbit") {
-      this.#hasWrittenInPlace = true;
-      this.#writtenInPlace.add(entry);
-    } else if (this.#hasWrittenInPlace) {
-      this.#writtenInPlace.delete(entry);
-    }
   }
 
   #remove(key: string, entry: CacheEntry, type: "delete" | "expire" | "evict", event?: string): void {

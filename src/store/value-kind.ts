@@ -36,8 +36,6 @@ export interface CollectionKind<Value> extends ValueKind<Value> {
   readonly savedBytesOf?: (value: Value) => number;
   /** Number of members, in constant time. */
   readonly sizeOf: (value: Value) => number;
-  /** What OBJECT ENCODING answers. */
-  readonly encodingOf: (value: Value) => string;
   /**
    * Parts of `bytesMax` at most, or of one member: a snapshot hands a large collection out over many turns. `isPlain`: each
    * has whole members, and none comes twice. Otherwise they may also tell what spares a replica work.

@@ -1,6 +1,6 @@
 /** Queries of every kind, for tests of their codec. */
 import * as fc from "fast-check";
-import { ENCODING_LIMITS } from "../../src/store/encodings.ts";
+import { ENCODING_LIMITS } from "../../src/shard/queries/value-encoding.ts";
 import type { Query } from "../../src/shard/query.ts";
 import { binaryString } from "./arbitrary-bytes.ts";
 

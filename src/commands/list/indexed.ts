@@ -60,7 +60,7 @@ export const LSET = singleKeyCall({
     if (index < 0 || index >= list.value.size) return refusal("ERR index out of range");
     const refused = call.spend(seekSteps(list.value, index) + rewriteSteps(list.value));
     if (refused !== null) return refused;
-    list.value.set(index, call.arg(3));
+    list.value.set(index, call.arg(3), call.packedBytesMax);
     list.save();
     return "OK";
   },
@@ -92,8 +92,8 @@ export const LINSERT = singleKeyCall({
       });
       if (pivot === undefined) return -1;
       const index = where === "BEFORE" ? pivot : pivot + 1;
-      if (index === value.size) value.push(call.arg(4), "right");
-      else value.insert(index, call.arg(4));
+      if (index === value.size) value.push(call.arg(4), "right", call.packedBytesMax);
+      else value.insert(index, call.arg(4), call.packedBytesMax);
       list.save();
       return value.size;
     },
@@ -170,7 +170,7 @@ export const LTRIM = singleKeyCall({
       seekSteps(list.value, first) + seekSteps(list.value, last) + 2 * repackSteps(list.value),
     );
     if (refused !== null) return refused;
-    list.value.keep(first, last);
+    list.value.keep(first, last, call.packedBytesMax);
     list.save();
     return "OK";
   },
@@ -201,7 +201,7 @@ export const LREM = singleKeyCall({
         looksMax: value.size,
       });
       if (places.length === 0) return 0;
-      value.remove(count < 0 ? places.reverse() : places);
+      value.remove(count < 0 ? places.reverse() : places, call.packedBytesMax);
       list.save();
       return places.length;
     },

@@ -98,7 +98,7 @@ export function move(call: ShardCall, from: ListEnd, to: ListEnd): Reply {
   if (target instanceof ErrorReply) return target;
   const text = source.value.pop(from);
   if (text === undefined) return null;
-  target.value.push(text, to);
+  target.value.push(text, to, call.packedBytesMax);
   if (!isSame) target.save(pushedTo(to));
   source.save(poppedFrom(from));
   return text;
@@ -123,8 +123,8 @@ export function moveBack(call: ShardCall, text: string, from: ListEnd, to: ListE
   const isSame = call.arg(1) === call.arg(2);
   const source = isSame ? target : call.openOrCreate(call.arg(1), listKind);
   if (places.length === 0 || source instanceof ErrorReply) return;
-  value.remove(places);
-  source.value.push(text, from);
+  value.remove(places, call.packedBytesMax);
+  source.value.push(text, from, call.packedBytesMax);
   if (!isSame) target.save("lrem");
   source.save(pushedTo(from));
 }

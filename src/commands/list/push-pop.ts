@@ -80,8 +80,8 @@ export function popMany(
   if (end === "right") texts.reverse();
   if (!fitsAnswer(texts)) return FAULTS["value-too-large"];
   if (taken === 1) list.pop(end);
-  else if (end === "left") list.keep(taken, size - 1);
-  else list.keep(0, size - taken - 1);
+  else if (end === "left") list.keep(taken, size - 1, call.packedBytesMax);
+  else list.keep(0, size - taken - 1, call.packedBytesMax);
   return texts;
 }
 
@@ -102,7 +102,7 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): S
         const list = open(call);
         if (list === undefined || list instanceof ErrorReply) return list ?? 0;
         for (let from = 2; from < call.args.length; from += PIECE_MEMBERS) {
-          list.value.pushAll(call.args.slice(from, from + PIECE_MEMBERS), end);
+          list.value.pushAll(call.args.slice(from, from + PIECE_MEMBERS), end, call.packedBytesMax);
           yield;
         }
         list.save();
@@ -112,7 +112,7 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): S
       (call) => {
         const list = open(call);
         if (list === undefined || list instanceof ErrorReply) return list ?? 0;
-        list.value.pushAll(call.args.slice(2), end);
+        list.value.pushAll(call.args.slice(2), end, call.packedBytesMax);
         list.save();
         return list.value.size;
       },

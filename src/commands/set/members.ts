@@ -13,7 +13,7 @@ import type { ShardCall } from "../../shard/execution/shard-call.ts";
 import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { removalSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
-import { noteAdded, setKind } from "../../store/values/set.ts";
+import { setKind } from "../../store/values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { forEachMember, tellEach } from "../shared/each-member.ts";
 import { drawMembers } from "../shared/random-members.ts";
@@ -31,7 +31,6 @@ export const SADD = singleKeyCall({
     creates: true,
     width: 1,
     change: (set, call, at) => set.set(call.arg(at)),
-    changed: (set, call) => noteAdded(set, call.args.slice(2)),
   }),
 });
 

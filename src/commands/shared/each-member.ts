@@ -15,8 +15,6 @@ interface EachMember<Value extends Collection> {
   readonly width: 1 | 2;
   /** Whether the collection has now one more or one less. */
   readonly change: (value: Value, call: ShardCall, at: number) => boolean;
-  /** Called once, when some came or went. */
-  readonly changed?: (value: Value, call: ShardCall) => void;
   /** Whether the collection has changed if none came and none went. */
   readonly changesAlways?: true;
 }
@@ -31,8 +29,7 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
     for (let at = from; at < end; at += width) if (each.change(value, call, at)) changed++;
     return changed;
   };
-  const save = (opened: OpenCollection<Value>, call: ShardCall, changed: number): Reply => {
-    if (changed > 0) each.changed?.(opened.value, call);
+  const save = (opened: OpenCollection<Value>, changed: number): Reply => {
     if (changed > 0 || each.changesAlways === true) opened.save();
     return changed;
   };
@@ -46,13 +43,13 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
         changed += changeSome(opened.value, call, from, Math.min(from + PIECE_MEMBERS, call.args.length));
         yield;
       }
-      return save(opened, call, changed);
+      return save(opened, changed);
     },
     EFFORT_OF_MEMBER,
     (call) => {
       const opened = open(call);
       if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
-      return save(opened, call, changeSome(opened.value, call, 2, call.args.length));
+      return save(opened, changeSome(opened.value, call, 2, call.args.length));
     },
   );
 }

@@ -51,9 +51,8 @@ const SUBCOMMANDS: Subcommands<Request> = {
   "quicklist-packed-threshold": {
     arity: 3,
     usage: "QUICKLIST-PACKED-THRESHOLD <bytes>",
-    summary:
-      "Let longer elements that are written through this node lie apart, as those above 254 bytes do. 0 ends it.",
-    run: packLess,
+    summary: "Accepted for compatibility. Has no effect.",
+    run: acceptPackedThreshold,
   },
   reload: {
     arity: 2,
@@ -88,14 +87,9 @@ function reload(request: Request): void {
   );
 }
 
-function packLess(request: Request): void {
-  const bytes = /^(\d{1,9})b?$/i.exec(request.arg(2))?.[1];
-  if (bytes === undefined) {
-    request.refuse("ERR argument must be a memory value bigger than 1 and smaller than 4gb");
-    return;
-  }
-  request.client.services.settings.encodings.packedBytesMax = Number(bytes) || null;
-  request.ok();
+function acceptPackedThreshold(request: Request): void {
+  if (/^\d{1,9}b?$/i.test(request.arg(2))) request.ok();
+  else request.refuse("ERR argument must be a memory value bigger than 1 and smaller than 4gb");
 }
 
 function setExpiring(request: Request): void {

@@ -135,7 +135,7 @@ export class Precomputations implements PrecomputedResults {
     const takesAll = calls.length > 1 && calls.some((each) => isLong(this.#shard, each));
     for (const each of calls) {
       const spec = checkedCall(each.args);
-      // How texts lie in memory is said for calls that do not pause.
+      // Release 0.2.0 does not precompute a call that sets a packing threshold.
       if (spec instanceof ErrorReply || each.packedBytesMax !== undefined) continue;
       const { work, run } = spec;
       if (work === undefined) continue;

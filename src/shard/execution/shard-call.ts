@@ -2,6 +2,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { Random } from "../../base/random.ts";
+import { PACKED_BYTES_MAX } from "../../store/collections/packed-texts.ts";
 import type { CacheEntry } from "../../store/entry.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import type { CollectionKind, ValueKind } from "../../store/value-kind.ts";
@@ -19,7 +20,10 @@ export interface CallArguments {
   readonly args: readonly string[];
   /** When it was made, in whole milliseconds since 1970. Left out unless the call is timed. */
   readonly atMs?: number;
-  /** Of a call on lists: longer texts lie apart from others in memory. Left out: only those that have to. @see packingUpTo */
+  /**
+   * The longest list element to pack. Only nodes of release 0.2.0 set it, after DEBUG QUICKLIST-PACKED-THRESHOLD. It changes
+   * the accounted size of the list, so every replica must still apply it.
+   */
   readonly packedBytesMax?: number;
   /** Of a call on lists: as `TextList.depth`, for those that it makes. Left out: 0. */
   readonly compressDepth?: number;
@@ -51,6 +55,8 @@ export class ShardCall {
   readonly nowMs: number;
   /** As {@link CallArguments.isScripted}. */
   readonly isScripted: boolean;
+  /** {@link CallArguments.packedBytesMax}, or the default. */
+  readonly packedBytesMax: number;
   readonly #shard: ShardState;
   readonly #writes: boolean;
   readonly #compressDepth: number;
@@ -61,7 +67,7 @@ export class ShardCall {
   /** `writes`: it is part of an entry that is being applied. Otherwise it changes nothing. `charges`: null if the call is only inspected, or undoes another. */
   constructor(
     shard: ShardState,
-    { args, atMs = 0, isScripted, compressDepth = 0 }: CallArguments,
+    { args, atMs = 0, isScripted, packedBytesMax = PACKED_BYTES_MAX, compressDepth = 0 }: CallArguments,
     writes: boolean,
     charges: Charges | null = null,
   ) {
@@ -70,6 +76,7 @@ export class ShardCall {
     this.args = args;
     this.nowMs = atMs;
     this.isScripted = isScripted === true;
+    this.packedBytesMax = Math.min(packedBytesMax, PACKED_BYTES_MAX);
     this.#writes = writes;
     this.#compressDepth = compressDepth;
   }

@@ -1,4 +1,3 @@
-import { packingUpTo } from "../../store/collections/packed-texts.ts";
 import { bytesInSortedSet } from "../../store/collections/sorted-set.ts";
 import { overheadOf } from "../../store/memory-cost.ts";
 import { bytesOf, type StoredValue } from "../../store/value-table.ts";
@@ -81,11 +80,8 @@ export const callOp: LogOpSpec<CallOp> = {
     return args.length * bytes + effortOf(shard, call) * EFFORT_BYTES;
   },
   apply(shard, op) {
-    const { args, packedBytesMax } = op;
-    const spec = checkedCall(args);
-    if (spec instanceof ErrorReply) return spec;
-    if (packedBytesMax === undefined) return runCall(shard, spec, op, true);
-    return packingUpTo(packedBytesMax, () => runCall(shard, spec, op, true));
+    const spec = checkedCall(op.args);
+    return spec instanceof ErrorReply ? spec : runCall(shard, spec, op, true);
   },
 };
 

@@ -1,11 +1,18 @@
-import { NO_EXPIRY_SLOT } from "../../store/entry.ts";
-import { type EncodingLimits, encodingOf, readLimits, writeLimits } from "../../store/encodings.ts";
-import { ExpiredFirst } from "../expired-first.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
+import { NO_EXPIRY_SLOT } from "../../store/entry.ts";
 import { usesOf } from "../../store/heat.ts";
-import { peek } from "../key-lookup.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
+import { ExpiredFirst } from "../expired-first.ts";
+import { peek } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
+import {
+  ENCODING_LIMITS,
+  type EncodingLimits,
+  encodingOf,
+  readLimits,
+  version2EncodingOf,
+  writeLimits,
+} from "./value-encoding.ts";
 
 /**
  * Reply: [encoding, milliseconds without use, uses, accounted bytes] of a key, or null. Use is that of the replica that answers; -1: it does not count it, or
@@ -14,7 +21,7 @@ import type { QuerySpec } from "../query-spec.ts";
 export interface ObjectQuery {
   readonly type: "object";
   readonly key: string;
-  /** By which the encoding is told; null: the usual ones. */
+  /** The settings that decide the encoding. Null from scripts and from nodes of release 0.2.0: the defaults. */
   readonly limits: EncodingLimits | null;
 }
 
@@ -36,8 +43,10 @@ export const objectQuery: QuerySpec<ObjectQuery> = {
     const idleMs = meter?.tellsIdle === true ? meter.idleMs(entry.heat) : -1;
     const uses = meter?.countsUses === true ? usesOf(entry.heat) : -1;
     const bytes = entryBytes(key, entry.value, entry.expirySlot !== NO_EXPIRY_SLOT);
-    // A replica forgets this when it loads a snapshot, so it must not show in a result that all replicas compute.
-    const isWrittenInPlace = shard.entryMeter.limits === null && shard.isWrittenInPlace(entry);
-    return [encodingOf(entry.value, limits, isWrittenInPlace), idleMs, uses, bytes];
+    const isVersion2 = limits === null && shard.entryMeter.limits === null;
+    const encoding = isVersion2
+      ? version2EncodingOf(entry.value)
+      : encodingOf(entry.value, limits ?? ENCODING_LIMITS);
+    return [encoding, idleMs, uses, bytes];
   },
 };

@@ -16,8 +16,6 @@ export type PackedTexts = string | readonly string[];
 /** Longest text that is packed with others. */
 export const PACKED_BYTES_MAX = 254;
 const APART = 255;
-/** What is longer lies apart where nothing else is said. */
-let packedBytesMax = PACKED_BYTES_MAX;
 /** What one string takes besides its characters, with the reference to it. */
 const STRING_BYTES = 28;
 /** What the list of long texts takes itself. */
@@ -27,16 +25,6 @@ const COMPARED_SINGLY_MAX = 24;
 const COMPARED_FIRST = 4;
 
 export const NO_TEXTS: PackedTexts = "";
-
-/** Does `work`, while texts of more than `bytes` lie apart. It answers at once. */
-export function packingUpTo<Result>(bytes: number, work: () => Result): Result {
-  packedBytesMax = Math.min(bytes, PACKED_BYTES_MAX);
-  try {
-    return work();
-  } finally {
-    packedBytesMax = PACKED_BYTES_MAX;
-  }
-}
 
 /** Reads packed texts from the first to the last. Its place can be remembered, and read on from. */
 export class TextReader {
@@ -159,7 +147,7 @@ export function splice(
   from: TextPlace,
   to: TextPlace,
   inserted: readonly string[],
-  packedMax = packedBytesMax,
+  packedMax = PACKED_BYTES_MAX,
 ): PackedTexts {
   const packed = typeof texts === "string" ? texts : (texts[0] as string);
   let middle = "";

@@ -1,9 +1,13 @@
 /**
  * Texts in an order. Most lists are short: then one packed page is all there is. A longer one has a list of pages, which
  * a short one gets only while it is read or changed.
+ *
+ * `packedMax` of the methods that write pages is the longest text to pack, at most `PACKED_BYTES_MAX`. Only log entries of
+ * release 0.2.0 set it.
  */
-import { LIST_DEPTH_MAX } from "../../base/limits.ts";
+
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import { LIST_DEPTH_MAX } from "../../base/limits.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { type ListEnd, type ListSearch, TextPages } from "./text-pages.ts";
@@ -12,7 +16,7 @@ export type { ListEnd } from "./text-pages.ts";
 
 /** What a list takes besides its texts or pages. */
 const LIST_BYTES = 80;
-/** Redis calls a list long that takes more than this, until it takes no more than half as much. */
+/** {@link TextList.isLong} is set above this size, and cleared at half of it. */
 const SHORT_BYTES_MAX = 8_192;
 
 /** So many texts are worth pages of their own. */
@@ -55,7 +59,7 @@ export class TextList {
     return typeof this.#texts === "string" ? 0 : this.#texts.savedBetween(first, last);
   }
 
-  /** Whether Redis would keep it as a quicklist. */
+  /** A flag of the snapshot format that replicas of release 0.2.0 read, and must agree on. It has no effect on the layout. */
   get isLong(): boolean {
     return (this.#form & 1) === 1;
   }
@@ -65,17 +69,17 @@ export class TextList {
     return this.#textBytes + this.savedBytes + this.#size;
   }
 
-  push(text: string, end: ListEnd): void {
+  push(text: string, end: ListEnd, packedMax?: number): void {
     const pages = this.#open();
-    pages.push(text, end);
+    pages.push(text, end, packedMax);
     this.#close(pages);
   }
 
   /** Pushes one after the other. */
-  pushAll(texts: readonly string[], end: ListEnd): void {
+  pushAll(texts: readonly string[], end: ListEnd, packedMax?: number): void {
     const pages = this.#open();
-    if (end === "right" && texts.length >= MANY_TEXTS) pages.extend(texts);
-    else for (const text of texts) pages.push(text, end);
+    if (end === "right" && texts.length >= MANY_TEXTS) pages.extend(texts, packedMax);
+    else for (const text of texts) pages.push(text, end, packedMax);
     this.#close(pages);
   }
 
@@ -93,16 +97,16 @@ export class TextList {
   }
 
   /** Puts another text at `index`: 0 .. size-1. */
-  set(index: number, text: string): void {
+  set(index: number, text: string, packedMax?: number): void {
     const pages = this.#open();
-    pages.set(index, text);
+    pages.set(index, text, packedMax);
     this.#close(pages, "anywhere");
   }
 
   /** Adds `text` in front of what is at `index`: 0 .. size-1. */
-  insert(index: number, text: string): void {
+  insert(index: number, text: string, packedMax?: number): void {
     const pages = this.#open();
-    pages.insert(index, text);
+    pages.insert(index, text, packedMax);
     this.#close(pages, "anywhere");
   }
 
@@ -117,16 +121,16 @@ export class TextList {
   }
 
   /** Removes all texts but those from `first` to `last`, both included: 0 .. size-1. All if `first` is greater. */
-  keep(first: number, last: number): void {
+  keep(first: number, last: number, packedMax?: number): void {
     const pages = this.#open();
-    pages.keep(first, last);
+    pages.keep(first, last, packedMax);
     this.#close(pages);
   }
 
   /** Removes the texts at `places`, which ascend. */
-  remove(places: readonly number[]): void {
+  remove(places: readonly number[], packedMax?: number): void {
     const pages = this.#open();
-    pages.remove(places);
+    pages.remove(places, packedMax);
     this.#close(pages, "anywhere");
   }
 

@@ -106,13 +106,16 @@ export class TextPages {
     return typeof page === "string" ? page : null;
   }
 
-  push(text: string, end: ListEnd): void {
+  push(text: string, end: ListEnd, packedMax?: number): void {
     const at = end === "left" ? 0 : this.#pages.length - 1;
     const page = this.#size === 0 ? undefined : this.#page(at);
     if (page === undefined || packedBytes(page) + text.length >= PAGE_BYTES_MAX) {
-      this.#replace(end === "left" ? 0 : this.#pages.length, 0, [text]);
+      this.#replace(end === "left" ? 0 : this.#pages.length, 0, [text], packedMax);
     } else {
-      const changed = end === "left" ? splice(page, PAGE_START, PAGE_START, [text]) : append(page, [text]);
+      const changed =
+        end === "left"
+          ? splice(page, PAGE_START, PAGE_START, [text], packedMax)
+          : append(page, [text], packedMax);
       this.#setPage(at, changed, 1);
     }
   }
@@ -141,19 +144,19 @@ export class TextPages {
   }
 
   /** Puts another text at `index`: 0 .. size-1. */
-  set(index: number, text: string): void {
+  set(index: number, text: string, packedMax?: number): void {
     const { page, before } = this.#find(index);
     const texts = this.#textsOf(page);
     texts[index - before] = text;
-    this.#replace(page, 1, texts);
+    this.#replace(page, 1, texts, packedMax);
   }
 
   /** Adds `text` in front of what is at `index`: 0 .. size-1. */
-  insert(index: number, text: string): void {
+  insert(index: number, text: string, packedMax?: number): void {
     const { page, before } = this.#find(index);
     const texts = this.#textsOf(page);
     texts.splice(index - before, 0, text);
-    this.#replace(page, 1, texts);
+    this.#replace(page, 1, texts, packedMax);
   }
 
   /** The texts from `first` to `last`, both included: 0 .. size-1. */
@@ -170,7 +173,7 @@ export class TextPages {
   }
 
   /** Removes all texts but those from `first` to `last`, both included: 0 .. size-1. All if `first` is greater. */
-  keep(first: number, last: number): void {
+  keep(first: number, last: number, packedMax?: number): void {
     if (first > last) {
       this.#replace(0, this.#pages.length, []);
       return;
@@ -180,13 +183,14 @@ export class TextPages {
       end.page,
       this.#pages.length - end.page,
       this.#textsOf(end.page).slice(0, last - end.before + 1),
+      packedMax,
     );
     const start = this.#find(first);
-    this.#replace(0, start.page + 1, this.#textsOf(start.page).slice(first - start.before));
+    this.#replace(0, start.page + 1, this.#textsOf(start.page).slice(first - start.before), packedMax);
   }
 
   /** Removes the texts at `places`, which ascend. */
-  remove(places: readonly number[]): void {
+  remove(places: readonly number[], packedMax?: number): void {
     const before = this.copy();
     this.#pages = [];
     this.#counts = [];
@@ -210,7 +214,7 @@ export class TextPages {
           next++;
         }
       }
-      if (kept.length > 0) this.#addPlain(pack(kept));
+      if (kept.length > 0) this.#addPlain(pack(kept, packedMax));
     }
   }
 
@@ -354,29 +358,29 @@ export class TextPages {
   }
 
   /** Adds many `texts` at the end, in pages of their own. */
-  extend(texts: readonly string[]): void {
-    this.join(TextPages.#with(texts));
+  extend(texts: readonly string[], packedMax?: number): void {
+    this.join(TextPages.#with(texts, packedMax));
   }
 
-  static #with(texts: readonly string[]): TextPages {
+  static #with(texts: readonly string[], packedMax?: number): TextPages {
     const added = new TextPages();
     let start = 0;
     let bytes = 0;
     for (const [at, text] of texts.entries()) {
       if (at > start && bytes + text.length > PAGE_BYTES_MAX) {
-        added.#addPlain(pack(texts.slice(start, at)));
+        added.#addPlain(pack(texts.slice(start, at), packedMax));
         start = at;
         bytes = 0;
       }
       bytes += text.length + 1;
     }
-    if (start < texts.length) added.#addPlain(pack(texts.slice(start)));
+    if (start < texts.length) added.#addPlain(pack(texts.slice(start), packedMax));
     return added;
   }
 
   /** Replaces `count` pages from `from` on by pages of `texts`, which are few. */
-  #replace(from: number, count: number, texts: readonly string[]): void {
-    const added = TextPages.#with(texts);
+  #replace(from: number, count: number, texts: readonly string[], packedMax?: number): void {
+    const added = TextPages.#with(texts, packedMax);
     for (let at = from; at < from + count; at++) {
       this.#size -= this.#counts[at] as number;
       this.#bytes -= plainBytes(this.#pages[at] as ListPage) + COUNT_BYTES;

@@ -2,8 +2,9 @@
  * Members by name, each alone (a set) or with a value (a hash). A small table is one packed page, in the order in which
  * members came: that takes the least memory. A larger one has many pages, and stays so.
  */
-import type { Random } from "../../base/random.ts";
+
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import type { Random } from "../../base/random.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import {
@@ -32,8 +33,7 @@ export interface TableShape extends MemberShape {
 }
 
 export class TextTable {
-  /** May become another one that says the same: so a table is marked, and that takes no memory. */
-  shape: TableShape;
+  readonly shape: TableShape;
   /** 31 bits, equal on all replicas. */
   readonly seed: number;
   /** A small table is one packed page. */

@@ -10,7 +10,6 @@ export const hashKind: CollectionKind<TextTable> = {
   is: (value): value is TextTable => value instanceof TextTable && value.shape === HASH,
   create: (seed) => new TextTable(HASH, seed),
   sizeOf: (fields) => fields.size,
-  encodingOf: (fields) => (fields.isSmall ? "listpack" : "hashtable"),
   bytesOf: (fields) => fields.bytes,
   freeze: (fields) => fields.copy(),
   split: (fields, bytesMax) => fields.split(bytesMax),

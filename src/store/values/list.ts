@@ -8,7 +8,6 @@ export const listKind: CollectionKind<TextList> = {
   is: (value): value is TextList => value instanceof TextList,
   create: (_, compressDepth) => new TextList(compressDepth),
   sizeOf: (list) => list.size,
-  encodingOf: (list) => (list.isLong ? "quicklist" : "listpack"),
   bytesOf: (list) => list.bytes,
   savedBytesOf: (list) => list.savedBytes,
   freeze: (list) => list.copy(),

@@ -8,7 +8,6 @@ export const sortedSetKind: CollectionKind<SortedSet> = {
   is: (value): value is SortedSet => value instanceof SortedSet,
   create: (seed) => new SortedSet(seed),
   sizeOf: (members) => members.size,
-  encodingOf: (members) => (members.isSmall ? "listpack" : "skiplist"),
   bytesOf: (members) => members.bytes,
   freeze: (members) => members.copy(),
   split: (members, bytesMax, isPlain) => members.split(bytesMax, isPlain),

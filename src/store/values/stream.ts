@@ -8,7 +8,6 @@ export const streamKind: CollectionKind<Stream> = {
   is: (value) => value instanceof Stream,
   create: () => new Stream(),
   sizeOf: (stream) => stream.size,
-  encodingOf: () => "stream",
   bytesOf: (stream) => stream.bytes,
   freeze: (stream) => stream.copy(),
   split: (stream, bytesMax) => stream.split(bytesMax),

@@ -12,22 +12,25 @@ test("OBJECT IDLETIME says that nobody notes it", async () => {
 });
 
 describe("OBJECT ENCODING", () => {
-  test("tells a number that was written in part as Redis does, until all of it is written", async () => {
+  test("of a string depends on its content, not on the command that wrote it", async () => {
     const told: unknown[] = [];
     for (const write of ["SET n 1", "APPEND n 2", "INCR n", "SETRANGE n 0 5", "SET n 1", "SETBIT n 40 1"]) {
       await use.ask(write);
       told.push(await use.ask("OBJECT ENCODING n"));
     }
-    expect(told).toEqual(["int", "raw", "int", "raw", "int", "raw"]);
+    expect(told).toEqual(["int", "int", "int", "int", "int", "embstr"]);
   });
 
-  test("tells a set that has held a text from one of numbers", async () => {
-    await use.ask("SADD k 1 2 a");
-    await use.ask("SREM k a");
-    expect(await use.ask("OBJECT ENCODING k")).toBe("listpack");
-    await use.ask("DEL k");
-    await use.ask("SADD k 1 2");
-    expect(await use.ask("OBJECT ENCODING k")).toBe("intset");
+  test.each([
+    ["SADD k 1 2 a", "SREM k a", "listpack", "intset"],
+    [`HSET k a 1 b ${"x".repeat(65)}`, "HDEL k b", "hashtable", "listpack"],
+    [`ZADD k 1 a 2 ${"x".repeat(65)}`, "ZPOPMAX k", "skiplist", "listpack"],
+    [`RPUSH k ${"x".repeat(5_000)} ${"x".repeat(5_000)}`, "RPOP k", "quicklist", "listpack"],
+  ])("%.12s, then %s: only the current members count", async (write, removal, before, after) => {
+    await use.ask(write);
+    expect(await use.ask("OBJECT ENCODING k")).toBe(before);
+    await use.ask(removal);
+    expect(await use.ask("OBJECT ENCODING k")).toBe(after);
   });
 
   test.each([

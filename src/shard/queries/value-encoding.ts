@@ -1,14 +1,15 @@
 /**
- * How Redis would keep a value: what OBJECT ENCODING answers. Nothing is kept in another way for it.
+ * The reply of OBJECT ENCODING: the encoding that Redis would choose for a value. It is computed from the value and the
+ * settings on request. The store keeps no state for it.
  */
-import type { TextList } from "./collections/text-list.ts";
-import type { FieldReader, FieldWriter } from "../base/field-codec.ts";
-import { parseInt64 } from "../base/integer-text.ts";
-import { collectionKindOf, type StoredValue } from "./value-table.ts";
-import { hashKind } from "./values/hash.ts";
-import { listKind } from "./values/list.ts";
-import { areNumbers, namesOf, setKind } from "./values/set.ts";
-import { sortedSetKind } from "./values/sorted-set.ts";
+import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import { parseInt64 } from "../../base/integer-text.ts";
+import type { TextList } from "../../store/collections/text-list.ts";
+import type { StoredValue } from "../../store/value-table.ts";
+import { hashKind } from "../../store/values/hash.ts";
+import { listKind } from "../../store/values/list.ts";
+import { namesOf, setKind } from "../../store/values/set.ts";
+import { sortedSetKind } from "../../store/values/sorted-set.ts";
 
 /** Up to where Redis keeps a collection in one piece: so many members, none of them longer. */
 export interface EncodingLimits {
@@ -42,27 +43,12 @@ const LIST_BYTES_LEAST = 4_096;
 /** Members that are looked at for it. A larger collection counts as large. */
 const LOOKED_AT_MAX = 10_000;
 
-/**
- * `limits`: what counts now, by present members; null: the usual ones, and a value that has outgrown them stays so. `isWrittenInPlace`: a part of the string was
- * written last, after which Redis does not look whether it is a number.
- */
-export function encodingOf(
-  value: StoredValue,
-  limits: EncodingLimits | null,
-  isWrittenInPlace: boolean,
-): string {
+/** The encoding that Redis with these `limits` would choose if it loaded `value` now. */
+export function encodingOf(value: StoredValue, limits: EncodingLimits): string {
   if (typeof value === "string") {
-    if (isWrittenInPlace) return "raw";
     if (parseInt64(value) !== null) return "int";
     return value.length <= EMBEDDED_BYTES_MAX ? "embstr" : "raw";
   }
-  return (
-    (limits === null ? null : encodingWithin(value, limits)) ?? collectionKindOf(value).encodingOf(value)
-  );
-}
-
-/** null: there are no limits for such a value. */
-function encodingWithin(value: StoredValue, limits: EncodingLimits): string | null {
   if (hashKind.is(value)) {
     const texts: string[] = [];
     if (isLookedAt(value, limits.hashMembers)) value.collect(texts, "both");
@@ -70,7 +56,7 @@ function encodingWithin(value: StoredValue, limits: EncodingLimits): string | nu
   }
   if (setKind.is(value)) {
     const names = isLookedAt(value, Math.max(limits.setNumbers, limits.setMembers)) ? namesOf(value) : [];
-    if (names.length > 0 && names.length <= limits.setNumbers && areNumbers(value, names)) return "intset";
+    if (names.length > 0 && names.length <= limits.setNumbers && names.every(isInteger)) return "intset";
     const isSmall = names.length > 0 && names.length <= limits.setMembers && areShort(names, limits.setBytes);
     return isSmall ? "listpack" : "hashtable";
   }
@@ -80,7 +66,27 @@ function encodingWithin(value: StoredValue, limits: EncodingLimits): string | nu
       value.visit(0, value.size, (name) => void names.push(name));
     return names.length > 0 && areShort(names, limits.sortedSetBytes) ? "listpack" : "skiplist";
   }
-  return listKind.is(value) ? (fitsList(value, limits.listSize) ? "listpack" : "quicklist") : null;
+  return listKind.is(value) ? (fitsList(value, limits.listSize) ? "listpack" : "quicklist") : "stream";
+}
+
+/**
+ * The encoding as release 0.2.0 reports it with default settings: from the stored form, so a collection that has shrunk may still
+ * count as large. A script can store the reply, so log entries of cluster version 2 must get this one.
+ */
+export function version2EncodingOf(value: StoredValue): string {
+  if (hashKind.is(value)) return value.isSmall ? "listpack" : "hashtable";
+  if (sortedSetKind.is(value)) return value.isSmall ? "listpack" : "skiplist";
+  if (listKind.is(value)) return value.isLong ? "quicklist" : "listpack";
+  const encoding = encodingOf(value, ENCODING_LIMITS);
+  return encoding === "listpack" && isLargeSet(value) ? "hashtable" : encoding;
+}
+
+function isLargeSet(value: StoredValue): boolean {
+  return setKind.is(value) && !value.isSmall;
+}
+
+function isInteger(text: string): boolean {
+  return parseInt64(text) !== null;
 }
 
 function fitsList(list: TextList, size: number): boolean {

@@ -7,7 +7,7 @@ import type { CacheValue } from "./api/cache-values.ts";
 import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { Address } from "./base/address.ts";
 import { CremaError } from "./base/errors.ts";
-import { type ClusterId, groupId, type NodeId } from "./base/ids.ts";
+import type { ClusterId, NodeId } from "./base/ids.ts";
 import type { RecoveryPlan } from "./cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "./cluster/upgrade.ts";
 import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
@@ -21,6 +21,7 @@ import { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
 import { Keyspaces } from "./node/keyspaces/keyspaces.ts";
 import { Service } from "./node/services/service.ts";
 import type { ServiceHandlers, UnknownHandlers } from "./node/services/service-types.ts";
+import { shardsOf } from "./placement/shard-map.ts";
 import type { RunningNode } from "./run/running-node.ts";
 
 export interface OpenHooks {
@@ -205,8 +206,8 @@ export class CremaNode extends CremaCache {
 
   /** The leader of every shard as far as this node knows; by shard id. */
   shardLeaders(): readonly (NodeId | null)[] {
-    const shards = this.#running.node.control.map?.shardCount ?? 0;
-    return Array.from({ length: shards }, (_, shard) => this.#running.node.leaderOf(groupId(shard + 1)));
+    const { node } = this.#running;
+    return shardsOf(node.control.map).groups.map((group) => node.leaderOf(group));
   }
 
   /** Resolves when every shard has a leader that this node knows. CREMA_NOT_READY when time runs out. */

@@ -2,7 +2,7 @@
  * The cache as a program uses it: text or bytes in, promises out. Everything goes through the same router as the
  * Redis door; nothing here knows where a key lives.
  */
-import { type ShardId, shardId } from "../base/ids.ts";
+import type { ShardId } from "../base/ids.ts";
 import { allWrites, mayHaveChanged } from "../base/partial-writes.ts";
 import {
   CALL_OPTIONS,
@@ -355,8 +355,7 @@ export class CacheApi {
     ask: (shard: ShardId, sink: Parameters<RequestApi["write"]>[3]) => void,
     options: CallOptions,
   ): Promise<Reply>[] {
-    const shards = Array.from({ length: this.#door.shardCount }, (_, shard) => shardId(shard));
-    return shards.map((shard) => promisedReply((sink) => ask(shard, sink), options.signal));
+    return this.#door.shardMap.ids.map((shard) => promisedReply((sink) => ask(shard, sink), options.signal));
   }
 
   /** `key`, here and below, is binary. What is wrong with it is thrown. */

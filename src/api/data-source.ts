@@ -11,7 +11,7 @@ export interface DataSource {
   readonly clock: Clock;
   readonly router: Pick<
     RequestApi,
-    "allows" | "randomU32" | "read" | "shardCount" | "shardOf" | "transact" | "write"
+    "allows" | "randomU32" | "read" | "shardMap" | "shardOf" | "transact" | "write"
   > & {
     readonly locks: ProcessLocks;
   };
@@ -21,7 +21,7 @@ export interface DataSource {
 export interface WatchedSource {
   readonly cache: Pick<CacheApi, "lookUp" | "lookUpHere" | "writeListeners">;
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
-  readonly router: Pick<RequestApi, "read" | "shardCount" | "shardOf">;
+  readonly router: Pick<RequestApi, "read" | "shardMap" | "shardOf">;
   readonly watches: Pick<Watches, "flowTo">;
 }
 

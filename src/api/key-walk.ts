@@ -2,7 +2,6 @@
  * Walks over the keys of the whole cluster, some thousand at a time, so that nobody has to wait for it.
  */
 import { GUARD_GLOB, guardedKeyOf } from "../base/computed-keys.ts";
-import { shardId } from "../base/ids.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
 import type { DataSource } from "./data-source.ts";
@@ -29,13 +28,11 @@ function globOf(prefix: string): string {
 }
 
 async function* keysMatching({ router }: DataSource, pattern: string): AsyncGenerator<string, void> {
-  for (let shard = 0; shard < router.shardCount; shard++) {
+  for (const shard of router.shardMap.ids) {
     let position = 0;
     do {
       const scan = { type: "scan", position, count: LOOKED_AT_ONCE, pattern } as const;
-      const reply = await promisedReply((sink) =>
-        router.read(shardId(shard), scan, "linearizable", TIMEOUT_MS, sink),
-      );
+      const reply = await promisedReply((sink) => router.read(shard, scan, "linearizable", TIMEOUT_MS, sink));
       const [next, keys] = reply as readonly [number, readonly string[]];
       for (const key of keys) yield textFromBinary(key);
       position = next;

@@ -26,13 +26,3 @@ export function slotOf(key: string): number {
     crc = ((crc << 8) & 0xffff) ^ (CRC_TABLE[(crc >> 8) ^ key.charCodeAt(at)] as number);
   return crc % SLOTS;
 }
-
-/** The shard that has `slot`, of so many that share all slots evenly, in order. This must never change. */
-export function shardOfSlot(slot: number, shards: number): number {
-  return Math.floor((slot * shards) / SLOTS);
-}
-
-/** The first slot of `shard`; of one behind the last: the number of slots. */
-export function firstSlotOf(shard: number, shards: number): number {
-  return Math.ceil((shard * SLOTS) / shards);
-}

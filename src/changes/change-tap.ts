@@ -42,7 +42,7 @@ export interface ChangeApi {
 /** Where changes come from: a node. */
 export interface ChangeSource {
   readonly watches: Pick<Watches, "flowTo">;
-  readonly router: Pick<RequestApi, "read" | "shardCount">;
+  readonly router: Pick<RequestApi, "read" | "shardMap">;
 }
 
 export class ChangeTap implements ChangeApi, ChangeSink {

@@ -3,7 +3,7 @@
  * so each shard's leader is asked for its revision at intervals, and the flow must reach that revision.
  */
 import { CremaError } from "../base/errors.ts";
-import { type ShardId, shardId } from "../base/ids.ts";
+import type { ShardId } from "../base/ids.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -35,7 +35,7 @@ export class FlowLiveness {
   /** `onUnproven` is called at least every {@link UNPROVEN_MS_MAX} while any shard lacks a proof. */
   constructor(
     flow: Pick<ChangeFlow, "toldUpTo">,
-    router: Pick<RequestApi, "read" | "shardCount">,
+    router: Pick<RequestApi, "read" | "shardMap">,
     clock: Clock,
     onUnproven: () => void,
   ) {
@@ -43,8 +43,8 @@ export class FlowLiveness {
     this.#router = router;
     this.#clock = clock;
     this.#onUnproven = onUnproven;
-    this.#shards = Array.from({ length: router.shardCount }, (_, shard) => ({
-      id: shardId(shard),
+    this.#shards = router.shardMap.ids.map((id) => ({
+      id,
       provenMs: clock.nowMs(),
       isAsking: false,
       awaited: null,

@@ -8,8 +8,9 @@
  */
 import { databaseOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
-import { type NodeId, type ShardId, shardId } from "../base/ids.ts";
+import type { NodeId, ShardId } from "../base/ids.ts";
 import { checkOptions, SHARED_OPTIONS } from "../contracts/call-options.ts";
+import type { ShardMap } from "../placement/shard-map.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { barredError } from "../routing/pending-request.ts";
@@ -44,7 +45,7 @@ export interface WatchDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly shards: Replicas;
-  shardCount(): number;
+  shardMap(): ShardMap;
   /** Nodes that hold a replica, the likeliest first. */
   replicas(shard: ShardId): readonly NodeId[];
   channel(node: NodeId): Channel | null;
@@ -304,11 +305,11 @@ export class Watches {
 
   #newTopic(prefix: string, from: Readonly<Record<number, number>>, sink: ChangeSink | null = null): Topic {
     const topic: Topic = { prefix, feed: new WatchFeed(), sink, followers: [], unstarted: 0 };
-    for (let shard = 0; shard < this.#node.shardCount(); shard++) {
+    for (const shard of this.#node.shardMap().ids) {
       const seen = from[shard] ?? null;
       if (seen === null) topic.unstarted++;
       const id = this.#nextId++;
-      topic.followers.push({ id, topic, shard: shardId(shard), seen, source: null, tries: 0 });
+      topic.followers.push({ id, topic, shard, seen, source: null, tries: 0 });
     }
     if (topic.unstarted === 0) topic.feed.begin();
     return topic;

@@ -117,9 +117,8 @@ export class ClusterClient {
         leaders: this.#leaders,
         forwarding: this.#forwarding,
         version: this.#version,
-        shardCount: () => this.#follower.map?.shardCount ?? null,
-        keyHash: () => this.#follower.map?.keyHash ?? "xxhash64",
-        hash: (key, shards) => keyHash.shardOf(key, shards, this.#follower.map?.keyHash),
+        layout: () => this.#follower.map,
+        hashModulo: keyHash.modulo,
         leaderSilent: (_shard, leader) => this.links.doubt(leader),
         // Only members hear by gossip who is missing.
         quorumLoss: () => null,
@@ -128,7 +127,7 @@ export class ClusterClient {
       clock,
       random.fork(),
     );
-    this.watches = new Watches({ ...surroundings, shardCount: () => this.router.shardCount });
+    this.watches = new Watches({ ...surroundings, shardMap: () => this.router.shardMap });
     this.cache = new CacheApi(this.router, settings);
     this.keyspaces = remoteKeyspaces({
       calls: this.#calls,

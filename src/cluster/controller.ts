@@ -1,4 +1,5 @@
-import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
+import type { NodeId } from "../base/ids.ts";
+import { shardsOf } from "../placement/shard-map.ts";
 import { isWantedAnywhere } from "./cluster-map.ts";
 import type { ControlOptions, ControlSituation } from "./control-situation.ts";
 import type { MapCommand, RemoveMember } from "./map-command.ts";
@@ -32,8 +33,8 @@ function removals({ map, reports }: ControlSituation): readonly RemoveMember[] {
   );
   if (leaving.length === 0) return [];
   const named = new Set<NodeId>();
-  for (let shard = -1; shard < map.shardCount; shard++) {
-    const report = reports.get(shard < 0 ? SYSTEM_GROUP : groupOfShard(shardId(shard)));
+  for (const group of shardsOf(map).allGroups) {
+    const report = reports.get(group);
     if (report === undefined || report.mapVersion < map.placementVersion) return [];
     for (const nodes of [report.voters, report.votersOutgoing, report.learners]) {
       for (const node of nodes) named.add(node);

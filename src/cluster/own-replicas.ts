@@ -2,9 +2,10 @@
  * The replicas that a node holds: those of an earlier life, those it founds, and those that a leader wants it to have.
  */
 import { CremaError } from "../base/errors.ts";
-import { type GroupId, groupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
+import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { StateMachine } from "../host/state-machine.ts";
+import { shardsOf } from "../placement/shard-map.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
 import type { RaftMessage } from "../raft/messages.ts";
@@ -61,7 +62,7 @@ export class OwnReplicas {
       return true;
     }
     const map = this.#parts.map();
-    if (map === null || group > map.shardCount) return false;
+    if (map === null || !shardsOf(map).has(shardOfGroup(group))) return false;
     const founding = map.shards[shardOfGroup(group)]?.founding ?? [];
     this.#openShard(group, founding.includes(this.#parts.self) ? founding : []);
     return true;
@@ -108,8 +109,8 @@ export class OwnReplicas {
   /** Opens the groups that were founded with this node among their voters: once in the life of a node id. */
   found(map: ClusterMap): void {
     const { groups } = this.#parts;
-    for (let shard = 0; shard < map.shards.length; shard++) {
-      const group = groupId(shard + 1);
+    for (const shard of shardsOf(map).ids) {
+      const group = groupOfShard(shard);
       const founding = map.shards[shard]?.founding ?? [];
       if (!founding.includes(this.#parts.self) || groups.get(group) !== undefined) continue;
       if (groups.hasTombstone(group) || groups.failedGroups.has(group)) continue;

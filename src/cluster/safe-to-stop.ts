@@ -6,11 +6,12 @@
  * stops in order. So at most one node is ever told to go at a time, as long as it is asked again when the last one is back; and
  * while it is away, nothing is lost that was acknowledged.
  */
-import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
+import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
+import { shardsOf } from "../placement/shard-map.ts";
 import { type ClusterMap, findMember } from "./cluster-map.ts";
+import { type GroupReport, standbysOf } from "./group-report.ts";
 import { isPair, withoutLost } from "./rebalancing/electorate.ts";
 import { replicasInPlace } from "./rebalancing/group-movement.ts";
-import { type GroupReport, standbysOf } from "./group-report.ts";
 import { sameSet } from "./rebalancing/replica-lists.ts";
 
 const NOBODY: ReadonlySet<NodeId> = new Set();
@@ -31,14 +32,15 @@ export function unsafeToStop(
   const members = map.members.filter(({ state }) => state !== "dead").length;
   if (members <= 1) return "it is the only node: without it nothing is served";
   const problems: string[] = [];
-  for (let shard = -1; shard < map.shardCount; shard++) {
-    const group = shard < 0 ? SYSTEM_GROUP : groupOfShard(shardId(shard));
-    const planned = shard < 0 ? map.systemVoters : (map.shards[shard]?.wanted ?? []);
+  for (const group of shardsOf(map).allGroups) {
+    const shard = group === SYSTEM_GROUP ? null : shardOfGroup(group);
+    const planned = shard === null ? map.systemVoters : (map.shards[shard]?.wanted ?? []);
     // Where two are left of more, the dead count only while they vote.
     const left = withoutLost(planned, (other) => findMember(map, other)?.state === "dead");
     const wanted = reports.get(group)?.voters.length === 1 ? left : planned;
     const problem = problemOf(reports.get(group), wanted, living, node, elders);
-    if (problem !== null) problems.push(`${shard < 0 ? "the system group" : `shard ${shard}`} ${problem}`);
+    if (problem !== null)
+      problems.push(`${shard === null ? "the system group" : `shard ${shard}`} ${problem}`);
   }
   const [first] = problems;
   if (first === undefined) return null;

@@ -177,7 +177,7 @@ function readApart(
 
 /** Whether all keys of `pattern` are on the shard of `key`: there is no other, or a hash tag in front of the asterisk says so. */
 function staysOn(door: ShardApi, key: string, pattern: string): boolean {
-  if (door.shardCount === 1) return true;
+  if (door.shardMap.count === 1) return true;
   const tag = /^[^{*]*\{([^}*]+)\}/.exec(pattern);
   return tag !== null && door.shardOf(pattern) === door.shardOf(key);
 }

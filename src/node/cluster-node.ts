@@ -198,7 +198,7 @@ export class ClusterNode {
         this.#membership.leaves();
       },
     });
-    this.scripts = new LuaScripts((key, shards, by) => ports.keyHash.shardOf(key, shards, by));
+    this.scripts = new LuaScripts(ports.keyHash.modulo);
     this.shards = new ShardService(this.groups, clock, this.turns, this.version);
     this.shardClocks = new ShardClocks(this, this.#calls);
     const expiry = new ExpirySweep(this.groups, this.shards, this.#background);

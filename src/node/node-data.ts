@@ -101,7 +101,7 @@ export function openBackups(node: DataNode, calls: Rpc, background: Background):
     calls: calls,
     bulk: node.bulk,
     leaderOf: (group) => node.leaderOf(group),
-    shardCount: () => node.router.shardCount,
+    shardMap: () => node.router.shardMap,
     clusterId: () => node.clusterId,
     onFailed: (shard, peer, error) =>
       node.log("warn", `backup of shard ${shard} for ${peer} failed: ${String(error)}`),

@@ -1,14 +1,14 @@
 /**
- * From a key to its shard: xxhash64 (seed 0) of the key's bytes, modulo the number of shards. If a key has a
- * hash tag, only the tag is hashed. So keys that one command needs together can share a shard:
- * `{user:1}:cart`. Clusters that were founded with `--key-hash crc16` use the slots of Redis Cluster instead.
+ * The hash that places keys: xxhash64 (seed 0) of the key's bytes. If a key has a hash tag, only the tag is
+ * hashed, so keys that one command needs together can share a shard: `{user:1}:cart`.
+ * `shard-map.ts` turns the hash into a shard.
  */
 import xxhash from "xxhash-wasm";
 import { assert } from "../base/assert.ts";
-import { keyOf, keyStart } from "../base/databases.ts";
-import { SHARDS_MAX, type ShardId, shardId } from "../base/ids.ts";
+import { keyStart } from "../base/databases.ts";
+import { SHARDS_MAX } from "../base/ids.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
-import { type KeyHashName, shardOfSlot, slotOf } from "../base/slots.ts";
+import type { HashModulo } from "./shard-map.ts";
 import { SHORT_BYTES_MAX, shortHashModulo } from "./short-hash.ts";
 
 /** Keys of up to this many bytes use views that are made once; longer ones make their own. */
@@ -19,10 +19,9 @@ export class KeyHash {
   readonly #h64: (bytes: Uint8Array) => bigint;
   readonly #scratch = new Uint8Array(KEY_BYTES_MAX);
   readonly #views: readonly Uint8Array[];
-  /** The ids of all shards, so that none is checked again for each key. */
-  readonly #shardIds: ShardId[] = [shardId(0)];
-  #shards = 1;
-  #divisor = 1n;
+  /** The latest divisor, and the same as a bigint, which is costly to convert for each key. */
+  #divisor = 1;
+  #bigDivisor = 1n;
 
   constructor(h64: (bytes: Uint8Array) => bigint) {
     this.#h64 = h64;
@@ -38,13 +37,9 @@ export class KeyHash {
     return this.#h64(this.#views[length] ?? scratch.subarray(0, length));
   }
 
-  /**
-   * The shard of `key` among `shards` (1 .. 4,096). This must never change, because it decides where data
-   * lies. `by`: how the cluster was founded. A key has the same shard in every database.
-   */
-  shardOf(key: string, shards: number, by: KeyHashName = "xxhash64"): ShardId {
-    if (shards !== this.#shards) this.#setShards(shards);
-    if (by === "crc16") return this.#shardIds[shardOfSlot(slotOf(keyOf(key)), shards)] as ShardId;
+  /** The hash of `key` modulo `divisor` (1 .. 4,096), the same in every database. Must never change. */
+  readonly modulo: HashModulo = (key, divisor) => {
+    if (divisor !== this.#divisor) this.#setDivisor(divisor);
     let start = keyStart(key);
     let end = key.length;
     // The tag is the text between the first `{` and the next `}`, unless it is empty.
@@ -56,20 +51,17 @@ export class KeyHash {
         end = close;
       }
     }
-    const shard =
-      end - start <= SHORT_BYTES_MAX
-        ? shortHashModulo(key, start, end, shards)
-        : Number(this.hash(key, start, end) % this.#divisor);
-    return this.#shardIds[shard] as ShardId;
-  }
+    return end - start <= SHORT_BYTES_MAX
+      ? shortHashModulo(key, start, end, divisor)
+      : Number(this.hash(key, start, end) % this.#bigDivisor);
+  };
 
-  #setShards(shards: number): void {
-    assert(Number.isInteger(shards) && shards >= 1 && shards <= SHARDS_MAX, "there are 1..4096 shards", {
-      shards,
+  #setDivisor(divisor: number): void {
+    assert(Number.isInteger(divisor) && divisor >= 1 && divisor <= SHARDS_MAX, "there are 1..4096 shards", {
+      shards: divisor,
     });
-    this.#shards = shards;
-    this.#divisor = BigInt(shards);
-    while (this.#shardIds.length < shards) this.#shardIds.push(shardId(this.#shardIds.length));
+    this.#divisor = divisor;
+    this.#bigDivisor = BigInt(divisor);
   }
 }
 

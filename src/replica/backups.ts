@@ -21,6 +21,7 @@ import {
   shardId,
 } from "../base/ids.ts";
 import type { BackupSink } from "../contracts/admin-api.ts";
+import type { ShardMap } from "../placement/shard-map.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Background } from "../scheduler/background.ts";
 import type { Bulk } from "../transport/bulk.ts";
@@ -58,7 +59,7 @@ export interface BackupDeps {
   readonly calls: Rpc;
   readonly bulk: Bulk;
   readonly leaderOf: (group: GroupId) => NodeId | null;
-  readonly shardCount: () => number;
+  readonly shardMap: () => ShardMap;
   /** null: this node belongs to no cluster, and leads nothing. */
   readonly clusterId: () => ClusterId | null;
   /** A stream to another node broke, for the log; its reader hears of it too. */
@@ -239,8 +240,9 @@ export class Backups {
   }
 
   #checkShard(shard: ShardId): void {
-    const shards = this.#parts.shardCount();
-    if (shard >= shards) throw new RangeError(`a shard of this cluster is 0 .. ${shards - 1}, not ${shard}`);
+    const shards = this.#parts.shardMap();
+    if (!shards.has(shard))
+      throw new RangeError(`a shard of this cluster is 0 .. ${shards.count - 1}, not ${shard}`);
   }
 
   #pause(ms: number): Promise<void> {

@@ -4,8 +4,8 @@
  */
 
 import type { ShardId } from "../base/ids.ts";
-import type { KeyHashName } from "../base/slots.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
+import type { ShardMap } from "../placement/shard-map.ts";
 import type { CallArguments } from "../shard/execution/shard-call.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
@@ -25,12 +25,8 @@ export class CurrentRequestApi implements RequestApi {
     this.current = current;
   }
 
-  get shardCount(): number {
-    return this.current.shardCount;
-  }
-
-  get keyHash(): KeyHashName {
-    return this.current.keyHash;
+  get shardMap(): ShardMap {
+    return this.current.shardMap;
   }
 
   allows(needed: number): boolean {

@@ -1,15 +1,16 @@
 /**
  * Who leads which group, as far as a node knows: from its own replicas, from gossip, and from the answers of others.
  */
-import { type GroupId, groupId, type NodeId, type ShardId } from "../base/ids.ts";
+import type { GroupId, NodeId, ShardId } from "../base/ids.ts";
+import type { Member } from "../contracts/member.ts";
+import { shardsOf } from "../placement/shard-map.ts";
 import { isVoter } from "../raft/configuration.ts";
 import type { Leadership } from "../raft/ready.ts";
+import type { ShardService } from "../replica/shard-service.ts";
 import { pushPullIntervalMs } from "../swim/exchange-schedule.ts";
 import { quorumLoss } from "./group-quorum.ts";
 import { LeaderGossip } from "./leader-gossip.ts";
-import type { Member } from "../contracts/member.ts";
 import type { Router } from "./router.ts";
-import type { ShardService } from "../replica/shard-service.ts";
 
 /** How often gossip is asked again who leads a group of which nobody is known to. */
 const RECALL_MS = 1_000;
@@ -81,10 +82,8 @@ export class KnownLeaders {
     const nowMs = this.#node.clock.nowMs();
     if (nowMs - this.#recalledAtMs < RECALL_MS) return;
     this.#recalledAtMs = nowMs;
-    const shards = this.#node.control.map?.shardCount ?? 0;
     let isMissing = false;
-    for (let group = 0; group <= shards; group++) {
-      const id = groupId(group);
+    for (const id of shardsOf(this.#node.control.map).allGroups) {
       if (this.leaderOf(id) !== null || quorumLoss(this.#node, id) !== null) continue;
       const hint = this.hints.recall(id);
       if (hint === null || !this.#node.leaders.learn(id, hint.leader, hint.term)) isMissing = true;

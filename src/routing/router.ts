@@ -5,11 +5,11 @@
 
 import { firstRelease, SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
-import { type GroupId, type ShardId, SYSTEM_GROUP, shardId, shardOfGroup } from "../base/ids.ts";
+import { type GroupId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import type { KeyHashName } from "../base/slots.ts";
 import type { EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
+import { type HashModulo, type ShardLayout, type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { CallArguments } from "../shard/execution/shard-call.ts";
@@ -58,10 +58,8 @@ const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => tr
 export interface RouterDeps extends Omit<LaneDeps, "finish" | "counters"> {
   readonly version: VersionGate;
   /** null until the cluster map is known. */
-  shardCount(): number | null;
-  keyHash(): KeyHashName;
-  /** The shard of a key among `shards`, by that hash. */
-  hash(key: string, shards: number): ShardId;
+  layout(): ShardLayout | null;
+  readonly hashModulo: HashModulo;
   /** A request failed because nobody could decide it, or answered in time. */
   undecided(shard: ShardId): void;
 }
@@ -70,6 +68,7 @@ export class Router implements EmbeddedApi {
   readonly #node: RouterDeps;
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #shardMaps: ShardMapCache;
   readonly #laneDeps: LaneDeps;
   readonly #lanes = new Map<ShardId, ShardLane>();
   /** Calls of clients that wait until somebody writes. */
@@ -102,6 +101,7 @@ export class Router implements EmbeddedApi {
     this.#node = node;
     this.#clock = clock;
     this.#random = random;
+    this.#shardMaps = new ShardMapCache(node.hashModulo);
     this.writes = {
       get nowMs() {
         return clock.nowMs();
@@ -131,10 +131,10 @@ export class Router implements EmbeddedApi {
     };
   }
 
-  get shardCount(): number {
-    const count = this.#node.shardCount();
-    if (count === null) throw notReady();
-    return count;
+  get shardMap(): ShardMap {
+    const layout = this.#node.layout();
+    if (layout === null) throw notReady();
+    return this.#shardMaps.of(layout);
   }
 
   /** Draws traces of what is asked here, and of what this node serves; null: nobody does. */
@@ -144,10 +144,6 @@ export class Router implements EmbeddedApi {
 
   set tracer(tracer: Tracer | null) {
     this.#node.forwarding.tracer = tracer;
-  }
-
-  get keyHash(): KeyHashName {
-    return this.#node.keyHash();
   }
 
   allows(needed: number): boolean {
@@ -160,7 +156,7 @@ export class Router implements EmbeddedApi {
   }
 
   shardOf(key: string): ShardId {
-    return this.#node.hash(key, this.shardCount);
+    return this.shardMap.shardOf(key);
   }
 
   nowMs(): number {
@@ -275,8 +271,9 @@ export class Router implements EmbeddedApi {
   prepare(): void {
     if (this.#isPrepared) return;
     let open = 0;
-    for (let shard = 0; shard < this.shardCount; shard++) if (this.#lane(shardId(shard)).prepare()) open++;
-    this.#isPrepared = open === this.shardCount;
+    const { ids } = this.shardMap;
+    for (const shard of ids) if (this.#lane(shard).prepare()) open++;
+    this.#isPrepared = open === ids.length;
   }
 
   /** Resolves when everything that aborted calls took has been put back, or after `timeoutMs`. For an orderly close. */
@@ -413,7 +410,7 @@ export class Router implements EmbeddedApi {
 
   #refusal(): CremaError | null {
     if (this.#closed) return new CremaError("CREMA_CLOSED", "the node is closed");
-    if (this.#node.shardCount() === null) return notReady();
+    if (this.#node.layout() === null) return notReady();
     if (this.#barred !== null) return barredError(this.#barred, null);
     if (this.#outstanding < OUTSTANDING_MAX) return null;
     this.counters.busy++;

@@ -3,14 +3,7 @@
  */
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
-import {
-  groupOfShard,
-  isHex64,
-  type NodeId,
-  nodeId as parseNodeId,
-  SHARDS_MAX,
-  shardId,
-} from "../base/ids.ts";
+import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../base/ids.ts";
 import { ChangeTap } from "../changes/change-tap.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
@@ -29,6 +22,7 @@ import { drainOther, Endings } from "../node/lifecycle/shutdown.ts";
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
 import { refuseGivingUp } from "../node/membership/cluster-switch.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
+import { shardsOf } from "../placement/shard-map.ts";
 import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
 import { switchExpiry } from "../replica/expiry-switch.ts";
 import { reloadReplicas } from "../replica/reload.ts";
@@ -294,10 +288,7 @@ export class RunningNode {
       unsafeToStopReason: () => this.node.view.unsafeToStopReason(),
       clusterStatus: () => this.node.view.status(),
       members: () => this.node.view.members(),
-      leaders: () => {
-        const shards = this.node.control.map?.shardCount ?? 0;
-        return Array.from({ length: shards }, (_, shard) => this.node.leaderOf(groupOfShard(shardId(shard))));
-      },
+      leaders: () => shardsOf(this.node.control.map).groups.map((group) => this.node.leaderOf(group)),
       metrics: () => this.node.metrics(),
       metricsOf: (member, question) => this.node.figures.ask(member, question),
       onEvent: (listener) => this.#world.events.add(listener),

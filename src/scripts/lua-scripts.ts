@@ -7,6 +7,7 @@ import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "..
 import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
+import { type HashModulo, ShardMapCache } from "../placement/shard-map.ts";
 import type { EntryMeter } from "../shard/metering/entry-meter.ts";
 import { compileSteps } from "../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../shard/reply.ts";
@@ -20,7 +21,7 @@ import { failureTextOf, returnedErrorOf } from "./script-error.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
 import { ScriptRun, WrongShard } from "./script-run.ts";
-import { type FindShard, ScriptShardApi } from "./script-shard-api.ts";
+import { ScriptShardApi } from "./script-shard-api.ts";
 import { ScriptSizes } from "./script-size.ts";
 import { headerOf, readHeader, type ScriptHeader } from "./shebang.ts";
 
@@ -50,7 +51,7 @@ interface Tools {
 
 /** One serves all shards of a node. */
 export class LuaScripts implements ScriptRunner<ShardState> {
-  readonly #findShard: FindShard;
+  readonly #shardMaps: ShardMapCache;
   /** Made for the first script: most nodes never get one. */
   #tools: Tools | null = null;
   readonly #compiled = new CompiledCache<Compiled | ErrorReply>(COMPILED_MAX);
@@ -61,8 +62,8 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   #rights = new ScriptRights("");
   readonly #counts = new CallCounts();
 
-  constructor(findShard: FindShard) {
-    this.#findShard = findShard;
+  constructor(hashModulo: HashModulo) {
+    this.#shardMaps = new ShardMapCache(hashModulo);
   }
 
   check(name: string, source: string, isMetered = false): ErrorReply | null {
@@ -126,7 +127,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     };
     if (this.#rights.text !== order.rights) this.#rights = new ScriptRights(order.rights);
     const tools = this.#readyTools();
-    const door = new ScriptShardApi(shard, order, index, this.#findShard, tools.engine.interpreter);
+    const door = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
     const run = new ScriptRun(order, limits, door, this.#rights, this.#counts);
     this.#run = run;
     const result = new ScriptResult(run);

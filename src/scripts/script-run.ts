@@ -247,7 +247,7 @@ export class ScriptRun {
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return READ_ONLY;
     if (!this.#limits.mayGrow && command.needsMemory) return SHORT_OF_MEMORY;
-    if (spec.family === "keyspace" && this.#command.shardCount > 1) {
+    if (spec.family === "keyspace" && this.#door.shardMap.count > 1) {
       return `ERR ${spec.name} concerns all shards, and a script works on one`;
     }
     let refusal: string | null = null;

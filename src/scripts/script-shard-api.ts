@@ -4,8 +4,8 @@ import { SINCE } from "../base/cluster-version.ts";
 import { type ShardId, shardId } from "../base/ids.ts";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, SCRIPT_MEMBERS_MAX } from "../base/limits.ts";
 import { Random } from "../base/random.ts";
-import type { KeyHashName } from "../base/slots.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
+import type { ShardLayout, ShardMap, ShardMapCache } from "../placement/shard-map.ts";
 import { effortOf } from "../shard/execution/effort.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import { logOpSpec } from "../shard/log-op-table.ts";
@@ -28,18 +28,14 @@ const TOO_LONG = refusal(
   `ERR one command of a script tells up to ${SCRIPT_MEMBERS_MAX} members, and looks for or changes a quarter of that: use ranges, or call it outside of the script`,
 );
 
-/** Finds the shard of a key among so many. */
-export type FindShard = (key: string, shardCount: number, keyHash: KeyHashName) => ShardId;
-
 export class ScriptShardApi implements ShardApi {
   readonly shard: ShardState;
-  readonly shardCount: number;
-  readonly keyHash: KeyHashName;
   /** All of a script happens at one moment. */
   readonly transact = null;
   readonly readAcrossShards = null;
   readonly wait = null;
-  readonly #findShard: FindShard;
+  readonly #layout: ShardLayout;
+  readonly #shardMaps: ShardMapCache;
   readonly #index: number;
   readonly #seed: number;
   #random: Random | null = null;
@@ -55,20 +51,24 @@ export class ScriptShardApi implements ShardApi {
     shard: ShardState,
     command: ScriptOrder,
     index: number,
-    findShard: FindShard,
+    shardMaps: ShardMapCache,
     interpreter: Interpreter,
   ) {
     this.#interpreter = interpreter;
     this.shard = shard;
-    this.shardCount = command.shardCount;
-    this.keyHash = command.keyHash ?? "xxhash64";
+    this.#layout = command;
     this.#index = index;
-    this.#findShard = findShard;
+    this.#shardMaps = shardMaps;
     this.#seed = command.seed;
     this.#atMs = command.atMs;
     // Whoever was asked has found the shard by the keys that are declared.
     this.#lastKey = command.keys[0];
     this.#lastShard = shardId(command.shard);
+  }
+
+  /** Built from the script's log entry, so that every replica uses the same map whatever its node knows. */
+  get shardMap(): ShardMap {
+    return this.#shardMaps.of(this.#layout);
   }
 
   /** Takes steps off those that the script has left. */
@@ -83,7 +83,7 @@ export class ScriptShardApi implements ShardApi {
 
   shardOf(key: string): ShardId {
     if (key !== this.#lastKey) {
-      this.#lastShard = this.#findShard(key, this.shardCount, this.keyHash);
+      this.#lastShard = this.shardMap.shardOf(key);
       this.#lastKey = key;
     }
     return this.#lastShard;

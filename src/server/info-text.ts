@@ -136,7 +136,7 @@ function loadingFields(services: RespServices): readonly Field[] {
 /** null: this node belongs to no cluster yet. */
 export function shardCountOf({ door }: RespServices): number | null {
   try {
-    return door.shardCount;
+    return door.shardMap.count;
   } catch (error) {
     if (error instanceof CremaError && error.code === "CREMA_NOT_READY") return null;
     throw error;

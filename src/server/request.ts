@@ -110,7 +110,7 @@ export class Request implements CommandContext {
   /** That of its command; but what is taken in steps runs beside nothing else. `wide`: it changes several shards at one moment. */
   get order(): Exclude<CommandOrder, "shard"> | "wide" {
     const { order, mayWait, mayMove } = this.entry.spec;
-    if (mayMove?.(this.args) === true && this.client.services.door.shardCount > 1) return "alone";
+    if (mayMove?.(this.args) === true && this.client.services.door.shardMap.count > 1) return "alone";
     if (mayWait !== undefined && this.client.transaction === null && mayWait(this.args)) return "alone";
     if (order !== "keys" && order !== "shard") return order;
     if (this.args.length > KEYS_AT_ONCE_MAX) return "alone";

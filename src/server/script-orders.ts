@@ -1,7 +1,6 @@
 /** What EVAL and FCALL have in common: how a script is ordered, and what becomes of its answer. */
 
 import { type ShardId, shardId } from "../base/ids.ts";
-import { shardOfSlot, slotOf } from "../base/slots.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { newsOf, type ScriptNews, scriptForm } from "../commands/replies/script-reply.ts";
 import { parseInteger } from "../commands/shared/number-arguments.ts";
@@ -43,8 +42,7 @@ export function orderOf(request: Request, name: string, isReadOnly: boolean): Pl
   const { args, database, door, client } = request;
   const keys = args.slice(KEYS_AT, KEYS_AT + Number(args[2]));
   // A name is no key: whatever the door says of keys that begin like it does not concern it.
-  const shard =
-    keys.length === 0 ? shardId(shardOfSlot(slotOf(name), door.shardCount)) : commonShard(door, keys);
+  const shard = keys.length === 0 ? door.shardMap.shardOfKeylessScript(name) : commonShard(door, keys);
   if (shard === null) return null;
   const rights = rightsInScripts(client.user, door);
   return {
@@ -56,8 +54,7 @@ export function orderOf(request: Request, name: string, isReadOnly: boolean): Pl
     seed: door.randomU32(),
     atMs: Math.floor(door.wallMs()),
     shard,
-    shardCount: door.shardCount,
-    keyHash: door.keyHash === "crc16" ? door.keyHash : undefined,
+    ...door.shardMap.layout,
     rights: client.services.scripts.mayDebug && client.user.mayRun("debug") ? withDebug(rights) : rights,
     isShortOfMemory: client.services.tuning.isFull ? true : undefined,
     tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",

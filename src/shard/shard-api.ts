@@ -3,7 +3,7 @@
 import type { VersionGate } from "../base/cluster-version.ts";
 import type { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
-import type { KeyHashName } from "../base/slots.ts";
+import type { ShardMap } from "../placement/shard-map.ts";
 import type { CallArguments } from "./execution/shard-call.ts";
 import type { LogOp } from "./log-op.ts";
 import type { ExistsQuery } from "./queries/key-info.ts";
@@ -97,10 +97,9 @@ export type Wait = (
 
 /** What commands about keys need. */
 export interface ShardApi extends VersionGate {
-  readonly shardCount: number;
-  /** How {@link shardOf} finds the shard of a key. */
-  readonly keyHash: KeyHashName;
-  /** The shard of `key` (a binary string), honouring {hash tags}. */
+  /** The shards of the cluster. Throws CREMA_NOT_READY until the cluster map is known. */
+  readonly shardMap: ShardMap;
+  /** The shard of `key` (a binary string), honouring {hash tags}. Unlike `shardMap.shardOf` it may reject a key that is not served here. */
   shardOf(key: string): ShardId;
   /** Applies `command` exactly once on `shard`, wherever its leader is. `timeoutMs` covers every hop and retry. */
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void;

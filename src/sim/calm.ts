@@ -3,9 +3,10 @@
  * of living voters that hold the same log. It is what the liveness phase waits for, and what a world without disks
  * waits for before it may lose a machine: another loss before that could take a majority, which nothing brings back.
  */
-import { type GroupId, groupId, type NodeId, SYSTEM_GROUP } from "../base/ids.ts";
+import { type GroupId, type NodeId, SYSTEM_GROUP } from "../base/ids.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
+import { shardsOf } from "../placement/shard-map.ts";
 import { systemVoterTarget } from "../placement/system-voters.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
@@ -32,8 +33,8 @@ export function whatIsMissing(fleet: Fleet): string | null {
     if (!lives.some(({ node }) => node.nodeId === nodeId))
       return `the map still lists node ${nodeId}, which is gone`;
   }
-  for (let group = 0; group <= map.shardCount; group++) {
-    const missing = missingOfGroup(lives, map, groupId(group));
+  for (const group of shardsOf(map).allGroups) {
+    const missing = missingOfGroup(lives, map, group);
     if (missing !== null) return `group ${group}: ${missing}`;
   }
   return null;

@@ -3,6 +3,7 @@
  */
 import type { ShardId } from "../base/ids.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
+import type { ShardLayout } from "../placement/shard-map.ts";
 import type { LogOp } from "../shard/log-op.ts";
 
 /** The value that the script writes before it fails. No replica may ever show it. */
@@ -12,7 +13,7 @@ export const FAILING_KEY = "failing";
 const NAME = "f".repeat(40);
 
 /** `key` must belong to `shard`. */
-export function failingCommand(shard: ShardId, shardCount: number, key = FAILING_KEY): LogOp {
+export function failingCommand(shard: ShardId, layout: ShardLayout, key = FAILING_KEY): LogOp {
   return {
     type: "run-script",
     source: "return redis.call('SET', KEYS[1], ARGV[1])",
@@ -25,7 +26,7 @@ export function failingCommand(shard: ShardId, shardCount: number, key = FAILING
       seed: 1,
       atMs: 0,
       shard,
-      shardCount,
+      ...layout,
       rights: "",
     },
   };

@@ -75,7 +75,7 @@ export async function servesEverywhere(fleet: Fleet, leniency: Leniency = STRICT
 
 async function serves(life: FleetLife, leniency: Leniency, failures: string[]): Promise<void> {
   const { cache, router } = life.node;
-  const keys = keyOfEveryShard(router.shardCount, (key) => router.shardOf(key));
+  const keys = keyOfEveryShard(router.shardMap.count, (key) => router.shardOf(key));
   await Promise.all(
     keys.map(async (key, shard) => {
       const mine = `${key}/${life.name}`;

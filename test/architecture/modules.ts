@@ -56,7 +56,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   opentelemetry: system("crema-cache contracts base", "@opentelemetry/api"),
   index: deterministic(`crema-node ${PUBLIC_TYPES}`),
   "client-index": deterministic(`crema-client client ${PUBLIC_TYPES}`),
-  "crema-node": deterministic(`run ${PUBLIC_TYPES}`),
+  "crema-node": deterministic(`run ${PUBLIC_TYPES} placement/shard-map.ts`),
   "crema-client": deterministic("crema-cache run client node"),
 
   sim: deterministic(
@@ -69,14 +69,14 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   http: system(
     `server node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
-     net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} base`,
+     net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} placement/shard-map.ts base`,
     "node:* prom-client",
   ),
   // Servers know the requests and replies of a shard, never its state.
   server: system(
     `node/logging/request-log.ts changes routing/current-request-api.ts contracts config net/accepting.ts
      net/shared-input.ts pubsub scheduler scripts/script-commands.ts scripts/script-rights.ts commands access wire
-     ${SHARD_MESSAGES} base`,
+     ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),
   "crema-cache": deterministic("api changes contracts"),
   client: deterministic(
@@ -87,15 +87,17 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      wire shard raft swim placement crdt base`,
   ),
   api: deterministic(
-    "changes routing replica/request-limits.ts contracts pubsub ports wire shard base",
+    "changes routing replica/request-limits.ts contracts pubsub ports wire shard placement/shard-map.ts base",
     "node:async_hooks lru-cache",
   ),
   changes: deterministic(
-    "routing replica contracts config pubsub transport scheduler ports wire shard store base",
+    "routing replica contracts config pubsub transport scheduler ports wire shard store placement/shard-map.ts base",
   ),
-  routing: deterministic("replica contracts cluster host transport ports wire shard raft swim base"),
+  routing: deterministic(
+    "replica contracts cluster host transport ports wire shard raft swim placement/shard-map.ts base",
+  ),
   replica: deterministic(
-    "contracts config cluster host transport scheduler ports wire shard store raft base",
+    "contracts config cluster host transport scheduler ports wire shard store raft placement/shard-map.ts base",
   ),
   contracts: deterministic("config cluster host transport ports shard base"),
   config: deterministic("base"),
@@ -110,17 +112,17 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ports: pure("raft base"),
   // Scripts run on every replica.
   scripts: pure(
-    "commands access/channel-rules.ts access/key-rules.ts access/redis-commands.ts shard store lua base",
+    "commands access/channel-rules.ts access/key-rules.ts access/redis-commands.ts shard store lua placement/shard-map.ts base",
   ),
   // A data command knows neither its connection nor the node.
-  commands: pure("shard store base"),
+  commands: pure("shard store placement/shard-map.ts base"),
   access: system("wire/credential-lines.ts base", "node:crypto"),
   // `node:zlib` provides CRC-32.
   wire: deterministic(
     "shard store raft swim base",
     "node:buffer node:module node:util node:zlib msgpackr lz4-wasm-nodejs",
   ),
-  shard: pure("commands store base"),
+  shard: pure("commands store placement/shard-map.ts base"),
   store: pure("base"),
   raft: pure("base"),
   swim: pure("base"),

@@ -145,7 +145,7 @@ async function untilSettled(node: CremaProcess): Promise<ClusterStatus> {
 function keyOfShard(shard: number, shards: number): string {
   for (let number = 0; ; number++) {
     const key = keyText(number);
-    if (keyHash.shardOf(key, shards) === shard) return key;
+    if (keyHash.modulo(key, shards) === shard) return key;
   }
 }
 

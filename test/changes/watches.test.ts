@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { nameIn } from "../../src/base/databases.ts";
 import { shardId } from "../../src/base/ids.ts";
 import { type WatchDeps, Watches } from "../../src/changes/watches.ts";
+import { ShardMap } from "../../src/placement/shard-map.ts";
 import type { Change } from "../../src/shard/change.ts";
 
 const SHARD = shardId(0);
@@ -11,7 +12,7 @@ test("programs hear of database 0 alone, and sinks of all", async () => {
   const surroundings = {
     clock: { defer: (callback: () => void) => setImmediate(callback) },
     shards: { machine: () => ({ cache: { revision: 0 } }), canReadLocally: () => true },
-    shardCount: () => 1,
+    shardMap: () => new ShardMap({ shardCount: 1 }, () => 0),
   };
   const watches = new Watches(surroundings as unknown as WatchDeps);
   const heard: string[] = [];

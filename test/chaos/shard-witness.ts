@@ -13,7 +13,7 @@ export function keyPerShard(shardCount: number, prefix = "witness"): readonly st
   const keys: string[] = Array.from({ length: shardCount });
   for (let missing = shardCount, number = 0; missing > 0; number++) {
     const key = `${prefix}:${number}`;
-    const shard = keyHash.shardOf(key, shardCount);
+    const shard = keyHash.modulo(key, shardCount);
     if (keys[shard] !== undefined) continue;
     keys[shard] = key;
     missing--;

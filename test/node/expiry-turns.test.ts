@@ -20,7 +20,7 @@ test("a node removes what has expired in one shard at a time, and leaves none ou
     keys.push(`key:${at}`);
     byShard.set(shard, keys);
   }
-  expect(byShard.size).toBe(router.shardCount);
+  expect(byShard.size).toBe(router.shardMap.count);
   for (const [shard, keys] of byShard) {
     for (let first = 0; first < keys.length; first += PAIRS_PER_COMMAND) {
       const pairs = keys.slice(first, first + PAIRS_PER_COMMAND).map((key) => [key, "v"] as const);
@@ -57,6 +57,6 @@ test("a node removes what has expired in one shard at a time, and leaves none ou
   expect(left()).toBe(KEYS);
   expect(await cluster.until(() => left() === 0, TTL_MS + 1_000)).toBe(true);
   expect(most).toBe(1);
-  expect(new Set(turns).size).toBe(router.shardCount);
+  expect(new Set(turns).size).toBe(router.shardMap.count);
   await node.close();
 });

@@ -130,7 +130,7 @@ describe("a node that is left alone by a majority of the voters", () => {
   test("keeps a write that it may have applied waiting, and calls it ambiguous", async () => {
     const { cluster, survivor, others } = await threeOf(432);
     const { node } = survivor;
-    const led = node.router.shardCount;
+    const led = node.router.shardMap.count;
     expect(led).toBe(16);
     const key = Array.from({ length: 200 }, (_, at) => `key:${at}`).find(
       (candidate) => node.shards.group(node.router.shardOf(candidate))?.isLeader === true,

@@ -95,7 +95,7 @@ class Fleet {
   }
 }
 
-const FAILING = failingCommand(SHARD, 1);
+const FAILING = failingCommand(SHARD, { shardCount: 1 });
 const COUNT = { type: "increment", key: "count", by: 1 };
 const counted = (fleet) => fleet.ask(({ cache }) => cache.consistentGet("count"));
 

@@ -1,9 +1,9 @@
 /** Scripts on a whole cluster: carried out once, and alike on all replicas, while nodes die and new ones are filled. */
 import { expect, test } from "vitest";
 import { sha1 } from "../../src/base/sha1.ts";
-import type { Reply } from "../../src/shard/reply.ts";
-import type { Router } from "../../src/routing/router.ts";
 import { ShardMachine } from "../../src/replica/shard-machine.ts";
+import type { Router } from "../../src/routing/router.ts";
+import type { Reply } from "../../src/shard/reply.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
@@ -15,7 +15,7 @@ const COUNT = `
 
 function count(router: Router, key: string, seed: number, source: string | null): Promise<Reply> {
   const shard = router.shardOf(key);
-  const place = { keys: [key], shard, shardCount: router.shardCount };
+  const place = { keys: [key], shard, ...router.shardMap.layout };
   const order = { ...SCRIPT_ORDER, name: sha1(COUNT), seed, atMs: 1_000, ...place };
   const command = { type: "run-script", source, order } as const;
   return new Promise((resolve, reject) =>

@@ -1,6 +1,5 @@
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, it } from "vitest";
-import { nameIn } from "../../src/base/databases.ts";
 import { type KeyHash, loadKeyHash } from "../../src/placement/key-hash.ts";
 
 let hash: KeyHash;
@@ -81,7 +80,7 @@ describe("key hash", () => {
     fc.assert(
       fc.property(key, fc.integer({ min: 1, max: 4_096 }), (text, shards) => {
         fc.pre(!text.includes("{"));
-        expect(hash.shardOf(text, shards)).toBe(Number(xxh64(Buffer.from(text, "latin1")) % BigInt(shards)));
+        expect(hash.modulo(text, shards)).toBe(Number(xxh64(Buffer.from(text, "latin1")) % BigInt(shards)));
       }),
       { numRuns: 500 },
     );
@@ -91,8 +90,8 @@ describe("key hash", () => {
     for (let length = 0; length <= 70; length++) {
       for (const text of ["k".repeat(length), "\xff".repeat(length), `{${"\x80".repeat(length)}`]) {
         const expected = Number(xxh64(Buffer.from(text, "latin1")) % 4_096n);
-        expect(hash.shardOf(text, 4_096)).toBe(expected);
-        if (length > 0) expect(hash.shardOf(`cart{${text}}{other}`, 4_096)).toBe(expected);
+        expect(hash.modulo(text, 4_096)).toBe(expected);
+        if (length > 0) expect(hash.modulo(`cart{${text}}{other}`, 4_096)).toBe(expected);
       }
     }
   });
@@ -108,14 +107,14 @@ describe("key hash", () => {
     ["{open", "{open"],
   ])("of %j hashes only %j", (key, hashed) => {
     for (const shards of [7, 64, 4_096]) {
-      expect(hash.shardOf(key, shards)).toBe(Number(xxh64(Buffer.from(hashed)) % BigInt(shards)));
+      expect(hash.modulo(key, shards)).toBe(Number(xxh64(Buffer.from(hashed)) % BigInt(shards)));
     }
   });
 
   it("spreads a thousand keys over four shards to between 150 and 350 each", () => {
     const counts = [0, 0, 0, 0];
     for (let key = 0; key < 1_000; key++) {
-      const shard = hash.shardOf(`key-${key}`, 4);
+      const shard = hash.modulo(`key-${key}`, 4);
       counts[shard] = (counts[shard] ?? 0) + 1;
     }
     for (const count of counts) {
@@ -124,17 +123,8 @@ describe("key hash", () => {
     }
   });
 
-  it("gives a key one shard in all databases", () => {
-    for (const key of ["a", "a key of more bytes than the short hash takes", "{tag}:a"]) {
-      for (const by of ["xxhash64", "crc16"] as const) {
-        const shards = [0, 1, 15].map((database) => hash.shardOf(nameIn(database, key), 4_096, by));
-        expect(new Set(shards).size, `${key} by ${by}`).toBe(1);
-      }
-    }
-  });
-
   it("refuses a number of shards that cannot be", () => {
-    expect(() => hash.shardOf("key", 0)).toThrow();
-    expect(() => hash.shardOf("key", 4_097)).toThrow();
+    expect(() => hash.modulo("key", 0)).toThrow();
+    expect(() => hash.modulo("key", 4_097)).toThrow();
   });
 });

@@ -1,9 +1,10 @@
 /** CLUSTER: what cluster clients of Redis learn of the members. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
-import { firstSlotOf, shardOfSlot, slotOf } from "../../src/base/slots.ts";
+import { slotOf } from "../../src/base/slots.ts";
 import type { MemberState, MemberStatus } from "../../src/contracts/status.ts";
 import { spreadSlots } from "../../src/server/cluster/slots.ts";
+import { fakeShardMap } from "./fake-door.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 let fixture: RespDoorFixture;
@@ -51,19 +52,10 @@ describe("slots", () => {
 });
 
 describe("shards that are ranges of slots", () => {
-  test.each([1, 3, 16, 4_096])("share them evenly where there are %i", (shards) => {
-    for (let shard = 0; shard < shards; shard++) {
-      const [first, end] = [firstSlotOf(shard, shards), firstSlotOf(shard + 1, shards)];
-      expect(end).toBeGreaterThan(first);
-      expect([shardOfSlot(first, shards), shardOfSlot(end - 1, shards)]).toEqual([shard, shard]);
-    }
-    expect(firstSlotOf(shards, shards)).toBe(16_384);
-  });
-
   test("are named with their leaders; who leads one that nobody knows is any living member", async () => {
     const ids = [3, 1, 3, 4].map((number) => nodeId(`000000000000000${number}`));
     fixture.admin.leading = ids;
-    fixture.door.keyHash = "crc16";
+    fixture.door.shardMap = fakeShardMap(4, "crc16");
     const slots = (await fixture.ask("CLUSTER", "SLOTS")) as [number, number, [string]][];
     expect(slots.map(([first, last, [host]]) => [first, last, host])).toEqual([
       [0, 4_095, "10.0.0.3"],

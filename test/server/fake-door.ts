@@ -20,7 +20,6 @@ import {
 } from "../../src/base/ids.ts";
 import { LateResult } from "../../src/base/late-result.ts";
 import { Random } from "../../src/base/random.ts";
-import type { KeyHashName } from "../../src/base/slots.ts";
 import type { ChangeApi, ChangeListener } from "../../src/changes/change-tap.ts";
 import type { RecoveryPlan } from "../../src/cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../../src/cluster/upgrade.ts";
@@ -33,6 +32,7 @@ import type {
   NodeMetrics,
   RebalanceStatus,
 } from "../../src/contracts/status.ts";
+import { ShardMap } from "../../src/placement/shard-map.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine, ExpiredFirst } from "../../src/shard/cache-machine.ts";
 import type { CallArguments } from "../../src/shard/execution/shard-call.ts";
@@ -117,9 +117,22 @@ export interface FakeDoorOptions {
   readonly createShard?: () => ShardUnderTest;
 }
 
+/** Places keys by FNV-1a, which needs no WebAssembly. */
+export function fakeShardMap(shardCount: number, keyHash?: "crc16"): ShardMap {
+  return new ShardMap({ shardCount, keyHash }, (name, divisor) => {
+    const key = keyOf(name);
+    const open = key.indexOf("{");
+    const close = key.indexOf("}", open + 1);
+    const hashed = open >= 0 && close > open + 1 ? key.slice(open + 1, close) : key;
+    let hash = 0x811c9dc5;
+    for (let at = 0; at < hashed.length; at++)
+      hash = Math.imul(hash ^ hashed.charCodeAt(at), 0x01000193) >>> 0;
+    return hash % divisor;
+  });
+}
+
 export class FakeDoor implements RequestApi, ChangeApi {
-  readonly shardCount: number;
-  keyHash: KeyHashName = "xxhash64";
+  shardMap: ShardMap;
   readonly asked: Asked[] = [];
   answers: NonNullable<FakeDoorOptions["answers"]>;
   /** Thrown by every call while set: the node is not ready. */
@@ -138,12 +151,12 @@ export class FakeDoor implements RequestApi, ChangeApi {
   readonly followers = new Set<ChangeListener>();
 
   constructor(options: FakeDoorOptions = {}) {
-    this.shardCount = options.shards ?? 4;
+    this.shardMap = fakeShardMap(options.shards ?? 4);
     this.answers = options.answers ?? "at-once";
     this.#random = new Random(0, options.seed ?? 1);
     const scripts = new LuaScripts((key) => this.shardOf(key));
     this.#shards = Array.from(
-      { length: this.shardCount },
+      { length: this.shardMap.count },
       () => options.createShard?.() ?? new FakeShard(this.wallMs(), scripts),
     );
     for (const { machine } of this.#shards) {
@@ -180,14 +193,7 @@ export class FakeDoor implements RequestApi, ChangeApi {
 
   shardOf(name: string): ShardId {
     if (this.notReady !== null) throw this.notReady;
-    const key = keyOf(name);
-    const open = key.indexOf("{");
-    const close = key.indexOf("}", open + 1);
-    const hashed = open >= 0 && close > open + 1 ? key.slice(open + 1, close) : key;
-    let hash = 0x811c9dc5;
-    for (let at = 0; at < hashed.length; at++)
-      hash = Math.imul(hash ^ hashed.charCodeAt(at), 0x01000193) >>> 0;
-    return shardId(hash % this.shardCount);
+    return this.shardMap.shardOf(name);
   }
 
   write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {

@@ -7,7 +7,7 @@ import { KEYS_AT_ONCE_MAX } from "../../src/commands/command-facts.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
 import type { Query } from "../../src/shard/query.ts";
 import { useDoor } from "./commands/use-door.ts";
-import { clusterError } from "./fake-door.ts";
+import { clusterError, fakeShardMap } from "./fake-door.ts";
 import { ErrorReply, encodeRequest, OK, type RespTestClient, type Value } from "./resp-client.ts";
 import { useTurnCounter } from "./turn-counter.ts";
 
@@ -65,7 +65,9 @@ describe("a request with many keys", () => {
   test("says that it may have happened in part when a later step fails", async () => {
     let steps = 0;
     use.door.failWith((what) =>
-      what.type === "transaction" && ++steps > use.door.shardCount ? clusterError("CREMA_NO_LEADER") : null,
+      what.type === "transaction" && ++steps > use.door.shardMap.count
+        ? clusterError("CREMA_NO_LEADER")
+        : null,
     );
     const reply = await client.ask("MSET", ...KEYS.flatMap((key) => [key, "new"]));
     expect(reply).toBeInstanceOf(ErrorReply);
@@ -127,7 +129,7 @@ describe("KEYS", () => {
         pages++;
         sink.reply([0, page]);
       });
-    vi.spyOn(use.door, "shardCount", "get").mockReturnValue(4_096);
+    vi.spyOn(use.door, "shardMap", "get").mockReturnValue(fakeShardMap(4_096));
     expect(await client.ask("KEYS", "?*")).toEqual(tooMany);
     expect(pages).toBe(201);
     listed.mockRestore();

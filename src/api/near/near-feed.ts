@@ -4,7 +4,7 @@
  * counts no more.
  */
 import { CremaError } from "../../base/errors.ts";
-import { type ShardId, shardId } from "../../base/ids.ts";
+import type { ShardId } from "../../base/ids.ts";
 import type { ChangeFlow, ChangeSink, FlowSource } from "../../changes/watches.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 import type { Timer } from "../../ports/clock.ts";
@@ -44,7 +44,7 @@ export class NearFeed implements ChangeSink {
   constructor(source: WatchedSource, prefix: string, onChange: ChangeSink["changed"]) {
     this.#source = source;
     this.#onChange = onChange;
-    for (let shard = 0; shard < source.router.shardCount; shard++) this.#begin(shardId(shard), "nowhere");
+    for (const shard of source.router.shardMap.ids) this.#begin(shard, "nowhere");
     this.#flow = source.watches.flowTo(this, prefix);
   }
 

@@ -5,7 +5,7 @@
  * repeated: if one fails, nobody knows what its answer held, and the whole feed fails.
  */
 import { CremaError } from "../../base/errors.ts";
-import { groupOfShard, type NodeId, type ShardId, shardId } from "../../base/ids.ts";
+import { groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
 import type { Feed, FeedOptions } from "../../contracts/feed.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { BARRIER_TIMEOUT_MS, isAboutLeader, LEADER_POLL_MS, noLeader } from "../../replica/read-barrier.ts";
@@ -41,8 +41,8 @@ export class ClusterFeed implements Feed {
     const checksum = new Crc64();
     let text = RDB_HEADER;
     try {
-      for (let shard = 0; shard < this.#node.router.shardCount; shard++) {
-        const feeder = await this.#begin(shardId(shard));
+      for (const shard of this.#node.router.shardMap.ids) {
+        const feeder = await this.#begin(shard);
         for await (const bytes of this.#answers(feeder, "keys")) {
           text += binaryFromBytes(bytes);
           checksum.add(text);

@@ -3,6 +3,7 @@ import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type ShardId } from "../../base/ids.ts";
 import type { FeedContent } from "../../contracts/feed.ts";
 import type { Member } from "../../contracts/member.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { atReadBarrier } from "../../replica/read-barrier.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
@@ -33,7 +34,7 @@ export type FeedQuestion =
 
 export interface FeedingNode extends Pick<Member, "nodeId" | "boot" | "clock" | "leaderOf" | "closed"> {
   readonly shards: ShardService;
-  readonly router: { readonly shardCount: number };
+  readonly router: { readonly shardMap: ShardMap };
 }
 
 export class FeedServer {
@@ -66,7 +67,7 @@ export class FeedServer {
     const { shards, clock, router } = this.#node;
     return atReadBarrier(shards, clock, shard, ({ machineClock }, cache) => {
       const setting = {
-        isOnlyShard: router.shardCount === 1,
+        isOnlyShard: router.shardMap.count === 1,
         tellsLibraries: shard === SHARD_WITH_LIBRARIES,
         wallMsOf: (machineMs: number) => Math.round(clock.wallMs() + machineMs - machineClock.nowMs()),
       };

@@ -5,6 +5,7 @@
 import { unreachable } from "../../base/assert.ts";
 import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
 import { planReplicas } from "../../placement/plan.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import { planSystemVoters } from "../../placement/system-voters.ts";
 import { type ClusterMap, placementMembers } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
@@ -92,7 +93,7 @@ export function placementPlan(map: ClusterMap): PlacementPlan {
     const members = placementMembers(map.members);
     const systemVoters = planSystemVoters(members, map.systemVoters);
     const shards = planReplicas({
-      shards: map.shardCount,
+      shards: shardsOf(map).count,
       replicationFactor: map.replicationFactor,
       members,
       current: map.shards.map(({ wanted }) => wanted),

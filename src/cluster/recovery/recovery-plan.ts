@@ -2,7 +2,15 @@
  * What `crema recover` would do: which groups have lost their majority, and which replica that is left would decide alone.
  * Pure, so that people can read it before anything is done.
  */
-import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId, shardOfGroup } from "../../base/ids.ts";
+import {
+  type GroupId,
+  groupOfShard,
+  type NodeId,
+  SYSTEM_GROUP,
+  shardId,
+  shardOfGroup,
+} from "../../base/ids.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { RemoveLost, WantedReplicas } from "../map-command.ts";
 import type { RecoveryFacts, ReplicaFacts } from "./recovery-facts.ts";
@@ -71,8 +79,7 @@ function replicasByGroup(
   map: ClusterMap,
   answers: ReadonlyMap<NodeId, RecoveryFacts>,
 ): ReadonlyMap<GroupId, HeldReplica[]> {
-  const groups = new Map<GroupId, HeldReplica[]>([[SYSTEM_GROUP, []]]);
-  for (let shard = 0; shard < map.shardCount; shard++) groups.set(groupOfShard(shardId(shard)), []);
+  const groups = new Map<GroupId, HeldReplica[]>(shardsOf(map).allGroups.map((group) => [group, []]));
   for (const [node, { replicas }] of answers)
     for (const replica of replicas) groups.get(replica.group)?.push({ ...replica, node });
   return groups;

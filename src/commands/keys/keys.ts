@@ -3,7 +3,7 @@
  * part: what is too much for one reply is SCAN's work.
  */
 import type { CremaError } from "../../base/errors.ts";
-import { shardId } from "../../base/ids.ts";
+import type { ShardId } from "../../base/ids.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -56,12 +56,14 @@ class KeysWalk implements ReplySink {
   /** Found in the present shard, where it takes several steps: a key that is replaced meanwhile may be told again. */
   readonly #inShard = new Set<string>();
   #bytes = 0;
-  #shard = 0;
+  /** null once the last shard has been read. */
+  #shard: ShardId | null;
   #position = 0;
 
   constructor(call: CommandContext, pattern: string) {
     this.#call = call;
     this.#pattern = pattern;
+    this.#shard = call.door.shardMap.first;
   }
 
   begin(): void {
@@ -72,7 +74,7 @@ class KeysWalk implements ReplySink {
       count: LOOKED_AT_ONCE,
       pattern: this.#pattern,
     });
-    door.read(shardId(this.#shard), query, consistency, timeoutMs, this);
+    door.read(this.#shard as ShardId, query, consistency, timeoutMs, this);
   }
 
   refuse(): void {
@@ -89,7 +91,7 @@ class KeysWalk implements ReplySink {
     if (this.#keys.length > KEYS_REPLY_MAX) this.refuse();
     else if (this.#bytes > KEYS_REPLY_BYTES_MAX)
       this.#call.refuse(`ERR the keys that match have more than ${KEYS_REPLY_BYTES_MAX} bytes, use SCAN`);
-    else if (this.#shard === this.#call.door.shardCount) this.#call.answer(plainForm, this.#keys);
+    else if (this.#shard === null) this.#call.answer(plainForm, this.#keys);
     else this.#call.later(() => this.begin());
   }
 
@@ -110,7 +112,7 @@ class KeysWalk implements ReplySink {
     }
     this.#position = position;
     if (position !== 0) return;
-    this.#shard++;
+    this.#shard = this.#call.door.shardMap.next(this.#shard as ShardId);
     this.#inShard.clear();
   }
 }

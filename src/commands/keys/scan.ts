@@ -5,7 +5,7 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
-import { shardId } from "../../base/ids.ts";
+import type { ShardId } from "../../base/ids.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -47,10 +47,9 @@ export const SCAN = keylessSpec({
       call.refuse(options);
       return;
     }
-    const shards = BigInt(call.door.shardCount);
-    const position = cursor / shards;
-    if (position > BigInt(Number.MAX_SAFE_INTEGER)) call.refuse("ERR invalid cursor");
-    else new ScanWalk(call, options).ask(Number(cursor % shards), Number(position));
+    const start = call.door.shardMap.parseCursor(cursor);
+    if (start === null) call.refuse("ERR invalid cursor");
+    else new ScanWalk(call, options).ask(start.shard, start.position);
   },
 });
 
@@ -92,20 +91,12 @@ function parseCursor(text: string): bigint | null {
   return value < 2n ** 64n ? value : null;
 }
 
-/** The cursor that resumes at `position` of `shard`. */
-function formatCursor(position: number, shard: number, shards: number): string {
-  const plain = position * shards + shard;
-  return Number.isSafeInteger(plain)
-    ? String(plain)
-    : String(BigInt(position) * BigInt(shards) + BigInt(shard));
-}
-
 /** One call of SCAN: asks shard after shard until it has looked at enough, some thousand keys in each turn. */
 class ScanWalk implements ReplySink {
   readonly #call: CommandContext;
   readonly #options: ScanOptions;
   readonly #keys: Reply[] = [];
-  #shard = 0;
+  #shard: ShardId;
   #shardsLeft = SHARDS_PER_CALL_MAX;
   /** Keys of this shard that the client still wants looked at. */
   #wanted: number;
@@ -116,10 +107,11 @@ class ScanWalk implements ReplySink {
   constructor(call: CommandContext, options: ScanOptions) {
     this.#call = call;
     this.#options = options;
+    this.#shard = call.door.shardMap.first;
     this.#wanted = options.count;
   }
 
-  ask(shard: number, position: number): void {
+  ask(shard: ShardId, position: number): void {
     const { door, consistency, timeoutMs } = this.#call;
     const { pattern, kind } = this.#options;
     const count = Math.min(this.#wanted, LOOKED_AT_ONCE);
@@ -129,7 +121,7 @@ class ScanWalk implements ReplySink {
     const scan = { type: "scan", position, count, pattern } as const;
     const asksKind = kind !== null && door.allows(SINCE.collections);
     const query = inDatabase(this.#call, asksKind ? { ...scan, kind } : scan);
-    door.read(shardId(shard), query, consistency, timeoutMs, this);
+    door.read(shard, query, consistency, timeoutMs, this);
   }
 
   reply(value: Reply): void {
@@ -140,19 +132,20 @@ class ScanWalk implements ReplySink {
     const [next, keys] = replyArray(value);
     const position = replyNumber(next);
     if (this.#findsAny) this.#take(replyArray(keys ?? []) as readonly string[]);
-    const shards = this.#call.door.shardCount;
+    const shards = this.#call.door.shardMap;
+    const nextShard = shards.next(this.#shard);
     const isFull = this.#keys.length >= this.#options.count || this.#bytes >= ANSWER_BYTES_MAX;
     if (position !== 0 && this.#wanted > 0 && this.#bytes < ANSWER_BYTES_MAX) {
       this.#askOn(this.#shard, position);
     } else if (position !== 0) {
-      this.#finish(formatCursor(position, this.#shard, shards));
-    } else if (this.#shard + 1 >= shards) {
+      this.#finish(shards.formatCursor(this.#shard, position));
+    } else if (nextShard === null) {
       this.#finish("0");
     } else if (isFull || --this.#shardsLeft === 0) {
-      this.#finish(formatCursor(0, this.#shard + 1, shards));
+      this.#finish(shards.formatCursor(nextShard, 0));
     } else {
       this.#wanted = this.#options.count;
-      this.#askOn(this.#shard + 1, 0);
+      this.#askOn(nextShard, 0);
     }
   }
 
@@ -169,7 +162,7 @@ class ScanWalk implements ReplySink {
     }
   }
 
-  #askOn(shard: number, position: number): void {
+  #askOn(shard: ShardId, position: number): void {
     if (this.#looked < LOOKED_AT_ONCE) {
       this.ask(shard, position);
       return;

@@ -3,7 +3,7 @@
  * members that know no transactions; a write that only some shards took is then reported as ambiguous.
  */
 import { CremaError } from "../../base/errors.ts";
-import { type ShardId, shardId } from "../../base/ids.ts";
+import type { ShardId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, ShardApi } from "../../shard/shard-api.ts";
@@ -79,7 +79,7 @@ export function shardOfCall({ door, spec, args }: CommandContext): ShardId | nul
 
 /** Every shard of the cluster. */
 export function allShards(door: ShardApi): readonly ShardId[] {
-  return Array.from({ length: door.shardCount }, (_, shard) => shardId(shard));
+  return door.shardMap.ids;
 }
 
 /**

@@ -5,10 +5,11 @@
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { databaseOf } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
-import { type ClusterId, type ShardId, shardId } from "../../base/ids.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
-import { allShards } from "../../commands/shared/scatter-gather.ts";
+import type { ClusterId, ShardId } from "../../base/ids.ts";
 import { replyArray } from "../../commands/replies/reply-forms.ts";
+import { allShards } from "../../commands/shared/scatter-gather.ts";
+import { promisedReply } from "../../contracts/promised-reply.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import {
   BACKUP_FRAME_BYTES_MAX,
   type BackupBlock,
@@ -40,7 +41,7 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       // A restore looks first whether anything is there.
       right: ["crema|backup", "crema|restore"],
       run: async () => ({
-        body: { clusterId: admin.clusterId, shardCount: door.shardCount, ...(await contents(services)) },
+        body: { clusterId: admin.clusterId, shardCount: door.shardMap.count, ...(await contents(services)) },
       }),
     },
     {
@@ -69,7 +70,7 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
 }
 
 async function streamShard({ door, admin, logger }: HttpServices, request: HttpRequest): Promise<null> {
-  const shard = shardOf(request, door.shardCount);
+  const shard = shardOf(request, door.shardMap);
   const reader = new AbortController();
   const sink = new ResponseSink(request.response, () => reader.abort());
   try {
@@ -160,11 +161,11 @@ async function contents({ door, requestTimeoutMs }: HttpServices): Promise<{ key
   return { keys, bytes };
 }
 
-function shardOf(request: HttpRequest, shardCount: number): ShardId {
+function shardOf(request: HttpRequest, shards: ShardMap): ShardId {
   const text = request.parameter;
   const shard = Number(text);
-  if (/^[0-9]+$/.test(text) && shard < shardCount) return shardId(shard);
-  throw badRequest(`a shard of this cluster is 0 .. ${shardCount - 1}, not ${text}`);
+  if (/^[0-9]+$/.test(text) && shards.has(shard)) return shard;
+  throw badRequest(`a shard of this cluster is 0 .. ${shards.count - 1}, not ${text}`);
 }
 
 /**

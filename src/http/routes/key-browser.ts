@@ -2,7 +2,7 @@
  * Looks through the keys of the cluster, for people: some at a time, and of each value only the beginning.
  */
 import { inspect } from "node:util";
-import { type ShardId, shardId } from "../../base/ids.ts";
+import type { ShardId } from "../../base/ids.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 import type { Query } from "../../shard/query.ts";
@@ -61,23 +61,25 @@ class KeyBrowser {
 
   /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
   async list(request: HttpRequest): Promise<KeyList> {
-    const { shardCount } = this.#services.door;
+    const { shardMap } = this.#services.door;
     const match = request.query("match") ?? "*";
     const pattern = match === "*" ? null : binaryFromText(match);
     const found: string[] = [];
-    let [shard, position] = cursorIn(request.query("cursor") ?? "0.0");
-    for (let asked = 0; asked < QUESTIONS_MAX && shard < shardCount && found.length < KEYS_WANTED; asked++) {
+    const [start, startPosition] = cursorIn(request.query("cursor") ?? "0.0");
+    let shard: ShardId | null = shardMap.has(start) ? start : null;
+    let position = startPosition;
+    for (let asked = 0; asked < QUESTIONS_MAX && shard !== null && found.length < KEYS_WANTED; asked++) {
       const count = pattern === null ? KEYS_WANTED - found.length : LOOKED_AT_ONCE;
-      const reply = await this.#ask(shardId(shard), { type: "scan", position, count, pattern });
+      const reply = await this.#ask(shard, { type: "scan", position, count, pattern });
       const [next, keys] = replyArray(reply);
       found.push(...(replyArray(keys ?? []) as readonly string[]));
       position = replyNumber(next);
-      if (position === 0) shard++;
+      if (position === 0) shard = shardMap.next(shard);
     }
     return {
       keys: await Promise.all(found.map((key) => this.#listed(key, request))),
-      cursor: shard < shardCount ? `${shard}.${position}` : null,
-      searched: shardCount === 0 ? 1 : shard / shardCount,
+      cursor: shard === null ? null : `${shard}.${position}`,
+      searched: shard === null ? 1 : shard / shardMap.count,
     };
   }
 

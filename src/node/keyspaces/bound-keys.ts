@@ -4,8 +4,8 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import { NO_SHARD, type ShardId } from "../../base/ids.ts";
-import type { KeyHashName } from "../../base/slots.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
 import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
 import type { Query } from "../../shard/query.ts";
@@ -49,12 +49,8 @@ export class BoundKeys implements RequestApi {
     this.#bindings = bindings;
   }
 
-  get shardCount(): number {
-    return this.#door.shardCount;
-  }
-
-  get keyHash(): KeyHashName {
-    return this.#door.keyHash;
+  get shardMap(): ShardMap {
+    return this.#door.shardMap;
   }
 
   allows(needed: number): boolean {

@@ -6,10 +6,10 @@
 import { type Address, formatAddress } from "../../base/address.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { groupOfShard, shardId } from "../../base/ids.ts";
 import { lossText } from "../../cluster/loss.ts";
 import type { JoinOptions } from "../../contracts/admin-api.ts";
 import type { Member } from "../../contracts/member.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { lossNow } from "../lifecycle/leave-check.ts";
@@ -66,10 +66,10 @@ export function isLoneAndEmpty(node: Member): boolean {
  * disk a shard is what its log says only once it has a leader.
  */
 export function isWritten(node: Member): boolean | null {
-  const shardCount = node.control.map?.shardCount ?? 0;
-  let known = shardCount > 0;
-  for (let shard = 0; shard < shardCount; shard++) {
-    const group = node.groups.get(groupOfShard(shardId(shard)));
+  const shards = shardsOf(node.control.map);
+  let known = shards.count > 0;
+  for (const id of shards.groups) {
+    const group = node.groups.get(id);
     if (group?.machine instanceof ShardMachine && group.machine.cache.revision > 0) return true;
     known &&= group?.isReadyLeader === true;
   }

@@ -2,7 +2,7 @@
  * How a node belongs to a cluster: its way in or back, what the map says of it, and what it remembers of that from life to life.
  */
 import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
-import { type BootNonce, type ClusterId, groupId } from "../../base/ids.ts";
+import type { BootNonce, ClusterId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import { type ClusterMap, findMember, type MemberIdentity } from "../../cluster/cluster-map.ts";
 import { decodeAcceptorState } from "../../cluster/founding/codec.ts";
@@ -15,6 +15,7 @@ import type { StoreVersion } from "../../cluster/store-version.ts";
 import { parseSeed } from "../../config/options.ts";
 import type { LogLevel, NodeEvent } from "../../contracts/node-events.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import type { Router } from "../../routing/router.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
@@ -187,7 +188,7 @@ export class Membership {
     if (previous === null) {
       if (node.options.keyHash === "crc16" && map.keyHash !== "crc16")
         node.log("warn", "--key-hash crc16 changes nothing: the cluster was founded with xxhash64");
-      for (let shard = 0; shard < map.shardCount; shard++) node.router.routeChanged(groupId(shard + 1));
+      for (const group of shardsOf(map).groups) node.router.routeChanged(group);
     }
   }
 

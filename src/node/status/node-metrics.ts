@@ -1,13 +1,9 @@
-/**
- * The numbers of one node, read when somebody asks. Names follow Prometheus: counters end in `_total`, units are in
- * the name. Nothing here is a constant: a number that cannot move is not a metric.
- */
-import { groupId } from "../../base/ids.ts";
 import type { Watches } from "../../changes/watches.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { MemberState, NodeMetrics } from "../../contracts/status.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import type { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import type { PubSub } from "../../pubsub/pubsub.ts";
 import type { Backups } from "../../replica/backups.ts";
 import type { Capacity } from "../../replica/capacity/capacity.ts";
@@ -205,8 +201,7 @@ function memberGauges(node: MeteredNode): Record<string, number> {
 function shardGauges(node: MeteredNode): Record<string, number> {
   let withoutLeader = 0;
   let withoutQuorum = 0;
-  for (let shard = 0; shard < (node.control.map?.shardCount ?? 0); shard++) {
-    const group = groupId(shard + 1);
+  for (const group of shardsOf(node.control.map).groups) {
     if (node.leaderOf(group) !== null) continue;
     withoutLeader++;
     if (quorumLoss(node, group) !== null) withoutQuorum++;

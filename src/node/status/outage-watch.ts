@@ -2,17 +2,11 @@
  * Looks once a second whether every group has a leader, and says where one is missing for longer than an election takes: which members are
  * needed, and what to do. @see Outages, which decides when that is worth a word.
  */
-import {
-  type GroupId,
-  groupId,
-  groupOfShard,
-  type ShardId,
-  SYSTEM_GROUP,
-  shardOfGroup,
-} from "../../base/ids.ts";
+import { type GroupId, groupOfShard, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { MissingMember, NodeEvent } from "../../contracts/node-events.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import type { OtherClusters } from "../membership/other-clusters.ts";
 import { wayBack } from "./loss-advice.ts";
@@ -80,7 +74,7 @@ export class OutageWatch {
   #leaderless(): ReadonlyMap<GroupId, Trouble> {
     const { groups, control } = this.#node;
     const found = new Map<GroupId, Trouble>();
-    const all = Array.from({ length: (control.map?.shardCount ?? 0) + 1 }, (_, at) => groupId(at));
+    const all = shardsOf(control.map).allGroups;
     const isLed = (group: GroupId): boolean => this.#node.leaderOf(group) !== null;
     if (all.every(isLed)) return found;
     for (const group of all) {

@@ -1,7 +1,8 @@
 /**
  * Whether a node can serve, and why not, in words for people.
  */
-import { groupId } from "../../base/ids.ts";
+import type { GroupId } from "../../base/ids.ts";
+import { type ShardSet, shardsOf } from "../../placement/shard-map.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { wayBack } from "./loss-advice.ts";
 import { ownHindrance, type ServingMember } from "./member-health.ts";
@@ -12,7 +13,7 @@ const SHARDS_AT_ONCE = 64;
 /** null when `node` is a member of its cluster and knows a leader of every shard. */
 export function notReadyReason(node: ServingMember): string | null {
   const { map } = node.control;
-  return map === null ? reasonOfNode(node) : (reasonOfNode(node) ?? reasonOfShards(node, map.shardCount));
+  return map === null ? reasonOfNode(node) : (reasonOfNode(node) ?? reasonOfShards(node, shardsOf(map)));
 }
 
 /** Notices that a node has become ready, or is not any more. It is asked ten times a second on every node, and looks no further than it must. */
@@ -40,12 +41,12 @@ export class ReadinessWatch {
 
   /** Of every shard, to become ready; of the next few, to stay so. */
   #hasLeaders(): boolean {
-    const shardCount = this.#node.control.map?.shardCount ?? 0;
-    const count = this.#wasReady ? Math.min(SHARDS_AT_ONCE, shardCount) : shardCount;
+    const { groups } = shardsOf(this.#node.control.map);
+    const count = this.#wasReady ? Math.min(SHARDS_AT_ONCE, groups.length) : groups.length;
     for (let rest = count; rest > 0; rest--) {
       // Where one is missing it is looked at first the next time.
-      if (this.#nextShard >= shardCount) this.#nextShard = 0;
-      if (this.#node.leaderOf(groupId(this.#nextShard + 1)) === null) return false;
+      if (this.#nextShard >= groups.length) this.#nextShard = 0;
+      if (this.#node.leaderOf(groups[this.#nextShard] as GroupId) === null) return false;
       this.#nextShard++;
     }
     return true;
@@ -56,17 +57,16 @@ function reasonOfNode(node: ServingMember): string | null {
   return ownHindrance(node)?.reason ?? null;
 }
 
-function reasonOfShards(node: ServingMember, shardCount: number): string | null {
+function reasonOfShards(node: ServingMember, shards: ShardSet): string | null {
   let without = 0;
   let lost = 0;
-  for (let shard = 0; shard < shardCount; shard++) {
-    const group = groupId(shard + 1);
+  for (const group of shards.groups) {
     if (node.leaderOf(group) !== null) continue;
     without++;
     if (quorumLoss(node, group) !== null) lost++;
   }
   if (without === 0) return null;
-  const reason = `no leader known for ${without} of ${shardCount} shards`;
+  const reason = `no leader known for ${without} of ${shards.count} shards`;
   return lost === 0
     ? reason
     : `${reason}; of ${lost} a majority of the voters does not answer: ${wayBack(node)}`;

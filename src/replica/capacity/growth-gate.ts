@@ -111,7 +111,7 @@ export class GrowthGate {
   limitsOf(shard: ShardId, size: ShardSize, pendingBytes: number): EntryLimits {
     const { ceiling } = this.limits;
     // Entries of other shards grow at the same time, under other leaders too. Together they must not end the process.
-    const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.shardCount));
+    const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.replicaCount));
     const share = Math.max(SHARE_BYTES_MIN, this.#processMemory.freeBytes / sharers);
     const replyBytesMax = Math.max(SHARE_BYTES_MIN, share / 2);
     if (this.#isOnHold(shard))

@@ -12,7 +12,7 @@ export class ShardHoldings implements Holding, HeldBytes {
   entries = 0;
   heapBytes = 0;
 
-  get shardCount(): number {
+  get replicaCount(): number {
     return this.#shards.size;
   }
 

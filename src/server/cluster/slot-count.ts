@@ -1,6 +1,6 @@
 /** How many keys have a slot. No shard knows, so every key is looked at, some thousand at a time. */
 import type { CremaError } from "../../base/errors.ts";
-import { shardId } from "../../base/ids.ts";
+import type { ShardId } from "../../base/ids.ts";
 import { slotOf } from "../../base/slots.ts";
 import { integerForm, replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
@@ -15,19 +15,20 @@ export class SlotCount implements ReplySink {
   readonly #slot: number;
   /** A key that is replaced meanwhile may be told again. */
   readonly #found = new Set<string>();
-  #shard = 0;
+  #shard: ShardId;
   #position = 0;
 
   constructor(request: Request, slot: number) {
     this.#request = request;
     this.#slot = slot;
+    this.#shard = request.door.shardMap.first;
   }
 
   /** Answers the request, sooner or later. */
   begin(): void {
     const { door, consistency, timeoutMs } = this.#request;
     const query = { type: "scan", position: this.#position, count: LOOKED_AT_ONCE, pattern: "*" } as const;
-    door.read(shardId(this.#shard), query, consistency, timeoutMs, this);
+    door.read(this.#shard, query, consistency, timeoutMs, this);
   }
 
   reply(value: Reply): void {
@@ -39,9 +40,13 @@ export class SlotCount implements ReplySink {
     for (const key of replyArray(keys ?? []) as readonly string[])
       if (slotOf(key) === this.#slot) this.#found.add(key);
     this.#position = replyNumber(position);
-    if (this.#position === 0) this.#shard++;
-    if (this.#shard === this.#request.door.shardCount) this.#request.answer(integerForm, this.#found.size);
-    else this.#request.later(() => this.begin());
+    const next = this.#position === 0 ? this.#request.door.shardMap.next(this.#shard) : this.#shard;
+    if (next === null) {
+      this.#request.answer(integerForm, this.#found.size);
+      return;
+    }
+    this.#shard = next;
+    this.#request.later(() => this.begin());
   }
 
   fail(error: CremaError): void {

@@ -1,5 +1,8 @@
 /** Ranges of Redis Cluster's slots, and whom clients that think in them are to ask. Any node takes any key. */
-import { firstSlotOf, SLOTS } from "../../base/slots.ts";
+
+import type { ShardId } from "../../base/ids.ts";
+import { SLOTS } from "../../base/slots.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 
 export interface SlotRange<Owner> {
   readonly first: number;
@@ -14,13 +17,17 @@ export function spreadSlots<Owner>(owners: readonly Owner[]): readonly SlotRange
 }
 
 /** Gives each shard's slots to its owner. Neighbours of one owner are one range. */
-export function rangesOfShards<Owner>(owners: readonly Owner[]): readonly SlotRange<Owner>[] {
+export function rangesOfShards<Owner>(
+  shards: ShardMap,
+  ownerOf: (shard: ShardId) => Owner,
+): readonly SlotRange<Owner>[] {
   const ranges: SlotRange<Owner>[] = [];
-  for (const [shard, owner] of owners.entries()) {
+  for (const shard of shards.ids) {
+    const owner = ownerOf(shard);
     const before = ranges.at(-1);
-    const last = firstSlotOf(shard + 1, owners.length) - 1;
+    const { first, last } = shards.slotsOf(shard);
     if (before?.owner === owner) ranges[ranges.length - 1] = { ...before, last };
-    else ranges.push({ first: firstSlotOf(shard, owners.length), last, owner });
+    else ranges.push({ first, last, owner });
   }
   return ranges;
 }

@@ -78,15 +78,16 @@ function rangesOf({ admin, door }: RespServices): readonly SlotRange<MemberStatu
     .members()
     .filter(({ state, respPort }) => respPort !== 0 && (state === "alive" || state === "suspect"))
     .sort((left, right) => (left.nodeId < right.nodeId ? -1 : 1));
-  const leaders = living.length === 0 || door.keyHash === "xxhash64" ? [] : admin.leaders();
-  if (leaders.length === 0) return spreadSlots(living);
+  // There are no leaders, and no shard map, until the node belongs to a cluster.
+  const leaders = living.length === 0 ? [] : admin.leaders();
+  if (leaders.length === 0 || door.shardMap.hashName === "xxhash64") return spreadSlots(living);
   const byId = new Map(living.map((member) => [member.nodeId, member]));
-  return rangesOfShards(
-    leaders.map(
-      (leader, shard) =>
-        (leader === null ? undefined : byId.get(leader)) ?? (living[shard % living.length] as MemberStatus),
-    ),
-  );
+  return rangesOfShards(door.shardMap, (shard) => {
+    const leader = leaders[shard] ?? null;
+    return (
+      (leader === null ? undefined : byId.get(leader)) ?? (living[shard % living.length] as MemberStatus)
+    );
+  });
 }
 
 /** Each node once, with all its ranges. */

@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { KeyHashName } from "../../base/slots.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import { isSingle, type LogOp } from "../../shard/log-op.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
@@ -26,12 +26,8 @@ export class RecordedSteps implements ShardApi {
     this.#door = door;
   }
 
-  get shardCount(): number {
-    return this.#door.shardCount;
-  }
-
-  get keyHash(): KeyHashName {
-    return this.#door.keyHash;
+  get shardMap(): ShardMap {
+    return this.#door.shardMap;
   }
 
   shardOf(key: string): ShardId {

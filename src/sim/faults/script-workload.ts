@@ -124,7 +124,7 @@ function moveStep(
     seed: 1,
     atMs: Math.floor(process.wallMs()),
     shard,
-    shardCount: router.shardCount,
+    ...router.shardMap.layout,
     rights: "",
   };
   return { shard, command: { type: "run-script", source: MOVE, order }, query: null };

@@ -4,7 +4,6 @@
  * a shard that did not follow, or followed twice, shows what another content has.
  */
 import { nameIn } from "../../base/databases.ts";
-import { shardId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { TransactionStep } from "../../shard/shard-api.ts";
@@ -58,11 +57,7 @@ export class SwapBooks {
   async #swap(life: FleetLife, timeoutMs: number): Promise<void> {
     const [first, second] = DATABASES;
     const command = { type: "swap-databases", first, second } as const;
-    const swaps = Array.from({ length: life.node.router.shardCount }, (_, shard) => ({
-      shard: shardId(shard),
-      command,
-      query: null,
-    }));
+    const swaps = life.node.router.shardMap.ids.map((shard) => ({ shard, command, query: null }));
     const steps = (id: number): readonly TransactionStep[] => [
       append(life, SWAPS, id),
       get(life, SWAPS),

@@ -33,7 +33,7 @@ export const failingEntry: Scenario = {
     if (away !== null) fleet.kill(away, "killed");
     const { router } = world.reader().node;
     const shard = router.shardOf(FAILING_KEY);
-    router.write(shard, failingCommand(shard, router.shardCount), 30_000, {
+    router.write(shard, failingCommand(shard, router.shardMap.layout), 30_000, {
       reply: () => {},
       fail: () => {},
     });

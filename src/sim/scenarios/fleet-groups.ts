@@ -1,8 +1,9 @@
 /**
  * Every Raft group of a fleet as somebody sees it who can look into all machines at once: who leads, who votes, in which term.
  */
-import { type GroupId, groupId, type NodeId, shardOfGroup } from "../../base/ids.ts";
+import { type GroupId, type NodeId, shardOfGroup } from "../../base/ids.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 
@@ -17,8 +18,8 @@ export class FleetGroups {
 
   /** The system group and every shard's. */
   get groups(): readonly GroupId[] {
-    const shards = Math.max(0, ...this.#fleet.lives.map(({ node }) => node.control.map?.shardCount ?? 0));
-    return Array.from({ length: shards + 1 }, (_, group) => groupId(group));
+    const maps = this.#fleet.lives.map(({ node }) => node.control.map);
+    return shardsOf(maps.find((map) => map !== null) ?? null).allGroups;
   }
 
   /** A key of the shard that `group` is of, which no client uses. */

@@ -3,15 +3,16 @@
  * in the order that a test says.
  */
 import { beforeAll, describe, expect, test } from "vitest";
-import { shardId } from "../../../src/base/ids.ts";
-import type { Change } from "../../../src/shard/change.ts";
-import type { ClusterClient } from "../../../src/client/cluster-client.ts";
+import type { StoredValue } from "../../../src/api/cache-values.ts";
 import type { WatchedSource } from "../../../src/api/data-source.ts";
 import type { Namespace } from "../../../src/api/namespace.ts";
 import { NearCache } from "../../../src/api/near/near-cache.ts";
 import { NEAR_STALE_MS_MAX } from "../../../src/api/near/near-feed.ts";
-import type { StoredValue } from "../../../src/api/cache-values.ts";
+import { shardId } from "../../../src/base/ids.ts";
 import type { ChangeSink } from "../../../src/changes/watches.ts";
+import type { ClusterClient } from "../../../src/client/cluster-client.ts";
+import { ShardMap } from "../../../src/placement/shard-map.ts";
+import type { Change } from "../../../src/shard/change.ts";
 import { binaryFromText } from "../../../src/wire/binary-text.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
@@ -176,7 +177,7 @@ class SlowSource {
       lookUpHere: () => undefined,
     },
     clock: { nowMs: () => 0, setTimer: () => ({ cancel: () => {} }) },
-    router: { shardCount: 1, shardOf: () => shardId(0), read: () => {} },
+    router: { shardMap: new ShardMap({ shardCount: 1 }, () => 0), shardOf: () => shardId(0), read: () => {} },
     watches: {
       flowTo: (sink) => {
         this.sinks.push(sink);

@@ -20,7 +20,7 @@ test.each([
 ])("FLUSHALL asks for what all members of a cluster at version %i can read", async (version, type) => {
   use.door.clusterVersion = version;
   expect(await use.ask("FLUSHALL")).toEqual(OK);
-  expect(use.door.asked.map(({ what }) => what.type)).toEqual(new Array(use.door.shardCount).fill(type));
+  expect(use.door.asked.map(({ what }) => what.type)).toEqual(new Array(use.door.shardMap.count).fill(type));
 });
 
 test("FLUSHALL that one shard did not take says so", async () => {

@@ -4,11 +4,11 @@
 import { expect, it } from "vitest";
 import { groupOfShard } from "../../../src/base/ids.ts";
 import { loadKeyHash } from "../../../src/placement/key-hash.ts";
-import { crema } from "./backup-process.ts";
 import { TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
+import { crema } from "./backup-process.ts";
 
 const KEYS = 40;
 
@@ -63,7 +63,7 @@ it("crema recover tells the price, and with --force the survivors go on with wha
   const { shardCount } = await survivor.status();
   for (let at = 0; at < KEYS; at++) {
     const key = `key:${at}`;
-    const left = emptied.has(groupOfShard(keyHash.shardOf(key, shardCount))) ? null : `value:${at}`;
+    const left = emptied.has(groupOfShard(keyHash.modulo(key, shardCount))) ? null : `value:${at}`;
     expect({ key, value: await client.ask("GET", key) }).toEqual({ key, value: left });
   }
   expect(await client.ask("SET", "after", "recovery")).toBe("OK");

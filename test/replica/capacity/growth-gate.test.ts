@@ -17,7 +17,7 @@ const SINK: AttemptSink = { answered: () => {}, dropped: () => {} };
 /** A gate before a shard that holds "known", on a node that holds `held`. */
 class World {
   nowMs = 0;
-  readonly held = { bytes: 0, entries: 0, heapBytes: 0, shardCount: 1 };
+  readonly held = { bytes: 0, entries: 0, heapBytes: 0, replicaCount: 1 };
   readonly gate: GrowthGate;
   readonly machine = new ShardMachine();
 
@@ -130,7 +130,7 @@ describe("the limits of an entry", () => {
 
   it("divide the memory of the process among the shards, and add what is expected until it is decided", () => {
     const world = new World({}, 160 * MIB);
-    world.held.shardCount = 16;
+    world.held.replicaCount = 16;
     const allowed = () => world.gate.limitsOf(SHARD, size, 0).bytesMax - size.accountedBytes;
     expect(allowed()).toBe(10 * MIB);
     const sink = world.gate.expect(SHARD, 50 * MIB, SINK);

@@ -40,12 +40,12 @@ describe("INFO", () => {
   test("says that the node is loading while it belongs to no cluster", async () => {
     expect(await field("persistence", "loading")).toBe("0");
     const { door } = use;
-    const value = door.shardCount;
+    const value = door.shardMap;
     const get = (): never => {
       throw clusterError("CREMA_NOT_READY");
     };
-    Object.defineProperty(door, "shardCount", { configurable: true, get });
-    onTestFinished(() => void Object.defineProperty(door, "shardCount", { configurable: true, value }));
+    Object.defineProperty(door, "shardMap", { configurable: true, get });
+    onTestFinished(() => void Object.defineProperty(door, "shardMap", { configurable: true, value }));
     expect(await field("persistence", "loading")).toBe("1");
     expect(await use.ask("INFO")).toContain("crema_keys:unknown");
   });

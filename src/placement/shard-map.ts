@@ -1,0 +1,130 @@
+/**
+ * The one place that knows which shards a cluster has and which of them holds a key or a slot.
+ * Other code never counts up to the number of shards or divides by it, so a change of the layout,
+ * such as splitting a shard, is a change of this file.
+ * For a given layout the results must never change: they decide where stored data is found.
+ */
+import { assert } from "../base/assert.ts";
+import { keyOf } from "../base/databases.ts";
+import { type GroupId, groupOfShard, SHARDS_MAX, type ShardId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
+import { type KeyHashName, SLOTS, slotOf } from "../base/slots.ts";
+
+/** The stored form of a shard map: fields of the cluster map, and of a script's log entry. */
+export interface ShardLayout {
+  /** 1 .. 4,096. */
+  readonly shardCount: number;
+  /** Absent: xxhash64. */
+  readonly keyHash?: "crc16" | undefined;
+}
+
+/** The xxhash64 of a key, or of its hash tag, modulo `divisor`. @see KeyHash.modulo */
+export type HashModulo = (key: string, divisor: number) => number;
+
+/** The shards of a cluster and their Raft groups, for code that enumerates them and maps no keys. Immutable. */
+export class ShardSet {
+  /** In ascending order. */
+  readonly ids: readonly ShardId[];
+  /** The Raft group of each shard, in the order of {@link ids}. */
+  readonly groups: readonly GroupId[];
+  /** The system group, followed by {@link groups}. */
+  readonly allGroups: readonly GroupId[];
+  readonly count: number;
+
+  constructor(count: number) {
+    this.ids = Array.from({ length: count }, (_, shard) => shardId(shard));
+    this.groups = this.ids.map(groupOfShard);
+    this.allGroups = [SYSTEM_GROUP, ...this.groups];
+    this.count = count;
+  }
+
+  /** Whether `shard`, which may come from a client, is the id of a shard. */
+  has(shard: number): shard is ShardId {
+    return this.ids[shard] !== undefined;
+  }
+}
+
+let latestSet = new ShardSet(0);
+const NO_SHARDS = latestSet;
+
+/** The shards of `layout`; none for null, when no cluster map is known yet. Does not allocate for a repeated layout. */
+export function shardsOf(layout: ShardLayout | null): ShardSet {
+  if (layout === null) return NO_SHARDS;
+  if (latestSet.count !== layout.shardCount) latestSet = new ShardSet(layout.shardCount);
+  return latestSet;
+}
+
+/** Maps keys, slots and cursors to the shards of one layout. Immutable. */
+export class ShardMap extends ShardSet {
+  readonly layout: ShardLayout;
+  readonly hashName: KeyHashName;
+  /** Where a walk over all shards begins. @see next */
+  readonly first: ShardId = shardId(0);
+  readonly #hashModulo: HashModulo;
+
+  constructor({ shardCount, keyHash }: ShardLayout, hashModulo: HashModulo) {
+    const isValid = Number.isInteger(shardCount) && shardCount >= 1 && shardCount <= SHARDS_MAX;
+    assert(isValid, "there are 1..4096 shards", { shards: shardCount });
+    super(shardCount);
+    this.layout = { shardCount, keyHash };
+    this.hashName = keyHash ?? "xxhash64";
+    this.#hashModulo = hashModulo;
+  }
+
+  /** The shard of `key`, a binary string. Honours `{hash tags}`. A key has the same shard in every database. */
+  shardOf(key: string): ShardId {
+    if (this.hashName === "crc16") return this.shardOfSlot(slotOf(keyOf(key)));
+    return this.ids[this.#hashModulo(key, this.count)] as ShardId;
+  }
+
+  /** The shard that runs the script or function `name` when the call declares no keys. */
+  shardOfKeylessScript(name: string): ShardId {
+    return this.shardOfSlot(slotOf(name));
+  }
+
+  /** Shards divide the slots of Redis Cluster evenly and in order. Keys follow their slots only with crc16. */
+  shardOfSlot(slot: number): ShardId {
+    return this.ids[Math.floor((slot * this.count) / SLOTS)] as ShardId;
+  }
+
+  /** The slots of `shard`, both ends included. */
+  slotsOf(shard: ShardId): { readonly first: number; readonly last: number } {
+    const start = (at: number): number => Math.ceil((at * SLOTS) / this.count);
+    return { first: start(shard), last: start(shard + 1) - 1 };
+  }
+
+  /** The shard that a walk visits after `shard`; null after the last. */
+  next(shard: ShardId): ShardId | null {
+    return this.ids[shard + 1] ?? null;
+  }
+
+  /** The SCAN cursor, in decimal, for `position` within `shard`. The start of the first shard is "0". */
+  formatCursor(shard: ShardId, position: number): string {
+    const cursor = position * this.count + shard;
+    if (Number.isSafeInteger(cursor)) return String(cursor);
+    return String(BigInt(position) * BigInt(this.count) + BigInt(shard));
+  }
+
+  /** The inverse of {@link formatCursor} for a cursor that is not negative; null if its position is too large. */
+  parseCursor(cursor: bigint): { readonly shard: ShardId; readonly position: number } | null {
+    const count = BigInt(this.count);
+    const position = Number(cursor / count);
+    return Number.isSafeInteger(position) ? { shard: shardId(Number(cursor % count)), position } : null;
+  }
+}
+
+/** Keeps the shard map of the latest layout, so that a map is built once per layout and not per request. */
+export class ShardMapCache {
+  readonly #hashModulo: HashModulo;
+  #latest: ShardMap | null = null;
+
+  constructor(hashModulo: HashModulo) {
+    this.#hashModulo = hashModulo;
+  }
+
+  of(layout: ShardLayout): ShardMap {
+    const latest = this.#latest;
+    if (latest?.count === layout.shardCount && latest.layout.keyHash === layout.keyHash) return latest;
+    this.#latest = new ShardMap(layout, this.#hashModulo);
+    return this.#latest;
+  }
+}

@@ -43,6 +43,8 @@ export function isComparable(args: readonly string[]): boolean {
   if (name === "getex" && args[2] === args[3] && args.length > 3) return false;
   if (name === "xgroup" && args.length > 8) return false;
   if (name === "xadd" && args.includes("*")) return false;
+  // Whether an entry has been idle for a short time depends on the clock.
+  if (/^x(?:auto)?claim$/.test(name) && /^[1-9]\d{0,5}$/.test(args[4] ?? "")) return false;
   // A key that expires during the run would do so at different moments.
   const isRelative = /^(?:p?expire|p?setex)$/.test(name) || args.includes("EX") || args.includes("PX");
   if (isRelative && args.some((arg) => /^[1-9]\d{0,5}$/.test(arg))) return false;

@@ -5,9 +5,9 @@
 
 import { deepStrictEqual } from "node:assert/strict";
 import { Random } from "../../../src/base/random.ts";
-import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { arityAllows, forEachKey } from "../../../src/commands/command-facts.ts";
 import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
+import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import type { RespTestClient, Value } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { describe, generate, mutate, pick, TEMPLATES } from "../commands/generator.ts";
@@ -60,6 +60,13 @@ export const target: Target = {
       deepStrictEqual(comparable(args, ours), comparable(args, theirs), shown);
       return ours;
     };
+    // Redis casts a score to an unsigned integer, which C leaves undefined for negative and huge ones.
+    const readsInvalidGeohash = async (args: readonly string[]): Promise<boolean> => {
+      if (!args[0].startsWith("geo") || args[0] === "geoadd") return false;
+      const key = args[args[0] === "geosearchstore" ? 2 : 1] ?? "";
+      const valid = await server.ask("ZCOUNT", key, "0", `(${2 ** 52}`);
+      return typeof valid === "number" && valid !== (await server.ask("ZCARD", key));
+    };
     try {
       await ask(["FLUSHALL"]);
       const values = new OrdinaryValues(random);
@@ -67,7 +74,7 @@ export const target: Target = {
       for (let done = 0; done < REQUESTS; done++) {
         const valid = generate(pick(random, ofData), values, random);
         const args = random.nextBelow(10) === 0 ? mutate(valid, values, random) : valid;
-        if (isComparable(args) && !hasEmptyKey(args)) await ask(args);
+        if (isComparable(args) && !hasEmptyKey(args) && !(await readsInvalidGeohash(args))) await ask(args);
       }
       for (const key of (await ask(["KEYS", "*"])) as string[]) {
         if (key.startsWith("hyperloglog:")) {

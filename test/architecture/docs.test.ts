@@ -3,7 +3,7 @@
  * checked in `test/docs`.
  */
 import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { FLAG_NAMES } from "../../cli/daemon/flags.ts";
 import { eventLevel } from "../../cli/event-level.ts";
@@ -72,6 +72,30 @@ describe("docs/reference/limits.md", () => {
 describe("docs/reference/options.md", () => {
   it("is what the table of options says", async () => {
     await expect(optionsPage()).toMatchFileSnapshot(`${ROOT}docs/reference/options.md`);
+  });
+});
+
+describe("docs/decisions/README.md", () => {
+  it("lists every record once, with its number and title, and no other", () => {
+    const records = DOCUMENTS.filter(
+      (file) => dirname(file) === "docs/decisions" && basename(file) !== "README.md",
+    );
+    const expected = records.map((file) => {
+      const [, number, title] = /^# (\d{4}): (.+)/.exec(readSource(file)) ?? [];
+      expect(basename(file), "the heading starts with the file's number").toMatch(new RegExp(`^${number}-`));
+      return `- [${number}](${basename(file)}): ${title}`;
+    });
+    expect(readSource("docs/decisions/README.md").match(/^- .*/gm)?.sort()).toEqual(expected.sort());
+  });
+});
+
+describe("CONTRIBUTING.md", () => {
+  it("lists the steps that CI runs, in order", () => {
+    const steps = [...readSource(".ci/run").matchAll(/^npm [^#\n]+/gm)].map(([step]) => step.trim());
+    const [section = ""] =
+      /^## Continuous integration$[\s\S]*?^## /m.exec(readSource("CONTRIBUTING.md")) ?? [];
+    expect(steps).toContain("npm test");
+    expect([...section.matchAll(/^\| `([^`]+)`/gm)].map(([, step]) => step)).toEqual(steps);
   });
 });
 

@@ -32,7 +32,8 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npx crema local/, "test/integration/local-command.test.ts runs it"],
   [/^npx crema sim/, "test/cli/sim-*.test.ts run it, with fewer seeds"],
   [/^npm run example/, "test/examples/examples.test.ts runs each"],
-  [/^npm run (bench|fuzz|test:runtimes)/, "takes minutes"],
+  [/^npm run (bench|fuzz|sim:mutants|test:runtimes)/, "takes minutes"],
+  [/^npx vitest run /, "runs a part of this suite"],
   [/^npm ci && npm/, "whoever runs this test has done it"],
   [/^node --(cpu|perf-basic)-prof/, "runs until it is stopped, and only adds flags of Node.js"],
   [

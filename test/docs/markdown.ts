@@ -4,9 +4,10 @@
 import { readdirSync } from "node:fs";
 import { ROOT, readSource } from "../architecture/imports.ts";
 
-/** README.md and every page below docs/. */
+/** README.md, CONTRIBUTING.md and every page below docs/. */
 export const DOCUMENTS: readonly string[] = [
   "README.md",
+  "CONTRIBUTING.md",
   ...readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" }).map((file) => `docs/${file}`),
 ]
   .filter((file) => file.endsWith(".md"))

@@ -62,7 +62,7 @@ describe("the code in the sentences", () => {
   });
 
   it("names only environment variables and error codes that are there", () => {
-    const read = sourceFiles("test").flatMap((file) =>
+    const read = [...sourceFiles("test"), "vitest.config.ts"].flatMap((file) =>
       [...readSource(file).matchAll(/process\.env\.(CREMA_\w+)/g)].map(([, name = ""]) => name),
     );
     const ofCommands = ["CREMA_HTTP", "CREMA_BACKUP_KEY_FILE"];
@@ -108,6 +108,9 @@ describe("the check for commands", () => {
     "CREMA_PORT=none npx crema-node",
     "npm run bench:scale -- --olny nodes",
     "npx vitest run test/nothing.test.ts",
+    "npx vitest run test/raft/log.test.ts -t 'no such title'",
+    "npm run sim:mutants -- --mutant nothing",
+    "npm run fuzz -- --target nothing",
     "node --nothing dist/cli/crema.js",
     "curl http://127.0.0.1:7980/nothing",
     "curl --nothing http://127.0.0.1:7980/status",

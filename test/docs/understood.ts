@@ -15,6 +15,8 @@ import { SCENARIOS } from "../../src/sim/scenarios/all-scenarios.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { readArguments as readBenchArguments } from "../bench/arguments.ts";
 import { ROWS } from "../bench/rows.ts";
+import { targetNames } from "../fuzz/target.ts";
+import { ALL_MUTANTS } from "../sim/mutants/all-mutants.ts";
 import { readCurl } from "./curl.ts";
 import { TUTORIAL_PROGRAM } from "./markdown.ts";
 import { ROUTES } from "./routes.ts";
@@ -42,6 +44,10 @@ const PROGRAMS: Readonly<Record<string, Check>> = {
   vitest: (argv) => {
     for (const path of argv.filter((word) => word.includes("/")))
       expectThat(existsSync(join(ROOT, path)), `there is no ${path}`);
+    const [verb, file = ""] = argv;
+    // Vitest succeeds when a title filter matches nothing.
+    for (const title of verb === "run" ? valuesOf("-t", argv) : [])
+      expectThat(readSource(file).includes(title), `${file} has no test "${title}"`);
   },
   node: (argv) => {
     const at = argv.findIndex((word) => !word.startsWith("--"));
@@ -100,6 +106,15 @@ function checkNpm([verb = "", ...argv]: readonly string[]): void {
   expectThat(dashes === undefined || dashes === "--", `npm takes ${dashes} for itself: put -- before it`);
   if (name === "example")
     expectThat(existsSync(join(ROOT, "examples", `${options[0]}.ts`)), "no such example");
+  if (name === "sim:mutants")
+    for (const mutant of valuesOf("--mutant", options))
+      expectThat(
+        ALL_MUTANTS.some((known) => known.name === mutant),
+        `there is no mutant ${mutant}`,
+      );
+  if (name === "fuzz")
+    for (const target of valuesOf("--target", options).filter((word) => word !== "NAME"))
+      expectThat(targetNames(`${ROOT}test/fuzz/targets`).includes(target), `there is no target ${target}`);
   if (name === "bench") {
     const { only } = readBenchArguments(options);
     expectThat(
@@ -111,6 +126,11 @@ function checkNpm([verb = "", ...argv]: readonly string[]): void {
     for (const [, option] of options.join(" ").matchAll(/--([a-z]+)/g))
       expectThat(program.includes(`${option}: { type: `), `${name} has no --${option}`);
   }
+}
+
+/** The word after each occurrence of `flag`. */
+function valuesOf(flag: string, argv: readonly string[]): readonly string[] {
+  return argv.filter((_, at) => argv[at - 1] === flag);
 }
 
 function expectThat(isTrue: boolean, otherwise: string): void {

@@ -8,7 +8,7 @@
  *   command line, of another cluster.
  *
  * It stops answering at once, and says once what to do. An empty cluster is given up instead, and the node joins the other one.
- * `bootstrap: force` gives way to nobody. @see docs/decisions/0006-founding-by-endorsed-majority.md
+ * `bootstrap: force` gives way to nobody. @see docs/decisions/0006-cluster-founding.md
  */
 import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
 import type { ClusterId, NodeId } from "../../base/ids.ts";

@@ -3,7 +3,7 @@
  *
  * Invariant: a ticket that its owner may believe in (`granted` or `held`) ends only by its owner's release, or by a sweep after its lease
  * has ended in machine time. Waiters and offers may be dropped at any time; their owner queues them again at their old place.
- * @see docs/decisions/0043-locks-are-state-of-the-shard.md
+ * @see docs/decisions/0043-lock-table.md
  */
 import type { BootNonce } from "../../base/ids.ts";
 import { LOCK_TABLE_BYTES_MAX } from "../../base/limits.ts";

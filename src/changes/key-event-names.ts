@@ -1,57 +1,39 @@
-/** What Redis calls that which happens to keys, and the classes of these events. */
+/** Translates the changes of a shard into Redis' keyspace events, from the declarations of commands and log operations. */
+import { assert } from "../base/assert.ts";
 import type { Change } from "../shard/change.ts";
+import { COMMON_EVENTS } from "../shard/effects/key-events.ts";
+import type { ShardCommands } from "../shard/execution/command-table.ts";
+import { LOG_OP_EVENTS } from "../shard/log-op-table.ts";
 
-const CLASSES: readonly (readonly [letter: string, events: string])[] = [
-  ["g", "del expire persist rename_from rename_to move_from move_to copy_to restore"],
-  ["$", "set append incrby incrbyfloat setbit setrange pfadd"],
-  ["l", "lpush rpush lpop rpop linsert lset lrem ltrim sortstore"],
-  ["s", "sadd srem spop sdiffstore sinterstore sunionstore"],
-  ["h", "hset hdel hincrby hincrbyfloat"],
-  ["z", "zadd zincr zrem zremrangebylex zremrangebyrank zremrangebyscore zpopmin zpopmax"],
-  ["z", "zdiffstore zinterstore zunionstore zrangestore geosearchstore georadiusstore"],
-  ["t", "xadd xdel xtrim xsetid"],
-  ["t", "xgroup-create xgroup-createconsumer xgroup-delconsumer xgroup-destroy xgroup-setid"],
-  ["n", "new"],
-  ["x", "expired"],
-  ["e", "evicted"],
-];
-const CLASS_OF = new Map(
-  CLASSES.flatMap(([letter, events]) => events.split(" ").map((event) => [event, letter])),
-);
+export class KeyEventNames {
+  readonly #commands: ShardCommands;
+  readonly #classLetters = new Map<string, string>();
 
-/** The events of calls that have another name. */
-const EVENT_OF_CALL: ReadonlyMap<string, string> = new Map(
-  Object.entries({
-    bitfield: "setbit",
-    bitop: "set",
-    copy: "copy_to",
-    geoadd: "zadd",
-    georadius: "georadiusstore",
-    georadiusbymember: "georadiusstore",
-    hmset: "hset",
-    hsetnx: "hset",
-    lpushx: "lpush",
-    pfmerge: "pfadd",
-    rpushx: "rpush",
-    sort: "sortstore",
-    zincrby: "zincr",
-  }),
-);
+  constructor(commands: ShardCommands) {
+    this.#commands = commands;
+    const ofCommands = commands.entries.flatMap(({ notifies }) => notifies);
+    for (const { name, classLetter } of [...COMMON_EVENTS, ...LOG_OP_EVENTS, ...ofCommands]) {
+      assert((this.#classLetters.get(name) ?? classLetter) === classLetter, "an event has one class", {
+        name,
+      });
+      this.#classLetters.set(name, classLetter);
+    }
+  }
 
-/** The letter of the class that `event` belongs to; empty: nobody is told of it. */
-export function classOf(event: string): string {
-  return CLASS_OF.get(event) ?? "";
-}
+  /** The letter of the class of `event`; empty for an event that is not published. */
+  classOf(event: string): string {
+    return this.#classLetters.get(event) ?? "";
+  }
 
-/** The events of a change, in their order. FLUSHALL has none, nor has a change that older programs tell without one. */
-export function eventsOf({ type, event }: Change): readonly string[] {
-  if (type === "expire") return ["expired"];
-  if (type === "evict") return ["evicted"];
-  if (type === "clear") return [];
-  if (event === undefined) return type === "put" ? ["set"] : type === "delete" ? ["del"] : [];
-  // Calls come as clients write them.
-  const lower = event.toLowerCase();
-  const name = EVENT_OF_CALL.get(lower) ?? lower;
-  // Who takes the last member of a collection deletes it, too.
-  return type === "delete" && name !== "" && classOf(name) !== "g" ? [name, "del"] : [name];
+  /** The events of a change, in order. FLUSHALL has none, nor has an update that an older release sends without an event. */
+  eventsOf({ type, event }: Change): readonly string[] {
+    if (type === "expire") return ["expired"];
+    if (type === "evict") return ["evicted"];
+    if (type === "clear") return [];
+    if (event === undefined) return type === "put" ? ["set"] : type === "delete" ? ["del"] : [];
+    // A change carries an event, or the name of its command as the client wrote it, which stands for the first event of that command.
+    const name = this.#commands.find(event)?.notifies[0]?.name ?? event;
+    // Removing the last member of a collection also deletes the key.
+    return type === "delete" && name !== "" && this.classOf(name) !== "g" ? [name, "del"] : [name];
+  }
 }

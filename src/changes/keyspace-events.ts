@@ -2,13 +2,15 @@
  * Redis' keyspace notifications: what happens to keys, as messages to the channels `__keyspace@<database>__:<key>` and `__keyevent@<database>__:<event>`. Each node
  * tells its own clients, from the changes of all shards, and follows these only while somebody listens to such a channel.
  */
+
 import { databaseOf, keyOf } from "../base/databases.ts";
 import { EVENT_CLASSES } from "../config/keyspace-flags.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
 import type { Topic } from "../pubsub/topic-table.ts";
 import type { Change } from "../shard/change.ts";
+import type { ShardCommands } from "../shard/execution/command-table.ts";
 import type { ChangeApi, ChangeListener } from "./change-tap.ts";
-import { classOf, eventsOf } from "./key-event-names.ts";
+import { KeyEventNames } from "./key-event-names.ts";
 
 const KEYSPACE = "__keyspace@";
 const KEYEVENT = "__keyevent@";
@@ -16,13 +18,15 @@ const KEYEVENT = "__keyevent@";
 export class KeyspaceEvents implements ChangeListener {
   readonly #listeners: Listeners;
   readonly #changes: ChangeApi;
+  readonly #names: KeyEventNames;
   /** What somebody listens to and may be a channel of ours, by kind and name. */
   readonly #wanted = new Set<string>();
   #flags = "";
   #classes: ReadonlySet<string> = new Set();
   #follows = false;
 
-  constructor(listeners: Listeners, changes: ChangeApi) {
+  constructor(listeners: Listeners, changes: ChangeApi, commands: ShardCommands) {
+    this.#names = new KeyEventNames(commands);
     this.#listeners = listeners;
     this.#changes = changes;
     listeners.observers.add((topic) => this.#topicChanged(topic));
@@ -41,11 +45,11 @@ export class KeyspaceEvents implements ChangeListener {
   }
 
   changed(change: Change): void {
-    for (const event of eventsOf(change)) this.noted(change.key, event);
+    for (const event of this.#names.eventsOf(change)) this.noted(change.key, event);
   }
 
   noted(key: string, name: string): void {
-    if (!this.#classes.has(classOf(name))) return;
+    if (!this.#classes.has(this.#names.classOf(name))) return;
     const database = databaseOf(key);
     const told = keyOf(key);
     if (this.#classes.has("K"))

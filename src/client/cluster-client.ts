@@ -19,6 +19,7 @@ import type { Random } from "../base/random.ts";
 import { Watches } from "../changes/watches.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
+import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import { EventualKeyspace } from "../node/keyspaces/eventual-keyspace.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
@@ -117,6 +118,7 @@ export class ClusterClient {
         leaders: this.#leaders,
         forwarding: this.#forwarding,
         version: this.#version,
+        commands: SHARD_COMMANDS,
         layout: () => this.#follower.map,
         hashModulo: keyHash.modulo,
         leaderSilent: (_shard, leader) => this.links.doubt(leader),

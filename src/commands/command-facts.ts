@@ -1,23 +1,7 @@
-/**
- * What a command says about itself, whoever runs it. The table, COMMAND, the arity check, the access rules, the ordering of a connection and the
- * metrics all read it, so that nothing about a command is said twice.
- */
-import type { Category, KeyAccess } from "../base/categories.ts";
-import type { CallGroup } from "../shard/execution/shard-command.ts";
-
-/** As COMMAND INFO reports them. `write` also decides how requests on equal keys are ordered. */
-export type CommandFlag =
-  | "admin"
-  | "blocking"
-  | "denyoom"
-  | "fast"
-  | "loading"
-  | "noscript"
-  | "no_auth"
-  | "pubsub"
-  | "readonly"
-  | "stale"
-  | "write";
+/** What the node that receives a request knows of its command: how to schedule it, where its keys are, and which permissions they need. */
+import { assert } from "../base/assert.ts";
+import type { KeyAccess } from "../base/categories.ts";
+import { type CommandMetadata, type KeyFlags, lastKeyOf } from "../shard/execution/command-metadata.ts";
 
 /** Which latency histogram a command is counted in. */
 export type CommandFamily = "read" | "write" | "keyspace" | "connection" | "server";
@@ -36,56 +20,27 @@ export const REDACTED = "(redacted)";
 /** Keys of one request that are asked for at once; more are taken in steps of so many. */
 export const KEYS_AT_ONCE_MAX = 10_000;
 
-export interface CommandFacts {
-  /** Lower case. */
-  readonly name: string;
-  /** Arguments including the name; -n means at least n. */
-  readonly arity: number;
-  readonly flags: readonly CommandFlag[];
-  /** Position of the first key, 0 when there is none. */
-  readonly firstKey: number;
-  /** Position of the last key; negative counts from the end. */
-  readonly lastKey: number;
-  readonly keyStep: number;
-  /** Positions of all keys, in order, where they depend on other arguments. */
-  readonly findKeys?: (args: readonly string[]) => readonly number[];
-  /** Positions of patterns of further keys that it reads. */
-  readonly findPatterns?: (args: readonly string[]) => readonly number[];
+/** How a connection admits and schedules a command. For a command that executes in the shard it is derived from the declaration. */
+export interface RequestHandling {
   readonly family: CommandFamily;
   readonly order: CommandOrder;
-  /** Whether it may wait with such arguments until somebody writes: then it runs alone. Left out: it never does. */
+  /** Whether it may block with these arguments, and therefore runs alone. Absent: it never blocks. */
   readonly mayWait?: (args: readonly string[]) => boolean;
-  /** Whether it may find out that it belongs on another shard: then what was sent behind it must not overtake it. */
+  /** Whether it may be redirected to another shard, so that later requests must not overtake it. */
   readonly mayMove?: (args: readonly string[]) => boolean;
-  /** Redis' own grouping, for COMMAND DOCS. */
-  readonly group: "string" | "connection" | "pubsub" | "scripting" | "server" | "transactions" | CallGroup;
-  /** Groups of the access rules that it belongs to, beside what its flags say. Default: that of its group. */
-  readonly categories?: readonly Category[];
-  /** What a request does with its key at a position. Default: it reads, or writes, as its flags say. */
-  readonly keyAccess?: KeyAccess | ((args: readonly string[], at: number) => KeyAccess);
-  /** The arguments from the first up to `last`, negative from the end, are channels, or patterns of them. Left out: none is. */
+  /** The arguments from the first up to `last` (negative: from the end) are channels, or patterns of channels. */
   readonly channels?: { readonly last: number; readonly arePatterns: boolean };
-  /** What follows the name, as `syntax.ts` reads it. */
-  readonly syntax: string;
-  /** One sentence, for COMMAND DOCS. */
-  readonly summary: string;
-  /** The cluster version that it needs, from `SINCE`; left out by what release 0.1.0 had. */
-  readonly since?: number;
-  /** Why it cannot wait for EXEC with such arguments; null when it can. Left out: it always can. */
+  /** Returns the error if MULTI cannot queue it with these arguments. Absent: it can always be queued. */
   readonly refusedInMulti?: (args: readonly string[]) => string | null;
-  /** The arguments of a request, name included, with {@link REDACTED} for what nobody else may see. Left out: there is no such thing. */
+  /** It runs immediately inside MULTI, instead of being queued. */
+  readonly skipsMultiQueue?: true;
+  /** A RESP2 connection may send it while it has subscriptions. */
+  readonly allowedWhileSubscribed?: true;
+  /** Returns the arguments with {@link REDACTED} in place of secrets, for logs and MONITOR. */
   readonly redact?: (args: readonly string[]) => readonly string[];
 }
 
-/** Whether `count` arguments satisfy `arity`. */
-export function arityAllows(arity: number, count: number): boolean {
-  return arity >= 0 ? count === arity : count >= -arity;
-}
-
-/** Where the last key stands among `args`, if they have so many. */
-export function lastKeyOf({ lastKey }: CommandFacts, args: readonly string[]): number {
-  return lastKey < 0 ? args.length + lastKey : Math.min(lastKey, args.length - 1);
-}
+export interface CommandFacts extends CommandMetadata, RequestHandling {}
 
 export function hasKeys(spec: CommandFacts): boolean {
   return spec.firstKey !== 0 || spec.findKeys !== undefined;
@@ -123,9 +78,29 @@ export function keysOf(
   };
 }
 
-/** What a request of `spec`, with `args`, does with its key at position `at`. */
-export function keyAccessOf(spec: CommandFacts, args: readonly string[], at: number): KeyAccess {
-  const { keyAccess } = spec;
-  if (typeof keyAccess === "function") return keyAccess(args, at);
-  return keyAccess ?? (spec.flags.includes("write") ? "write" : "read");
+/** The flags of a request's key number `ordinal`, counted from 0. */
+export function keyFlagsOf({ keyFlags }: CommandFacts, args: readonly string[], ordinal: number): KeyFlags {
+  assert(keyFlags !== null, "only a command with keys has key flags");
+  if (typeof keyFlags === "function") return keyFlags(args);
+  return typeof keyFlags === "string" ? keyFlags : keyFlags[ordinal === 0 ? 0 : 1];
 }
+
+/** The permission that a request needs for its key number `ordinal`. */
+export function keyAccessOf(spec: CommandFacts, args: readonly string[], ordinal: number): KeyAccess {
+  return spec.keyAccess ?? ACCESS_OF_FLAGS[keyFlagsOf(spec, args, ordinal)];
+}
+
+const ACCESS_OF_FLAGS: Readonly<Record<KeyFlags, KeyAccess>> = Object.freeze({
+  RO: "exists",
+  "RO access": "read",
+  "RW access": "read",
+  "RW access insert": "read-write",
+  "RW access update": "read-write",
+  "RW access delete": "read-write",
+  "RW insert": "write",
+  "RW update": "write",
+  "RW delete": "write",
+  "OW insert": "write",
+  "OW update": "write",
+  "RM delete": "write",
+});

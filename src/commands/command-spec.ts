@@ -1,19 +1,24 @@
-/** A command: what it says about itself, and what it does. One spec per command, in `commands/`. */
+/** A command as the server and scripts run it. `defineCommand` makes one from a declaration. */
+import type { ShardCommand } from "../shard/execution/shard-command.ts";
 import type { CommandContext } from "./command-context.ts";
-import type { CommandFacts } from "./command-facts.ts";
+import type { CommandFacts, RequestHandling } from "./command-facts.ts";
 
-/**
- * `Caller`: what it runs against. A command about data needs no more than a {@link CommandContext}, so that it also works where there is no connection;
- * one about its connection needs a request of one.
- */
-export interface CommandSpec<Caller extends CommandContext = CommandContext> extends CommandFacts {
-  /** Of a family of commands. A function, for they stand below what names them. */
-  readonly subcommands?: () => Subcommands<Caller>;
-  /** Answers `call` now or later, through the call itself. The arity has been checked, and keys have a legal length. */
-  readonly run: (call: Caller) => void;
+/** `Context`: a data command needs only a {@link CommandContext}, so scripts can run it too. A command that needs a connection takes a request. */
+export interface NodeExecution<Context extends CommandContext> extends RequestHandling {
+  /** A function, so that the subcommands can be defined below the command. */
+  readonly subcommands?: () => Subcommands<Context>;
+  /** Replies through its argument, now or later. The arity and the lengths of the keys have been checked. */
+  readonly run: (call: Context) => void;
 }
 
-export interface Subcommand<Caller extends CommandContext = CommandContext> {
+export interface CommandSpec<Context extends CommandContext = CommandContext>
+  extends CommandFacts,
+    NodeExecution<Context> {
+  /** What the state machine executes when `run` has forwarded the request; null for a command that executes on the node. */
+  readonly inShard: ShardCommand | null;
+}
+
+export interface Subcommand<Context extends CommandContext = CommandContext> {
   /** Arguments including the command and the subcommand; -n means at least n. */
   readonly arity: number;
   /** How to call it, for HELP. */
@@ -27,34 +32,10 @@ export interface Subcommand<Caller extends CommandContext = CommandContext> {
   readonly writes?: boolean;
   /** Whether it needs memory, so that a node which has none left refuses it. */
   readonly needsMemory?: boolean;
-  readonly run: (call: Caller) => void;
+  readonly run: (call: Context) => void;
 }
 
 /** By name in lower case. */
-export type Subcommands<Caller extends CommandContext = CommandContext> = Readonly<
-  Record<string, Subcommand<Caller>>
+export type Subcommands<Context extends CommandContext = CommandContext> = Readonly<
+  Record<string, Subcommand<Context>>
 >;
-
-/** A command that touches exactly one key, its first argument. */
-export function singleKeySpec(
-  spec: Pick<
-    CommandSpec,
-    "name" | "arity" | "flags" | "group" | "categories" | "keyAccess" | "syntax" | "summary" | "since" | "run"
-  >,
-): CommandSpec {
-  return {
-    ...spec,
-    firstKey: 1,
-    lastKey: 1,
-    keyStep: 1,
-    family: spec.flags.includes("write") ? "write" : "read",
-    order: "keys",
-  };
-}
-
-/** A command that touches no key. */
-export function keylessSpec<Caller extends CommandContext = CommandContext>(
-  spec: Omit<CommandSpec<Caller>, "firstKey" | "lastKey" | "keyStep">,
-): CommandSpec<Caller> {
-  return { ...spec, firstKey: 0, lastKey: 0, keyStep: 0 };
-}

@@ -45,10 +45,11 @@ export function missingPermission(
     return denied === undefined ? null : { reason: "channel", object: denied };
   }
   let denied: string | null = null;
+  let ordinal = 0;
   forEachKey(spec, args, (_, at) => {
     // `redis.acl_check_cmd` does not check the arity, so a key may be absent.
     const key = args[at] ?? "";
-    if (denied === null && !permissions.mayUse(key, keyAccessOf(spec, args, at))) denied = key;
+    if (denied === null && !permissions.mayUse(key, keyAccessOf(spec, args, ordinal++))) denied = key;
   });
   if (denied === null && !permissions.mayReadAll) {
     // The keys that a pattern such as `SORT ... GET user:*` reaches depend on the data.

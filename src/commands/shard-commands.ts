@@ -1,14 +1,9 @@
-/** The commands on collections: what the state machine declares of them, as commands. */
+/** The node's part of a command that executes in the shard: it finds the shard, forwards the arguments and formats the reply. */
 
 import { SINCE } from "../base/cluster-version.ts";
 import type { ShardId } from "../base/ids.ts";
-import { CALLS } from "../shard/execution/command-table.ts";
-import {
-  type CallForm,
-  type CallMembers,
-  keyPositions,
-  type ShardCommand,
-} from "../shard/execution/shard-command.ts";
+import { keyPositions } from "../shard/execution/command-metadata.ts";
+import type { CallForm, CallMembers, ShardCommand } from "../shard/execution/shard-command.ts";
 import type { CallOp } from "../shard/ops/call.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { ShardApi } from "../shard/shard-api.ts";
@@ -55,22 +50,20 @@ const FORMS: Readonly<Record<CallForm, ReplyForm>> = Object.freeze({
   streams: streamsForm,
 });
 
-export const CALL_COMMANDS: readonly CommandSpec[] = Object.freeze(CALLS.map(commandOf));
-
-function commandOf(spec: ShardCommand): CommandSpec {
-  const { access, members, waits, tellsKeys, resolve, ...facts } = spec;
+/** Adds the node's part to a command that executes in the shard. */
+export function forwardedToShard(spec: ShardCommand): CommandSpec {
+  const { subcommands: members, waits, ...metadata } = spec;
   const run = (call: CommandContext): void => runCall(call, spec);
   const subcommands = members === undefined ? null : subcommandsOf(members, run);
   return {
-    ...facts,
-    ...(access === undefined ? {} : { keyAccess: access }),
+    ...metadata,
     ...(subcommands === null ? {} : { subcommands: () => subcommands }),
     family: spec.flags.includes("write") ? "write" : "read",
-    // Which keys a pattern names is not known before: later writes of the same client must wait.
+    // The keys that a pattern matches are not known in advance, so later writes of the same client must wait.
     order: spec.findPatterns === undefined ? "keys" : "alone",
     ...(waits === undefined ? {} : { mayWait: (args) => waits.forMs(args) !== null }),
-    since: SINCE.collections,
     run: subcommands === null ? run : (call) => runSubcommand(call, subcommands),
+    inShard: spec,
   };
 }
 

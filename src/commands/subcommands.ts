@@ -1,8 +1,9 @@
 /**
  * Commands that are families of subcommands: CLIENT, COMMAND, CONFIG. Dispatch, arity and HELP in one place.
  */
+
+import { arityAllows } from "../shard/execution/command-metadata.ts";
 import type { CommandContext } from "./command-context.ts";
-import { arityAllows } from "./command-facts.ts";
 import type { CommandSpec, Subcommand, Subcommands } from "./command-spec.ts";
 import { wrongArguments } from "./replies/error-text.ts";
 import { plainForm } from "./replies/reply-forms.ts";

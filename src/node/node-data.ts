@@ -1,9 +1,11 @@
 /**
  * What holds the data of a node, limits it and moves it between nodes.
  */
+
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { groupOfShard, type ShardId } from "../base/ids.ts";
 import type { Watches } from "../changes/watches.ts";
+import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { Member } from "../contracts/member.ts";
 import type { Eventual } from "../eventual/eventual.ts";
 import { SnapshotTransfer } from "../host/snapshot-transfer.ts";
@@ -36,7 +38,7 @@ export interface DataNode extends Member {
 }
 
 export function openShardMachine(node: DataNode, shard: ShardId): ShardMachine {
-  const machine = new ShardMachine(node.capacity.meter, node.turns, node.scripts);
+  const machine = new ShardMachine(node.capacity.meter, node.turns, node.scripts, SHARD_COMMANDS);
   machine.onChange = (change) => node.watches.onLocalChange(shard, change);
   machine.onNote = (key, note) => node.watches.onLocalNote(shard, key, note);
   machine.onReplaced = () => node.watches.onReplicaChanged(shard);
@@ -65,6 +67,7 @@ export function openCapacity(
     beside: node.eventual.replica,
     shards,
     calls: calls,
+    commands: SHARD_COMMANDS,
     groups: () => node.groups.groups(),
     leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
     emit: (event) => node.events.emit(event),

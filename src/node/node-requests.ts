@@ -1,10 +1,12 @@
 /**
  * What takes the requests of a node's clients to the replicas that answer them, changes back to those who watch, and messages to those who listen.
  */
+
 import { type ClusterVersion, SINCE } from "../base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import { Watches } from "../changes/watches.ts";
+import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { Member } from "../contracts/member.ts";
 import { otherMembers } from "../contracts/member.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
@@ -36,6 +38,7 @@ export function openRouter(node: AskedNode, keyHash: KeyHash, known: KnownLeader
       leaders: node.leaders,
       forwarding: node.forwarding,
       version: node.version,
+      commands: SHARD_COMMANDS,
       layout: () => node.control.map,
       hashModulo: keyHash.modulo,
       replicas: (shard) => replicas(node, shard),

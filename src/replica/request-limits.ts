@@ -1,8 +1,10 @@
 /**
  * Checks keys and values against the product's limits before anything is sent.
  */
+
 import { CremaError } from "../base/errors.ts";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
+import { IGNORE_KEYS, type ShardCommands } from "../shard/execution/command-table.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import { logOpSpec } from "../shard/log-op-table.ts";
 import type { Query } from "../shard/query.ts";
@@ -30,9 +32,9 @@ const measure = {
 };
 
 /** Why `command` is beyond a limit; null when it is not. */
-export function limitError(command: LogOp): CremaError | null {
+export function limitError(command: LogOp, commands: ShardCommands): CremaError | null {
   measure.begin();
-  logOpSpec(command).carry(command, measure);
+  logOpSpec(command).carry(command, measure, commands);
   return measure.end() ?? countError(command);
 }
 
@@ -41,14 +43,14 @@ export function queryLimitError(query: Query): CremaError | null {
   // The commonest one is short, and asked for as often as a Map would be.
   if (query.type === "get") return null;
   measure.begin();
-  querySpec(query).carry(query, measure);
+  querySpec(query).carry(query, measure, IGNORE_KEYS);
   return sizeError(measure.bytes) ?? countError(query);
 }
 
 /** Bytes of the keys and values that `command` carries. */
 export function commandBytes(command: LogOp): number {
   measure.begin();
-  logOpSpec(command).carry(command, measure);
+  logOpSpec(command).carry(command, measure, IGNORE_KEYS);
   return measure.bytes;
 }
 

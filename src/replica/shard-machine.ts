@@ -1,6 +1,7 @@
 /**
  * The cache machine behind the face a Raft group drives: bytes in, replies out, snapshots as checked bytes.
  */
+
 import { assert } from "../base/assert.ts";
 import type { LogIndex } from "../base/ids.ts";
 import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
@@ -8,6 +9,7 @@ import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { CacheMachine } from "../shard/cache-machine.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
 import { WHOLE_ENTRY } from "../shard/entry-steps.ts";
+import { NO_COMMANDS, type ShardCommands } from "../shard/execution/command-table.ts";
 import type { SessionOp } from "../shard/log-op.ts";
 import type { EntryLimits } from "../shard/metering/entry-meter.ts";
 import type { LateReply, Reply } from "../shard/reply.ts";
@@ -74,11 +76,12 @@ export class ShardMachine implements StateMachine<Reply> {
     meter: HeatMeter | null = null,
     turns: TurnWatch | null = null,
     scripts: ScriptRunner<ShardState> = NO_RUNNER,
+    commands: ShardCommands = NO_COMMANDS,
   ) {
     this.#scripts = scripts;
     this.#meter = meter;
     this.#turns = turns;
-    this.cache = new CacheMachine({}, meter, scripts);
+    this.cache = new CacheMachine({}, meter, scripts, commands);
     this.#listen();
   }
 
@@ -145,7 +148,7 @@ export class ShardMachine implements StateMachine<Reply> {
   }
 
   beginRestore(): SnapshotSink {
-    const restored = new CacheMachine({}, this.#meter, this.#scripts);
+    const restored = new CacheMachine({}, this.#meter, this.#scripts, this.cache.commands);
     const sink = restored.beginRestore();
     return {
       write: (slice) => sink.write(decodeSnapshotChunk(slice)),
@@ -184,10 +187,10 @@ export class ShardMachine implements StateMachine<Reply> {
       },
       setAside: (keep) => {
         const state = { cache: this.cache, changedKeys: this.#held.takeKeys(this.cache.steps.revision) };
-        this.#replace(new CacheMachine({}, this.#meter, this.#scripts));
+        this.#replace(new CacheMachine({}, this.#meter, this.#scripts, this.cache.commands));
         if (keep) this.setAside = state;
       },
-      blank: () => new ShardMachine(this.#meter, null, this.#scripts),
+      blank: () => new ShardMachine(this.#meter, null, this.#scripts, this.cache.commands),
       adopt: (rebuilt) => {
         assert(rebuilt instanceof ShardMachine, "a shard is rebuilt in the machine of a shard");
         this.#replace(rebuilt.cache);

@@ -12,6 +12,7 @@ import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
 import { type HashModulo, type ShardLayout, type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { limitError, queryLimitError } from "../replica/request-limits.ts";
+import type { ShardCommands } from "../shard/execution/command-table.ts";
 import type { CallArguments } from "../shard/execution/shard-call.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
@@ -57,6 +58,7 @@ const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => tr
 /** What the router asks of the rest of the node. */
 export interface RouterDeps extends Omit<LaneDeps, "finish" | "counters"> {
   readonly version: VersionGate;
+  readonly commands: ShardCommands;
   /** null until the cluster map is known. */
   layout(): ShardLayout | null;
   readonly hashModulo: HashModulo;
@@ -65,6 +67,7 @@ export interface RouterDeps extends Omit<LaneDeps, "finish" | "counters"> {
 }
 
 export class Router implements EmbeddedApi {
+  readonly commands: ShardCommands;
   readonly #node: RouterDeps;
   readonly #clock: Clock;
   readonly #random: Random;
@@ -99,6 +102,7 @@ export class Router implements EmbeddedApi {
 
   constructor(node: RouterDeps, clock: Clock, random: Random) {
     this.#node = node;
+    this.commands = node.commands;
     this.#clock = clock;
     this.#random = random;
     this.#shardMaps = new ShardMapCache(node.hashModulo);
@@ -115,7 +119,7 @@ export class Router implements EmbeddedApi {
     };
     this.locks = new ProcessLocks(node, this.writes, clock);
     this.#done = new CompletedTransactions(this.writes, clock);
-    this.#promised = new PromisedParts(this.writes, clock);
+    this.#promised = new PromisedParts(this.writes, clock, node.commands);
     this.#laneDeps = {
       self: node.self,
       boot: node.boot,
@@ -173,7 +177,7 @@ export class Router implements EmbeddedApi {
 
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     this.counters.writes++;
-    const refused = this.#refusal() ?? limitError(command);
+    const refused = this.#refusal() ?? limitError(command, this.commands);
     if (refused !== null) {
       this.#refuse(refused, sink);
       return;
@@ -223,7 +227,7 @@ export class Router implements EmbeddedApi {
     sink: ReplySink,
   ): void {
     for (const part of parts) {
-      const refused = limitError(wholeOf(part));
+      const refused = limitError(wholeOf(part), this.commands);
       if (refused === null) continue;
       this.#refuse(refused, sink);
       return;
@@ -238,7 +242,7 @@ export class Router implements EmbeddedApi {
 
   wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
     this.counters.writes++;
-    const refused = this.#refusal() ?? limitError({ type: "call", ...call });
+    const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands);
     if (refused === null) return this.#waitsOf(shard).wait(call, forMs, timeoutMs, sink);
     this.#refuse(refused, sink);
     return NOT_WAITING;
@@ -375,7 +379,7 @@ export class Router implements EmbeddedApi {
   #waitsOf(shard: ShardId): ShardWaits {
     let waits = this.#waits.get(shard);
     if (waits === undefined) {
-      waits = new ShardWaits(shard, this.#node, this.writes, this.#clock);
+      waits = new ShardWaits(shard, this.#node, this.writes, this.#clock, this.commands);
       this.#waits.set(shard, waits);
     }
     return waits;

@@ -1,6 +1,7 @@
 /**
  * A node that runs on this machine, through all its lives, with its doors: what `CremaNode` asks.
  */
+
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../base/ids.ts";
@@ -8,6 +9,7 @@ import { ChangeTap } from "../changes/change-tap.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
+import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts";
 import type { AdminApi, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
@@ -70,7 +72,7 @@ export class RunningNode {
     this.#door = new CurrentRequestApi(node.router);
     this.#messages = new CurrentPubSub(node.messages);
     this.#changes = new ChangeTap(() => (this.node.control.isListed ? this.node : null), world.clock);
-    this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes);
+    this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes, SHARD_COMMANDS);
     this.#keyspaceEvents.flags = keyspaceFlags(node.options.keyspaceEvents) ?? "";
     this.#tuning = new NodeRuntimeConfig(node);
     this.#lives = new NodeSupervisor(node, {

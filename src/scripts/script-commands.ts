@@ -1,9 +1,11 @@
 /** The commands that scripts can use: those about data. */
+
 import { REDIS_COMMANDS } from "../access/redis-commands.ts";
-import { CALL_COMMANDS } from "../commands/shard-commands.ts";
+import type { VersionGate } from "../base/cluster-version.ts";
 import { type CommandFacts, hasOneKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
-import * as ofData from "../commands/all-commands.ts";
+import { DATA_COMMANDS } from "../commands/command-table.ts";
+import { CommandIndex } from "../shard/execution/command-table.ts";
 
 /** A command, and what has to be known of it for every call: worked out once, because a script calls again and again. */
 export interface ScriptCommand {
@@ -16,23 +18,17 @@ export interface ScriptCommand {
   readonly hasOneKey: boolean;
 }
 
-const byName = new Map<string, ScriptCommand>();
-/** The same, as scripts mostly write the names: finding one makes no text. */
-const bySpelling = new Map<string, ScriptCommand>();
-for (const spec of [...Object.values(ofData), ...CALL_COMMANDS]) {
-  const { name, flags } = spec;
-  const command = {
+const commands = new CommandIndex<ScriptCommand>(
+  DATA_COMMANDS.map((spec) => ({
     spec,
-    isForbidden: flags.includes("noscript"),
-    isFast: flags.includes("fast"),
-    writes: flags.includes("write"),
-    needsMemory: flags.includes("denyoom"),
+    isForbidden: spec.flags.includes("noscript"),
+    isFast: spec.flags.includes("fast"),
+    writes: spec.flags.includes("write"),
+    needsMemory: spec.flags.includes("denyoom"),
     hasOneKey: spec.firstKey === 1 && hasOneKey(spec),
-  };
-  byName.set(name, command);
-  bySpelling.set(name, command);
-  bySpelling.set(name.toUpperCase(), command);
-}
+  })),
+  ({ spec }) => spec.name,
+);
 
 const KEYLESS = {
   arity: 3,
@@ -40,6 +36,9 @@ const KEYLESS = {
   firstKey: 0,
   lastKey: 0,
   keyStep: 0,
+  findKeys: undefined,
+  keyFlags: null,
+  keyAccess: undefined,
   family: "server",
   order: "free",
   group: "server",
@@ -57,15 +56,25 @@ export const BUILT_IN_COMMANDS = Object.freeze({
 
 /** `name`: in any case. */
 export function scriptCommand(name: string): ScriptCommand | undefined {
-  return bySpelling.get(name) ?? byName.get(name.toLowerCase());
+  return commands.find(name);
+}
+
+/**
+ * As {@link scriptCommand}, for a running script. A command that the cluster version does not allow yet is unknown, as it is to replicas of the
+ * older release, which run the same script and must get the same result.
+ */
+export function availableCommand(name: string, gate: VersionGate): ScriptCommand | undefined {
+  const command = commands.find(name);
+  const since = command?.spec.since;
+  return since === undefined || gate.allows(since) ? command : undefined;
 }
 
 /** Names of all of them. */
 export function scriptCommandNames(): readonly string[] {
-  return [...byName.keys(), ...Object.keys(BUILT_IN_COMMANDS)];
+  return [...DATA_COMMANDS.map(({ name }) => name), ...Object.keys(BUILT_IN_COMMANDS)];
 }
 
-/** Whether there is such a command, for scripts or not. `name`: in lower case. */
-export function isCommand(name: string): boolean {
-  return byName.has(name) || REDIS_COMMANDS.has(name);
+/** Whether `name`, in lower case, is a Redis command. Replicas must agree on this, so the list must not grow without a cluster version. */
+export function isRedisCommand(name: string): boolean {
+  return REDIS_COMMANDS.has(name);
 }

@@ -1,7 +1,7 @@
 /** One run of a script: what its commands may do, and how they are carried out. */
 
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
-import { arityAllows, forEachKey } from "../commands/command-facts.ts";
+import { forEachKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { argumentsIn, refusalOfKey } from "../commands/database-arguments.ts";
 import { type CheckedCommand, missingPermission } from "../commands/permission-check.ts";
@@ -17,6 +17,7 @@ import { SLEEP_SECONDS_MAX, sleepMsOf } from "../commands/server/debug-sleep.ts"
 import { parseInteger } from "../commands/shared/number-arguments.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
 import type { LuaValue } from "../lua/runtime/value.ts";
+import { arityAllows } from "../shard/execution/command-metadata.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../shard/metering/prices.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
@@ -25,7 +26,12 @@ import { bytesOf } from "../store/value-table.ts";
 import { type CallCounts, CallReport } from "./call-report.ts";
 import { LuaReplyWriter, tableWith, VALUE_BYTES } from "./lua-reply-writer.ts";
 import { ScriptCall } from "./script-call.ts";
-import { BUILT_IN_COMMANDS, isCommand, type ScriptCommand, scriptCommand } from "./script-commands.ts";
+import {
+  availableCommand,
+  BUILT_IN_COMMANDS,
+  isRedisCommand,
+  type ScriptCommand,
+} from "./script-commands.ts";
 import type { ScriptRights } from "./script-rights.ts";
 import type { ScriptShardApi } from "./script-shard-api.ts";
 
@@ -99,7 +105,7 @@ export class ScriptRun {
     entryMeter.beginScriptCommand(COMMAND_STEPS);
     entryMeter.charge(argumentSteps(args));
     const name = args[0] as string;
-    const command = scriptCommand(name);
+    const command = availableCommand(name, this.#door);
     const result =
       command === undefined
         ? this.#carryOutOther(name.toLowerCase(), args, interpreter)
@@ -110,7 +116,7 @@ export class ScriptRun {
       entryMeter.charge(COMMAND_STEPS);
     }
     if (this.report !== null) {
-      const known = command?.spec.name ?? (isCommand(name.toLowerCase()) ? name.toLowerCase() : null);
+      const known = command?.spec.name ?? (isRedisCommand(name.toLowerCase()) ? name.toLowerCase() : null);
       if (result instanceof ScriptFailure) this.report.note(known, args, result.outcome, result.text);
       else this.report.note(known, args, "ok", null);
     }
@@ -146,7 +152,7 @@ export class ScriptRun {
     if (name === "wait") return this.#wait(args, interpreter);
     if (name === "debug" && this.#rights.mayDebug) return this.#debug(args, interpreter);
     return new ScriptFailure(
-      isCommand(name)
+      isRedisCommand(name)
         ? "ERR This Redis command is not allowed from script"
         : "ERR Unknown Redis command called from script",
     );
@@ -230,10 +236,10 @@ export class ScriptRun {
   /** Whether the caller may run a command with these arguments; null: there is no such command. */
   mayRun(args: readonly string[]): boolean | null {
     const name = (args[0] as string).toLowerCase();
-    const command = scriptCommand(name);
+    const command = availableCommand(name, this.#door);
     if (name === "publish" || name === "spublish" || name === "wait")
       return this.#denialOf(BUILT_IN_COMMANDS[name], [name, args[1] ?? ""]) === null;
-    if (command === undefined) return isCommand(name) ? this.#rights.mayAll : null;
+    if (command === undefined) return isRedisCommand(name) ? this.#rights.mayAll : null;
     return this.#denialOf(command.spec, args) === null;
   }
 

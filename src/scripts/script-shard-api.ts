@@ -111,7 +111,7 @@ export class ScriptShardApi implements ShardApi {
     const { entryMeter } = this.shard;
     if (entryMeter.limits === null) return null;
     const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
-    if (isFarFromLimit || amplifies(command)) return null;
+    if (isFarFromLimit || amplifies(command, this.shard.commands)) return null;
     const { bytes, entries } = logOpSpec(command).growth(this.shard, command);
     return entryMeter.refusalOfGrowth(bytes, entries);
   }

@@ -3,9 +3,9 @@
  * needs is told by its spec, so that none can be forgotten.
  */
 import type { User } from "../access/user.ts";
-import { arityAllows } from "../commands/command-facts.ts";
 import { missingPermission } from "../commands/permission-check.ts";
 import { refusalOfMember } from "../commands/subcommands.ts";
+import { arityAllows } from "../shard/execution/command-metadata.ts";
 import type { Denial } from "./access-log.ts";
 import type { ServerCommand } from "./command-table.ts";
 import type { Request } from "./request.ts";

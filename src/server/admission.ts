@@ -2,11 +2,12 @@
  * What becomes of a request when its turn has come: it is refused, waits for EXEC, or runs. Nothing has to be looked up for nearly all.
  */
 
-import { arityAllows, type CommandFacts, forEachKey, hasKeys, hasOneKey } from "../commands/command-facts.ts";
+import { type CommandFacts, forEachKey, hasKeys, hasOneKey } from "../commands/command-facts.ts";
 import { refusalOfKey } from "../commands/database-arguments.ts";
 import { needsRelease, SHORT_OF_MEMORY, wrongArguments } from "../commands/replies/error-text.ts";
 import { findSubcommand } from "../commands/subcommands.ts";
 import type { AdminApi } from "../contracts/admin-api.ts";
+import { arityAllows } from "../shard/execution/command-metadata.ts";
 import { refusalOfAccess } from "./access-check.ts";
 import type { ServerCommand } from "./command-table.ts";
 import type { Request } from "./request.ts";
@@ -55,7 +56,7 @@ function refusalOf(request: Request, database: number): string | null {
   const denied = client.user.isUnrestricted ? null : refusalOfAccess(request);
   if (denied !== null) return denied;
   const { subscriber } = client;
-  const misplaced = subscriber === null || request.entry.index < 0 ? null : subscriber.refusalOf(spec.name);
+  const misplaced = subscriber === null || request.entry.index < 0 ? null : subscriber.refusalOf(spec);
   if (misplaced !== null) return misplaced;
   if (client.wantsDatabase && (hasKeys(spec) || spec.family === "keyspace")) return IN_DATABASE;
   if (!arityAllows(spec.arity, args.length)) return wrongArguments(spec.name);

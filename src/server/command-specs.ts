@@ -1,13 +1,12 @@
-/** The commands of the RESP door, as one list. */
+/** The commands of the Redis server, as one list. */
 
-import * as ofData from "../commands/all-commands.ts";
-import { CALL_COMMANDS } from "../commands/shard-commands.ts";
+import { DATA_COMMANDS } from "../commands/command-table.ts";
 import type { ServerCommand } from "./command-table.ts";
 import * as ofConnections from "./commands/all-commands.ts";
 
-/** Every command, in alphabetical order. Where both rooms have one, it is that of connections that runs here. */
+/** Every command, in alphabetical order. A command that needs a connection replaces the data command of the same name. */
 export const COMMAND_SPECS: readonly ServerCommand[] = Object.freeze(
-  [...Object.values({ ...ofData, ...ofConnections }), ...CALL_COMMANDS].sort((left, right) =>
-    left.name < right.name ? -1 : 1,
-  ),
+  [
+    ...new Map([...DATA_COMMANDS, ...Object.values(ofConnections)].map((spec) => [spec.name, spec])).values(),
+  ].sort((left, right) => (left.name < right.name ? -1 : 1)),
 );

@@ -1,11 +1,10 @@
-/**
- * All commands of the RESP door by name. Looking one up allocates nothing for names in lower or upper case, which is
- * what clients send.
- */
+/** The commands of the Redis server by name, each with the position of its counters. */
+
 import type { CommandSpec } from "../commands/command-spec.ts";
+import { CommandIndex } from "../shard/execution/command-table.ts";
 import type { Request } from "./request.ts";
 
-/** A command as this door runs it. */
+/** A command as the server runs it. */
 export type ServerCommand = CommandSpec<Request>;
 
 /** A command in its place. */
@@ -17,25 +16,16 @@ export interface CommandEntry {
 }
 
 /** Finds commands by the name a client sent. */
-export class CommandTable {
-  readonly entries: readonly CommandEntry[];
-  readonly #byName = new Map<string, CommandEntry>();
-
+export class CommandTable extends CommandIndex<CommandEntry> {
   constructor(specs: readonly ServerCommand[]) {
-    this.entries = specs.map((spec, index) => ({
-      spec,
-      index,
-      // What a script does nobody knows before.
-      writes: spec.flags.includes("write") || spec.group === "scripting",
-    }));
-    for (const entry of this.entries) {
-      this.#byName.set(entry.spec.name, entry);
-      this.#byName.set(entry.spec.name.toUpperCase(), entry);
-    }
-  }
-
-  /** The command called `name` in any case; undefined when there is none. */
-  find(name: string): CommandEntry | undefined {
-    return this.#byName.get(name) ?? this.#byName.get(name.toLowerCase());
+    super(
+      specs.map((spec, index) => ({
+        spec,
+        index,
+        // Any script may write.
+        writes: spec.flags.includes("write") || spec.group === "scripting",
+      })),
+      ({ spec }) => spec.name,
+    );
   }
 }

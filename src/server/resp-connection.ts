@@ -6,10 +6,10 @@
  */
 import type { Socket } from "node:net";
 import { CremaError } from "../base/errors.ts";
-import type { SharedInput } from "../net/shared-input.ts";
-import { arityAllows } from "../commands/command-facts.ts";
 import { shardOfCall } from "../commands/shared/scatter-gather.ts";
 import { fullName } from "../commands/subcommands.ts";
+import type { SharedInput } from "../net/shared-input.ts";
+import { arityAllows } from "../shard/execution/command-metadata.ts";
 import { RespRequestParser } from "../wire/resp/resp-request-parser.ts";
 import { type RespVersion, RespWriter } from "../wire/resp/resp-writer.ts";
 import { admit } from "./admission.ts";

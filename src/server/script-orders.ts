@@ -2,6 +2,7 @@
 
 import { type ShardId, shardId } from "../base/ids.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
+import { defineCommand } from "../commands/define-command.ts";
 import { newsOf, type ScriptNews, scriptForm } from "../commands/replies/script-reply.ts";
 import { parseInteger } from "../commands/shared/number-arguments.ts";
 import { commonShard } from "../commands/shared/scatter-gather.ts";
@@ -135,18 +136,15 @@ export function scriptSpec({
   isReadOnly,
   ...facts
 }: ScriptFacts & { readonly isReadOnly: boolean }): CommandSpec<Request> {
-  return {
+  return defineCommand<Request>({
     ...facts,
     arity: -3,
+    executes: "node",
     flags: isReadOnly ? ["noscript", "readonly"] : ["noscript"],
-    firstKey: 0,
-    lastKey: 0,
-    keyStep: 0,
-    findKeys: scriptKeyPositions,
+    keys: { find: scriptKeyPositions, flags: isReadOnly ? "RO access" : "RW access update" },
     mayMove: (args) => args[2] === "0",
-    keyAccess: isReadOnly ? "read" : "read-write",
     family: "write",
     order: "keys",
     group: "scripting",
-  };
+  });
 }

@@ -2,7 +2,7 @@
  * What stands in the line of requests where no command does: a name that is none, and input that is no request. COMMAND
  * knows neither of them.
  */
-import { keylessSpec } from "../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../commands/define-command.ts";
 import type { CommandEntry } from "./command-table.ts";
 import type { Request } from "./request.ts";
 
@@ -11,10 +11,12 @@ const SHOWN_MAX = 128;
 
 /** Stands in for the command that was not found. Its index has no counters. */
 export const UNKNOWN_COMMAND: CommandEntry = Object.freeze({
-  spec: keylessSpec<Request>({
+  spec: defineCommand<Request>({
     name: "unknown",
+    executes: "node",
     arity: -1,
     flags: [],
+    keys: NO_KEYS,
     family: "server",
     order: "free",
     group: "server",

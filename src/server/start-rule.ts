@@ -3,8 +3,8 @@
  * such rule: their requests run side by side, in the order of each shard.
  */
 import type { ShardId } from "../base/ids.ts";
-import { arityAllows } from "../commands/command-facts.ts";
 import { shardOfCall } from "../commands/shared/scatter-gather.ts";
+import { arityAllows } from "../shard/execution/command-metadata.ts";
 import type { Request } from "./request.ts";
 
 export interface StartRule {

@@ -18,6 +18,7 @@ import type { Change, KeyNote } from "./change.ts";
 import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
 import { EntrySteps, SKIPPED } from "./entry-steps.ts";
 import { Victims, type Wanted } from "./eviction/victims.ts";
+import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { isLong } from "./execution/effort.ts";
 import { IncrementalQuery } from "./execution/incremental-query.ts";
 import { Precomputations } from "./execution/precomputations.ts";
@@ -70,14 +71,15 @@ export class CacheMachine {
 
   /**
    * `meter` notes the use of keys, for a replica that may have to choose what to evict. It affects nothing
-   * that replicas share. `runner` runs scripts.
+   * that replicas share. `runner` runs scripts, and `commands` defines the Redis commands that execute in the shard.
    */
   constructor(
     options: Partial<CacheOptions> = {},
     meter: HeatMeter | null = null,
     runner: ScriptRunner<ShardState> = NO_RUNNER,
+    commands: ShardCommands = NO_COMMANDS,
   ) {
-    this.#shard = new ShardState(resolveCacheOptions(options), meter, runner);
+    this.#shard = new ShardState(resolveCacheOptions(options), meter, runner, commands);
     this.#asked = { shard: this.#shard, cursors: this.#cursors, isAlone: true };
     this.#victims = new Victims(this.#shard);
     this.#transactions = new TwoPhaseParticipant(this.#shard, this.steps);
@@ -85,6 +87,10 @@ export class CacheMachine {
     this.#shard.waits = this.waits;
     this.#precomputations = new Precomputations(this.#shard);
     this.#shard.precomputed = this.#precomputations;
+  }
+
+  get commands(): ShardCommands {
+    return this.#shard.commands;
   }
 
   /**
@@ -182,7 +188,7 @@ export class CacheMachine {
   /** Whether `query` concerns keys that an undecided transaction claims: then its answer has to wait, behind an `ask`. */
   hasToWait(query: Query): boolean {
     const { claims } = this.#transactions;
-    return claims.count !== 0 && claims.blocks(keysOf({ type: "ask", query }));
+    return claims.count !== 0 && claims.blocks(keysOf({ type: "ask", query }, this.commands));
   }
 
   /** Whether transactions over several shards are under way here. Nearly never. */
@@ -271,7 +277,7 @@ export class CacheMachine {
   /** Whether `command` may add something. One that cannot is as short in the log as the keys that it names. */
   mayGrow(command: LogOp): boolean {
     const spec = logOpSpec(command);
-    return spec.mayGrow?.(command) ?? spec.growth !== neverGrows;
+    return spec.mayGrow?.(command, this.commands) ?? spec.growth !== neverGrows;
   }
 
   /** Every change after `revision`, or "compacted" if some of them are no longer kept. */

@@ -2,9 +2,12 @@
  * What a command would add to a shard, for a node that may not grow. This is judged by the current state,
  * before the command is proposed, so a refused command never enters the log.
  */
+
+import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { overheadOf } from "../store/memory-cost.ts";
-import type { ShardState } from "./shard-state.ts";
 import { bytesOf } from "../store/value-table.ts";
+import type { MadeValue } from "./execution/shard-command.ts";
+import type { ShardState } from "./shard-state.ts";
 
 /** Accounted bytes and keys; `bytes` may be negative. */
 export interface Growth {
@@ -42,4 +45,9 @@ const NUMBER_BYTES = 24;
 
 export function growthOfNumber(shard: ShardState, key: string): Growth {
   return shard.keyspace.entries.has(key) ? NO_GROWTH : growthOfValue(shard, key, NUMBER_BYTES);
+}
+
+/** The string of `key` after a write to a part of it that ends at byte `end`. */
+export function grownString(shard: ShardState, key: string, end: number): MadeValue {
+  return { key, bytes: Math.max(valueBytes(shard, key), Math.min(end, VALUE_BYTES_MAX)) };
 }

@@ -1,8 +1,13 @@
 /**
- * What a command declares. Each has one declaration in `commands/`, and the compiler refuses an incomplete
+ * What a command declares. Each has one declaration in `ops/`, and the compiler refuses an incomplete
  * one. The codec, the state machine, the limits of requests and nodes, and the simulator all use it.
  */
+
 import type { FieldReader, FieldWriter } from "../base/field-codec.ts";
+import type { KeyEvent } from "./effects/key-events.ts";
+import type { OpReplication } from "./effects/replication.ts";
+import type { ShardCommands } from "./execution/command-table.ts";
+import type { MadeValue } from "./execution/shard-command.ts";
 import type { Growth } from "./growth.ts";
 import type { Reply } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
@@ -26,17 +31,21 @@ export interface LogOpDeclaration<Op extends { readonly type: string }> {
   /** Reads the fields behind `tag`. */
   readonly read: (reader: FieldReader, tag: number) => Op;
   /** Names every key it touches and every value it carries. */
-  readonly carry: (op: Op, payload: Payload) => void;
+  readonly carry: (op: Op, payload: Payload, commands: ShardCommands) => void;
   /** By how much the shard would grow if the command were applied now, assuming that its condition holds. */
   readonly growth: (shard: ShardState, op: Op) => Growth;
   /** Whether it may make the shard grow at all. Left out: unless `growth` is `neverGrows`. */
-  readonly mayGrow?: (op: Op) => boolean;
+  readonly mayGrow?: (op: Op, commands: ShardCommands) => boolean;
   /** It changes no key, so it never waits behind a transaction. */
   readonly ignoresKeyLocks?: true;
   /**
    * For commands that change a part of a value and write all of it anew: the bytes of that value. A short command may be much work.
    */
   readonly rewrites?: (shard: ShardState, op: Op) => number;
+  /** For an operation that computes a value which can be much larger than the operation: that value's key and size. */
+  readonly makes?: (shard: ShardState, op: Op) => MadeValue;
+  /** Its reply follows from the values of its keys alone, so a transaction can predict it. @see transactions/prediction.ts */
+  readonly isPredictable?: (op: Op) => boolean;
   /** Steps that the meter is charged before the command is applied. Left out: its work is proportional to its own size. @see metering/prices.ts */
   readonly price?: (shard: ShardState, op: Op) => number;
 }
@@ -48,6 +57,10 @@ export interface LogOpSpec<Op extends { readonly type: string }> extends LogOpDe
    * applying it twice has no further effect, so it needs no session.
    */
   readonly applied: "once" | "idempotent";
+  /** The keyspace events that `apply` can publish, besides `new` and `del`. */
+  readonly notifies: readonly KeyEvent[];
+  /** What Redis replicas are sent: `BY_VALUE`, or a function. Operations nested in this one are replicated by their own declarations. */
+  readonly replicates: OpReplication<Op>;
   /**
    * Applies the command, in the same way on every replica; `index` is that of the log entry. A refused
    * command changes nothing.

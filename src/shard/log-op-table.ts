@@ -1,5 +1,6 @@
 /** Finds a command's declaration, by the command or by its first byte on the wire. */
 
+import type { KeyEvent } from "./effects/key-events.ts";
 import * as locks from "./locks/lock-ops.ts";
 import type { LogOp } from "./log-op.ts";
 import { LogOpIndex } from "./log-op-index.ts";
@@ -12,6 +13,11 @@ export type AnyLogOpSpec = LogOpSpec<LogOp> | StagedLogOpSpec<LogOp>;
 
 const specs: readonly unknown[] = [single, transactions, locks].flatMap((each) => Object.values(each));
 const index = new LogOpIndex(specs as readonly AnyLogOpSpec[]);
+
+/** The keyspace events that log operations declare. */
+export const LOG_OP_EVENTS: readonly KeyEvent[] = Object.freeze(
+  (specs as readonly AnyLogOpSpec[]).flatMap((spec) => (spec.applied === "staged" ? [] : spec.notifies)),
+);
 
 export function logOpSpec(op: LogOp): AnyLogOpSpec {
   return index.of(op);

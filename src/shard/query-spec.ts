@@ -1,11 +1,13 @@
 /**
  * What a query declares. Each has one declaration in `queries/`, and the compiler refuses an incomplete one.
  */
-import type { Payload } from "./log-op-spec.ts";
-import type { ExpiredFirst } from "./expired-first.ts";
+
 import type { FieldReader, FieldWriter } from "../base/field-codec.ts";
-import type { Reply } from "./reply.ts";
+import type { ShardCommands } from "./execution/command-table.ts";
+import type { ExpiredFirst } from "./expired-first.ts";
+import type { Payload } from "./log-op-spec.ts";
 import type { ScanCursors } from "./queries/scan-cursors.ts";
+import type { Reply } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
 
 /** The replica that answers a query. */
@@ -26,7 +28,9 @@ export interface QuerySpec<Query extends { readonly type: string }> {
   readonly write: (writer: FieldWriter, query: Query) => void;
   readonly read: (reader: FieldReader) => Query;
   /** Names every key that it asks for by name. */
-  readonly carry: (query: Query, payload: Payload) => void;
+  readonly carry: (query: Query, payload: Payload, commands: ShardCommands) => void;
+  /** Its reply follows from the values of its keys alone, so a transaction can predict it. */
+  readonly isPredictable?: true;
   /** Steps that the meter is charged when a log entry contains the query. Left out: its work is proportional to its own size. */
   readonly price?: (shard: ShardState, query: Query) => number;
   /** Changes nothing but counters and the use of keys on this replica. `nowMs` as in `CacheMachine.query`. */

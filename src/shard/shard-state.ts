@@ -9,6 +9,7 @@ import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { type Change, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
+import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { LockTable } from "./locks/lock-table.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
@@ -45,6 +46,8 @@ export class ShardState {
   libraries = new LibraryStore();
   /** Runs them. */
   readonly runner: ScriptRunner<ShardState>;
+  /** The Redis commands that the operation and the query `call` can name. */
+  readonly commands: ShardCommands;
   history: ChangeHistory;
   /** Never goes back: the highest stamp of any applied entry. */
   machineTimeMs = 0;
@@ -83,8 +86,10 @@ export class ShardState {
     options: CacheOptions,
     meter: HeatMeter | null = null,
     runner: ScriptRunner<ShardState> = NO_RUNNER,
+    commands: ShardCommands = NO_COMMANDS,
   ) {
     this.runner = runner;
+    this.commands = commands;
     this.options = options;
     this.meter = meter;
     this.sessions = new SessionTable(options.sessionsMax);

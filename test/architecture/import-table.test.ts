@@ -94,7 +94,7 @@ describe("import table", () => {
         .filter((target) => names.indexOf(target.split("/")[0]) <= at)
         .map((target) => `${name} -> ${target}`),
     );
-    expect(upwards).toEqual(["shard -> commands"]);
+    expect(upwards).toEqual([]);
   });
 
   it("keeps every source folder to about 40 files", () => {

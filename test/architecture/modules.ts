@@ -60,12 +60,12 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "crema-client": deterministic("crema-cache run client node"),
 
   sim: deterministic(
-    `crema-cache client node api routing replica contracts config cluster eventual host transport ports wire
+    `crema-cache client node api routing replica contracts config cluster eventual host transport ports commands/command-table.ts wire
      shard store raft swim placement crdt base`,
   ),
   run: system(
     `http server client node changes routing replica contracts config net disk cluster eventual pubsub host
-     scheduler ports access wire placement base`,
+     scheduler ports access commands/command-table.ts wire placement base`,
   ),
   http: system(
     `server node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
@@ -76,18 +76,18 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   server: system(
     `node/logging/request-log.ts changes routing/current-request-api.ts contracts config net/accepting.ts
      net/shared-input.ts pubsub scheduler scripts/script-commands.ts scripts/script-rights.ts commands access wire
-     ${SHARD_MESSAGES} placement/shard-map.ts base`,
+     shard/execution/command-metadata.ts shard/execution/command-table.ts ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),
   "crema-cache": deterministic("api changes contracts"),
   client: deterministic(
-    "node api changes routing replica contracts config cluster transport ports wire placement base",
+    "node api changes routing replica contracts config cluster transport ports commands/command-table.ts wire placement base",
   ),
   node: deterministic(
     `api changes routing replica contracts config cluster eventual pubsub host transport scheduler ports scripts
-     wire shard raft swim placement crdt base`,
+     commands/command-table.ts wire shard raft swim placement crdt base`,
   ),
   api: deterministic(
-    "changes routing replica/request-limits.ts contracts pubsub ports wire shard placement/shard-map.ts base",
+    "changes routing replica/request-limits.ts contracts pubsub ports commands/command-table.ts wire shard placement/shard-map.ts base",
     "node:async_hooks lru-cache",
   ),
   changes: deterministic(
@@ -122,7 +122,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "shard store raft swim base",
     "node:buffer node:module node:util node:zlib msgpackr lz4-wasm-nodejs",
   ),
-  shard: pure("commands store placement/shard-map.ts base"),
+  shard: pure("store placement/shard-map.ts base"),
   store: pure("base"),
   raft: pure("base"),
   swim: pure("base"),

@@ -6,11 +6,14 @@
  * prints the table of docs/reference/benchmarks.md. When a `redis-server` is found (on the PATH, or where `REDIS_SERVER` says), it
  * holds the same data for comparison.
  */
+
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { bench, describe } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
 import { redisMemory } from "./redis-memory.ts";
 
 const MEMBERS = 1_000_000;
@@ -89,7 +92,7 @@ function heldBytes(): number {
 /** Bytes for each member, and as limits count them. */
 function measure(what: Case): { readonly bytes: number; readonly accounted: number } {
   const before = heldBytes();
-  const machine = new CacheMachine({ changeHistoryMax: 1 });
+  const machine = new CacheMachine({ changeHistoryMax: 1 }, null, NO_RUNNER, SHARD_COMMANDS);
   const opening = {
     type: "open-session",
     node: nodeId("00000000000000aa"),

@@ -1,7 +1,7 @@
 /** Asks a shard with Redis' own arguments, and shows its answers in one line. */
 
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
-import { callSpec } from "../../src/shard/execution/command-table.ts";
 import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
 import { ShardDriver } from "../shard/shard-driver.ts";
 
@@ -13,7 +13,7 @@ export class CallDriver extends ShardDriver {
 
   callWith(args: readonly string[]): Reply {
     const call = { type: "call", args, atMs: this.nowMs } as const;
-    if (callSpec(args[0] ?? "")?.flags.includes("readonly") !== true) return this.run(call);
+    if (SHARD_COMMANDS.find(args[0] ?? "")?.flags.includes("readonly") !== true) return this.run(call);
     const reply = this.machine.query(call, null);
     if (reply instanceof ExpiredFirst) throw new Error("nothing expires between two entries");
     return reply;

@@ -2,10 +2,12 @@
 
 import { describe, expect, it } from "vitest";
 import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import type { Reply } from "../../src/shard/reply.ts";
+import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
 import { HeatMeter, USES_MAX } from "../../src/store/heat.ts";
 import { entryBytes } from "../../src/store/memory-cost.ts";
-import type { Reply } from "../../src/shard/reply.ts";
 import { faultOf, setCommand } from "../shard/shard-driver.ts";
 import { CallDriver } from "./call-driver.ts";
 
@@ -110,12 +112,11 @@ it("a replica tells how much a key was used, if it counts that, but not as a par
     ]);
     return machine.query(query, null) as Reply;
   };
-  expect(objects(new CacheMachine())).toEqual(["int", -1, -1, 152]);
-  expect(objects(new CacheMachine({}, new HeatMeter(USES_MAX.lru, null)))).toEqual(["int", -1, -1, 152]);
-  expect(objects(new CacheMachine({}, new HeatMeter(USES_MAX.lfu, () => nowMs)))).toEqual([
-    "int",
-    4_900,
-    3,
-    152,
-  ]);
+  expect(objects(new CacheMachine({}, null, NO_RUNNER, SHARD_COMMANDS))).toEqual(["int", -1, -1, 152]);
+  expect(objects(new CacheMachine({}, new HeatMeter(USES_MAX.lru, null), NO_RUNNER, SHARD_COMMANDS))).toEqual(
+    ["int", -1, -1, 152],
+  );
+  expect(
+    objects(new CacheMachine({}, new HeatMeter(USES_MAX.lfu, () => nowMs), NO_RUNNER, SHARD_COMMANDS)),
+  ).toEqual(["int", 4_900, 3, 152]);
 });

@@ -1,6 +1,8 @@
 /** What the section of a shard holds besides keys. */
+
 import { expect, test } from "vitest";
 import { bootNonce, clusterId, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { BackupSource } from "../../src/replica/backup-source.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
@@ -17,7 +19,7 @@ function library(at: number): string {
 }
 
 function sectionOf(shard: number, commands: readonly LogOp[]): { libraries: string[]; keys: string[] } {
-  const machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)));
+  const machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
   const open = {
     type: "open-session",
     node: nodeId("00000000000000aa"),

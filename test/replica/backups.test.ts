@@ -6,11 +6,13 @@ import { afterEach, expect, test, vi } from "vitest";
 import { CremaError } from "../../src/base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId, shardId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import type { BackupSink } from "../../src/contracts/admin-api.ts";
 import type { ReadSink } from "../../src/host/state-machine.ts";
 import { BACKUP_STREAMS_MAX, Backups } from "../../src/replica/backups.ts";
 import { Background } from "../../src/scheduler/background.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import type { RpcHandler } from "../../src/transport/rpc-server.ts";
 import { type BackupEntry, decodeBackupEntries } from "../../src/wire/backup/backup-codec.ts";
@@ -303,7 +305,7 @@ test("a leader that has lost its majority hands out no backup", async () => {
 
 test("a leader that cannot open its stream says so at once, and lets go of the snapshot", async () => {
   const busy = new CremaError("CREMA_BUSY", "4 bulk streams leave this node already", { retryable: true });
-  const cache = new CacheMachine();
+  const cache = new CacheMachine({}, null, NO_RUNNER, SHARD_COMMANDS);
   let serve: RpcHandler = () => undefined;
   const failed: unknown[] = [];
   const clock = new VirtualClock().process();

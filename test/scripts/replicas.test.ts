@@ -1,9 +1,11 @@
 /**
  * Replicas that apply the same entries hold the same afterwards, whatever each has run before, and however it came to its state.
  */
+
 import { describe, expect, it } from "vitest";
 import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
 import { sha1 } from "../../src/base/sha1.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
@@ -19,7 +21,7 @@ class Replica {
   #sequence = 0;
 
   constructor(scripts = new LuaScripts(() => shardId(0))) {
-    this.machine = new CacheMachine({}, null, scripts);
+    this.machine = new CacheMachine({}, null, scripts, SHARD_COMMANDS);
     this.#apply({ type: "open-session", node: NODE, boot: BOOT }, 0, 0);
   }
 

@@ -45,7 +45,7 @@ describe("rights of commands", () => {
   )("$name needs the access to its keys that Redis asks for", (spec) => {
     const expected = (REDIS.get(spec.name)?.keys ?? []).map(accessOf);
     const args = [spec.name, "a", "b", "c"];
-    const found = expected.map((_, index) => keyAccessOf(spec, args, spec.firstKey + index * spec.keyStep));
+    const found = expected.map((_, index) => keyAccessOf(spec, args, index));
     expect(found).toEqual(expected);
   });
 
@@ -58,7 +58,7 @@ describe("rights of commands", () => {
   ])("%s needs %s access", (request, access) => {
     const args = request.split(" ");
     const spec = COMMAND_SPECS.find(({ name }) => name === args[0]);
-    expect(spec && keyAccessOf(spec, args, 1)).toBe(access);
+    expect(spec && keyAccessOf(spec, args, 0)).toBe(access);
   });
 
   it("covers every command and subcommand once", () => {

@@ -23,6 +23,7 @@ import { Random } from "../../src/base/random.ts";
 import type { ChangeApi, ChangeListener } from "../../src/changes/change-tap.ts";
 import type { RecoveryPlan } from "../../src/cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../../src/cluster/upgrade.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import type { AdminApi, BackupSink, RuntimeConfig } from "../../src/contracts/admin-api.ts";
 import type { NodeEvent } from "../../src/contracts/node-events.ts";
 import type { RequestApi } from "../../src/contracts/request-api.ts";
@@ -65,7 +66,7 @@ class FakeShard implements ShardUnderTest {
   #sequence = 0;
 
   constructor(nowMs: number, scripts: LuaScripts) {
-    this.machine = new CacheMachine({}, null, scripts);
+    this.machine = new CacheMachine({}, null, scripts, SHARD_COMMANDS);
     const command = { type: "open-session", node: SELF, boot: bootNonce("00000000000000bb") } as const;
     const [session] = this.#apply(nowMs, { session: 0, sequence: 0, lowWater: 0, command });
     this.#session = session as number;

@@ -2,6 +2,7 @@
 
 import type { ChangeApi } from "../../src/changes/change-tap.ts";
 import { KeyspaceEvents } from "../../src/changes/keyspace-events.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { SystemClock } from "../../src/net/system-clock.ts";
 import { Listeners } from "../../src/pubsub/listeners.ts";
 import { PubSub } from "../../src/pubsub/pubsub.ts";
@@ -18,6 +19,6 @@ export function loneMessages(changes: ChangeApi): LoneMessages {
   return {
     messages: new PubSub(node, listeners),
     changes,
-    keyspaceEvents: new KeyspaceEvents(listeners, changes),
+    keyspaceEvents: new KeyspaceEvents(listeners, changes, SHARD_COMMANDS),
   };
 }

@@ -1,14 +1,17 @@
 /**
  * Drives one cache machine as a leader would: one entry per call, sequences counted, time given by the test.
  */
+
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
 import { LateResult } from "../../src/base/late-result.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import type { Change } from "../../src/shard/change.ts";
 import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
 import type { SetOp } from "../../src/shard/ops/set.ts";
 import type { CacheOptions } from "../../src/shard/options.ts";
 import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
+import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
 import type { SnapshotChunk } from "../../src/shard/snapshot/snapshot-record.ts";
 
 export const NODE = nodeId("00000000000000aa");
@@ -23,7 +26,7 @@ export class ShardDriver {
   #sequence = 0;
 
   constructor(options: Partial<CacheOptions> = {}) {
-    this.machine = new CacheMachine(options);
+    this.machine = new CacheMachine(options, null, NO_RUNNER, SHARD_COMMANDS);
     this.machine.onChange = (change) => this.changes.push(change);
     this.session = this.open();
   }
@@ -97,7 +100,7 @@ export function restored(
   chunks: readonly SnapshotChunk[],
   options: Partial<CacheOptions> = {},
 ): CacheMachine {
-  const machine = new CacheMachine(options);
+  const machine = new CacheMachine(options, null, NO_RUNNER, SHARD_COMMANDS);
   const sink = machine.beginRestore();
   for (const chunk of chunks) sink.write(chunk);
   sink.finish();

@@ -1,6 +1,8 @@
 /** A shard that runs scripts and functions, with or without the meter of cluster version 3. */
+
 import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
 import { sha1 } from "../../src/base/sha1.ts";
+import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
@@ -17,7 +19,7 @@ export class ScriptReplica {
 
   constructor(isMetered: boolean, runner = createRunner()) {
     this.#isMetered = isMetered;
-    this.machine = new CacheMachine({}, null, runner);
+    this.machine = new CacheMachine({}, null, runner, SHARD_COMMANDS);
     const boot = bootNonce("00000000000000bb");
     this.#apply({ type: "open-session", node: nodeId("00000000000000aa"), boot });
   }

@@ -2,16 +2,19 @@
  * Redis' commands on hashes, lists, sets, sorted sets and streams, for programs: arguments in, a promise of the shard's reply out. What they mean
  * stands in `cache/calls`.
  */
+
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
+import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
 import { faultError, promisedReply } from "../../contracts/promised-reply.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
 import { keyError } from "../../replica/request-limits.ts";
-import { checkedCall } from "../../shard/execution/command-table.ts";
+import { keyPositions } from "../../shard/execution/command-metadata.ts";
+import { checkedCommand } from "../../shard/execution/command-table.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
-import { keyPositions } from "../../shard/execution/shard-command.ts";
+import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { NO_WAIT } from "../../shard/shard-api.ts";
@@ -35,9 +38,9 @@ export class CollectionCommands {
   async ask(words: readonly CacheValue[], options: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
     checkOptions(options, CALL_OPTIONS);
     const args = words.map(binaryOf);
-    const spec = checkedCall(args);
+    const spec = checkedCommand(SHARD_COMMANDS, args);
     if (spec instanceof ErrorReply) throw faultError(spec);
-    const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "");
+    const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "", spec);
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
     const call = spec.isTimed ? { args, atMs: Math.floor(this.#door.wallMs()) } : { args };
     const waitsMs = spec.waits?.forMs(args) ?? null;
@@ -82,14 +85,15 @@ export class CollectionCommands {
   }
 
   /** Throws what the key is refused with, CREMA_NOT_READY before there is a map, and where members know no collections. */
-  #shardOf(key: string): ShardId {
+  #shardOf(key: string, { name, since = SINCE.collections }: ShardCommand): ShardId {
     const error = keyError(key);
     if (error !== null) throw error;
     const shard = this.#door.shardOf(key);
-    if (this.#door.allows(SINCE.collections)) return shard;
+    if (this.#door.allows(since)) return shard;
+    const subject = since === SINCE.collections ? "hashes, lists, sets and streams need" : `${name} needs`;
     throw new CremaError(
       "CREMA_NOT_READY",
-      `hashes, lists, sets and streams need a cluster whose members all run ${firstRelease(SINCE.collections)}, see crema upgrade`,
+      `${subject} a cluster whose members all run ${firstRelease(since)}, see crema upgrade`,
     );
   }
 }

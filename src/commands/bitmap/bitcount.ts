@@ -1,11 +1,12 @@
 /** Bits of a string that are counted and looked for: BITCOUNT and BITPOS. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import { stringKind } from "../../store/values/string.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 
 const PIECE_BITS = 8 * 1_024;
 
@@ -16,13 +17,16 @@ const ONES = Uint8Array.from({ length: 256 }, (_, byte) => {
   return ones;
 });
 
-export const BITCOUNT = singleKeyCall({
+export const BITCOUNT = defineCommand({
   name: "bitcount",
+  executes: "shard",
   arity: -2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "bitmap",
   syntax: "key [start end [BYTE|BIT]]",
   summary: "Counts the number of set bits (population counting) in a string.",
+  since: SINCE.collections,
   run(call) {
     const value = call.find(call.arg(1), stringKind);
     if (value === undefined) return 0;
@@ -34,13 +38,16 @@ export const BITCOUNT = singleKeyCall({
   },
 });
 
-export const BITPOS = singleKeyCall({
+export const BITPOS = defineCommand({
   name: "bitpos",
+  executes: "shard",
   arity: -3,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "bitmap",
   syntax: "key bit [start [end [BYTE|BIT]]]",
   summary: "Finds the first set (1) or clear (0) bit in a string.",
+  since: SINCE.collections,
   run(call): Reply {
     const bit = integerArgument(call.arg(2));
     if (bit instanceof ErrorReply) return bit;

@@ -1,13 +1,16 @@
 /** BITFIELD and BITFIELD_RO: integers of any width within a string. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { narrowInt64, parseInt64 } from "../../base/integer-text.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { copySteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
 import { stringKind } from "../../store/values/string.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { BitPatch } from "./bit-patch.ts";
 
 const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range");
@@ -18,15 +21,19 @@ const STEPS_PER_FIELD = 250;
 /** As long as a string of Redis may be. */
 const READ_BYTES_MAX = 512 * 1024 * 1024;
 
-export const BITFIELD = singleKeyCall({
+export const BITFIELD = defineCommand({
   name: "bitfield",
+  executes: "shard",
   arity: -2,
   flags: ["write", "denyoom"],
-  access: "read-write",
+  keys: oneKey("RW access update"),
   group: "bitmap",
   syntax:
     "key [GET encoding offset] [OVERFLOW (WRAP|SAT|FAIL)] [SET encoding offset value] [INCRBY encoding offset increment]",
   summary: "Performs arbitrary bitfield integer operations on strings.",
+  since: SINCE.collections,
+  notifies: events("string", "setbit"),
+  replicates: VERBATIM,
   // What only reads goes past the log.
   asQuery: (args) =>
     args.some((arg) => /^(?:set|incrby)$/i.test(arg)) ? null : ["bitfield_ro", ...args.slice(1)],
@@ -56,13 +63,16 @@ export const BITFIELD = singleKeyCall({
   },
 });
 
-export const BITFIELD_RO = singleKeyCall({
+export const BITFIELD_RO = defineCommand({
   name: "bitfield_ro",
+  executes: "shard",
   arity: -2,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
   group: "bitmap",
   syntax: "key [GET encoding offset [GET encoding offset ...]]",
   summary: "Performs arbitrary read-only bitfield integer operations on strings.",
+  since: SINCE.collections,
   run(call): Reply {
     const steps = parseSteps(call.args);
     if (steps instanceof ErrorReply) return steps;

@@ -1,15 +1,18 @@
 /** BITOP: strings combined bit by bit. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import { bytesOfText, textOfBytes } from "../../store/byte-text.ts";
 import { stringKind } from "../../store/values/string.ts";
 import type { Work } from "../../store/work.ts";
+import { defineCommand } from "../define-command.ts";
 
 const PIECE_BYTES = 128 * 1024;
 /** A member that is told takes as long as some hundred of these. */
@@ -22,17 +25,18 @@ const OPERATIONS: Readonly<Record<string, (result: number, byte: number) => numb
   XOR: (result, byte) => result ^ byte,
 });
 
-export const BITOP: ShardCommand = {
+export const BITOP = defineCommand({
   name: "bitop",
+  executes: "shard",
   arity: -4,
   flags: ["write", "denyoom"],
-  firstKey: 2,
-  lastKey: -1,
-  keyStep: 1,
-  access: (_, at) => (at === 2 ? "write" : "read"),
+  keys: { first: 2, last: -1, flags: ["OW update", "RO access"] },
   group: "bitmap",
   syntax: "(AND|OR|XOR|NOT) destkey key [key ...]",
   summary: "Performs bitwise operations on multiple strings, and stores the result.",
+  since: SINCE.collections,
+  notifies: events("string", "set"),
+  replicates: VERBATIM,
   makes: (shard, args) => ({
     key: args[2] as string,
     bytes: args.slice(3).reduce((most, key) => Math.max(most, valueBytes(shard, key)), 0),
@@ -79,7 +83,7 @@ export const BITOP: ShardCommand = {
     },
     EFFORT_OF_BYTE,
   ),
-};
+});
 
 /** Of all sources together. */
 function bytesCombined(call: ShardCall): number {

@@ -1,7 +1,7 @@
 /** GETBIT: one bit of a value. Asks for the byte that has it. */
-import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import type { ReplyForm } from "../replies/reply-forms.ts";
+import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
 
 /** By place in the byte, from the highest bit on. Behind the end of a value there are zeros. */
 const BIT_FORMS = Array.from(
@@ -13,10 +13,14 @@ const BIT_FORMS = Array.from(
     },
 );
 
-export const GETBIT = singleKeySpec({
+export const GETBIT = defineCommand({
   name: "getbit",
+  executes: "node",
   arity: 3,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
+  family: "read",
+  order: "keys",
   group: "string",
   categories: ["bitmap"],
   syntax: "key offset",

@@ -1,17 +1,21 @@
 /** SETBIT: one bit of a value. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
+import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
 
-export const SETBIT = singleKeySpec({
+export const SETBIT = defineCommand({
   name: "setbit",
+  executes: "node",
   arity: 4,
   flags: ["write", "denyoom"],
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
   group: "string",
   categories: ["bitmap"],
-  keyAccess: "read-write",
   syntax: "key offset value",
   summary: "Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.",
   since: SINCE.bits,

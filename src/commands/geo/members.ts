@@ -1,10 +1,13 @@
 /** Places of members. They are sorted sets, whose scores are the places. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { addMany } from "../zset/add-members.ts";
 import type { Member } from "../zset/scored-members.ts";
 import { placeArguments, unitArgument } from "./arguments.ts";
@@ -14,14 +17,19 @@ import { geohashOf, placeOfScore, scoreOfPlace } from "./geohash.ts";
 /** Decimals of a distance. */
 const DECIMALS = 4;
 
-export const GEOADD = singleKeyCall({
+export const GEOADD = defineCommand({
   name: "geoadd",
+  executes: "shard",
   arity: -5,
   flags: ["write", "denyoom"],
+  keys: oneKey("RW update"),
   group: "geo",
   syntax:
     "key [NX|XX] [CH] longitude:double latitude:double member [longitude:double latitude:double member ...]",
   summary: "Adds one or more members to a geospatial index. The key is created if it doesn't exist.",
+  since: SINCE.collections,
+  notifies: events("zset", "zadd"),
+  replicates: VERBATIM,
   form: "scored",
   ...inSteps(
     (call) => (call.args.length - 2) / 3,
@@ -50,13 +58,16 @@ export const GEOADD = singleKeyCall({
   ),
 });
 
-export const GEODIST = singleKeyCall({
+export const GEODIST = defineCommand({
   name: "geodist",
+  executes: "shard",
   arity: -4,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "geo",
   syntax: "key member1 member2 [M|KM|FT|MI]",
   summary: "Returns the distance between two members of a geospatial index.",
+  since: SINCE.collections,
   run(call): Reply {
     const { args } = call;
     const unit = args.length === 4 ? 1 : unitArgument(call.arg(4));
@@ -70,13 +81,16 @@ export const GEODIST = singleKeyCall({
   },
 });
 
-export const GEOHASH = singleKeyCall({
+export const GEOHASH = defineCommand({
   name: "geohash",
+  executes: "shard",
   arity: -2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "geo",
   syntax: "key [member [member ...]]",
   summary: "Returns members from a geospatial index as geohash strings.",
+  since: SINCE.collections,
   run(call): Reply {
     const set = call.find(call.arg(1), sortedSetKind);
     if (set instanceof ErrorReply) return set;
@@ -87,13 +101,16 @@ export const GEOHASH = singleKeyCall({
   },
 });
 
-export const GEOPOS = singleKeyCall({
+export const GEOPOS = defineCommand({
   name: "geopos",
+  executes: "shard",
   arity: -2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "geo",
   syntax: "key [member [member ...]]",
   summary: "Returns the longitude and latitude of members from a geospatial index.",
+  since: SINCE.collections,
   form: "places",
   run(call): Reply {
     const set = call.find(call.arg(1), sortedSetKind);

@@ -1,14 +1,18 @@
 /** Members in a circle or a box: GEOSEARCH, and GEORADIUS that came before it. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { BY_VALUE } from "../../shard/effects/replication.ts";
 import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
 import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { nameSteps, STEPS_PER_CHANGED } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { inOrder } from "../zset/scored-members.ts";
 import { placeOfScore, scoresOf } from "./geohash.ts";
 import { toldDistance, toldPlace } from "./members.ts";
@@ -58,33 +62,37 @@ export const GEOSEARCH = searching(
 
 const SEARCH_STORE: SearchCommand = { name: "geosearchstore", optionsAt: 3, isSearch: true, mayStore: true };
 
-export const GEOSEARCHSTORE: ShardCommand = {
+export const GEOSEARCHSTORE = defineCommand({
   name: SEARCH_STORE.name,
+  executes: "shard",
   arity: -8,
   flags: ["write", "denyoom"],
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
-  access: (_, at) => (at === 1 ? "write" : "read"),
+  keys: { first: 1, last: 2, flags: ["OW update", "RO access"] },
   copies: true,
   group: "geo",
   syntax: `destination:key source:key ${CENTER} ${REACH} [ASC|DESC] [COUNT count [ANY]] [STOREDIST]`,
   summary:
     "Queries a geospatial index for members inside an area of a box or a circle, optionally stores the result.",
+  since: SINCE.collections,
+  notifies: events("zset", "geosearchstore"),
+  replicates: BY_VALUE,
   ...inSteps(
     (call) => placesLookedAt(call, call.arg(2), SEARCH_STORE),
     (call) => searchInto(call, call.arg(1), call.arg(2), SEARCH_STORE),
   ),
-};
+});
 
-function searching(command: SearchCommand, arity: number, syntax: string, summary: string): ShardCommand {
-  return singleKeyCall({
+function searching(command: SearchCommand, arity: number, syntax: string, summary: string): CommandSpec {
+  return defineCommand({
     name: command.name,
+    executes: "shard",
     arity,
     flags: ["readonly"],
+    keys: oneKey("RO access"),
     group: "geo",
     syntax,
     summary,
+    since: SINCE.collections,
     form: "places",
     ...inSteps(
       (call) => placesLookedAt(call, call.arg(1), command),
@@ -93,26 +101,31 @@ function searching(command: SearchCommand, arity: number, syntax: string, summar
   });
 }
 
-function storingRadius(name: string, optionsAt: number, syntax: string, summary: string): ShardCommand {
+function storingRadius(name: string, optionsAt: number, syntax: string, summary: string): CommandSpec {
   const command: SearchCommand = { name, optionsAt, isSearch: false, mayStore: true };
-  return {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: -optionsAt,
     flags: ["write", "denyoom"],
-    firstKey: 1,
-    lastKey: 1,
-    keyStep: 1,
-    findKeys(args) {
-      const storeAt = storeKeyAt(args, optionsAt);
-      return storeAt === null ? [1] : [1, storeAt];
+    keys: {
+      first: 1,
+      last: 1,
+      find(args) {
+        const storeAt = storeKeyAt(args, optionsAt);
+        return storeAt === null ? [1] : [1, storeAt];
+      },
+      flags: ["RO access", "OW update"],
     },
-    access: (_, at) => (at === 1 ? "read" : "write"),
     copies: true,
     // Without STORE it changes nothing.
     asQuery: (args) => (storeKeyAt(args, optionsAt) === null ? [`${name}_ro`, ...args.slice(1)] : null),
     group: "geo",
     syntax,
     summary,
+    since: SINCE.collections,
+    notifies: events("zset", "georadiusstore"),
+    replicates: BY_VALUE,
     form: "places",
     ...inSteps(
       (call) => placesLookedAt(call, call.arg(1), command),
@@ -122,7 +135,7 @@ function storingRadius(name: string, optionsAt: number, syntax: string, summary:
         return searchInto(call, storeAt === null ? null : call.arg(storeAt), call.arg(1), command);
       },
     ),
-  };
+  });
 }
 
 /** Where the last key behind STORE or STOREDIST stands; null when there is none. */

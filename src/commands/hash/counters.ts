@@ -1,19 +1,28 @@
 /** Fields of hashes that are counted up. */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../base/float-text.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
+import { onKey } from "../../shard/effects/effect.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 
-export const HINCRBY = singleKeyCall({
+export const HINCRBY = defineCommand({
   name: "hincrby",
+  executes: "shard",
   arity: 4,
   flags: ["write", "denyoom", "fast"],
-  access: "read-write",
+  keys: oneKey("RW access update"),
   group: "hash",
   syntax: "key field increment",
   summary:
     "Increments the integer value of a field in a hash by a number. Uses 0 as initial value if the field doesn't exist.",
+  since: SINCE.collections,
+  notifies: events("hash", "hincrby"),
+  replicates: VERBATIM,
   run(call) {
     const by = parseInt64(call.arg(3));
     if (by === null) return FAULTS["not-an-integer"];
@@ -29,15 +38,19 @@ export const HINCRBY = singleKeyCall({
   },
 });
 
-export const HINCRBYFLOAT = singleKeyCall({
+export const HINCRBYFLOAT = defineCommand({
   name: "hincrbyfloat",
+  executes: "shard",
   arity: 4,
   flags: ["write", "denyoom", "fast"],
-  access: "read-write",
+  keys: oneKey("RW access update"),
   group: "hash",
   syntax: "key field increment:double",
   summary:
     "Increments the floating point value of a field by a number. Uses 0 as initial value if the field doesn't exist.",
+  since: SINCE.collections,
+  notifies: events("hash", "hincrbyfloat"),
+  replicates: ([, key = "", field = ""], sum) => [onKey("HSET", key, field, String(sum))],
   run(call) {
     const by = parseDecimal(call.arg(3));
     if (by === null) return FAULTS["not-a-float"];

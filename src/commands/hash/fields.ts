@@ -1,10 +1,13 @@
 /** Fields of hashes by name: HSET, HGET and their like. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { wrongArguments } from "../../shard/execution/arguments.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { forEachMember, tellEach } from "../shared/each-member.ts";
 
 const SETTING = forEachMember({
@@ -15,25 +18,35 @@ const SETTING = forEachMember({
   changesAlways: true,
 });
 
-export const HSET = singleKeyCall({
+export const HSET = defineCommand({
   name: "hset",
+  executes: "shard",
   arity: -4,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW update"),
   group: "hash",
   syntax: "key field value [field value ...]",
   summary: "Creates or modifies the value of a field in a hash.",
+  since: SINCE.collections,
+  notifies: events("hash", "hset"),
+  replicates: VERBATIM,
   ...SETTING,
   effort: fieldEffort,
   run: setFields,
 });
 
-export const HMSET = singleKeyCall({
+export const HMSET = defineCommand({
   name: "hmset",
+  executes: "shard",
   arity: -4,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW update"),
   group: "hash",
   syntax: "key field value [field value ...]",
   summary: "Sets the values of multiple fields.",
+  since: SINCE.collections,
+  notifies: events("hash", "hset"),
+  replicates: VERBATIM,
   form: "status",
   effort: fieldEffort,
   *work(call) {
@@ -46,13 +59,18 @@ export const HMSET = singleKeyCall({
   },
 });
 
-export const HSETNX = singleKeyCall({
+export const HSETNX = defineCommand({
   name: "hsetnx",
+  executes: "shard",
   arity: 4,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW insert"),
   group: "hash",
   syntax: "key field value",
   summary: "Sets the value of a field in a hash only when the field doesn't exist.",
+  since: SINCE.collections,
+  notifies: events("hash", "hset"),
+  replicates: VERBATIM,
   run(call) {
     const hash = call.openOrCreate(call.arg(1), hashKind);
     if (hash instanceof ErrorReply) return hash;
@@ -63,13 +81,18 @@ export const HSETNX = singleKeyCall({
   },
 });
 
-export const HDEL = singleKeyCall({
+export const HDEL = defineCommand({
   name: "hdel",
+  executes: "shard",
   arity: -3,
   flags: ["write", "fast"],
+  keys: oneKey("RW delete"),
   group: "hash",
   syntax: "key field [field ...]",
   summary: "Deletes one or more fields and their values from a hash. Deletes the hash if no fields remain.",
+  since: SINCE.collections,
+  notifies: events("hash", "hdel"),
+  replicates: VERBATIM,
   ...forEachMember({
     kind: hashKind,
     creates: false,
@@ -78,51 +101,61 @@ export const HDEL = singleKeyCall({
   }),
 });
 
-export const HGET = singleKeyCall({
+export const HGET = defineCommand({
   name: "hget",
+  executes: "shard",
   arity: 3,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
   group: "hash",
   syntax: "key field",
   summary: "Returns the value of a field in a hash.",
+  since: SINCE.collections,
   run(call) {
     const hash = call.find(call.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : (hash?.get(call.arg(2)) ?? null);
   },
 });
 
-export const HMGET = singleKeyCall({
+export const HMGET = defineCommand({
   name: "hmget",
+  executes: "shard",
   arity: -3,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
   group: "hash",
   syntax: "key field [field ...]",
   summary: "Returns the values of all fields in a hash.",
+  since: SINCE.collections,
   ...tellEach(hashKind, (hash, field) => hash?.get(field) ?? null),
 });
 
-export const HEXISTS = singleKeyCall({
+export const HEXISTS = defineCommand({
   name: "hexists",
+  executes: "shard",
   arity: 3,
   flags: ["readonly", "fast"],
-  access: "exists",
+  keys: oneKey("RO"),
   group: "hash",
   syntax: "key field",
   summary: "Determines whether a field exists in a hash.",
+  since: SINCE.collections,
   run(call) {
     const hash = call.find(call.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : Number(hash?.has(call.arg(2)) ?? false);
   },
 });
 
-export const HSTRLEN = singleKeyCall({
+export const HSTRLEN = defineCommand({
   name: "hstrlen",
+  executes: "shard",
   arity: 3,
   flags: ["readonly", "fast"],
-  access: "exists",
+  keys: oneKey("RO"),
   group: "hash",
   syntax: "key field",
   summary: "Returns the length of the value of a field.",
+  since: SINCE.collections,
   run(call) {
     const hash = call.find(call.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : (hash?.get(call.arg(2))?.length ?? 0);

@@ -1,5 +1,6 @@
 /** Hashes as a whole: how large they are, and what is in them. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import {
   drawCount,
   MEMBERS_AT_ONCE_MAX,
@@ -8,64 +9,78 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
 
-export const HLEN = singleKeyCall({
+export const HLEN = defineCommand({
   name: "hlen",
+  executes: "shard",
   arity: 2,
   flags: ["readonly", "fast"],
-  access: "exists",
+  keys: oneKey("RO"),
   group: "hash",
   syntax: "key",
   summary: "Returns the number of fields in a hash.",
+  since: SINCE.collections,
   run(call) {
     const hash = call.find(call.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : (hash?.size ?? 0);
   },
 });
 
-export const HGETALL = singleKeyCall({
+export const HGETALL = defineCommand({
   name: "hgetall",
+  executes: "shard",
   arity: 2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "hash",
   syntax: "key",
   summary: "Returns all fields and values in a hash.",
+  since: SINCE.collections,
   form: "map",
   ...telling("both"),
 });
 
-export const HKEYS = singleKeyCall({
+export const HKEYS = defineCommand({
   name: "hkeys",
+  executes: "shard",
   arity: 2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "hash",
   syntax: "key",
   summary: "Returns all fields in a hash.",
+  since: SINCE.collections,
   ...telling("names"),
 });
 
-export const HVALS = singleKeyCall({
+export const HVALS = defineCommand({
   name: "hvals",
+  executes: "shard",
   arity: 2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "hash",
   syntax: "key",
   summary: "Returns all values in a hash.",
+  since: SINCE.collections,
   ...telling("values"),
 });
 
-export const HRANDFIELD = singleKeyCall({
+export const HRANDFIELD = defineCommand({
   name: "hrandfield",
+  executes: "shard",
   arity: -2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "hash",
   syntax: "key [count [WITHVALUES]]",
   summary: "Returns one or more random fields from a hash.",
+  since: SINCE.collections,
   form: (args) => (args.length === 4 ? "pairs" : "plain"),
   ...inSteps(drawnCount, function* (call) {
     const { args } = call;
@@ -82,13 +97,16 @@ export const HRANDFIELD = singleKeyCall({
   }),
 });
 
-export const HSCAN = singleKeyCall({
+export const HSCAN = defineCommand({
   name: "hscan",
+  executes: "shard",
   arity: -3,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "hash",
   syntax: "key cursor [MATCH pattern] [COUNT count]",
   summary: "Iterates over fields and values of a hash.",
+  since: SINCE.collections,
   run: (call) => scanTable(call, hashKind),
 });
 

@@ -1,8 +1,9 @@
 /** PFADD, PFCOUNT and PFMERGE: about how many different members there were. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { BY_VALUE, VERBATIM } from "../../shard/effects/replication.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import {
@@ -14,6 +15,7 @@ import {
 } from "../../store/collections/register-text.ts";
 import { Registers, withMember } from "../../store/collections/registers.ts";
 import { stringKind } from "../../store/values/string.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 
 const NOT_ONE = refusal("WRONGTYPE Key is not a valid HyperLogLog string value.");
 const DAMAGED = refusal("INVALIDOBJ Corrupted HLL object detected");
@@ -26,13 +28,18 @@ const FEW_MEMBERS_MAX = 8;
 /** The price of decoding, encoding or counting all registers. */
 const STEPS_PER_PASS = 5_000;
 
-export const PFADD = singleKeyCall({
+export const PFADD = defineCommand({
   name: "pfadd",
+  executes: "shard",
   arity: -2,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW insert"),
   group: "hyperloglog",
   syntax: "key [element [element ...]]",
   summary: "Adds elements to a HyperLogLog key. Creates the key if it doesn't exist.",
+  since: SINCE.collections,
+  notifies: events("string", "pfadd"),
+  replicates: VERBATIM,
   makes(shard, args) {
     const key = args[1] as string;
     const bytes = Math.max(valueBytes(shard, key), EMPTY_BYTES) + (args.length - 2) * MEMBER_BYTES;
@@ -52,40 +59,41 @@ export const PFADD = singleKeyCall({
   },
 });
 
-export const PFCOUNT: ShardCommand = {
+export const PFCOUNT = defineCommand({
   name: "pfcount",
+  executes: "shard",
   arity: -2,
   flags: ["readonly"],
-  firstKey: 1,
-  lastKey: -1,
-  keyStep: 1,
+  keys: { first: 1, last: -1, flags: "RW access" },
   group: "hyperloglog",
   syntax: "key [key ...]",
   summary: "Returns the approximated cardinality of the set(s) observed by the HyperLogLog key(s).",
+  since: SINCE.collections,
   run(call) {
     const union = unionOf(call, call.args.slice(1));
     return union instanceof ErrorReply ? union : union.count();
   },
-};
+});
 
-export const PFMERGE: ShardCommand = {
+export const PFMERGE = defineCommand({
   name: "pfmerge",
+  executes: "shard",
   arity: -2,
   flags: ["write", "denyoom"],
-  firstKey: 1,
-  lastKey: -1,
-  keyStep: 1,
-  access: (_, at) => (at === 1 ? "read-write" : "read"),
+  keys: { first: 1, last: -1, flags: ["RW access insert", "RO access"] },
   group: "hyperloglog",
   syntax: "destkey [sourcekey [sourcekey ...]]",
   summary: "Merges one or more HyperLogLog values into a single key.",
+  since: SINCE.collections,
+  notifies: events("string", "pfadd"),
+  replicates: BY_VALUE,
   form: "status",
   makes: (_, args) => ({ key: args[1] as string, bytes: DENSE_BYTES }),
   run(call) {
     const union = unionOf(call, call.args.slice(1));
     return union instanceof ErrorReply ? union : (call.put(call.arg(1), String(union), true) ?? "OK");
   },
-};
+});
 
 /** Adds a few members, each by changing one register of the encoded form. */
 function addFew(call: ShardCall, key: string, found: string | undefined, members: readonly string[]): Reply {

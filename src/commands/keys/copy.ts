@@ -1,25 +1,31 @@
 /** COPY: a value of any kind under another key, with its expiry. */
 
-import { DATABASES, keyOf, nameIn } from "../../base/databases.ts";
+import { SINCE } from "../../base/cluster-version.ts";
+import { DATABASES, databaseOf, keyOf, nameIn } from "../../base/databases.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import { onKey } from "../../shard/effects/effect.ts";
+import { events } from "../../shard/effects/key-events.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { affordableOnce, copySteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, refusal } from "../../shard/reply.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
+import { defineCommand } from "../define-command.ts";
 
-export const COPY: ShardCommand = {
+export const COPY = defineCommand({
   name: "copy",
+  executes: "shard",
   arity: -3,
   flags: ["write", "denyoom"],
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
-  access: (_, at) => (at === 1 ? "read" : "write"),
+  keys: { first: 1, last: 2, flags: ["RO access", "OW update"] },
   group: "generic",
   syntax: "source destination [DB destination-db] [REPLACE]",
   summary: "Copies the value of a key to a new key.",
+  since: SINCE.collections,
+  notifies: events("generic", "copy_to"),
+  replicates: ([, from = "", to = ""]) => [
+    onKey("COPY", from, keyOf(to), "DB", `${databaseOf(to)}`, "REPLACE"),
+  ],
   resolve,
   makes: (shard, args) => ({ key: args[2] as string, bytes: valueBytes(shard, args[1] as string) }),
   /** A copy shares the pages of a collection. */
@@ -36,7 +42,7 @@ export const COPY: ShardCommand = {
     if (from === to) return refusal("ERR source and destination objects are the same");
     return call.copy(from, to, replaces);
   },
-};
+});
 
 /** The key after DB is one of that database. */
 function resolve(args: readonly string[]): readonly string[] | ErrorReply {

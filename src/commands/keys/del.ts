@@ -1,21 +1,23 @@
 /** DEL and UNLINK: remove keys and answer how many there were. */
-import { writing } from "../shared/cross-shard.ts";
-import { type CommandFlag, keysOf } from "../command-facts.ts";
+
+import type { CommandFlag } from "../../shard/execution/command-metadata.ts";
+import { keysOf } from "../command-facts.ts";
 import type { CommandSpec } from "../command-spec.ts";
-import { gatherByKey } from "../shared/scatter-gather.ts";
+import { defineCommand } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
+import { writing } from "../shared/cross-shard.ts";
+import { gatherByKey } from "../shared/scatter-gather.ts";
 
 export const DEL = deleteSpec("del", ["write"], "Deletes one or more keys.");
 export const UNLINK = deleteSpec("unlink", ["write", "fast"], "Asynchronously deletes one or more keys.");
 
 function deleteSpec(name: string, flags: readonly CommandFlag[], summary: string): CommandSpec {
-  return {
+  return defineCommand({
     name,
+    executes: "node",
     arity: -2,
     flags,
-    firstKey: 1,
-    lastKey: -1,
-    keyStep: 1,
+    keys: { first: 1, last: -1, flags: "RM delete" },
     family: "write",
     order: "shard",
     group: "generic",
@@ -38,5 +40,5 @@ function deleteSpec(name: string, flags: readonly CommandFlag[], summary: string
         () => call.answer(integerForm, removed),
       );
     },
-  };
+  });
 }

@@ -1,10 +1,11 @@
 /** DUMP: a value of any kind as another Redis, or Crema, can restore it. */
+import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
 import { dumping } from "../../shard/rdb/dump-payload.ts";
 import { refusal } from "../../shard/reply.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
-import { inSteps } from "../../shard/execution/incremental.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 
 const TOO_LARGE = refusal(
   `ERR the value is too large to be dumped: a collection may take ${VALUE_BYTES_MAX} bytes. Use 'crema backup', or read it in parts`,
@@ -13,13 +14,16 @@ const TOO_LARGE = refusal(
 /** To dump so many takes as long as to find a member. */
 const BYTES_PER_MEMBER = 64;
 
-export const DUMP = singleKeyCall({
+export const DUMP = defineCommand({
   name: "dump",
+  executes: "shard",
   arity: 2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "generic",
   syntax: "key",
   summary: "Returns a serialized representation of the value stored at a key.",
+  since: SINCE.collections,
   ...inSteps(
     (call) => {
       const value = call.valueOf(call.arg(1));

@@ -1,9 +1,11 @@
 /** EXISTS, and TOUCH, which here is the same question: nothing is evicted by idle time on the client's word. */
-import { reading } from "../shared/cross-shard.ts";
+
 import { keysOf } from "../command-facts.ts";
 import type { CommandSpec } from "../command-spec.ts";
-import { gatherByKey } from "../shared/scatter-gather.ts";
+import { defineCommand } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
+import { reading } from "../shared/cross-shard.ts";
+import { gatherByKey } from "../shared/scatter-gather.ts";
 
 export const EXISTS = existsSpec("exists", "Determines whether one or more keys exist.");
 export const TOUCH = existsSpec(
@@ -12,17 +14,15 @@ export const TOUCH = existsSpec(
 );
 
 function existsSpec(name: string, summary: string): CommandSpec {
-  return {
+  return defineCommand({
     name,
+    executes: "node",
     arity: -2,
     flags: ["readonly", "fast"],
-    firstKey: 1,
-    lastKey: -1,
-    keyStep: 1,
+    keys: { first: 1, last: -1, flags: "RO" },
     family: "read",
     order: "keys",
     group: "generic",
-    keyAccess: "exists",
     syntax: "key [key ...]",
     summary,
     run(call) {
@@ -42,5 +42,5 @@ function existsSpec(name: string, summary: string): CommandSpec {
         () => call.answer(integerForm, found),
       );
     },
-  };
+  });
 }

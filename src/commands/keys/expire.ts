@@ -1,10 +1,12 @@
 /** EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT: set when a key ends, under a condition on the expiry it has. */
+
 import { SINCE } from "../../base/cluster-version.ts";
-import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { invalidExpireTime, needsRelease } from "../replies/error-text.ts";
-import { type ExpiryUnit, parseExpiry } from "./expiry-arguments.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { writeUntil } from "./absolute-expiry-write.ts";
+import { type ExpiryUnit, parseExpiry } from "./expiry-arguments.ts";
 
 /** What the time is called in the syntax. */
 const WORDS: Readonly<Record<ExpiryUnit, string>> = {
@@ -30,10 +32,14 @@ export const PEXPIREAT = expireSpec(
 type Condition = "always" | "if-none" | "if-some" | "if-later" | "if-earlier" | "if-some-earlier";
 
 function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpec {
-  return singleKeySpec({
+  return defineCommand({
     name,
+    executes: "node",
     arity: -3,
     flags: ["write", "fast"],
+    keys: oneKey("RW update"),
+    family: "write",
+    order: "keys",
     group: "generic",
     syntax: `key ${WORDS[unit]} [NX|XX|GT|LT]`,
     summary,

@@ -2,13 +2,14 @@
  * KEYS: every key that matches a glob. It looks at some thousand keys at a time, so that nobody else waits for it, and refuses to answer in
  * part: what is too much for one reply is SCAN's work.
  */
+
 import type { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
-import { keylessSpec } from "../command-spec.ts";
 import { inDatabase } from "../database-arguments.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { NOT_AT_ONE_MOMENT } from "../replies/error-text.ts";
 import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
 import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
@@ -20,10 +21,12 @@ const KEYS_REPLY_BYTES_MAX = 64 * 1024 * 1024;
 /** Keys looked at in one turn of the event loop. */
 const LOOKED_AT_ONCE = 5_000;
 
-export const KEYS = keylessSpec({
+export const KEYS = defineCommand({
   name: "keys",
+  executes: "node",
   arity: 2,
   flags: ["readonly"],
+  keys: NO_KEYS,
   family: "keyspace",
   order: "alone",
   group: "generic",

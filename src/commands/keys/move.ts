@@ -3,18 +3,21 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { keyOf, nameIn } from "../../base/databases.ts";
 import { ErrorReply } from "../../shard/reply.ts";
-import { singleKeySpec } from "../command-spec.ts";
 import { databaseArgument, refusalOfKey } from "../database-arguments.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { SAME_OBJECTS } from "../replies/error-text.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 
-export const MOVE = singleKeySpec({
+export const MOVE = defineCommand({
   name: "move",
+  executes: "node",
   arity: 3,
   flags: ["write", "fast"],
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
   group: "generic",
   categories: ["keyspace"],
-  keyAccess: "read-write",
   syntax: "key db",
   summary: "Moves a key to another database.",
   since: SINCE.databases,

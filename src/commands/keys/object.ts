@@ -1,8 +1,10 @@
 /** OBJECT: how a value is kept, and how much it is used. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
-import type { CommandSpec, Subcommands } from "../command-spec.ts";
+import type { Subcommands } from "../command-spec.ts";
+import { defineCommand } from "../define-command.ts";
 import { bulkForm, integerForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
 import { runSubcommand } from "../subcommands.ts";
 
@@ -10,23 +12,21 @@ const NO_FREQUENCY =
   "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.";
 const NO_IDLE_TIME = "ERR idle time not tracked: nodes note it if they have an --idle-ttl";
 
-export const OBJECT: CommandSpec = {
+export const OBJECT = defineCommand({
   name: "object",
+  executes: "node",
   arity: -2,
   flags: ["readonly"],
-  firstKey: 2,
-  lastKey: 2,
-  keyStep: 1,
+  keys: { first: 2, last: 2, flags: "RO" },
   family: "read",
   order: "keys",
   group: "generic",
-  keyAccess: "exists",
   syntax: "",
   summary: "A container for object introspection commands.",
   since: SINCE.collections,
   subcommands: () => SUBCOMMANDS,
   run: (call) => runSubcommand(call, SUBCOMMANDS),
-};
+});
 
 const SUBCOMMANDS: Subcommands = {
   encoding: {

@@ -1,19 +1,22 @@
 /** RANDOMKEY: some key, each as likely as any other: a shard is drawn by its size, then a key of it. */
+
 import { shardId } from "../../base/ids.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
-import { keylessSpec } from "../command-spec.ts";
 import { inDatabase } from "../database-arguments.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { NOT_AT_ONE_MOMENT } from "../replies/error-text.ts";
 import { bulkForm, replyNumber } from "../replies/reply-forms.ts";
 import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
 
 const DRAWS_MAX = 10;
 
-export const RANDOMKEY = keylessSpec({
+export const RANDOMKEY = defineCommand({
   name: "randomkey",
+  executes: "node",
   arity: 1,
   flags: ["readonly"],
+  keys: NO_KEYS,
   family: "keyspace",
   order: "alone",
   group: "generic",

@@ -1,8 +1,10 @@
 /** RENAME and RENAMENX: move a value with its expiry to another key. To another shard only a string moves. */
+
 import { NO_TTL } from "../../shard/log-op.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand } from "../define-command.ts";
 import { CROSS_SLOT, NO_SUCH_KEY } from "../replies/error-text.ts";
 import { integerForm, okForm, type ReplyForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf } from "../shared/cross-shard.ts";
@@ -17,17 +19,15 @@ export const RENAMENX = renameSpec(
 );
 
 function renameSpec(name: string, onlyIfAbsent: boolean, form: ReplyForm, summary: string): CommandSpec {
-  return {
+  return defineCommand({
     name,
+    executes: "node",
     arity: 3,
     flags: onlyIfAbsent ? ["write", "fast"] : ["write"],
-    firstKey: 1,
-    lastKey: 2,
-    keyStep: 1,
+    keys: { first: 1, last: 2, flags: ["RW access delete", onlyIfAbsent ? "OW insert" : "OW update"] },
     family: "write",
     order: "shard",
     group: "generic",
-    keyAccess: (_, at) => (at === 1 ? "read-write" : "write"),
     syntax: "key newkey",
     summary,
     run(call) {
@@ -36,7 +36,7 @@ function renameSpec(name: string, onlyIfAbsent: boolean, form: ReplyForm, summar
       if (commonShard(call.door, [from, to]) === null) moveFar(call, { from, to, onlyIfAbsent, form });
       else call.writeKey(from, { type: "rename", from, to, onlyIfAbsent }, form);
     },
-  };
+  });
 }
 
 interface Move {

@@ -8,7 +8,7 @@ import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { StoredValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
 import type { CommandContext } from "../command-context.ts";
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { okForm } from "../replies/reply-forms.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
@@ -21,10 +21,14 @@ const PIECES_PER_TURN = 8;
 /** Of a time since 1970 that has passed. */
 const OVER = -1;
 
-export const RESTORE = singleKeySpec({
+export const RESTORE = defineCommand({
   name: "restore",
+  executes: "node",
   arity: -4,
   flags: ["write", "denyoom"],
+  keys: oneKey("OW update"),
+  family: "write",
+  order: "keys",
   group: "generic",
   categories: ["keyspace", "dangerous"],
   syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",

@@ -9,8 +9,8 @@ import type { ShardId } from "../../base/ids.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
-import { keylessSpec } from "../command-spec.ts";
 import { inDatabase } from "../database-arguments.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { NOT_AN_INTEGER, NOT_AT_ONE_MOMENT, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
@@ -26,10 +26,12 @@ const LOOKED_AT_ONCE = 5_000;
 /** Bytes of keys after which a call ends, whatever it was to look at. */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 
-export const SCAN = keylessSpec({
+export const SCAN = defineCommand({
   name: "scan",
+  executes: "node",
   arity: -2,
   flags: ["readonly"],
+  keys: NO_KEYS,
   family: "keyspace",
   order: "alone",
   group: "generic",

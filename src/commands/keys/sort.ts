@@ -3,6 +3,9 @@
  * field of the hash there, `#` the element itself. Only keys of the same shard are found.
  */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { BY_VALUE } from "../../shard/effects/replication.ts";
 import {
   MEMBERS_AT_ONCE_MAX,
   parseDouble,
@@ -11,7 +14,6 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { copySteps, nameSteps, STEPS_PER_RETURNED, scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { collectionKindOf } from "../../store/value-table.ts";
@@ -21,6 +23,7 @@ import { setKind } from "../../store/values/set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { stringKind } from "../../store/values/string.ts";
 import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { unpackSteps } from "../list/prices.ts";
 import { mayRead } from "../list/push-pop.ts";
 import { type SortOptions, sortOptions } from "./sort-options.ts";
@@ -34,18 +37,20 @@ const SHORT_BYTES_MAX = 64;
 const SYNTAX =
   "key [BY by-pattern:pattern] [LIMIT offset count] [GET get-pattern:pattern [GET get-pattern:pattern ...]] [ASC|DESC] [ALPHA]";
 
-export const SORT: ShardCommand = {
+export const SORT = defineCommand({
   name: "sort",
+  executes: "shard",
   arity: -2,
   flags: ["write", "denyoom"],
-  firstKey: 1,
-  lastKey: 1,
-  keyStep: 1,
-  findKeys(args) {
-    const options = sortOptions(args);
-    return options instanceof ErrorReply || options.storeAt === null ? [1] : [1, options.storeAt];
+  keys: {
+    first: 1,
+    last: 1,
+    find(args) {
+      const options = sortOptions(args);
+      return options instanceof ErrorReply || options.storeAt === null ? [1] : [1, options.storeAt];
+    },
+    flags: ["RO access", "OW update"],
   },
-  access: (_, at) => (at === 1 ? "read" : "write"),
   copies: true,
   findPatterns,
   // Without STORE it changes nothing.
@@ -54,6 +59,9 @@ export const SORT: ShardCommand = {
   categories: ["set", "sortedset", "list", "dangerous"],
   syntax: `${SYNTAX} [STORE destination:key]`,
   summary: "Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
+  since: SINCE.collections,
+  notifies: events("list", "sortstore"),
+  replicates: BY_VALUE,
   ...inSteps(elementCount, function* (call) {
     const options = sortOptions(call.args);
     if (options instanceof ErrorReply) return options;
@@ -74,17 +82,20 @@ export const SORT: ShardCommand = {
     }
     return call.store(call.arg(options.storeAt), listKind, list) ?? list.size;
   }),
-};
+});
 
-export const SORT_RO = singleKeyCall({
+export const SORT_RO = defineCommand({
   name: "sort_ro",
+  executes: "shard",
   arity: -2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   findPatterns,
   group: "generic",
   categories: ["set", "sortedset", "list", "dangerous"],
   syntax: SYNTAX,
   summary: "Returns the sorted elements of a list, a set, or a sorted set.",
+  since: SINCE.collections,
   ...inSteps(elementCount, function* (call) {
     const options = sortOptions(call.args);
     if (options instanceof ErrorReply) return options;

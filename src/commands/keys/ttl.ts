@@ -5,7 +5,8 @@ import type { CremaError } from "../../base/errors.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
-import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { integerForm, type ReplyForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
 
 const secondsForm: ReplyForm = (writer, value) => {
@@ -18,10 +19,14 @@ export const EXPIRETIME = momentSpec("expiretime", "seconds", secondsForm);
 export const PEXPIRETIME = momentSpec("pexpiretime", "milliseconds", integerForm);
 
 function remainingSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
-  return singleKeySpec({
+  return defineCommand({
     name,
+    executes: "node",
     arity: 2,
     flags: ["readonly", "fast"],
+    keys: oneKey("RO access"),
+    family: "read",
+    order: "keys",
     group: "generic",
     syntax: "key",
     summary: `Returns the expiration time in ${unit} of a key.`,
@@ -33,10 +38,14 @@ function remainingSpec(name: string, unit: string, form: ReplyForm): CommandSpec
 }
 
 function momentSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
-  return singleKeySpec({
+  return defineCommand({
     name,
+    executes: "node",
     arity: 2,
     flags: ["readonly", "fast"],
+    keys: oneKey("RO access"),
+    family: "read",
+    order: "keys",
     group: "generic",
     syntax: "key",
     summary: `Returns the expiration time of a key as a Unix ${unit} timestamp.`,

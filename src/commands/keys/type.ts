@@ -1,13 +1,16 @@
 /** TYPE: what kind of value a key holds. */
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { statusForm } from "../replies/reply-forms.ts";
 
-export const TYPE = singleKeySpec({
+export const TYPE = defineCommand({
   name: "type",
+  executes: "node",
   arity: 2,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO"),
+  family: "read",
+  order: "keys",
   group: "generic",
-  keyAccess: "exists",
   syntax: "key",
   summary: "Determines the type of value stored at a key.",
   run(call) {

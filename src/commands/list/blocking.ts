@@ -1,30 +1,36 @@
 /** Lists that are waited for: BLPOP, BLMOVE and their like. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { keyOf } from "../../base/databases.ts";
+import { onKey } from "../../shard/effects/effect.ts";
+import { events } from "../../shard/effects/key-events.ts";
 import { countedKeys, SYNTAX_ERROR, secondsArgument, waitedMs } from "../../shard/execution/arguments.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ListEnd } from "../../store/collections/text-list.ts";
 import { listKind } from "../../store/values/list.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand } from "../define-command.ts";
+import { asCountedPop, asSinglePop } from "../shared/pop-replication.ts";
 import { endArgument, move, moveBack, popOfFirst, popOfSome } from "./moves.ts";
 
 export const BLPOP = popping("blpop", "left", "first");
 export const BRPOP = popping("brpop", "right", "last");
 
-export const BLMPOP: ShardCommand = {
+export const BLMPOP = defineCommand({
   name: "blmpop",
+  executes: "shard",
   arity: -5,
   flags: ["write", "blocking"],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: (args) => countedKeys(args, 2),
-  access: "read-write",
+  keys: { find: (args) => countedKeys(args, 2), flags: "RW access delete" },
   group: "list",
   categories: ["list", "blocking"],
   syntax: "timeout:double numkeys:integer key [key ...] (LEFT|RIGHT) [COUNT count]",
   summary:
     "Pops elements from the first list that has some, or waits until one has. Deletes the list if the last element was popped.",
+  since: SINCE.collections,
+  notifies: events("list", "lpop", "rpop"),
+  replicates: asCountedPop(2),
   form: "list",
   tellsKeys: "first",
   waits: {
@@ -40,7 +46,7 @@ export const BLMPOP: ShardCommand = {
     const timeout = secondsArgument(call.arg(1));
     return timeout instanceof ErrorReply ? timeout : popOfSome(call, 2);
   },
-};
+});
 
 export const BLMOVE = moving(
   "blmove",
@@ -53,19 +59,20 @@ export const BRPOPLPUSH = moving("brpoplpush", 4, "source:key destination:key ti
   "left",
 ]);
 
-function popping(name: string, end: ListEnd, which: string): ShardCommand {
-  return {
+function popping(name: string, end: ListEnd, which: string): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: -3,
     flags: ["write", "blocking"],
-    firstKey: 1,
-    lastKey: -2,
-    keyStep: 1,
-    access: "read-write",
+    keys: { first: 1, last: -2, flags: "RW access delete" },
     group: "list",
     categories: ["list", "blocking"],
     syntax: "key [key ...] timeout:double",
     summary: `Removes and returns the ${which} element of the first list that has one, or waits until one has. Deletes the list if the last element was popped.`,
+    since: SINCE.collections,
+    notifies: events("list", end === "left" ? "lpop" : "rpop"),
+    replicates: asSinglePop(end === "left" ? "LPOP" : "RPOP"),
     form: "list",
     tellsKeys: "first",
     waits: {
@@ -80,7 +87,7 @@ function popping(name: string, end: ListEnd, which: string): ShardCommand {
       const popped = popOfFirst(call, call.args.slice(1, -1), 1, end);
       return popped === null || popped instanceof ErrorReply ? popped : [popped[0], ...popped[1]];
     },
-  };
+  });
 }
 
 /** `ends`: those of the source and of the destination; null: it is none. */
@@ -89,20 +96,23 @@ function moving(
   arity: number,
   syntax: string,
   ends: (args: readonly string[]) => readonly [from: ListEnd | null, to: ListEnd | null],
-): ShardCommand {
-  return {
+): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity,
     flags: ["write", "denyoom", "blocking"],
-    firstKey: 1,
-    lastKey: 2,
-    keyStep: 1,
-    access: (_, at) => (at === 1 ? "read-write" : "write"),
+    keys: { first: 1, last: 2, flags: ["RW access delete", "RW insert"] },
     group: "list",
     categories: ["list", "blocking"],
     syntax,
     summary:
       "Pops an element from one list, pushes it to another and returns it, or waits until there is one. Deletes the list if the last element was moved.",
+    since: SINCE.collections,
+    notifies: events("list", "lpop", "rpop", "lpush", "rpush", "lrem"),
+    replicates: ([, from = "", to = "", ...rest]) => [
+      onKey(name.slice(1).toUpperCase(), from, keyOf(to), ...rest.slice(0, -1)),
+    ],
     form: "list",
     waits: {
       forMs: (args) => waitedMs(args.at(-1)),
@@ -120,7 +130,7 @@ function moving(
       const [from, to] = ends(call.args);
       return from === null || to === null ? SYNTAX_ERROR : move(call, from, to);
     },
-  };
+  });
 }
 
 function hasList(call: ShardCall, key: string): boolean {

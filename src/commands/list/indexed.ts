@@ -1,5 +1,8 @@
 /** Lists by place and by what stands there. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import {
   BELOW_RANGE,
   INT64_MIN,
@@ -12,11 +15,11 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { affordableOnce, copySteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { listKind } from "../../store/values/list.ts";
 import { PIECE_MEMBERS } from "../../store/work.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { repackSteps, rewriteSteps, seekSteps, unpackSteps } from "./prices.ts";
 import { mayRead } from "./push-pop.ts";
 
@@ -24,13 +27,16 @@ const TOLD_PER_PIECE = 8 * PIECE_MEMBERS;
 /** Of an element that is only compared. */
 const EFFORT_OF_LOOK = 1 / 32;
 
-export const LINDEX = singleKeyCall({
+export const LINDEX = defineCommand({
   name: "lindex",
+  executes: "shard",
   arity: 3,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "list",
   syntax: "key index",
   summary: "Returns an element from a list by its index.",
+  since: SINCE.collections,
   run(call) {
     const list = call.find(call.arg(1), listKind);
     if (list === undefined || list instanceof ErrorReply) return list ?? null;
@@ -42,13 +48,18 @@ export const LINDEX = singleKeyCall({
   },
 });
 
-export const LSET = singleKeyCall({
+export const LSET = defineCommand({
   name: "lset",
+  executes: "shard",
   arity: 4,
   flags: ["write", "denyoom"],
+  keys: oneKey("RW update"),
   group: "list",
   syntax: "key index element",
   summary: "Sets the value of an element in a list by its index.",
+  since: SINCE.collections,
+  notifies: events("list", "lset"),
+  replicates: VERBATIM,
   form: "status",
   run(call) {
     const list = call.open(call.arg(1), listKind);
@@ -66,13 +77,18 @@ export const LSET = singleKeyCall({
   },
 });
 
-export const LINSERT = singleKeyCall({
+export const LINSERT = defineCommand({
   name: "linsert",
+  executes: "shard",
   arity: 5,
   flags: ["write", "denyoom"],
+  keys: oneKey("RW insert"),
   group: "list",
   syntax: "key (BEFORE|AFTER) pivot element",
   summary: "Inserts an element before or after another element in a list.",
+  since: SINCE.collections,
+  notifies: events("list", "linsert"),
+  replicates: VERBATIM,
   price: searchPrice,
   ...inSteps(
     sizeOfList,
@@ -101,13 +117,16 @@ export const LINSERT = singleKeyCall({
   ),
 });
 
-export const LRANGE = singleKeyCall({
+export const LRANGE = defineCommand({
   name: "lrange",
+  executes: "shard",
   arity: 4,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "list",
   syntax: "key start stop:integer",
   summary: "Returns a range of elements from a list.",
+  since: SINCE.collections,
   effort(call) {
     const list = call.find(call.arg(1), listKind);
     if (list === undefined || list instanceof ErrorReply || list.size + list.savedBytes <= EFFORT_AT_ONCE_MAX)
@@ -151,13 +170,18 @@ export const LRANGE = singleKeyCall({
   },
 });
 
-export const LTRIM = singleKeyCall({
+export const LTRIM = defineCommand({
   name: "ltrim",
+  executes: "shard",
   arity: 4,
   flags: ["write"],
+  keys: oneKey("RW delete"),
   group: "list",
   syntax: "key start stop:integer",
   summary: "Removes elements from both ends a list. Deletes the list if all elements were trimmed.",
+  since: SINCE.collections,
+  notifies: events("list", "ltrim"),
+  replicates: VERBATIM,
   form: "status",
   run(call) {
     const range = rangeArguments(call.arg(2), call.arg(3));
@@ -176,13 +200,18 @@ export const LTRIM = singleKeyCall({
   },
 });
 
-export const LREM = singleKeyCall({
+export const LREM = defineCommand({
   name: "lrem",
+  executes: "shard",
   arity: 4,
   flags: ["write"],
+  keys: oneKey("RW delete"),
   group: "list",
   syntax: "key count element",
   summary: "Removes elements from a list. Deletes the list if the last element was removed.",
+  since: SINCE.collections,
+  notifies: events("list", "lrem"),
+  replicates: VERBATIM,
   price: searchPrice,
   ...inSteps(
     sizeOfList,
@@ -209,13 +238,16 @@ export const LREM = singleKeyCall({
   ),
 });
 
-export const LPOS = singleKeyCall({
+export const LPOS = defineCommand({
   name: "lpos",
+  executes: "shard",
   arity: -3,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "list",
   syntax: "key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]",
   summary: "Returns the index of matching elements in a list.",
+  since: SINCE.collections,
   price: searchPrice,
   ...inSteps(
     sizeOfList,

@@ -1,61 +1,67 @@
 /** Lists that give and take: LMOVE, RPOPLPUSH and LMPOP. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { countedKeys, popArguments, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ListEnd } from "../../store/collections/text-list.ts";
 import { listKind } from "../../store/values/list.ts";
 import { finish } from "../../store/work.ts";
+import { defineCommand } from "../define-command.ts";
+import { asCountedPop } from "../shared/pop-replication.ts";
 import { popMany } from "./push-pop.ts";
 
-export const LMOVE: ShardCommand = {
+export const LMOVE = defineCommand({
   name: "lmove",
+  executes: "shard",
   arity: 5,
   flags: ["write", "denyoom"],
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
-  access: (_, at) => (at === 1 ? "read-write" : "write"),
+  keys: { first: 1, last: 2, flags: ["RW access delete", "RW insert"] },
   group: "list",
   syntax: "source:key destination:key (LEFT|RIGHT) (LEFT|RIGHT)",
   summary:
     "Returns an element after popping it from one list and pushing it to another. Deletes the list if the last element was moved.",
+  since: SINCE.collections,
+  notifies: events("list", "lpop", "rpop", "lpush", "rpush"),
+  replicates: VERBATIM,
   run: moveBetweenEnds,
-};
+});
 
-export const RPOPLPUSH: ShardCommand = {
+export const RPOPLPUSH = defineCommand({
   name: "rpoplpush",
+  executes: "shard",
   arity: 3,
   flags: ["write", "denyoom"],
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
-  access: (_, at) => (at === 1 ? "read-write" : "write"),
+  keys: { first: 1, last: 2, flags: ["RW access delete", "RW insert"] },
   group: "list",
   syntax: "source:key destination:key",
   summary:
     "Returns the last element of a list after removing and pushing it to another list. Deletes the list if the last element was popped.",
+  since: SINCE.collections,
+  notifies: events("list", "rpop", "lpush"),
+  replicates: VERBATIM,
   run: (call) => move(call, "right", "left"),
-};
+});
 
-export const LMPOP: ShardCommand = {
+export const LMPOP = defineCommand({
   name: "lmpop",
+  executes: "shard",
   arity: -4,
   flags: ["write"],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: (args) => countedKeys(args, 1),
-  access: "read-write",
+  keys: { find: (args) => countedKeys(args, 1), flags: "RW access delete" },
   group: "list",
   syntax: "numkeys:integer key [key ...] (LEFT|RIGHT) [COUNT count]",
   summary:
     "Returns multiple elements from a list after removing them. Deletes the list if the last element was popped.",
+  since: SINCE.collections,
+  notifies: events("list", "lpop", "rpop"),
+  replicates: asCountedPop(1),
   form: "list",
   tellsKeys: "first",
   run: (call) => popOfSome(call, 1),
-};
+});
 
 /** LMPOP whose number of keys stands at `at`. */
 export function popOfSome(call: ShardCall, at: number): Reply {

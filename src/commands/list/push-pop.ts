@@ -1,6 +1,9 @@
 /** Lists at their ends: LPUSH, RPOP and their like. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import {
   fitsAnswer,
   MEMBERS_AT_ONCE_MAX,
@@ -10,12 +13,13 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
 import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
-import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS } from "../../shard/reply.ts";
 import type { ListEnd, TextList } from "../../store/collections/text-list.ts";
 import { listKind } from "../../store/values/list.ts";
 import { PIECE_MEMBERS } from "../../store/work.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { unpackSteps } from "./prices.ts";
 
 export const LPUSH = pushing(
@@ -43,14 +47,16 @@ export const RPUSHX = pushing(
 export const LPOP = popping("lpop", "left", "Returns and removes the first elements of a list.");
 export const RPOP = popping("rpop", "right", "Returns and removes the last elements of a list.");
 
-export const LLEN = singleKeyCall({
+export const LLEN = defineCommand({
   name: "llen",
+  executes: "shard",
   arity: 2,
   flags: ["readonly", "fast"],
-  access: "exists",
+  keys: oneKey("RO"),
   group: "list",
   syntax: "key",
   summary: "Returns the length of a list.",
+  since: SINCE.collections,
   run(call) {
     const list = call.find(call.arg(1), listKind);
     return list instanceof ErrorReply ? list : (list?.size ?? 0);
@@ -86,16 +92,21 @@ export function popMany(
 }
 
 /** `creates`: an absent list is made. */
-function pushing(name: string, end: ListEnd, summary: string, creates = true): ShardCommand {
+function pushing(name: string, end: ListEnd, summary: string, creates = true): CommandSpec {
   const open = (call: ShardCall): OpenCollection<TextList> | undefined | ErrorReply =>
     creates ? call.openOrCreate(call.arg(1), listKind) : call.open(call.arg(1), listKind);
-  return singleKeyCall({
+  return defineCommand({
     name,
+    executes: "shard",
     arity: -3,
     flags: ["write", "denyoom", "fast"],
+    keys: oneKey("RW insert"),
     group: "list",
     syntax: "key element [element ...]",
     summary,
+    since: SINCE.collections,
+    notifies: events("list", end === "left" ? "lpush" : "rpush"),
+    replicates: VERBATIM,
     ...inSteps(
       (call) => call.args.length - 2,
       function* (call) {
@@ -120,15 +131,19 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): S
   });
 }
 
-function popping(name: string, end: ListEnd, summary: string): ShardCommand {
-  return singleKeyCall({
+function popping(name: string, end: ListEnd, summary: string): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: -2,
     flags: ["write", "fast"],
-    access: "read-write",
+    keys: oneKey("RW access delete"),
     group: "list",
     syntax: "key [count]",
     summary: `${summary} Deletes the list if the last element was popped.`,
+    since: SINCE.collections,
+    notifies: events("list", name),
+    replicates: VERBATIM,
     form: (args) => (args.length > 2 ? "list" : "plain"),
     run(call) {
       if (call.args.length > 3) return wrongArguments(name);

@@ -1,13 +1,16 @@
 /** DBSIZE: how many keys the database has in all shards. */
-import { keylessSpec } from "../command-spec.ts";
-import { inDatabase } from "../database-arguments.ts";
-import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
-import { integerForm } from "../replies/reply-forms.ts";
 
-export const DBSIZE = keylessSpec({
+import { inDatabase } from "../database-arguments.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
+import { integerForm } from "../replies/reply-forms.ts";
+import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
+
+export const DBSIZE = defineCommand({
   name: "dbsize",
+  executes: "node",
   arity: 1,
   flags: ["readonly", "fast"],
+  keys: NO_KEYS,
   family: "keyspace",
   order: "alone",
   group: "server",

@@ -1,11 +1,13 @@
 /** ECHO: what was sent. */
-import { keylessSpec } from "../command-spec.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { bulkForm } from "../replies/reply-forms.ts";
 
-export const ECHO = keylessSpec({
+export const ECHO = defineCommand({
   name: "echo",
+  executes: "node",
   arity: 2,
   flags: ["fast"],
+  keys: NO_KEYS,
   family: "connection",
   order: "free",
   group: "connection",

@@ -1,7 +1,8 @@
 /** FLUSHALL and FLUSHDB: remove every key, or every key of one database, on every shard. ASYNC and SYNC are accepted; the answer always means done. */
 
 import { clearing } from "../../shard/log-op.ts";
-import { type CommandSpec, keylessSpec } from "../command-spec.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { SYNTAX_ERROR } from "../replies/error-text.ts";
 import { allShards, gather } from "../shared/scatter-gather.ts";
 
@@ -9,10 +10,12 @@ export const FLUSHALL = flushSpec("flushall", "Removes all keys from all databas
 export const FLUSHDB = flushSpec("flushdb", "Remove all keys from the current database.");
 
 function flushSpec(name: string, summary: string): CommandSpec {
-  return keylessSpec({
+  return defineCommand({
     name,
+    executes: "node",
     arity: -1,
     flags: ["write"],
+    keys: NO_KEYS,
     family: "keyspace",
     order: "alone",
     group: "server",

@@ -2,23 +2,27 @@
  * FUNCTION: libraries of functions that clients call by name. All shards change theirs at one moment, so that each has the same ones and any can be
  * asked for them.
  */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import { shardId } from "../../base/ids.ts";
 import type { ChangeLibrariesOp } from "../../shard/ops/functions.ts";
 import { dumpOfLibraries, librariesFrom } from "../../shard/rdb/libraries-dump.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
-import { keylessSpec, type Subcommands } from "../command-spec.ts";
+import type { Subcommands } from "../command-spec.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { bulkForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf } from "../shared/cross-shard.ts";
 import { allShards, gather } from "../shared/scatter-gather.ts";
 import { runSubcommand } from "../subcommands.ts";
 import { listLibraries, tellStatistics } from "./function-list.ts";
 
-export const FUNCTION = keylessSpec({
+export const FUNCTION = defineCommand({
   name: "function",
+  executes: "node",
   arity: -2,
   flags: ["noscript"],
+  keys: NO_KEYS,
   family: "keyspace",
   // What follows may call a function, on any shard.
   order: "alone",

@@ -1,11 +1,13 @@
 /** PING: PONG, or what was sent with it. */
-import { keylessSpec } from "../command-spec.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { bulkForm, statusForm } from "../replies/reply-forms.ts";
 
-export const PING = keylessSpec({
+export const PING = defineCommand({
   name: "ping",
+  executes: "node",
   arity: -1,
   flags: ["fast"],
+  keys: NO_KEYS,
   family: "connection",
   order: "free",
   group: "connection",

@@ -1,13 +1,16 @@
 /** SELECT: which database the commands that follow are for. */
+
 import { SINCE } from "../../base/cluster-version.ts";
-import { keylessSpec } from "../command-spec.ts";
 import { databaseArgument } from "../database-arguments.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { needsRelease } from "../replies/error-text.ts";
 
-export const SELECT = keylessSpec({
+export const SELECT = defineCommand({
   name: "select",
+  executes: "node",
   arity: 2,
   flags: ["loading", "stale", "fast"],
+  keys: NO_KEYS,
   family: "connection",
   order: "free",
   group: "connection",

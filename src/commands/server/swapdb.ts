@@ -1,19 +1,22 @@
 /** SWAPDB: two databases change their places, on all shards at one moment. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
-import { keylessSpec } from "../command-spec.ts";
 import { DATABASE_OUT_OF_RANGE, databaseArgument } from "../database-arguments.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { replyArray } from "../replies/reply-forms.ts";
 import { transactOf } from "../shared/cross-shard.ts";
 import { parseInteger } from "../shared/number-arguments.ts";
 import { allShards, gather, mergeUnlessRefused } from "../shared/scatter-gather.ts";
 
-export const SWAPDB = keylessSpec({
+export const SWAPDB = defineCommand({
   name: "swapdb",
+  executes: "node",
   arity: 3,
   flags: ["write", "fast"],
+  keys: NO_KEYS,
   family: "keyspace",
   order: "alone",
   group: "server",

@@ -1,11 +1,13 @@
 /** TIME: this node's wall clock, as seconds and microseconds. */
-import { keylessSpec } from "../command-spec.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { plainForm } from "../replies/reply-forms.ts";
 
-export const TIME = keylessSpec({
+export const TIME = defineCommand({
   name: "time",
+  executes: "node",
   arity: 1,
   flags: ["loading", "stale", "fast"],
+  keys: NO_KEYS,
   family: "server",
   order: "free",
   group: "server",

@@ -1,5 +1,8 @@
 /** Several sets together: what they share, what one of them has, what only the first has. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import {
   countedKeys,
   integerArgument,
@@ -10,12 +13,13 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, refusal } from "../../shard/reply.ts";
 import { NamePlaces } from "../../store/collections/name-places.ts";
 import type { TextTable } from "../../store/collections/text-table.ts";
 import { setKind } from "../../store/values/set.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand } from "../define-command.ts";
 import { algebraPrice, type SetOperation } from "../shared/algebra-price.ts";
 
 /** Sets to be combined; undefined stands for an absent key. */
@@ -35,17 +39,16 @@ export const SINTERSTORE = storing("inter", "Stores the intersect of multiple se
 export const SUNIONSTORE = storing("union", "Stores the union of multiple sets in a key.");
 export const SDIFFSTORE = storing("diff", "Stores the difference of multiple sets in a key.");
 
-export const SINTERCARD: ShardCommand = {
+export const SINTERCARD = defineCommand({
   name: "sintercard",
+  executes: "shard",
   arity: -3,
   flags: ["readonly"],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: (args) => countedKeys(args, 1),
+  keys: { find: (args) => countedKeys(args, 1), flags: "RO access" },
   group: "set",
   syntax: "numkeys:integer key [key ...] [LIMIT limit:integer]",
   summary: "Returns the number of members of the intersect of multiple sets.",
+  since: SINCE.collections,
   price: (call) =>
     algebraPrice(
       call,
@@ -63,43 +66,44 @@ export const SINTERCARD: ShardCommand = {
     const shared = sets instanceof ErrorReply ? sets : yield* intersection(sets, limit);
     return shared instanceof ErrorReply ? shared : shared.length;
   }),
-};
+});
 
-function combining(operation: SetOperation, summary: string): ShardCommand {
+function combining(operation: SetOperation, summary: string): CommandSpec {
   const combine = COMBINATIONS[operation];
-  return {
+  return defineCommand({
     name: `s${operation}`,
+    executes: "shard",
     arity: -2,
     flags: ["readonly"],
-    firstKey: 1,
-    lastKey: -1,
-    keyStep: 1,
+    keys: { first: 1, last: -1, flags: "RO access" },
     group: "set",
     syntax: "key [key ...]",
     summary,
+    since: SINCE.collections,
     form: "set",
     price: (call) => algebraPrice(call, operation, call.args.slice(1)),
     ...inSteps(membersFrom(1), function* (call) {
       const sets = setsOf(call, call.args.slice(1));
       return sets instanceof ErrorReply ? sets : yield* combine(sets);
     }),
-  };
+  });
 }
 
-function storing(operation: SetOperation, summary: string): ShardCommand {
+function storing(operation: SetOperation, summary: string): CommandSpec {
   const combine = COMBINATIONS[operation];
-  return {
+  return defineCommand({
     name: `s${operation}store`,
+    executes: "shard",
     arity: -3,
     flags: ["write", "denyoom"],
-    firstKey: 1,
-    lastKey: -1,
-    keyStep: 1,
-    access: (_, at) => (at === 1 ? "write" : "read"),
+    keys: { first: 1, last: -1, flags: ["OW update", "RO access"] },
     copies: true,
     group: "set",
     syntax: "destination:key key [key ...]",
     summary,
+    since: SINCE.collections,
+    notifies: events("set", `s${operation}store`),
+    replicates: VERBATIM,
     price: (call) => algebraPrice(call, operation, call.args.slice(2)),
     ...inSteps(membersFrom(2), function* (call) {
       const sets = setsOf(call, call.args.slice(2));
@@ -110,7 +114,7 @@ function storing(operation: SetOperation, summary: string): ShardCommand {
       yield* result.fill(members);
       return call.store(call.arg(1), setKind, result) ?? result.size;
     }),
-  };
+  });
 }
 
 function setsOf(call: ShardCall, keys: readonly string[]): Sets | ErrorReply {

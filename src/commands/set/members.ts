@@ -1,5 +1,9 @@
 /** Sets one by one: who belongs to them, and random members. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { type Aftermath, type Effect, onKey, onKeyWith } from "../../shard/effects/effect.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import {
   drawCount,
   fitsAnswer,
@@ -10,22 +14,27 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_MEMBER, EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { removalSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
 import { setKind } from "../../store/values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { forEachMember, tellEach } from "../shared/each-member.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
 
-export const SADD = singleKeyCall({
+export const SADD = defineCommand({
   name: "sadd",
+  executes: "shard",
   arity: -3,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW insert"),
   group: "set",
   syntax: "key member [member ...]",
   summary: "Adds one or more members to a set. Creates the key if it doesn't exist.",
+  since: SINCE.collections,
+  notifies: events("set", "sadd"),
+  replicates: VERBATIM,
   ...forEachMember({
     kind: setKind,
     creates: true,
@@ -34,13 +43,18 @@ export const SADD = singleKeyCall({
   }),
 });
 
-export const SREM = singleKeyCall({
+export const SREM = defineCommand({
   name: "srem",
+  executes: "shard",
   arity: -3,
   flags: ["write", "fast"],
+  keys: oneKey("RW delete"),
   group: "set",
   syntax: "key member [member ...]",
   summary: "Removes one or more members from a set. Deletes the set if the last member was removed.",
+  since: SINCE.collections,
+  notifies: events("set", "srem"),
+  replicates: VERBATIM,
   ...forEachMember({
     kind: setKind,
     creates: false,
@@ -49,17 +63,18 @@ export const SREM = singleKeyCall({
   }),
 });
 
-export const SMOVE: ShardCommand = {
+export const SMOVE = defineCommand({
   name: "smove",
+  executes: "shard",
   arity: 4,
   flags: ["write", "fast"],
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
-  access: (_, at) => (at === 1 ? "read-write" : "write"),
+  keys: { first: 1, last: 2, flags: ["RW access delete", "RW insert"] },
   group: "set",
   syntax: "source:key destination:key member",
   summary: "Moves a member from one set to another.",
+  since: SINCE.collections,
+  notifies: events("set", "srem", "sadd"),
+  replicates: VERBATIM,
   run(call) {
     const member = call.arg(3);
     const source = call.open(call.arg(1), setKind);
@@ -72,53 +87,63 @@ export const SMOVE: ShardCommand = {
     if (target.value.set(member)) target.save("sadd");
     return 1;
   },
-};
+});
 
-export const SCARD = singleKeyCall({
+export const SCARD = defineCommand({
   name: "scard",
+  executes: "shard",
   arity: 2,
   flags: ["readonly", "fast"],
-  access: "exists",
+  keys: oneKey("RO"),
   group: "set",
   syntax: "key",
   summary: "Returns the number of members in a set.",
+  since: SINCE.collections,
   run(call) {
     const set = call.find(call.arg(1), setKind);
     return set instanceof ErrorReply ? set : (set?.size ?? 0);
   },
 });
 
-export const SISMEMBER = singleKeyCall({
+export const SISMEMBER = defineCommand({
   name: "sismember",
+  executes: "shard",
   arity: 3,
   flags: ["readonly", "fast"],
-  access: "exists",
+  keys: oneKey("RO"),
   group: "set",
   syntax: "key member",
   summary: "Determines whether a member belongs to a set.",
+  since: SINCE.collections,
   run(call) {
     const set = call.find(call.arg(1), setKind);
     return set instanceof ErrorReply ? set : Number(set?.has(call.arg(2)) ?? false);
   },
 });
 
-export const SMISMEMBER = singleKeyCall({
+export const SMISMEMBER = defineCommand({
   name: "smismember",
+  executes: "shard",
   arity: -3,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
   group: "set",
   syntax: "key member [member ...]",
   summary: "Determines whether multiple members belong to a set.",
+  since: SINCE.collections,
   ...tellEach(setKind, (set, member) => Number(set?.has(member) ?? false)),
 });
 
-export const SMEMBERS = singleKeyCall({
+export const SMEMBERS = defineCommand({
   name: "smembers",
+  executes: "shard",
   arity: 2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "set",
   syntax: "key",
   summary: "Returns all members of a set.",
+  since: SINCE.collections,
   form: "set",
   ...inSteps(
     sizeOfFirst,
@@ -131,15 +156,19 @@ export const SMEMBERS = singleKeyCall({
   ),
 });
 
-export const SPOP = singleKeyCall({
+export const SPOP = defineCommand({
   name: "spop",
+  executes: "shard",
   arity: -2,
   flags: ["write", "fast"],
-  access: "read-write",
+  keys: oneKey("RW access delete"),
   group: "set",
   syntax: "key [count]",
   summary:
     "Returns one or more random members from a set after removing them. Deletes the set if the last member was popped.",
+  since: SINCE.collections,
+  notifies: events("set", "spop"),
+  replicates: replicateSpop,
   form: (args) => (args.length > 2 ? "set" : "plain"),
   ...inSteps(poppedCount, popMany, EFFORT_OF_MEMBER, (call) => {
     if (call.args.length > 3) return SYNTAX_ERROR;
@@ -160,13 +189,16 @@ export const SPOP = singleKeyCall({
   }),
 });
 
-export const SRANDMEMBER = singleKeyCall({
+export const SRANDMEMBER = defineCommand({
   name: "srandmember",
+  executes: "shard",
   arity: -2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "set",
   syntax: "key [count]",
   summary: "Get one or multiple random members from a set",
+  since: SINCE.collections,
   ...inSteps(drawnCount, function* (call) {
     if (call.args.length > 3) return SYNTAX_ERROR;
     const count = call.args.length === 2 ? null : drawCount(call.arg(2), false);
@@ -180,13 +212,16 @@ export const SRANDMEMBER = singleKeyCall({
   }),
 });
 
-export const SSCAN = singleKeyCall({
+export const SSCAN = defineCommand({
   name: "sscan",
+  executes: "shard",
   arity: -3,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "set",
   syntax: "key cursor [MATCH pattern] [COUNT count]",
   summary: "Iterates over members of a set.",
+  since: SINCE.collections,
   run: (call) => scanTable(call, setKind),
 });
 
@@ -224,4 +259,12 @@ function* popMany(call: ShardCall): Work<Reply> {
   }
   call.replace(call.arg(1), setKind, left);
   return members;
+}
+
+/** A replica would draw other members, so it is sent those that were drawn here. */
+function replicateSpop([, key = ""]: readonly string[], drawn: Reply, after: Aftermath): readonly Effect[] {
+  if (typeof drawn === "string") return [onKey("SREM", key, drawn)];
+  const members = drawn as readonly string[];
+  const isEmptied = members.length > 1 && after.valueOf(key) === undefined;
+  return [isEmptied ? onKey("DEL", key) : onKeyWith("SREM", key, members)];
 }

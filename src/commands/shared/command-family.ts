@@ -1,31 +1,33 @@
-/** Calls that are families of others: XGROUP CREATE, XINFO STREAM. The key follows the name of the member. */
+/** Commands with subcommands that execute in the shard, such as XGROUP CREATE. The key follows the name of the subcommand. */
 
 import { wrongArguments } from "../../shard/execution/arguments.ts";
-import type { CallMember, CallMembers, ShardCommand } from "../../shard/execution/shard-command.ts";
+import { arityAllows, type KeyFlags } from "../../shard/execution/command-metadata.ts";
+import type { CallMember, CallMembers, ShardExecution } from "../../shard/execution/shard-command.ts";
 import { type ErrorReply, refusal } from "../../shard/reply.ts";
+import type { Keys } from "../define-command.ts";
 
-export function familyCall(
-  spec: Pick<ShardCommand, "name" | "flags" | "group" | "summary" | "isTimed"> & {
-    readonly members: CallMembers;
-  },
-): ShardCommand {
-  const { name, members } = spec;
+/** The fields of a declaration that follow from its subcommands. `unknownFlags` apply to a request with an unknown subcommand. */
+export function withSubcommands(
+  name: string,
+  members: CallMembers,
+  unknownFlags: KeyFlags,
+): ShardExecution & { readonly arity: number; readonly keys: Keys; readonly syntax: string } {
   return {
-    ...spec,
     arity: -2,
-    firstKey: 0,
-    lastKey: 0,
-    keyStep: 0,
-    findKeys: (args) => (args.length > 2 ? [2] : []),
+    keys: {
+      find: (args) => (args.length > 2 ? [2] : []),
+      flags: (args) => memberOf(members, args)?.keyFlags ?? unknownFlags,
+    },
     syntax: "",
+    subcommands: members,
     form: (args) => memberOf(members, args)?.form ?? "plain",
     run(call) {
       const member = memberOf(members, call.args);
       if (member === undefined)
         return refusal(`ERR unknown subcommand '${call.arg(1)}'. Try ${name.toUpperCase()} HELP.`);
-      const { arity } = member;
-      const fits = arity < 0 ? call.args.length >= -arity : call.args.length === arity;
-      return fits ? member.run(call) : wrongArguments(`${name}|${call.arg(1).toLowerCase()}`);
+      return arityAllows(member.arity, call.args.length)
+        ? member.run(call)
+        : wrongArguments(`${name}|${call.arg(1).toLowerCase()}`);
     },
   };
 }

@@ -1,9 +1,11 @@
 /** Entries of streams: XADD, XRANGE, XDEL and their like. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { integerArgument, SYNTAX_ERROR, wrongArguments } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
 import type { OrderedMember } from "../../store/collections/ordered-page.ts";
@@ -20,8 +22,10 @@ import {
 } from "../../store/collections/stream-id.ts";
 import { streamKind } from "../../store/values/stream.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { endArgument, idArgument, idArguments, startArgument, trimOptions } from "./arguments.ts";
 import { LAST_ENTRY_STEPS, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
+import { replicateXadd, replicateXtrim } from "./replication.ts";
 
 const FIELDS_PER_PIECE = 32 * PIECE_MEMBERS;
 
@@ -29,14 +33,19 @@ const NOT_GREATER = refusal(
   "ERR The ID specified in XADD is equal or smaller than the target stream top item",
 );
 
-export const XADD = singleKeyCall({
+export const XADD = defineCommand({
   name: "xadd",
+  executes: "shard",
   arity: -5,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW update"),
   group: "stream",
   syntax:
     "key [NOMKSTREAM] [(MAXLEN|MINID) [=|~] threshold [LIMIT count]] (*|id) field value [field value ...]",
   summary: "Appends a new message to a stream. Creates the key if it doesn't exist.",
+  since: SINCE.collections,
+  notifies: events("stream", "xadd", "xtrim"),
+  replicates: replicateXadd,
   isTimed: true,
   run(call) {
     const options = trimOptions(call.args, true);
@@ -69,13 +78,18 @@ export const XADD = singleKeyCall({
   },
 });
 
-export const XTRIM = singleKeyCall({
+export const XTRIM = defineCommand({
   name: "xtrim",
+  executes: "shard",
   arity: -4,
   flags: ["write"],
+  keys: oneKey("RW delete"),
   group: "stream",
   syntax: "key (MAXLEN|MINID) [=|~] threshold [LIMIT count]",
   summary: "Deletes messages from the beginning of a stream.",
+  since: SINCE.collections,
+  notifies: events("stream", "xtrim"),
+  replicates: replicateXtrim,
   run(call) {
     const options = trimOptions(call.args, false);
     if (options instanceof ErrorReply) return options;
@@ -90,13 +104,18 @@ export const XTRIM = singleKeyCall({
   },
 });
 
-export const XDEL = singleKeyCall({
+export const XDEL = defineCommand({
   name: "xdel",
+  executes: "shard",
   arity: -3,
   flags: ["write", "fast"],
+  keys: oneKey("RW delete"),
   group: "stream",
   syntax: "key id [id ...]",
   summary: "Returns the number of messages after removing them from a stream.",
+  since: SINCE.collections,
+  notifies: events("stream", "xdel"),
+  replicates: VERBATIM,
   ...inSteps(
     (call) => call.args.length - 2,
     function* (call) {
@@ -116,51 +135,64 @@ export const XDEL = singleKeyCall({
   ),
 });
 
-export const XLEN = singleKeyCall({
+export const XLEN = defineCommand({
   name: "xlen",
+  executes: "shard",
   arity: 2,
   flags: ["readonly", "fast"],
-  access: "exists",
+  keys: oneKey("RO"),
   group: "stream",
   syntax: "key",
   summary: "Return the number of messages in a stream.",
+  since: SINCE.collections,
   run(call) {
     const stream = call.find(call.arg(1), streamKind);
     return stream instanceof ErrorReply ? stream : (stream?.length ?? 0);
   },
 });
 
-export const XRANGE = singleKeyCall({
+export const XRANGE = defineCommand({
   name: "xrange",
+  executes: "shard",
   arity: -4,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "stream",
   syntax: "key start end [COUNT count]",
   summary: "Returns the messages from a stream within a range of IDs.",
+  since: SINCE.collections,
   form: "list",
   price: chargedByPiece,
   ...inSteps(entriesTold, (call) => range(call, call.arg(2), call.arg(3), false)),
 });
 
-export const XREVRANGE = singleKeyCall({
+export const XREVRANGE = defineCommand({
   name: "xrevrange",
+  executes: "shard",
   arity: -4,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "stream",
   syntax: "key end start [COUNT count]",
   summary: "Returns the messages from a stream within a range of IDs in reverse order.",
+  since: SINCE.collections,
   form: "list",
   price: chargedByPiece,
   ...inSteps(entriesTold, (call) => range(call, call.arg(3), call.arg(2), true)),
 });
 
-export const XSETID = singleKeyCall({
+export const XSETID = defineCommand({
   name: "xsetid",
+  executes: "shard",
   arity: -3,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW update"),
   group: "stream",
   syntax: "key last-id [ENTRIESADDED entries-added:integer] [MAXDELETEDID max-deleted-id]",
   summary: "An internal command for replicating stream values.",
+  since: SINCE.collections,
+  notifies: events("stream", "xsetid"),
+  replicates: VERBATIM,
   form: "status",
   run: setId,
 });

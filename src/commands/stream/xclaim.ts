@@ -1,15 +1,18 @@
 /** XCLAIM and XAUTOCLAIM: a consumer takes over what others were given and have not acknowledged. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply, refusal, replyMemoryBytes } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import type { PendingEntry, StreamGroup } from "../../store/collections/stream-groups.ts";
 import { FIRST_ID, idAfter, idText, type StreamId } from "../../store/collections/stream-id.ts";
 import { streamKind } from "../../store/values/stream.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { idArgument, startArgument } from "./arguments.ts";
 import { chargeDeliveries, groupRecordSteps, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
+import { replicateClaim } from "./replication.ts";
 import { consumerEvent, openConsumer } from "./xgroup.ts";
 import { noSuchGroup } from "./xpending.ts";
 
@@ -38,15 +41,20 @@ interface ClaimOptions extends ClaimTerms {
   readonly lastId: StreamId;
 }
 
-export const XCLAIM = singleKeyCall({
+export const XCLAIM = defineCommand({
   name: "xclaim",
+  executes: "shard",
   arity: -6,
   flags: ["write", "fast"],
+  keys: oneKey("RW update"),
   group: "stream",
   syntax:
     "key group consumer min-idle-time id [id ...] [IDLE ms:integer] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
   summary:
     "Changes, or acquires, ownership of a message in a consumer group, as if the message was delivered a consumer group member.",
+  since: SINCE.collections,
+  notifies: events("stream", "xgroup-createconsumer"),
+  replicates: replicateClaim,
   isTimed: true,
   run(call) {
     const open = openGroup(call);
@@ -67,14 +75,19 @@ export const XCLAIM = singleKeyCall({
   },
 });
 
-export const XAUTOCLAIM = singleKeyCall({
+export const XAUTOCLAIM = defineCommand({
   name: "xautoclaim",
+  executes: "shard",
   arity: -6,
   flags: ["write", "fast"],
+  keys: oneKey("RW delete"),
   group: "stream",
   syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
   summary:
     "Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to as consumer group member.",
+  since: SINCE.collections,
+  notifies: events("stream", "xgroup-createconsumer"),
+  replicates: replicateClaim,
   isTimed: true,
   run(call) {
     const idleMs = integerArgument(call.arg(4));

@@ -1,15 +1,19 @@
 /** Groups that read a stream together: XGROUP, XACK. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { UNTOLD } from "../../shard/change.ts";
+import { events, NO_EVENTS } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { integerArgument } from "../../shard/execution/arguments.ts";
 import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
-import { type CallMembers, singleKeyCall } from "../../shard/execution/shard-command.ts";
+import type { CallMembers } from "../../shard/execution/shard-command.ts";
 import { affordableOnce } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import type { StreamConsumer } from "../../store/collections/stream-groups.ts";
 import { streamKind } from "../../store/values/stream.ts";
-import { familyCall, unknownMember } from "../shared/command-family.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
+import { unknownMember, withSubcommands } from "../shared/command-family.ts";
 import { edgeArgument, idArgument, idArguments } from "./arguments.ts";
 import { groupRecordSteps, pendingSteps } from "./prices.ts";
 
@@ -22,6 +26,7 @@ const CONSUMER_MADE = "xgroup-createconsumer";
 const XGROUP_MEMBERS: CallMembers = {
   create: {
     arity: -5,
+    keyFlags: "RW insert",
     usage: "CREATE key group (id|$) [MKSTREAM] [ENTRIESREAD entries-read:integer]",
     summary: "Creates a consumer group.",
     form: "status",
@@ -29,6 +34,7 @@ const XGROUP_MEMBERS: CallMembers = {
   },
   createconsumer: {
     arity: 5,
+    keyFlags: "RW insert",
     usage: "CREATECONSUMER key group consumer",
     summary: "Creates a consumer in a consumer group.",
     run(call) {
@@ -43,6 +49,7 @@ const XGROUP_MEMBERS: CallMembers = {
   },
   delconsumer: {
     arity: 5,
+    keyFlags: "RW delete",
     usage: "DELCONSUMER key group consumer",
     summary: "Deletes a consumer from a consumer group.",
     run(call) {
@@ -62,6 +69,7 @@ const XGROUP_MEMBERS: CallMembers = {
   },
   destroy: {
     arity: 4,
+    keyFlags: "RW delete",
     usage: "DESTROY key group",
     summary: "Destroys a consumer group.",
     run(call) {
@@ -75,6 +83,7 @@ const XGROUP_MEMBERS: CallMembers = {
   },
   setid: {
     arity: -5,
+    keyFlags: "RW update",
     usage: "SETID key group (id|$) [ENTRIESREAD entries-read:integer]",
     summary: "Sets the last-delivered ID of a consumer group.",
     form: "status",
@@ -92,23 +101,32 @@ const XGROUP_MEMBERS: CallMembers = {
   },
 };
 
-export const XGROUP = familyCall({
+export const XGROUP = defineCommand({
   name: "xgroup",
+  executes: "shard",
   flags: ["write"],
   group: "stream",
   summary: "A container for consumer groups commands.",
-  members: XGROUP_MEMBERS,
+  since: SINCE.collections,
+  notifies: events("stream", ...Object.keys(XGROUP_MEMBERS).map((name) => `xgroup-${name}`)),
+  replicates: VERBATIM,
+  ...withSubcommands("xgroup", XGROUP_MEMBERS, "RW update"),
   isTimed: true,
 });
 
-export const XACK = singleKeyCall({
+export const XACK = defineCommand({
   name: "xack",
+  executes: "shard",
   arity: -4,
   flags: ["write", "fast"],
+  keys: oneKey("RW update"),
   group: "stream",
   syntax: "key group id [id ...]",
   summary:
     "Returns the number of messages that were successfully acknowledged by the consumer group member of a stream.",
+  since: SINCE.collections,
+  notifies: NO_EVENTS,
+  replicates: VERBATIM,
   run(call) {
     const stream = call.open(call.arg(1), streamKind);
     if (stream instanceof ErrorReply) return stream;

@@ -1,5 +1,6 @@
 /** XINFO: what is known of a stream, its groups and their consumers. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { integerArgument } from "../../shard/execution/arguments.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
 import type { CallMembers } from "../../shard/execution/shard-command.ts";
@@ -10,7 +11,8 @@ import type { StreamGroup } from "../../store/collections/stream-groups.ts";
 import { idText, LAST_ID } from "../../store/collections/stream-id.ts";
 import { lagOf } from "../../store/collections/stream-progress.ts";
 import { streamKind } from "../../store/values/stream.ts";
-import { familyCall, unknownMember } from "../shared/command-family.ts";
+import { defineCommand } from "../define-command.ts";
+import { unknownMember, withSubcommands } from "../shared/command-family.ts";
 import { entryReply } from "./entries.ts";
 import { entrySteps, groupRecordSteps, LAST_ENTRY_STEPS, summarySteps } from "./prices.ts";
 
@@ -20,6 +22,7 @@ const COUNT_DEFAULT = 10;
 const XINFO_MEMBERS: CallMembers = {
   consumers: {
     arity: 4,
+    keyFlags: "RO access",
     usage: "CONSUMERS key group",
     summary: "Returns a list of the consumers in a consumer group.",
     form: "infos",
@@ -50,6 +53,7 @@ const XINFO_MEMBERS: CallMembers = {
   },
   groups: {
     arity: 3,
+    keyFlags: "RO access",
     usage: "GROUPS key",
     summary: "Returns a list of the consumer groups of a stream.",
     form: "infos",
@@ -78,6 +82,7 @@ const XINFO_MEMBERS: CallMembers = {
   },
   stream: {
     arity: -3,
+    keyFlags: "RO access",
     usage: "STREAM key [FULL [COUNT count]]",
     summary: "Returns information about a stream.",
     form: "info",
@@ -98,12 +103,14 @@ const XINFO_MEMBERS: CallMembers = {
   },
 };
 
-export const XINFO = familyCall({
+export const XINFO = defineCommand({
   name: "xinfo",
+  executes: "shard",
   flags: ["readonly"],
   group: "stream",
   summary: "A container for stream introspection commands.",
-  members: XINFO_MEMBERS,
+  since: SINCE.collections,
+  ...withSubcommands("xinfo", XINFO_MEMBERS, "RO access"),
   isTimed: true,
 });
 

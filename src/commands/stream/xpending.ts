@@ -1,22 +1,26 @@
 /** XPENDING: entries that were delivered and not acknowledged. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { affordableOnce } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import { idText, type StreamId } from "../../store/collections/stream-id.ts";
 import { streamKind } from "../../store/values/stream.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { endArgument, startArgument } from "./arguments.ts";
 import { groupRecordSteps, summarySteps } from "./prices.ts";
 
-export const XPENDING = singleKeyCall({
+export const XPENDING = defineCommand({
   name: "xpending",
+  executes: "shard",
   arity: -3,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "stream",
   syntax: "key group [[IDLE min-idle-time:integer] start end count [consumer]]",
   summary: "Returns the information and entries from a stream consumer group's pending entries list.",
+  since: SINCE.collections,
   form: (args) => (args.length === 3 ? "pending" : "plain"),
   isTimed: true,
   run(call) {

@@ -1,11 +1,12 @@
 /** XREAD: what has come to several streams since an id. */
 
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import { SINCE } from "../../base/cluster-version.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { OrderedMember } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import { FIRST_ID, idAfter, idText, type StreamId } from "../../store/collections/stream-id.ts";
 import { streamKind } from "../../store/values/stream.ts";
+import { defineCommand } from "../define-command.ts";
 import { idArgument } from "./arguments.ts";
 import { entryReply } from "./entries.ts";
 import { STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
@@ -18,18 +19,17 @@ import {
   streamPositions,
 } from "./read-options.ts";
 
-export const XREAD: ShardCommand = {
+export const XREAD = defineCommand({
   name: "xread",
+  executes: "shard",
   arity: -4,
   flags: ["readonly", "blocking"],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: streamPositions,
+  keys: { find: streamPositions, flags: "RO access" },
   group: "stream",
   categories: ["stream", "blocking"],
   syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
   summary: "Returns messages from multiple streams with IDs greater than the ones requested.",
+  since: SINCE.collections,
   form: "streams",
   tellsKeys: "every-other",
   ofKeys: argumentsOfStreams,
@@ -74,7 +74,7 @@ export const XREAD: ShardCommand = {
     }
     return found.length === 0 ? null : found;
   },
-};
+});
 
 /** Up to `count` entries behind `after`, as far as `allowance` goes. */
 export function entriesAfter(

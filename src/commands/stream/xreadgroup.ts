@@ -1,7 +1,8 @@
 /** XREADGROUP: entries for one consumer of a group. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { Fields } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
@@ -9,6 +10,7 @@ import type { PendingEntry, StreamConsumer, StreamGroup } from "../../store/coll
 import { FIRST_ID, idAfter, idText, LAST_ID, type StreamId } from "../../store/collections/stream-id.ts";
 import { advance } from "../../store/collections/stream-progress.ts";
 import { streamKind } from "../../store/values/stream.ts";
+import { defineCommand } from "../define-command.ts";
 import { idArgument } from "./arguments.ts";
 import { entryReply } from "./entries.ts";
 import { chargeDeliveries, pendingSteps } from "./prices.ts";
@@ -20,24 +22,25 @@ import {
   readOptions,
   streamPositions,
 } from "./read-options.ts";
+import { replicateXreadgroup } from "./replication.ts";
 import { consumerEvent, openConsumer } from "./xgroup.ts";
 import { entriesAfter, hasEntriesAfter, readSteps } from "./xread.ts";
 
 const NEW = ">";
 
-export const XREADGROUP: ShardCommand = {
+export const XREADGROUP = defineCommand({
   name: "xreadgroup",
+  executes: "shard",
   arity: -7,
   flags: ["write", "blocking"],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: streamPositions,
-  access: "read",
+  keys: { find: streamPositions, flags: "RO access" },
   group: "stream",
   categories: ["stream", "blocking"],
   syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
   summary: "Returns new or historical messages from a stream for a consumer in a group.",
+  since: SINCE.collections,
+  notifies: events("stream", "xgroup-createconsumer"),
+  replicates: replicateXreadgroup,
   form: "streams",
   tellsKeys: "every-other",
   isTimed: true,
@@ -67,7 +70,7 @@ export const XREADGROUP: ShardCommand = {
     }
     return found.length === 0 ? null : found;
   },
-};
+});
 
 /** Why not all streams can be read, before any of them is. */
 function refusalOfStreams(call: ShardCall, { group, streams }: ReadOptions): ErrorReply | null {

@@ -1,11 +1,15 @@
 /** APPEND: adds bytes to the end of a value. */
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 
-export const APPEND = singleKeySpec({
+export const APPEND = defineCommand({
   name: "append",
+  executes: "node",
   arity: 3,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW insert"),
+  family: "write",
+  order: "keys",
   group: "string",
   syntax: "key value",
   summary: "Appends a string to the value of a key. Creates the key if it doesn't exist.",

@@ -1,11 +1,15 @@
 /** GET: one value, never stale unless the client asked for local reads. */
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { bulkForm } from "../replies/reply-forms.ts";
 
-export const GET = singleKeySpec({
+export const GET = defineCommand({
   name: "get",
+  executes: "node",
   arity: 2,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
+  family: "read",
+  order: "keys",
   group: "string",
   syntax: "key",
   summary: "Returns the string value of a key.",

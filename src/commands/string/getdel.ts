@@ -1,13 +1,16 @@
 /** GETDEL: removes a key and answers the value it had. */
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { bulkForm } from "../replies/reply-forms.ts";
 
-export const GETDEL = singleKeySpec({
+export const GETDEL = defineCommand({
   name: "getdel",
+  executes: "node",
   arity: 2,
   flags: ["write", "fast"],
+  keys: oneKey("RW access delete"),
+  family: "write",
+  order: "keys",
   group: "string",
-  keyAccess: "read-write",
   syntax: "key",
   summary: "Returns the string value of a key after deleting the key.",
   run(call) {

@@ -2,18 +2,21 @@
 
 import { NO_TTL } from "../../shard/log-op.ts";
 import type { CommandContext } from "../command-context.ts";
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
 import { expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
 import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { bulkForm } from "../replies/reply-forms.ts";
 
-export const GETEX = singleKeySpec({
+export const GETEX = defineCommand({
   name: "getex",
+  executes: "node",
   arity: -2,
   flags: ["write", "fast"],
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
   group: "string",
-  keyAccess: "read-write",
   syntax: "key [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|PERSIST]",
   summary: "Returns the string value of a key after setting its expiration time.",
   run(call) {

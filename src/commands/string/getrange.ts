@@ -1,17 +1,23 @@
 /** GETRANGE, and SUBSTR, its old name: part of a value. */
-import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
+
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { NOT_AN_INTEGER } from "../replies/error-text.ts";
-import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { bulkForm } from "../replies/reply-forms.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
 
 export const GETRANGE = rangeSpec("getrange", "Returns a substring of the string stored at a key.");
 export const SUBSTR = rangeSpec("substr", "Returns a substring from a string value.");
 
 function rangeSpec(name: string, summary: string): CommandSpec {
-  return singleKeySpec({
+  return defineCommand({
     name,
+    executes: "node",
     arity: 4,
     flags: ["readonly"],
+    keys: oneKey("RO access"),
+    family: "read",
+    order: "keys",
     group: "string",
     syntax: "key start end",
     summary,

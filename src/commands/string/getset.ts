@@ -1,15 +1,18 @@
 /** GETSET: stores a value and answers the one it replaced. */
 
 import { NO_TTL } from "../../shard/log-op.ts";
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { oldValueForm } from "../replies/reply-forms.ts";
 
-export const GETSET = singleKeySpec({
+export const GETSET = defineCommand({
   name: "getset",
+  executes: "node",
   arity: 3,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
   group: "string",
-  keyAccess: "read-write",
   syntax: "key value",
   summary: "Returns the previous string value of a key after setting it to a new value.",
   run(call) {

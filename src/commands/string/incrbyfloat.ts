@@ -1,17 +1,20 @@
 /** INCRBYFLOAT: adds to a floating point number; answers the sum as text. */
 
 import { FAULTS } from "../../shard/reply.ts";
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { faultText, NOT_A_FLOAT } from "../replies/error-text.ts";
-import { parseFloat64 } from "../shared/number-arguments.ts";
 import { bulkForm } from "../replies/reply-forms.ts";
+import { parseFloat64 } from "../shared/number-arguments.ts";
 
-export const INCRBYFLOAT = singleKeySpec({
+export const INCRBYFLOAT = defineCommand({
   name: "incrbyfloat",
+  executes: "node",
   arity: 3,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
   group: "string",
-  keyAccess: "read-write",
   syntax: "key increment:double",
   summary:
     "Increment the floating point value of a key by a number. Uses 0 as initial value if the key doesn't exist.",

@@ -1,7 +1,8 @@
 /** INCR, DECR, INCRBY and DECRBY: 64-bit counters. */
 
 import type { CommandContext } from "../command-context.ts";
-import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { NOT_AN_INTEGER } from "../replies/error-text.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { narrowed, parseInteger } from "../shared/number-arguments.ts";
@@ -20,12 +21,15 @@ export const DECR = stepSpec(
   "Decrements the integer value of a key by one. Uses 0 as initial value if the key doesn't exist.",
 );
 
-export const INCRBY = singleKeySpec({
+export const INCRBY = defineCommand({
   name: "incrby",
+  executes: "node",
   arity: 3,
   flags: FLAGS,
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
   group: "string",
-  keyAccess: "read-write",
   syntax: "key increment",
   summary:
     "Increments the integer value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
@@ -36,12 +40,15 @@ export const INCRBY = singleKeySpec({
   },
 });
 
-export const DECRBY = singleKeySpec({
+export const DECRBY = defineCommand({
   name: "decrby",
+  executes: "node",
   arity: 3,
   flags: FLAGS,
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
   group: "string",
-  keyAccess: "read-write",
   syntax: "key decrement",
   summary:
     "Decrements a number from the integer value of a key. Uses 0 as initial value if the key doesn't exist.",
@@ -54,12 +61,15 @@ export const DECRBY = singleKeySpec({
 });
 
 function stepSpec(name: string, by: number, summary: string): CommandSpec {
-  return singleKeySpec({
+  return defineCommand({
     name,
+    executes: "node",
     arity: 2,
     flags: FLAGS,
+    keys: oneKey("RW access update"),
+    family: "write",
+    order: "keys",
     group: "string",
-    keyAccess: "read-write",
     syntax: "key",
     summary,
     run: (call) => increment(call, by),

@@ -1,7 +1,8 @@
 /** LCS: what two values have in common. The node that is asked compares them, some rows in each turn, wherever the keys are. */
+
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
-import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand } from "../define-command.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { bulkForm, integerForm, mapForm } from "../replies/reply-forms.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
@@ -15,13 +16,12 @@ const CELLS_PER_STEP = 2;
 
 const NO_STRINGS = refusal("ERR The specified keys must contain string values");
 
-export const LCS: CommandSpec = {
+export const LCS = defineCommand({
   name: "lcs",
+  executes: "node",
   arity: -3,
   flags: ["readonly"],
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
+  keys: { first: 1, last: 2, flags: "RO access" },
   family: "read",
   order: "keys",
   group: "string",
@@ -40,7 +40,7 @@ export const LCS: CommandSpec = {
       ([left, right]) => compare(call, String(left ?? ""), String(right ?? "")),
     );
   },
-};
+});
 
 interface Wanted {
   /** `text`: the common characters. `length`: how many. `ranges`: where they are. */

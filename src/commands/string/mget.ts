@@ -1,22 +1,21 @@
 /** MGET: values in the order asked for. */
 
 import type { Reply } from "../../shard/reply.ts";
-import { reading } from "../shared/cross-shard.ts";
 import { keysOf } from "../command-facts.ts";
-import type { CommandSpec } from "../command-spec.ts";
-import { gatherByKey } from "../shared/scatter-gather.ts";
+import { defineCommand } from "../define-command.ts";
 import { plainForm, replyArray } from "../replies/reply-forms.ts";
+import { reading } from "../shared/cross-shard.ts";
+import { gatherByKey } from "../shared/scatter-gather.ts";
 
 /** Bytes of values in one answer. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
 
-export const MGET: CommandSpec = {
+export const MGET = defineCommand({
   name: "mget",
+  executes: "node",
   arity: -2,
   flags: ["readonly", "fast"],
-  firstKey: 1,
-  lastKey: -1,
-  keyStep: 1,
+  keys: { first: 1, last: -1, flags: "RO access" },
   family: "read",
   order: "keys",
   group: "string",
@@ -46,4 +45,4 @@ export const MGET: CommandSpec = {
       () => call.answer(plainForm, values),
     );
   },
-};
+});

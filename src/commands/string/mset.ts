@@ -2,7 +2,7 @@
 
 import type { CommandContext } from "../command-context.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../command-facts.ts";
-import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand } from "../define-command.ts";
 import { CROSS_SLOT } from "../replies/error-text.ts";
 import { integerForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf, writing } from "../shared/cross-shard.ts";
@@ -13,17 +13,16 @@ type Pair = readonly [key: string, value: string];
 const PAIRS = {
   arity: -3,
   flags: ["write", "denyoom"],
-  firstKey: 1,
-  lastKey: -1,
-  keyStep: 2,
   family: "write",
   order: "shard",
   group: "string",
 } as const;
 
-export const MSET: CommandSpec = {
+export const MSET = defineCommand({
   ...PAIRS,
   name: "mset",
+  executes: "node",
+  keys: { first: 1, last: -1, step: 2, flags: "OW update" },
   syntax: "key value [key value ...]",
   summary: "Atomically creates or modifies the string values of one or more keys.",
   run(call) {
@@ -39,11 +38,13 @@ export const MSET: CommandSpec = {
       () => call.ok(),
     );
   },
-};
+});
 
-export const MSETNX: CommandSpec = {
+export const MSETNX = defineCommand({
   ...PAIRS,
   name: "msetnx",
+  executes: "node",
+  keys: { first: 1, last: -1, step: 2, flags: "OW insert" },
   syntax: "key value [key value ...]",
   summary: "Atomically modifies the string values of one or more keys only when all keys don't exist.",
   run(call) {
@@ -58,7 +59,7 @@ export const MSETNX: CommandSpec = {
     if (commonShard(call.door, keys) === null) storeOnMany(call, pairs);
     else call.writeKey(call.arg(1), { type: "set-many", pairs, onlyIfAllAbsent: true }, integerForm);
   },
-};
+});
 
 /** All or nothing over several shards: the condition is that every key is absent. */
 function storeOnMany(call: CommandContext, pairs: readonly Pair[]): void {

@@ -2,15 +2,20 @@
 
 import { NO_TTL } from "../../shard/log-op.ts";
 import type { CommandContext } from "../command-context.ts";
-import { type CommandSpec, singleKeySpec } from "../command-spec.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { type ExpiryUnit, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
 import { invalidExpireTime } from "../replies/error-text.ts";
 import { okForm, presenceForm } from "../replies/reply-forms.ts";
 
-export const SETNX = singleKeySpec({
+export const SETNX = defineCommand({
   name: "setnx",
+  executes: "node",
   arity: 3,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("OW insert"),
+  family: "write",
+  order: "keys",
   group: "string",
   syntax: "key value",
   summary: "Set the string value of a key only when the key doesn't exist.",
@@ -31,10 +36,14 @@ export const SETEX = expiringSet("setex", "EX", "seconds");
 export const PSETEX = expiringSet("psetex", "PX", "milliseconds");
 
 function expiringSet(name: string, unit: ExpiryUnit, unitName: string): CommandSpec {
-  return singleKeySpec({
+  return defineCommand({
     name,
+    executes: "node",
     arity: 4,
     flags: ["write", "denyoom"],
+    keys: oneKey("OW update"),
+    family: "write",
+    order: "keys",
     group: "string",
     syntax: `key ${unitName} value`,
     summary: `Sets the string value and expiration time in ${unitName} of a key.`,

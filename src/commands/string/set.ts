@@ -2,18 +2,21 @@
 
 import { KEEP_TTL, NO_TTL } from "../../shard/log-op.ts";
 import type { CommandContext } from "../command-context.ts";
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
 import { type ExpiryUnit, expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
 import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { bulkForm, okForm, okOrNullForm, oldValueForm, type ReplyForm } from "../replies/reply-forms.ts";
 
-export const SET = singleKeySpec({
+export const SET = defineCommand({
   name: "set",
+  executes: "node",
   arity: -3,
   flags: ["write", "denyoom"],
+  keys: oneKey((args) => (parseSetOptions(args)?.returnOld === true ? "RW access update" : "OW update")),
+  family: "write",
+  order: "keys",
   group: "string",
-  keyAccess: (args) => (parseSetOptions(args)?.returnOld === true ? "read-write" : "write"),
   syntax:
     "key value [NX|XX] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
   summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",

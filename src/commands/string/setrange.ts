@@ -1,14 +1,19 @@
 /** SETRANGE: overwrites part of a value. Writing nothing changes nothing, so it is a read of the length. */
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { singleKeySpec } from "../command-spec.ts";
-import { NOT_AN_INTEGER, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from "../replies/error-text.ts";
-import { clamped, parseInteger } from "../shared/number-arguments.ts";
-import { integerForm } from "../replies/reply-forms.ts";
 
-export const SETRANGE = singleKeySpec({
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
+import { NOT_AN_INTEGER, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from "../replies/error-text.ts";
+import { integerForm } from "../replies/reply-forms.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
+
+export const SETRANGE = defineCommand({
   name: "setrange",
+  executes: "node",
   arity: 4,
   flags: ["write", "denyoom"],
+  keys: oneKey("RW update"),
+  family: "write",
+  order: "keys",
   group: "string",
   syntax: "key offset value",
   summary:

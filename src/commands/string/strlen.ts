@@ -1,13 +1,16 @@
 /** STRLEN: the length of a value in bytes. */
-import { singleKeySpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 
-export const STRLEN = singleKeySpec({
+export const STRLEN = defineCommand({
   name: "strlen",
+  executes: "node",
   arity: 2,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO"),
+  family: "read",
+  order: "keys",
   group: "string",
-  keyAccess: "exists",
   syntax: "key",
   summary: "Returns the length of a string value.",
   run(call) {

@@ -1,5 +1,8 @@
 /** Several sorted sets together. Plain sets may be among them: each of their members has the score 1. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { BY_VALUE, VERBATIM } from "../../shard/effects/replication.ts";
 import {
   countedKeys,
   integerArgument,
@@ -10,13 +13,14 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, refusal } from "../../shard/reply.ts";
 import { NamePlaces } from "../../store/collections/name-places.ts";
 import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
 import { setKind } from "../../store/values/set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand } from "../define-command.ts";
 import { algebraPrice, type SetOperation as Operation } from "../shared/algebra-price.ts";
 import { scoreArgument } from "./score-arguments.ts";
 import { inOrder, toldMany } from "./scored-members.ts";
@@ -30,17 +34,16 @@ export const ZUNIONSTORE = storing("union", "Stores the union of multiple sorted
 export const ZINTERSTORE = storing("inter", "Stores the intersect of multiple sorted sets in a key.");
 export const ZDIFFSTORE = storing("diff", "Stores the difference of multiple sorted sets in a key.");
 
-export const ZINTERCARD: ShardCommand = {
+export const ZINTERCARD = defineCommand({
   name: "zintercard",
+  executes: "shard",
   arity: -3,
   flags: ["readonly"],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: (args) => countedKeys(args, 1),
+  keys: { find: (args) => countedKeys(args, 1), flags: "RO access" },
   group: "sorted-set",
   syntax: "numkeys:integer key [key ...] [LIMIT limit:integer]",
   summary: "Returns the number of members of the intersect of multiple sorted sets.",
+  since: SINCE.collections,
   price: priceAt(1, "inter"),
   ...inSteps(membersAt(1), function* (call) {
     const inputs = inputsOf(call, 1);
@@ -60,20 +63,19 @@ export const ZINTERCARD: ShardCommand = {
     );
     return shared instanceof ErrorReply ? shared : shared.names.length;
   }),
-};
+});
 
-function combining(operation: Operation, summary: string): ShardCommand {
-  return {
+function combining(operation: Operation, summary: string): CommandSpec {
+  return defineCommand({
     name: `z${operation}`,
+    executes: "shard",
     arity: -3,
     flags: ["readonly"],
-    firstKey: 0,
-    lastKey: 0,
-    keyStep: 0,
-    findKeys: (args) => countedKeys(args, 1),
+    keys: { find: (args) => countedKeys(args, 1), flags: "RO access" },
     group: "sorted-set",
     syntax: `numkeys:integer key [key ...] ${operation === "diff" ? "" : `${OPTIONS} `}[WITHSCORES]`,
     summary,
+    since: SINCE.collections,
     form: (args) => (withScores(args.slice(2 + countedKeys(args, 1).length)) ? "scores" : "plain"),
     price: priceAt(1, operation),
     ...inSteps(membersAt(1), function* (call) {
@@ -86,23 +88,29 @@ function combining(operation: Operation, summary: string): ShardCommand {
       const found = yield* combine(operation, inputs.sets, how);
       return found instanceof ErrorReply ? found : yield* toldMany(yield* inOrder(found), tellsScores);
     }),
-  };
+  });
 }
 
-function storing(operation: Operation, summary: string): ShardCommand {
-  return {
+function storing(operation: Operation, summary: string): CommandSpec {
+  return defineCommand({
     name: `z${operation}store`,
+    executes: "shard",
     arity: -4,
     flags: ["write", "denyoom"],
-    firstKey: 1,
-    lastKey: 1,
-    keyStep: 1,
-    findKeys: (args) => [1, ...countedKeys(args, 2)],
-    access: (_, at) => (at === 1 ? "write" : "read"),
+    keys: {
+      first: 1,
+      last: 1,
+      find: (args) => [1, ...countedKeys(args, 2)],
+      flags: ["OW update", "RO access"],
+    },
     copies: true,
     group: "sorted-set",
     syntax: `destination:key numkeys:integer key [key ...]${operation === "diff" ? "" : ` ${OPTIONS}`}`,
     summary,
+    since: SINCE.collections,
+    notifies: events("zset", `z${operation}store`),
+    // Redis may round sums of scores differently.
+    replicates: operation === "diff" ? VERBATIM : BY_VALUE,
     price: priceAt(2, operation),
     ...inSteps(membersAt(2), function* (call) {
       const inputs = inputsOf(call, 2);
@@ -116,7 +124,7 @@ function storing(operation: Operation, summary: string): ShardCommand {
       yield* result.fill(yield* inOrder(found));
       return call.store(call.arg(1), sortedSetKind, result) ?? result.size;
     }),
-  };
+  });
 }
 
 /** What a key holds, as far as it matters here. */

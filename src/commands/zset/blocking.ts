@@ -1,30 +1,34 @@
 /** Sorted sets that are waited for: BZPOPMIN, BZPOPMAX and BZMPOP. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
 import { countedKeys, secondsArgument, waitedMs } from "../../shard/execution/arguments.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand } from "../define-command.ts";
+import { asCountedPop, asSinglePop } from "../shared/pop-replication.ts";
 import { popOfFirst, popOfSome } from "./removals.ts";
 import type { Member } from "./scored-members.ts";
 
 export const BZPOPMIN = popping("bzpopmin", false, "lowest");
 export const BZPOPMAX = popping("bzpopmax", true, "highest");
 
-export const BZMPOP: ShardCommand = {
+export const BZMPOP = defineCommand({
   name: "bzmpop",
+  executes: "shard",
   arity: -5,
   flags: ["write", "blocking"],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: (args) => countedKeys(args, 2),
-  access: "read-write",
+  keys: { find: (args) => countedKeys(args, 2), flags: "RW access delete" },
   group: "sorted-set",
   categories: ["sortedset", "blocking"],
   syntax: "timeout:double numkeys:integer key [key ...] (MIN|MAX) [COUNT count]",
   summary:
     "Removes and returns members of the first sorted set that has some, or waits until one has. Deletes the sorted set if the last member was popped.",
+  since: SINCE.collections,
+  notifies: events("zset", "zpopmin", "zpopmax"),
+  replicates: asCountedPop(2),
   form: "scored-list",
   tellsKeys: "first",
   waits: {
@@ -37,21 +41,22 @@ export const BZMPOP: ShardCommand = {
     const timeout = secondsArgument(call.arg(1));
     return timeout instanceof ErrorReply ? timeout : popOfSome(call, 2);
   },
-};
+});
 
-function popping(name: string, isLast: boolean, which: string): ShardCommand {
-  return {
+function popping(name: string, isLast: boolean, which: string): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: -3,
     flags: ["write", "fast", "blocking"],
-    firstKey: 1,
-    lastKey: -2,
-    keyStep: 1,
-    access: "read-write",
+    keys: { first: 1, last: -2, flags: "RW access delete" },
     group: "sorted-set",
     categories: ["sortedset", "blocking"],
     syntax: "key [key ...] timeout:double",
     summary: `Removes and returns the member with the ${which} score of the first sorted set that has one, or waits until one has. Deletes the sorted set if the last member was popped.`,
+    since: SINCE.collections,
+    notifies: events("zset", isLast ? "zpopmax" : "zpopmin"),
+    replicates: asSinglePop(isLast ? "ZPOPMAX" : "ZPOPMIN"),
     form: "scored-list",
     tellsKeys: "first",
     waits: {
@@ -66,7 +71,7 @@ function popping(name: string, isLast: boolean, which: string): ShardCommand {
       const popped = popOfFirst(call, call.args.slice(1, -1), 1, isLast);
       return popped === null || popped instanceof ErrorReply ? popped : [popped[0], ...popped[1].flat()];
     },
-  };
+  });
 }
 
 /** A member that somebody has added meanwhile keeps its new score. */

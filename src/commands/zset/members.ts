@@ -1,24 +1,32 @@
 /** Members of sorted sets by name: ZADD, ZSCORE and their like. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_MEMBER } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { forEachMember, tellEach } from "../shared/each-member.ts";
 import { type AddOptions, addMany, addMembers, incrementMember } from "./add-members.ts";
 import { scoreArgument } from "./score-arguments.ts";
 import type { Member } from "./scored-members.ts";
 
-export const ZADD = singleKeyCall({
+export const ZADD = defineCommand({
   name: "zadd",
+  executes: "shard",
   arity: -4,
   flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW update"),
   group: "sorted-set",
   syntax: "key [NX|XX] [GT|LT] [CH] [INCR] score:double member [score:double member ...]",
   summary:
     "Adds one or more members to a sorted set, or updates their scores. Creates the key if it doesn't exist.",
+  since: SINCE.collections,
+  notifies: events("zset", "zadd", "zincr"),
+  replicates: VERBATIM,
   form: "scored",
   effort: (call) => (call.args.length - 2) * (EFFORT_OF_MEMBER / 2),
   *work(call) {
@@ -28,26 +36,35 @@ export const ZADD = singleKeyCall({
   run: (call) => addScored(call, false),
 });
 
-export const ZINCRBY = singleKeyCall({
+export const ZINCRBY = defineCommand({
   name: "zincrby",
+  executes: "shard",
   arity: 4,
   flags: ["write", "denyoom", "fast"],
-  access: "read-write",
+  keys: oneKey("RW access update"),
   group: "sorted-set",
   syntax: "key increment member",
   summary: "Increments the score of a member in a sorted set.",
+  since: SINCE.collections,
+  notifies: events("zset", "zincr"),
+  replicates: VERBATIM,
   form: "scored",
   run: (call) => addScored(call, true),
 });
 
-export const ZREM = singleKeyCall({
+export const ZREM = defineCommand({
   name: "zrem",
+  executes: "shard",
   arity: -3,
   flags: ["write", "fast"],
+  keys: oneKey("RW delete"),
   group: "sorted-set",
   syntax: "key member [member ...]",
   summary:
     "Removes one or more members from a sorted set. Deletes the sorted set if all members were removed.",
+  since: SINCE.collections,
+  notifies: events("zset", "zrem"),
+  replicates: VERBATIM,
   ...forEachMember({
     kind: sortedSetKind,
     creates: false,
@@ -56,27 +73,32 @@ export const ZREM = singleKeyCall({
   }),
 });
 
-export const ZCARD = singleKeyCall({
+export const ZCARD = defineCommand({
   name: "zcard",
+  executes: "shard",
   arity: 2,
   flags: ["readonly", "fast"],
-  access: "exists",
+  keys: oneKey("RO"),
   group: "sorted-set",
   syntax: "key",
   summary: "Returns the number of members in a sorted set.",
+  since: SINCE.collections,
   run(call) {
     const set = call.find(call.arg(1), sortedSetKind);
     return set instanceof ErrorReply ? set : (set?.size ?? 0);
   },
 });
 
-export const ZSCORE = singleKeyCall({
+export const ZSCORE = defineCommand({
   name: "zscore",
+  executes: "shard",
   arity: 3,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
   group: "sorted-set",
   syntax: "key member",
   summary: "Returns the score of a member in a sorted set.",
+  since: SINCE.collections,
   form: "scored",
   run(call) {
     const set = call.find(call.arg(1), sortedSetKind);
@@ -84,13 +106,16 @@ export const ZSCORE = singleKeyCall({
   },
 });
 
-export const ZMSCORE = singleKeyCall({
+export const ZMSCORE = defineCommand({
   name: "zmscore",
+  executes: "shard",
   arity: -3,
   flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
   group: "sorted-set",
   syntax: "key member [member ...]",
   summary: "Returns the score of one or more members in a sorted set.",
+  since: SINCE.collections,
   form: "scored",
   ...tellEach(sortedSetKind, (set, member) => set?.get(member) ?? null),
 });

@@ -1,14 +1,18 @@
 /** Members of a sorted set between two places: ZRANGE and what came before it. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import { MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
 import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { nameSteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import type { Work } from "../../store/work.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import {
   type Limit,
   limitArguments,
@@ -66,18 +70,19 @@ export const ZREVRANGEBYLEX = ranging(
   "Returns members in a sorted set within a lexicographical range in reverse order.",
 );
 
-export const ZRANGESTORE: ShardCommand = {
+export const ZRANGESTORE = defineCommand({
   name: "zrangestore",
+  executes: "shard",
   arity: -5,
   flags: ["write", "denyoom"],
-  firstKey: 1,
-  lastKey: 2,
-  keyStep: 1,
-  access: (_, at) => (at === 1 ? "write" : "read"),
+  keys: { first: 1, last: 2, flags: ["OW update", "RO access"] },
   copies: true,
   group: "sorted-set",
   syntax: `dst:key src:key min max [BYSCORE|BYLEX] [REV] ${LIMIT}`,
   summary: "Stores a range of members from sorted set in a key.",
+  since: SINCE.collections,
+  notifies: events("zset", "zrangestore"),
+  replicates: VERBATIM,
   ...inSteps(
     (call) => {
       const range = rangeOptions(call.args.slice(3), BY_OPTIONS, false);
@@ -95,16 +100,19 @@ export const ZRANGESTORE: ShardCommand = {
       return call.store(call.arg(1), sortedSetKind, stored) ?? stored.size;
     },
   ),
-};
+});
 
-function ranging(name: string, fixed: FixedRange, syntax: string, summary: string): ShardCommand {
-  return singleKeyCall({
+function ranging(name: string, fixed: FixedRange, syntax: string, summary: string): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: -4,
     flags: ["readonly"],
+    keys: oneKey("RO access"),
     group: "sorted-set",
     syntax: `key ${syntax}`,
     summary,
+    since: SINCE.collections,
     form: (args) =>
       args.some((arg, at) => at > 3 && arg.toUpperCase() === "WITHSCORES") ? "scores" : "plain",
     effort(call) {

@@ -1,9 +1,11 @@
 /** Where members stand, and how many stand between two places. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { SYNTAX_ERROR, wrongArguments } from "../../shard/execution/arguments.ts";
-import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { type RangeKind, rangeFinder } from "./score-arguments.ts";
 
 export const ZRANK = ranking("zrank", false, "ascending");
@@ -22,14 +24,17 @@ export const ZLEXCOUNT = counting(
   "Returns the number of members in a sorted set within a lexicographical range.",
 );
 
-function ranking(name: string, isReverse: boolean, order: string): ShardCommand {
-  return singleKeyCall({
+function ranking(name: string, isReverse: boolean, order: string): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: -3,
     flags: ["readonly", "fast"],
+    keys: oneKey("RO access"),
     group: "sorted-set",
     syntax: "key member [WITHSCORE]",
     summary: `Returns the index of a member in a sorted set ordered by ${order} scores.`,
+    since: SINCE.collections,
     form: (args) => (args.length > 3 ? "scored-list" : "plain"),
     run(call): Reply {
       const { args } = call;
@@ -45,14 +50,17 @@ function ranking(name: string, isReverse: boolean, order: string): ShardCommand 
   });
 }
 
-function counting(name: string, kind: RangeKind, syntax: string, summary: string): ShardCommand {
-  return singleKeyCall({
+function counting(name: string, kind: RangeKind, syntax: string, summary: string): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: 4,
     flags: ["readonly", "fast"],
+    keys: oneKey("RO access"),
     group: "sorted-set",
     syntax: `key ${syntax}`,
     summary,
+    since: SINCE.collections,
     run(call): Reply {
       const find = rangeFinder(kind, call.arg(2), call.arg(3));
       if (find instanceof ErrorReply) return find;

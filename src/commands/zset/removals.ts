@@ -1,5 +1,8 @@
 /** Members of sorted sets that are removed by their place: ranges, and the first or last ones. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import { events } from "../../shard/effects/key-events.ts";
+import { VERBATIM } from "../../shard/effects/replication.ts";
 import {
   countedKeys,
   fitsAnswer,
@@ -11,12 +14,14 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
 import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
-import { type ShardCommand, singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { removalSteps, STEPS_PER_CHANGED, scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
 import type { SortedSet } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import type { Work } from "../../store/work.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
+import { asCountedPop } from "../shared/pop-replication.ts";
 import { type RangeKind, type RankRange, rangeFinder } from "./score-arguments.ts";
 import { type Member, membersOf, toldMany, toldMembers } from "./scored-members.ts";
 
@@ -26,23 +31,23 @@ export const ZREMRANGEBYLEX = removing("zremrangebylex", "name", "min max", "nam
 export const ZPOPMIN = popping("zpopmin", false, "lowest");
 export const ZPOPMAX = popping("zpopmax", true, "highest");
 
-export const ZMPOP: ShardCommand = {
+export const ZMPOP = defineCommand({
   name: "zmpop",
+  executes: "shard",
   arity: -4,
   flags: ["write"],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: (args) => countedKeys(args, 1),
-  access: "read-write",
+  keys: { find: (args) => countedKeys(args, 1), flags: "RW access delete" },
   group: "sorted-set",
   syntax: "numkeys:integer key [key ...] (MIN|MAX) [COUNT count]",
   summary:
     "Returns the highest- or lowest-scoring members from one or more sorted sets after removing them. Deletes the sorted set if the last member was popped.",
+  since: SINCE.collections,
+  notifies: events("zset", "zpopmin", "zpopmax"),
+  replicates: asCountedPop(1),
   form: "scored-list",
   tellsKeys: "first",
   run: (call) => popOfSome(call, 1),
-};
+});
 
 /** ZMPOP whose number of keys stands at `at`. */
 export function popOfSome(call: ShardCall, at: number): Reply {
@@ -75,14 +80,19 @@ export function popOfFirst(
   return null;
 }
 
-function removing(name: string, kind: RangeKind, syntax: string, what: string): ShardCommand {
-  return singleKeyCall({
+function removing(name: string, kind: RangeKind, syntax: string, what: string): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: 4,
     flags: ["write"],
+    keys: oneKey("RW delete"),
     group: "sorted-set",
     syntax: `key ${syntax}`,
     summary: `Removes members in a sorted set within a range of ${what}. Deletes the sorted set if all members were removed.`,
+    since: SINCE.collections,
+    notifies: events("zset", name),
+    replicates: VERBATIM,
     ...inSteps(
       (call) => {
         const set = call.find(call.arg(1), sortedSetKind);
@@ -117,15 +127,19 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
   });
 }
 
-function popping(name: string, isLast: boolean, which: string): ShardCommand {
-  return singleKeyCall({
+function popping(name: string, isLast: boolean, which: string): CommandSpec {
+  return defineCommand({
     name,
+    executes: "shard",
     arity: -2,
     flags: ["write", "fast"],
-    access: "read-write",
+    keys: oneKey("RW access delete"),
     group: "sorted-set",
     syntax: "key [count]",
     summary: `Returns the ${which}-scoring members from a sorted set after removing them. Deletes the sorted set if the last member was popped.`,
+    since: SINCE.collections,
+    notifies: events("zset", name),
+    replicates: VERBATIM,
     form: (args) => (args.length > 2 ? "scores" : "scored"),
     ...inSteps(
       (call) => {

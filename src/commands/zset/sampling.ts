@@ -1,4 +1,5 @@
 /** Some members of a sorted set, whatever their scores: at random, or all in steps. */
+import { SINCE } from "../../base/cluster-version.ts";
 import type { Random } from "../../base/random.ts";
 import {
   drawCount,
@@ -8,21 +9,24 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { singleKeyCall } from "../../shard/execution/shard-command.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { PIECE_MEMBERS } from "../../store/work.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
 import { scanTable } from "../shared/scan-members.ts";
 import { toldMany } from "./scored-members.ts";
 
-export const ZRANDMEMBER = singleKeyCall({
+export const ZRANDMEMBER = defineCommand({
   name: "zrandmember",
+  executes: "shard",
   arity: -2,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "sorted-set",
   syntax: "key [count [WITHSCORES]]",
   summary: "Returns one or more random members from a sorted set.",
+  since: SINCE.collections,
   form: (args) => (args.length > 3 ? "scores" : "plain"),
   ...inSteps(drawnCount, function* (call) {
     const { args } = call;
@@ -46,13 +50,16 @@ export const ZRANDMEMBER = singleKeyCall({
   }),
 });
 
-export const ZSCAN = singleKeyCall({
+export const ZSCAN = defineCommand({
   name: "zscan",
+  executes: "shard",
   arity: -3,
   flags: ["readonly"],
+  keys: oneKey("RO access"),
   group: "sorted-set",
   syntax: "key cursor [MATCH pattern] [COUNT count]",
   summary: "Iterates over members and scores of a sorted set.",
+  since: SINCE.collections,
   run: (call) => scanTable(call, sortedSetKind),
 });
 

@@ -6,6 +6,7 @@
  * the turn in which the limit was passed; the leaders of the others are asked, if they have not done so by themselves
  * within a sweep (they mostly have: they hold the same data). Where nothing may be removed, growth is refused instead.
  */
+
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
@@ -13,6 +14,7 @@ import type { RaftGroup } from "../../host/raft-group.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DataBounds } from "../../ports/machine.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { Query } from "../../shard/query.ts";
 import { HeatMeter } from "../../store/heat.ts";
 import { ENTRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
@@ -62,6 +64,7 @@ export interface CapacityDeps {
   readonly beside: HeldBytes;
   readonly shards: ShardService;
   readonly calls: Rpc;
+  readonly commands: ShardCommands;
   groups(): Iterable<RaftGroup<unknown>>;
   leaderOf(shard: ShardId): NodeId | null;
   emit(event: NodeEvent): void;
@@ -77,7 +80,7 @@ export class Capacity {
   readonly #node: CapacityDeps;
   readonly #evictions: ShardEvictions;
   readonly #idle: IdleRemoval;
-  readonly #hints = new UseHints();
+  readonly #hints: UseHints;
   /** Leaders that have not answered yet. */
   readonly #asked = new Set<NodeId>();
   /** Shards whose leaders were asked not to let them grow. */
@@ -96,6 +99,7 @@ export class Capacity {
   constructor(node: CapacityDeps) {
     const { clock, options, shards, calls } = node;
     this.#node = node;
+    this.#hints = new UseHints(node.commands);
     this.#limits = new CapacityLimits(options);
     const { idleTtlMs, usesMax } = this.limits;
     const nowMs = (): number => clock.nowMs();

@@ -3,7 +3,9 @@
  * these reads. Gathered, each key once, and sent about once a second in a batch of bounded size. Hints only: what does
  * not fit or gets lost makes a key look colder than it is, and nothing else.
  */
+
 import { type ShardId, shardId } from "../../base/ids.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { Payload } from "../../shard/log-op-spec.ts";
 import type { Query } from "../../shard/query.ts";
 import { querySpec } from "../../shard/query-table.ts";
@@ -21,17 +23,22 @@ interface Gathered {
 
 export class UseHints implements Payload {
   readonly #shards = new Map<ShardId, Gathered>();
+  readonly #commands: ShardCommands;
   #waitingBytes = 0;
   /** Of the query being noted. */
   #shard: ShardId = shardId(0);
   readonly counters = { gathered: 0, dropped: 0 };
+
+  constructor(commands: ShardCommands) {
+    this.#commands = commands;
+  }
 
   /** `query` was answered by the replica of `shard` on this node. */
   note(shard: ShardId, query: Query): void {
     const spec = querySpec(query);
     if (!spec.uses) return;
     this.#shard = shard;
-    spec.carry(query, this);
+    spec.carry(query, this, this.#commands);
   }
 
   /** One key of the query being noted. */

@@ -3,6 +3,7 @@
 import type { EntryCommand } from "../../contracts/quarantine.ts";
 import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
 import { STEPS_PER_COMMAND, WHOLE_ENTRY } from "../../shard/entry-steps.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { LogOp, SessionOp } from "../../shard/log-op.ts";
 import { logOpSpec } from "../../shard/log-op-table.ts";
 import { textFromBinary } from "../../wire/binary-text.ts";
@@ -26,11 +27,15 @@ export function commandsIn(data: Uint8Array): readonly SessionOp[] {
 }
 
 /** The first commands of an entry, and the one at which `step` failed. */
-export function describeCommands(commands: readonly SessionOp[], step: number): readonly EntryCommand[] {
+export function describeCommands(
+  commands: readonly SessionOp[],
+  step: number,
+  table: ShardCommands,
+): readonly EntryCommand[] {
   const failed = positionOf(step);
   return commands.flatMap(({ command }, position) => {
     if (position >= COMMANDS_LISTED_MAX && position !== failed) return [];
-    const keys = namedKeys(command);
+    const keys = namedKeys(command, table);
     const isSkipped = step === WHOLE_ENTRY || step === position * STEPS_PER_COMMAND;
     return { position, name: nameOf(command), keys: shownKeys(keys), keyCount: keys.length, isSkipped };
   });
@@ -46,7 +51,7 @@ export function doubtfulKeys(
   const command = commands[positionOf(step)]?.command;
   // The end of a transaction runs what was prepared, and then what waited behind it.
   const suspects = command === undefined ? [] : command.type === "end" ? cache.waitingCommands() : [command];
-  for (const suspect of suspects) for (const key of namedKeys(suspect)) keys.add(key);
+  for (const suspect of suspects) for (const key of namedKeys(suspect, cache.commands)) keys.add(key);
   return keys;
 }
 
@@ -58,9 +63,9 @@ function positionOf(step: number): number {
   return Math.floor(step / STEPS_PER_COMMAND);
 }
 
-function namedKeys(command: LogOp): readonly string[] {
+function namedKeys(command: LogOp, commands: ShardCommands): readonly string[] {
   const keys: string[] = [];
-  logOpSpec(command).carry(command, { key: (key) => void keys.push(key), value: () => {} });
+  logOpSpec(command).carry(command, { key: (key) => void keys.push(key), value: () => {} }, commands);
   return keys;
 }
 

@@ -1,10 +1,12 @@
 /** What one node reports to another about its replica of a shard that may be quarantined. */
+
 import { isHex64, type NodeId, type ShardId, shardOfGroup } from "../../base/ids.ts";
+import type { EntryCommand } from "../../contracts/quarantine.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
+import { IGNORE_KEYS } from "../../shard/execution/command-table.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import { ShardMachine } from "../shard-machine.ts";
 import { commandsIn, describeCommands, doubtfulKeys, shownKeys } from "./failed-entry.ts";
-import type { EntryCommand } from "../../contracts/quarantine.ts";
 
 export interface HaltReport {
   readonly index: number;
@@ -50,7 +52,11 @@ export function healthOf(
     const removed = setAside === null ? [] : [...doubtfulKeys(setAside, commands, halt.step)];
     details = {
       commandCount: commands.length,
-      commands: describeCommands(commands, halt.step),
+      commands: describeCommands(
+        commands,
+        halt.step,
+        machine instanceof ShardMachine ? machine.cache.commands : IGNORE_KEYS,
+      ),
       removedKeys: shownKeys(removed),
       removedKeyCount: removed.length,
     };

@@ -1,7 +1,9 @@
 /** One call of a client of this node that waits on a shard, from its beginning to its answer. */
+
 import { CremaError } from "../../base/errors.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { isRepeatable, isReversible } from "../../shard/blocking/blocked-clients.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { NO_WAIT, type ReplySink, type WaitingCall } from "../../shard/shard-api.ts";
@@ -12,6 +14,7 @@ const TIMER_MS_MAX = 86_400_000;
 /** What the line of its shard does for it. */
 export interface WaitingLine {
   readonly clock: Clock;
+  readonly commands: ShardCommands;
   /** Sends the call under a new ticket. */
   begin(client: BlockedClient): void;
   /** Fetches the answer if there is one, and ends the waiting. */
@@ -65,7 +68,7 @@ export class BlockedClient implements WaitingCall, ReplySink {
     if (this.#end === "left" || this.#end === "answered") return false;
     this.#end = "left";
     this.#timer?.cancel();
-    return this.#line.abandon(this) && isReversible(this.call.args);
+    return this.#line.abandon(this) && isReversible(this.#line.commands, this.call.args);
   }
 
   /** The shard has answered the call itself; null: it waits. */
@@ -91,7 +94,8 @@ export class BlockedClient implements WaitingCall, ReplySink {
 
   /** The shard had no answer, and it does not wait there any more. `wasKnown`: false if the shard had dropped it before. */
   endedEmpty(wasKnown: boolean): void {
-    if (!wasKnown && this.mayBeDropped && !isRepeatable(this.call.args)) this.fail(droppedError(this.call));
+    if (!wasKnown && this.mayBeDropped && !isRepeatable(this.#line.commands, this.call.args))
+      this.fail(droppedError(this.#line.commands, this.call));
     else if (this.#end === "time") this.answered(null);
     else if (this.#end === "none") this.#line.begin(this);
   }
@@ -109,8 +113,8 @@ export class BlockedClient implements WaitingCall, ReplySink {
   }
 }
 
-function droppedError({ args }: CallArguments): CremaError {
-  const ambiguous = !isReversible(args);
+function droppedError(commands: ShardCommands, { args }: CallArguments): CremaError {
+  const ambiguous = !isReversible(commands, args);
   const advice = ambiguous ? "entries may be pending for this consumer" : "entries may have been added since";
   return new CremaError(
     "CREMA_TIMEOUT",

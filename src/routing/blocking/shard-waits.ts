@@ -4,6 +4,7 @@
  *
  * News is only a hint. A command in the session of this node ends the waiting and brings the answer, so that happens once, whatever becomes of leaders.
  */
+
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
@@ -11,6 +12,7 @@ import { faultError } from "../../contracts/promised-reply.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { SILENCE_MS as DROPPED_AFTER_MS } from "../../replica/long-polls.ts";
 import { isReversible, UNKNOWN_TICKET, undoing } from "../../shard/blocking/blocked-clients.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { CallArguments } from "../../shard/execution/shard-call.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
@@ -37,6 +39,7 @@ const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
 
 export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly clock: Clock;
+  readonly commands: ShardCommands;
   readonly #shard: ShardId;
   readonly #node: Omit<LaneDeps, "finish" | "counters">;
   readonly #writes: ShardWrites;
@@ -60,7 +63,9 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     node: Omit<LaneDeps, "finish" | "counters">,
     writes: ShardWrites,
     clock: Clock,
+    commands: ShardCommands,
   ) {
+    this.commands = commands;
     this.#shard = shard;
     this.#node = node;
     this.#writes = writes;
@@ -127,7 +132,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   }
 
   putBack(args: readonly string[], answer: Reply): void {
-    const undo = undoing(args, answer);
+    const undo = undoing(this.commands, args, answer);
     if (undo !== null) this.#putBacks.send({ type: "call", args: undo });
   }
 
@@ -246,7 +251,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#waiting.delete(ticket);
     this.#giveBack([ticket]);
     client.fail(
-      isReversible(client.call.args)
+      isReversible(this.commands, client.call.args)
         ? error
         : mayHaveChanged(error, "entries may be pending for this consumer"),
     );

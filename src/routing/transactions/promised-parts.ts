@@ -2,8 +2,10 @@
  * Parts of transactions whose callers have been answered, until their shards have done them. No replica shows yet what callers were told, so whoever
  * wants to read such a key from one has to ask the leader, where he waits for the part.
  */
+
 import type { ShardId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { Query } from "../../shard/query.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import { keysOfSteps } from "../../shard/transactions/step.ts";
@@ -17,11 +19,17 @@ const AGAIN_MS = 250;
 export class PromisedParts {
   readonly #writes: Pick<ShardWrites, "send" | "nowMs" | "done">;
   readonly #clock: Pick<Clock, "setTimer">;
+  readonly #commands: ShardCommands;
   /** By key, how many parts concern it. */
   readonly #keys = new Map<string, number>();
   #closed = false;
 
-  constructor(writes: Pick<ShardWrites, "send" | "nowMs" | "done">, clock: Pick<Clock, "setTimer">) {
+  constructor(
+    writes: Pick<ShardWrites, "send" | "nowMs" | "done">,
+    clock: Pick<Clock, "setTimer">,
+    commands: ShardCommands,
+  ) {
+    this.#commands = commands;
     this.#writes = writes;
     this.#clock = clock;
   }
@@ -30,7 +38,7 @@ export class PromisedParts {
   concerns(query: Query): boolean {
     if (this.#keys.size === 0) return false;
     if (query.type === "get") return this.#keys.has(query.key);
-    const keys = keysOfSteps([{ command: null, query }]);
+    const keys = keysOfSteps([{ command: null, query }], this.#commands);
     return keys === null || keys.some((key) => this.#keys.has(key));
   }
 
@@ -38,7 +46,7 @@ export class PromisedParts {
   carryOut(transaction: TransactionId, parts: readonly ShardPart[]): void {
     let left = parts.length;
     for (const { shard, steps } of parts) {
-      const keys = keysOfSteps(steps) ?? [];
+      const keys = keysOfSteps(steps, this.#commands) ?? [];
       this.#count(keys, 1);
       this.#end(shard, transaction, () => {
         this.#count(keys, -1);

@@ -1,12 +1,13 @@
 /** ACL: the users of this node, and what each may do. */
+
 import { randomBytes } from "node:crypto";
 import { CATEGORIES, findCategory } from "../../base/categories.ts";
 import { REDACTED } from "../../commands/command-facts.ts";
 import type { Subcommands } from "../../commands/command-spec.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { NOT_AN_INTEGER, wrongArguments } from "../../commands/replies/error-text.ts";
-import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { bulkForm, plainForm } from "../../commands/replies/reply-forms.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import { denialOf, isWellFormed } from "../access-check.ts";
 import type { Request } from "../request.ts";
@@ -16,10 +17,12 @@ import { answerUser, loadUsers, removeUsers, saveUsers, setUser } from "./acl-us
 const PASSWORD_BITS_DEFAULT = 256;
 const PASSWORD_BITS_MAX = 4_096;
 
-export const ACL = keylessSpec<Request>({
+export const ACL = defineCommand<Request>({
   name: "acl",
+  executes: "node",
   arity: -2,
   flags: ["admin", "noscript", "loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   // What comes after it has the new rights.
   order: "alone",

@@ -2,7 +2,7 @@
 
 import { DEFAULT_USER } from "../../access/user.ts";
 import { REDACTED } from "../../commands/command-facts.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import type { Request } from "../request.ts";
 import { needsNoPassword, signIn } from "../sign-in.ts";
@@ -10,10 +10,12 @@ import { needsNoPassword, signIn } from "../sign-in.ts";
 const NO_PASSWORD_SET =
   "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?";
 
-export const AUTH = keylessSpec<Request>({
+export const AUTH = defineCommand<Request>({
   name: "auth",
+  executes: "node",
   arity: -2,
   flags: ["noscript", "loading", "stale", "fast", "no_auth"],
+  keys: NO_KEYS,
   family: "connection",
   // What was asked before is asked as who the client was then, and what comes after waits for the answer.
   order: "alone",

@@ -1,12 +1,14 @@
 /** BGREWRITEAOF: the log on the disk becomes short, because a checkpoint takes its place. */
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { statusForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 
-export const BGREWRITEAOF = keylessSpec<Request>({
+export const BGREWRITEAOF = defineCommand<Request>({
   name: "bgrewriteaof",
+  executes: "node",
   arity: 1,
   flags: ["admin", "noscript"],
+  keys: NO_KEYS,
   family: "server",
   order: "alone",
   group: "server",

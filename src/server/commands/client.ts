@@ -1,10 +1,10 @@
 /** CLIENT: what a connection says about itself, and who else is connected. */
 
 import type { Subcommands } from "../../commands/command-spec.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
-import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { bulkForm, integerForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 import { KILL } from "./client-kill.ts";
@@ -17,10 +17,12 @@ export function isClientName(name: string): boolean {
   return /^[!-~]*$/.test(name);
 }
 
-export const CLIENT = keylessSpec<Request>({
+export const CLIENT = defineCommand<Request>({
   name: "client",
+  executes: "node",
   arity: -2,
   flags: ["noscript", "loading", "stale"],
+  keys: NO_KEYS,
   family: "connection",
   // CLIENT REPLY decides about the answers after it, so it takes its turn.
   order: "alone",

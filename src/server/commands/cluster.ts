@@ -1,7 +1,9 @@
 /** CLUSTER: the members as Redis' cluster clients want to see them. No node ever sends a client on to another one. */
+
 import { parseAddress } from "../../base/address.ts";
 import { SLOTS, slotOf } from "../../base/slots.ts";
-import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { bulkForm, integerForm, plainForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
@@ -11,10 +13,12 @@ import { rangesOfShards, type SlotRange, spreadSlots } from "../cluster/slots.ts
 import type { Request } from "../request.ts";
 import type { RespServices } from "../resp-services.ts";
 
-export const CLUSTER = keylessSpec<Request>({
+export const CLUSTER = defineCommand<Request>({
   name: "cluster",
+  executes: "node",
   arity: -2,
   flags: ["loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   order: "free",
   group: "server",

@@ -1,24 +1,26 @@
 /** COMMAND: the command table, told from the specs themselves. */
 
 import { findCategory } from "../../base/categories.ts";
-import { arityAllows, forEachKey, hasKeys } from "../../commands/command-facts.ts";
+import { forEachKey, hasKeys, keyFlagsOf } from "../../commands/command-facts.ts";
 import type { Subcommands } from "../../commands/command-spec.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
-import { keyFlagsOf } from "../../commands/key-flags.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { integerForm, plainForm, type ReplyForm } from "../../commands/replies/reply-forms.ts";
 import type { ReplyWriter } from "../../commands/replies/reply-writer.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
+import { arityAllows } from "../../shard/execution/command-metadata.ts";
 import { writeCommandDocs } from "../command-docs.ts";
 import { categoriesOf, rightsOf } from "../command-rights.ts";
 import type { CommandTable, ServerCommand } from "../command-table.ts";
 import { namePattern } from "../name-pattern.ts";
 import type { Request } from "../request.ts";
 
-export const COMMAND = keylessSpec<Request>({
+export const COMMAND = defineCommand<Request>({
   name: "command",
+  executes: "node",
   arity: -1,
   flags: ["loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   order: "free",
   group: "server",
@@ -55,7 +57,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
     arity: -4,
     usage: "GETKEYSANDFLAGS <full-command>",
     summary: "Return the keys from a full command, and what it does with each.",
-    run: (request) => withKeys(request, (spec, keys) => tellFlags(request, spec, keys)),
+    run: (request) => withKeys(request, (spec, keys) => replyKeyFlags(request, spec, keys)),
   },
   info: {
     arity: -2,
@@ -164,14 +166,14 @@ function withKeys(request: Request, take: (spec: ServerCommand, keys: readonly s
   }
 }
 
-function tellFlags(request: Request, spec: ServerCommand, keys: readonly string[]): void {
+function replyKeyFlags(request: Request, spec: ServerCommand, keys: readonly string[]): void {
   const args = request.args.slice(2);
   request.answer((writer) => {
     writer.array(keys.length);
     for (const [at, key] of keys.entries()) {
       writer.array(2);
       writer.bulk(key);
-      const flags = keyFlagsOf(spec, args, at);
+      const flags = keyFlagsOf(spec, args, at).split(" ");
       writer.set(flags.length);
       for (const flag of flags) writer.simple(flag);
     }

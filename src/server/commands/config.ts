@@ -1,7 +1,8 @@
 /** CONFIG: the settings of this door under the names Redis gives them. */
+
 import { REDACTED } from "../../commands/command-facts.ts";
 import type { Subcommands } from "../../commands/command-spec.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { mapForm } from "../../commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
@@ -9,10 +10,12 @@ import type { Request } from "../request.ts";
 
 const SECRETS = /^(?:requirepass|masterauth)$/i;
 
-export const CONFIG = keylessSpec<Request>({
+export const CONFIG = defineCommand<Request>({
   name: "config",
+  executes: "node",
   arity: -2,
   flags: ["admin", "noscript", "loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   order: "free",
   group: "server",

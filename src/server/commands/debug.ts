@@ -1,7 +1,9 @@
 /** DEBUG: the parts that lose nothing. What would stop the node is not there. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import { nameIn } from "../../base/databases.ts";
-import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { replyArray, statusForm } from "../../commands/replies/reply-forms.ts";
 import { exampleOf } from "../../commands/server/debug-protocol.ts";
 import { SLEEP_SECONDS_MAX, sleepMsOf } from "../../commands/server/debug-sleep.ts";
@@ -10,10 +12,12 @@ import { ErrorReply } from "../../shard/reply.ts";
 import type { Request } from "../request.ts";
 import { digestValues } from "./debug-digest.ts";
 
-export const DEBUG = keylessSpec<Request>({
+export const DEBUG = defineCommand<Request>({
   name: "debug",
+  executes: "node",
   arity: -2,
   flags: ["admin", "noscript", "loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   order: "alone",
   group: "server",

@@ -1,8 +1,9 @@
 /** HELLO: chooses RESP2 or RESP3 and tells the client who it talks to. */
+
 import { REDACTED } from "../../commands/command-facts.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
-import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { mapForm } from "../../commands/replies/reply-forms.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { Request } from "../request.ts";
 import { REDIS_VERSION } from "../resp-services.ts";
 import { signIn } from "../sign-in.ts";
@@ -11,10 +12,12 @@ import { BAD_CLIENT_NAME, isClientName } from "./client.ts";
 const NOT_SIGNED_IN =
   "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time";
 
-export const HELLO = keylessSpec<Request>({
+export const HELLO = defineCommand<Request>({
   name: "hello",
+  executes: "node",
   arity: -1,
   flags: ["noscript", "loading", "stale", "fast", "no_auth"],
+  keys: NO_KEYS,
   family: "connection",
   order: "alone",
   group: "connection",

@@ -1,8 +1,9 @@
 /** INFO: what this node and its door can say about themselves, in Redis' sections and names. Every number is measured. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import { DATABASES } from "../../base/databases.ts";
 import type { CremaError } from "../../base/errors.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { replyArray, replyNumber, verbatimForm } from "../../commands/replies/reply-forms.ts";
 import { allShards } from "../../commands/shared/scatter-gather.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
@@ -19,10 +20,12 @@ import type { Request } from "../request.ts";
 /** Longest wait for the shards' key counts: INFO is what people call when something is wrong. */
 const COUNT_TIMEOUT_MS = 1_000;
 
-export const INFO = keylessSpec<Request>({
+export const INFO = defineCommand<Request>({
   name: "info",
+  executes: "node",
   arity: -1,
   flags: ["loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   order: "free",
   group: "server",

@@ -1,5 +1,7 @@
 /** LATENCY: when this node was slow, and how long its requests take. */
-import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
+
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { bulkForm, integerForm, plainForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { LatencyEvents } from "../latency-events.ts";
@@ -8,10 +10,12 @@ import type { Request } from "../request.ts";
 const BAR_LENGTH = 40;
 const SHOWN_MAX = 20;
 
-export const LATENCY = keylessSpec<Request>({
+export const LATENCY = defineCommand<Request>({
   name: "latency",
+  executes: "node",
   arity: -2,
   flags: ["admin", "noscript", "loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   // What the same client asked before is in it.
   order: "alone",

@@ -1,5 +1,5 @@
 /** LOLWUT: a cup for whoever asks, and the version. */
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { verbatimForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 
@@ -7,10 +7,12 @@ const STEAM = ["(", ")", " ", "~", " "];
 const STEAM_LINES = 3;
 const STEAM_WIDTH = 9;
 
-export const LOLWUT = keylessSpec<Request>({
+export const LOLWUT = defineCommand<Request>({
   name: "lolwut",
+  executes: "node",
   arity: -1,
   flags: ["readonly", "fast"],
+  keys: NO_KEYS,
   family: "server",
   order: "free",
   group: "server",

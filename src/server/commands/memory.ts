@@ -1,21 +1,25 @@
 /** MEMORY: what this node and single keys take. */
+
 import v8 from "node:v8";
 import { SINCE } from "../../base/cluster-version.ts";
-import type { CommandSpec, Subcommands } from "../../commands/command-spec.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { defineCommand } from "../../commands/define-command.ts";
 import { bulkForm, integerForm, replyArray, verbatimForm } from "../../commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import { processMemory } from "../process-memory.ts";
 import type { Request } from "../request.ts";
 import type { RespServices } from "../resp-services.ts";
 
-export const MEMORY: CommandSpec<Request> = {
+export const MEMORY = defineCommand<Request>({
   name: "memory",
+  executes: "node",
   arity: -2,
   flags: [],
-  firstKey: 0,
-  lastKey: 0,
-  keyStep: 0,
-  findKeys: (args) => (args[1]?.toLowerCase() === "usage" && args.length > 2 ? [2] : []),
+  keys: {
+    find: (args) => (args[1]?.toLowerCase() === "usage" && args.length > 2 ? [2] : []),
+    flags: "RO",
+    access: "read",
+  },
   family: "server",
   order: "keys",
   group: "server",
@@ -23,7 +27,7 @@ export const MEMORY: CommandSpec<Request> = {
   summary: "A container for memory diagnostics commands.",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
-};
+});
 
 const SUBCOMMANDS: Subcommands<Request> = {
   doctor: {

@@ -1,11 +1,13 @@
 /** MONITOR: what the clients of this node ask, as it comes. */
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import type { Request } from "../request.ts";
 
-export const MONITOR = keylessSpec<Request>({
+export const MONITOR = defineCommand<Request>({
   name: "monitor",
+  executes: "node",
   arity: 1,
   flags: ["admin", "noscript", "loading", "stale"],
+  keys: NO_KEYS,
   family: "connection",
   order: "alone",
   group: "server",

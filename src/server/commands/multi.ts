@@ -1,6 +1,7 @@
 /** MULTI, EXEC and DISCARD: commands that are carried out together, at one moment, or not at all. */
+
 import { SINCE } from "../../base/cluster-version.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { needsRelease } from "../../commands/replies/error-text.ts";
 import type { Request } from "../request.ts";
 import { Execution } from "../transactions/execution.ts";
@@ -10,12 +11,15 @@ const REFUSED = `${needsRelease("unknown command 'MULTI': transactions need", SI
 const AFTER_REFUSAL =
   "ERR not executed: MULTI was refused on this connection, and this belongs to its transaction. EXEC, DISCARD or RESET ends it";
 
-export const MULTI = keylessSpec<Request>({
+export const MULTI = defineCommand<Request>({
   name: "multi",
+  executes: "node",
   arity: 1,
   flags: ["noscript", "loading", "stale", "fast"],
+  keys: NO_KEYS,
   family: "connection",
   order: "free",
+  skipsMultiQueue: true,
   group: "transactions",
   syntax: "",
   summary: "Starts a transaction.",
@@ -34,13 +38,16 @@ export const MULTI = keylessSpec<Request>({
   },
 });
 
-export const EXEC = keylessSpec<Request>({
+export const EXEC = defineCommand<Request>({
   name: "exec",
+  executes: "node",
   arity: 1,
   flags: ["noscript", "loading", "stale"],
+  keys: NO_KEYS,
   family: "write",
   // Its reads must see what was sent before it and nothing that comes after.
   order: "alone",
+  skipsMultiQueue: true,
   group: "transactions",
   syntax: "",
   summary: "Executes all commands in a transaction.",
@@ -58,12 +65,15 @@ export const EXEC = keylessSpec<Request>({
   },
 });
 
-export const DISCARD = keylessSpec<Request>({
+export const DISCARD = defineCommand<Request>({
   name: "discard",
+  executes: "node",
   arity: 1,
   flags: ["noscript", "loading", "stale", "fast"],
+  keys: NO_KEYS,
   family: "connection",
   order: "free",
+  skipsMultiQueue: true,
   group: "transactions",
   syntax: "",
   summary: "Discards a transaction.",

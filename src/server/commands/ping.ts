@@ -6,6 +6,7 @@ import type { ServerCommand } from "../command-table.ts";
 
 export const PING: ServerCommand = {
   ...ANYWHERE,
+  allowedWhileSubscribed: true,
   run(request) {
     const { subscriber, version } = request.client;
     if (version === 2 && subscriber?.isListening === true && request.args.length <= 2)

@@ -1,7 +1,8 @@
 /** PUBLISH and SPUBLISH: a message to everybody in the cluster who listens. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { channelTooLong } from "../../commands/replies/error-text.ts";
 import { integerForm } from "../../commands/replies/reply-forms.ts";
 import type { ChannelKind } from "../../pubsub/topic-table.ts";
@@ -13,10 +14,12 @@ export const PUBLISH = publishingSpec("publish", "channel", "Posts a message to 
 export const SPUBLISH = publishingSpec("spublish", "shard-channel", "Post a message to a shard channel");
 
 function publishingSpec(name: string, kind: ChannelKind, summary: string): ServerCommand {
-  return keylessSpec<Request>({
+  return defineCommand<Request>({
     name,
+    executes: "node",
     arity: 3,
     flags: ["pubsub", "loading", "stale", "fast"],
+    keys: NO_KEYS,
     family: "connection",
     // Who hears of it finds what was written before it.
     order: "alone",

@@ -1,15 +1,19 @@
 /** PUBSUB: who listens to what, in the whole cluster. */
+
 import { SINCE } from "../../base/cluster-version.ts";
-import type { TopicKind } from "../../pubsub/topic-table.ts";
-import { keylessSpec, type Subcommands } from "../../commands/command-spec.ts";
+import type { Subcommands } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
+import type { TopicKind } from "../../pubsub/topic-table.ts";
 import type { Request } from "../request.ts";
 
-export const PUBSUB = keylessSpec<Request>({
+export const PUBSUB = defineCommand<Request>({
   name: "pubsub",
+  executes: "node",
   arity: -2,
   flags: ["pubsub", "loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   order: "alone",
   group: "pubsub",

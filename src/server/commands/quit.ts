@@ -1,14 +1,18 @@
 /** QUIT: OK, then the connection closes; requests sent after it are not looked at. */
 
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import type { Request } from "../request.ts";
 
-export const QUIT = keylessSpec<Request>({
+export const QUIT = defineCommand<Request>({
   name: "quit",
+  executes: "node",
   arity: -1,
   flags: ["noscript", "loading", "stale", "fast", "no_auth"],
+  keys: NO_KEYS,
   family: "connection",
   order: "alone",
+  allowedWhileSubscribed: true,
+  skipsMultiQueue: true,
   group: "connection",
   syntax: "",
   summary: "Closes the connection.",

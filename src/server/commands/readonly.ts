@@ -1,6 +1,6 @@
 /** READONLY and READWRITE: whether the reads of this connection may be answered by a local, possibly stale replica. */
 
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import type { Request } from "../request.ts";
 
 const CONNECTION_SWITCH = {
@@ -12,9 +12,11 @@ const CONNECTION_SWITCH = {
   syntax: "",
 } as const;
 
-export const READONLY = keylessSpec<Request>({
+export const READONLY = defineCommand<Request>({
   ...CONNECTION_SWITCH,
   name: "readonly",
+  executes: "node",
+  keys: NO_KEYS,
   summary: "Enables read-only queries for a connection to a replica node.",
   run(request) {
     request.client.readFrom("local");
@@ -22,9 +24,11 @@ export const READONLY = keylessSpec<Request>({
   },
 });
 
-export const READWRITE = keylessSpec<Request>({
+export const READWRITE = defineCommand<Request>({
   ...CONNECTION_SWITCH,
   name: "readwrite",
+  executes: "node",
+  keys: NO_KEYS,
   summary: "Enables read-write queries for a connection to a replica node.",
   run(request) {
     request.client.readFrom("linearizable");

@@ -1,15 +1,19 @@
 /** RESET: the connection as it was when it opened. */
 
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { statusForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 
-export const RESET = keylessSpec<Request>({
+export const RESET = defineCommand<Request>({
   name: "reset",
+  executes: "node",
   arity: 1,
   flags: ["noscript", "loading", "stale", "fast", "no_auth"],
+  keys: NO_KEYS,
   family: "connection",
   order: "alone",
+  allowedWhileSubscribed: true,
+  skipsMultiQueue: true,
   group: "connection",
   syntax: "",
   summary: "Resets the connection.",

@@ -1,17 +1,20 @@
 /** SCRIPT: makes scripts known to all shards, tells which ones are, and forgets them. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import type { Subcommands } from "../../commands/command-spec.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
-import { allShards, gather } from "../../commands/shared/scatter-gather.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { bulkForm, plainForm, replyArray } from "../../commands/replies/reply-forms.ts";
+import { allShards, gather } from "../../commands/shared/scatter-gather.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 
-export const SCRIPT = keylessSpec<Request>({
+export const SCRIPT = defineCommand<Request>({
   name: "script",
+  executes: "node",
   arity: -2,
   flags: ["noscript"],
+  keys: NO_KEYS,
   // Inside MULTI its shards are asked together with all others.
   family: "keyspace",
   // What follows may need the script, on any shard.

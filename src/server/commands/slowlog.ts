@@ -1,18 +1,20 @@
 /** SLOWLOG: the latest requests that took long on their way through this node. */
 
 import type { Subcommands } from "../../commands/command-spec.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
-import { clamped, parseInteger } from "../../commands/shared/number-arguments.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
+import { clamped, parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
 
 const COUNT_DEFAULT = 10;
 
-export const SLOWLOG = keylessSpec<Request>({
+export const SLOWLOG = defineCommand<Request>({
   name: "slowlog",
+  executes: "node",
   arity: -2,
   flags: ["admin", "loading", "stale"],
+  keys: NO_KEYS,
   family: "server",
   // What the same client asked before is in it.
   order: "alone",

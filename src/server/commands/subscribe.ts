@@ -6,7 +6,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { KEYS_AT_ONCE_MAX } from "../../commands/command-facts.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { channelTooLong } from "../../commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.ts";
 import type { TopicKind } from "../../pubsub/topic-table.ts";
@@ -15,6 +15,7 @@ import type { Request } from "../request.ts";
 import { QueuedRequest } from "../transactions/queued-request.ts";
 
 const COMMON = Object.freeze({
+  allowedWhileSubscribed: true,
   flags: ["pubsub", "noscript", "loading", "stale"],
   family: "connection",
   // What comes after it finds a client that listens, or does not any more.
@@ -61,9 +62,11 @@ const goneForm: ReplyForm = (writer, value) => {
 
 function comingSpec(name: string, kind: TopicKind, summary: string): ServerCommand {
   const noun = kind === "pattern" ? "pattern" : "channel";
-  return keylessSpec<Request>({
+  return defineCommand<Request>({
     ...COMMON,
     name,
+    executes: "node",
+    keys: NO_KEYS,
     arity: -2,
     // It is answered when the whole cluster knows, which EXEC does not wait for.
     refusedInMulti: () => "ERR a transaction cannot begin to listen to messages",
@@ -76,9 +79,11 @@ function comingSpec(name: string, kind: TopicKind, summary: string): ServerComma
 
 function goingSpec(name: string, kind: TopicKind, summary: string): ServerCommand {
   const noun = kind === "pattern" ? "pattern" : "channel";
-  return keylessSpec<Request>({
+  return defineCommand<Request>({
     ...COMMON,
     name,
+    executes: "node",
+    keys: NO_KEYS,
     arity: -1,
     // Each name has an answer of its own, and there is room for one.
     refusedInMulti: (args) =>

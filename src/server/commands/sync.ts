@@ -1,6 +1,8 @@
 /** SYNC, PSYNC and REPLCONF: how a redis-server becomes a replica of the cluster, and `redis-cli --rdb` gets a file. */
+
 import { SINCE } from "../../base/cluster-version.ts";
-import { type CommandSpec, keylessSpec } from "../../commands/command-spec.ts";
+import type { CommandSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { RedisReplica, type ReplicaWishes } from "../replicas/redis-replica.ts";
@@ -12,10 +14,12 @@ const HOST = /^[\w.:%-]{1,255}$/;
 export const SYNC = syncSpec("sync", 1, "");
 export const PSYNC = syncSpec("psync", -3, "replicationid offset:integer");
 
-export const REPLCONF = keylessSpec<Request>({
+export const REPLCONF = defineCommand<Request>({
   name: "replconf",
+  executes: "node",
   arity: -1,
   flags: ["admin", "noscript", "loading", "stale"],
+  keys: NO_KEYS,
   family: "connection",
   order: "free",
   group: "server",
@@ -68,10 +72,12 @@ function takeWish(wishes: ReplicaWishes, option: string, value: string): string 
 }
 
 function syncSpec(name: string, arity: number, syntax: string): CommandSpec<Request> {
-  return keylessSpec<Request>({
+  return defineCommand<Request>({
     name,
+    executes: "node",
     arity,
     flags: ["admin", "noscript"],
+    keys: NO_KEYS,
     family: "server",
     order: "alone",
     group: "server",

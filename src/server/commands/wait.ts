@@ -2,18 +2,21 @@
  * WAIT: how many other replicas surely hold the writes of this connection. Every acknowledged write is on a majority
  * of its shard's voters, so there is nothing to wait for but the acknowledgements themselves.
  */
+
 import { CremaError } from "../../base/errors.ts";
-import { keylessSpec } from "../../commands/command-spec.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
 import { integerForm } from "../../commands/replies/reply-forms.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { ClusterStatus } from "../../contracts/status.ts";
 import type { Request } from "../request.ts";
 
-export const WAIT = keylessSpec<Request>({
+export const WAIT = defineCommand<Request>({
   name: "wait",
+  executes: "node",
   arity: 3,
   flags: ["noscript"],
+  keys: NO_KEYS,
   family: "connection",
   order: "alone",
   group: "generic",

@@ -1,26 +1,26 @@
 /** WATCH and UNWATCH: keys that must not change before EXEC, or it carries out nothing. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
-import { type CommandSpec, keylessSpec } from "../../commands/command-spec.ts";
-import { gatherByKey } from "../../commands/shared/scatter-gather.ts";
+import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
+import { gatherByKey } from "../../commands/shared/scatter-gather.ts";
 import type { Request } from "../request.ts";
 
 /** No key has it. */
 const NO_VERSION = Number.MAX_SAFE_INTEGER;
 
-export const WATCH: CommandSpec<Request> = {
+export const WATCH = defineCommand<Request>({
   name: "watch",
+  executes: "node",
   arity: -2,
   flags: ["noscript", "loading", "stale", "fast"],
-  firstKey: 1,
-  lastKey: -1,
-  keyStep: 1,
+  keys: { first: 1, last: -1, flags: "RO" },
   family: "connection",
   // What is read after it must be as new as the versions.
   order: "alone",
+  skipsMultiQueue: true,
   group: "transactions",
-  keyAccess: "exists",
   syntax: "key [key ...]",
   summary: "Monitors changes to keys to determine the execution of a transaction.",
   since: SINCE.transactions,
@@ -57,12 +57,14 @@ export const WATCH: CommandSpec<Request> = {
       () => request.ok(),
     );
   },
-};
+});
 
-export const UNWATCH = keylessSpec<Request>({
+export const UNWATCH = defineCommand<Request>({
   name: "unwatch",
+  executes: "node",
   arity: 1,
   flags: ["noscript", "loading", "stale", "fast"],
+  keys: NO_KEYS,
   family: "connection",
   order: "free",
   group: "transactions",

@@ -1,22 +1,10 @@
 /** What one Redis client listens to, and how it hears of it. */
+import type { CommandFacts } from "../../commands/command-facts.ts";
 import type { Listener, Message } from "../../pubsub/listeners.ts";
 import type { PubSubApi } from "../../pubsub/pubsub-api.ts";
 import { TOPIC_KINDS, type Topic, type TopicKind } from "../../pubsub/topic-table.ts";
 import { type MessageTexts, pushText } from "./message-texts.ts";
 import { type PushedConnection, type PushLimits, PushLine } from "./push-line.ts";
-
-/** In RESP2 a client cannot tell an answer from a message, so it may ask for nothing else while it listens. */
-const ALLOWED_IN_RESP2: ReadonlySet<string> = new Set([
-  "ping",
-  "psubscribe",
-  "punsubscribe",
-  "quit",
-  "reset",
-  "ssubscribe",
-  "subscribe",
-  "sunsubscribe",
-  "unsubscribe",
-]);
 
 /** As Redis calls what it answers. */
 const WORDS: Readonly<Record<TopicKind, readonly [come: string, gone: string]>> = Object.freeze({
@@ -104,9 +92,9 @@ export class Subscriber implements Listener {
     for (const kind of TOPIC_KINDS) for (const name of [...this.#names[kind]]) this.go({ kind, name });
   }
 
-  /** Why the command `name` must not be carried out now; null when it may. */
-  refusalOf(name: string): string | null {
-    if (this.#client.version === 3 || !this.isListening || ALLOWED_IN_RESP2.has(name)) return null;
+  /** Why a command must not be carried out now; null when it may. */
+  refusalOf({ name, allowedWhileSubscribed }: CommandFacts): string | null {
+    if (this.#client.version === 3 || !this.isListening || allowedWhileSubscribed === true) return null;
     return `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
   }
 

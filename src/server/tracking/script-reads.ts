@@ -1,8 +1,9 @@
 /** Which keys a script has read, by the commands that it tells with its result. */
 import { nameIn } from "../../base/databases.ts";
-import { arityAllows, forEachKey } from "../../commands/command-facts.ts";
+import { forEachKey } from "../../commands/command-facts.ts";
 import { hasToldEnough, type ScriptNews } from "../../commands/replies/script-reply.ts";
 import { scriptCommand } from "../../scripts/script-commands.ts";
+import { arityAllows } from "../../shard/execution/command-metadata.ts";
 
 /** By their names in `database`, where the script began. null: any, because it has not told all, or has gone to another database. */
 export function keysReadBy(calls: ScriptNews["calls"], database: number): ReadonlySet<string> | null {

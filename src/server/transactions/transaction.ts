@@ -12,9 +12,6 @@ import type { Request } from "../request.ts";
 /** Arguments of all its commands, for they are carried out in one turn of the event loop. */
 const ARGUMENTS_MAX = 100_000;
 
-/** What a transaction does not wait for: these are about it, or end the connection. */
-const AT_ONCE: ReadonlySet<string> = new Set(["multi", "exec", "discard", "watch", "quit", "reset"]);
-
 /** The answer to a command that waits for EXEC. It counts as a command only then. */
 export const queuedForm: ReplyForm = (writer) => writer.simple("QUEUED");
 
@@ -59,7 +56,7 @@ export class Transaction {
   /** Whether EXEC has to come before a command is carried out. What is no command answers for itself, and spoils the rest. */
   holdsBack({ spec, index }: CommandEntry): boolean {
     if (index < 0) this.spoil();
-    return index >= 0 && !AT_ONCE.has(spec.name);
+    return index >= 0 && spec.skipsMultiQueue !== true;
   }
 
   /** Keeps what `request` asks for, or refuses it. */

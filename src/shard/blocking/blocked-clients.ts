@@ -7,10 +7,11 @@
  */
 
 import type { BootNonce } from "../../base/ids.ts";
-import { checkedCall } from "../execution/command-table.ts";
+import { keyPositions } from "../execution/command-metadata.ts";
+import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
 import { ShardCall } from "../execution/shard-call.ts";
-import { keyPositions, type ShardCommand, type Waiting } from "../execution/shard-command.ts";
+import type { ShardCommand, Waiting } from "../execution/shard-command.ts";
 import { ErrorReply, type Reply, refusal } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { NewsWanted, WaitLine, WaitRecord } from "./wait-line.ts";
@@ -56,7 +57,7 @@ export class BlockedClients implements WaitLine {
   }
 
   begin({ owner, ticket, args, atMs }: Parameters<WaitLine["begin"]>[0]): Reply {
-    const spec = checkedCall(args);
+    const spec = checkedCommand(this.#shard.commands, args);
     if (spec instanceof ErrorReply) return spec;
     const { waits } = spec;
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
@@ -92,7 +93,7 @@ export class BlockedClients implements WaitLine {
 
   drop(owner: BootNonce, mayLive: boolean): number {
     const ended = this.records().filter(
-      (record) => record.owner === owner && (!mayLive || canBeginAnew(record)),
+      (record) => record.owner === owner && (!mayLive || canBeginAnew(this.#shard.commands, record)),
     );
     this.#giveBack(ended.map(({ ticket }) => this.#end(nameOf(owner, ticket))));
     return ended.length;
@@ -129,7 +130,7 @@ export class BlockedClients implements WaitLine {
   }
 
   #add(record: WaitRecord): void {
-    const spec = checkedCall(record.args);
+    const spec = checkedCommand(this.#shard.commands, record.args);
     if (spec instanceof ErrorReply || spec.waits === undefined) return;
     const positions = spec.waits.keys?.(record.args) ?? keyPositions(spec, record.args);
     const keys = [...new Set(positions.map((at) => record.args[at] as string))];
@@ -210,11 +211,11 @@ export class BlockedClients implements WaitLine {
       if (record === undefined) continue;
       const { args, answer } = record;
       if (typeof answer === "string") {
-        waitingOf(args)?.moveBack?.(new ShardCall(this.#shard, { args }, true), answer);
+        waitingOf(this.#shard.commands, args)?.moveBack?.(new ShardCall(this.#shard, { args }, true), answer);
         this.#shard.effects?.applied(null, null);
       }
-      const undo = undoing(args, answer);
-      const spec = undo === null ? null : checkedCall(undo);
+      const undo = undoing(this.#shard.commands, args, answer);
+      const spec = undo === null ? null : checkedCommand(this.#shard.commands, undo);
       if (undo === null || spec === null || spec instanceof ErrorReply) continue;
       this.#recorded(undo, spec.run(new ShardCall(this.#shard, { args: undo }, true)));
     }
@@ -227,34 +228,40 @@ export class BlockedClients implements WaitLine {
 }
 
 /** The call that puts back what the call `args` took with its `answer`; null when there is nothing to put back. */
-export function undoing(args: readonly string[], answer: Reply): readonly string[] | null {
-  return Array.isArray(answer) ? (waitingOf(args)?.undo?.(args, answer) ?? null) : null;
+export function undoing(
+  commands: ShardCommands,
+  args: readonly string[],
+  answer: Reply,
+): readonly string[] | null {
+  return Array.isArray(answer) ? (waitingOf(commands, args)?.undo?.(args, answer) ?? null) : null;
 }
 
 /**
  * Whether the call `args` may be sent again after the shard has dropped it, possibly together with its answer. False for XREADGROUP, whose
  * entries would stay pending unseen, and for XREAD from `$`, which would skip what was added in between.
  */
-export function isRepeatable(args: readonly string[]): boolean {
-  return isReversible(args) && !(waitingOf(args)?.kept !== undefined && args.includes("$"));
+export function isRepeatable(commands: ShardCommands, args: readonly string[]): boolean {
+  return (
+    isReversible(commands, args) && !(waitingOf(commands, args)?.kept !== undefined && args.includes("$"))
+  );
 }
 
 /** Whether the shard can put back everything that the call `args` takes. True for calls that only read. */
-export function isReversible(args: readonly string[]): boolean {
-  const spec = checkedCall(args);
+export function isReversible(commands: ShardCommands, args: readonly string[]): boolean {
+  const spec = checkedCommand(commands, args);
   if (spec instanceof ErrorReply || !spec.flags.includes("write")) return true;
   return (spec.waits?.undo ?? spec.waits?.moveBack) !== undefined;
 }
 
 /** Whether it misses nothing when it is ended, and made once more with the same arguments. */
-function canBeginAnew({ args, answer }: WaitRecord): boolean {
-  const waiting = waitingOf(args);
+function canBeginAnew(commands: ShardCommands, { args, answer }: WaitRecord): boolean {
+  const waiting = waitingOf(commands, args);
   if (answer === null) return waiting?.kept === undefined;
   return (waiting?.undo ?? waiting?.moveBack) !== undefined;
 }
 
-function waitingOf(args: readonly string[]): Waiting | undefined {
-  const spec = checkedCall(args);
+function waitingOf(commands: ShardCommands, args: readonly string[]): Waiting | undefined {
+  const spec = checkedCommand(commands, args);
   return spec instanceof ErrorReply ? undefined : spec.waits;
 }
 

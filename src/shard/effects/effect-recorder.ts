@@ -4,14 +4,15 @@
  * Nothing can be missed: the shard names every key whose value or expiry changes, and a key that no shorter form accounts for is
  * told whole. Where that would hold the turn up, listeners are told to begin anew instead.
  */
+
 import { databaseOf } from "../../base/databases.ts";
 import type { Change } from "../change.ts";
 import type { LogOp } from "../log-op.ts";
+import { logOpSpec } from "../log-op-table.ts";
 import { dumpOfLibraries } from "../rdb/libraries-dump.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { LibraryStore } from "../scripts/library-store.ts";
 import type { EffectNotes, ShardState } from "../shard-state.ts";
-import { commandEffects } from "./command-effects.ts";
 import { Aftermath, type Effect, onKey } from "./effect.ts";
 
 /** Keys of a shard that are told one by one, for a command that names none. */
@@ -82,7 +83,7 @@ export class EffectRecorder implements EffectNotes {
       this.#lose(`more than ${KEYS_TOLD_MAX} keys of a shard changed their database`);
     } else {
       const short =
-        command === null || reply instanceof ErrorReply ? null : commandEffects(after, command, reply);
+        command === null || reply instanceof ErrorReply ? null : replicationOf(command, reply, after);
       for (const effect of short ?? Array.from(this.#changed, (name) => after.whole(name)))
         this.#effects.push(effect);
     }
@@ -109,4 +110,9 @@ export class EffectRecorder implements EffectNotes {
   #lose(reason: string): void {
     for (const listener of this.listeners) listener.lost(reason);
   }
+}
+
+function replicationOf(op: LogOp, reply: Reply, after: Aftermath): readonly Effect[] | null {
+  const spec = logOpSpec(op);
+  return spec.applied === "staged" ? null : spec.replicates(op, reply, after);
 }

@@ -1,10 +1,11 @@
 /** The arguments of a call as a command and a query carry them. */
+
+import { type FieldReader, type FieldWriter, readValue, writeValue } from "../../base/field-codec.ts";
 import { LIST_DEPTH_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { listFor } from "../../base/short-list.ts";
 import type { Payload } from "../log-op-spec.ts";
-import { type FieldReader, type FieldWriter, readValue, writeValue } from "../../base/field-codec.ts";
-import { keyPositions } from "./shard-command.ts";
-import { callSpec } from "./command-table.ts";
+import { keyPositions } from "./command-metadata.ts";
+import type { ShardCommands } from "./command-table.ts";
 import type { CallArguments } from "./shard-call.ts";
 
 export function writeArguments(writer: FieldWriter, call: CallArguments): void {
@@ -48,8 +49,8 @@ function readPacking(reader: FieldReader): Pick<CallArguments, "packedBytesMax" 
 }
 
 /** Names the keys among `args`, and everything else as values. */
-export function carryCall(args: readonly string[], payload: Payload): void {
-  const spec = callSpec(args[0] ?? "");
+export function carryCall(args: readonly string[], payload: Payload, commands: ShardCommands): void {
+  const spec = commands.find(args[0] ?? "");
   const keys = spec === undefined ? [] : keyPositions(spec, args);
   let next = 0;
   for (let at = 0; at < args.length; at++) {

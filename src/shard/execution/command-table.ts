@@ -1,50 +1,54 @@
 /**
- * Redis' commands on values that are no strings. The log knows one command and one query for all of them, `call`,
- * which carry Redis' own arguments. What a call means stands in one declaration, found here by its name: the doors,
- * scripts and transactions derive the rest from it.
- *
- * To add a kind of value:
- *
- * 1. `values/KIND.ts` declares it (`CollectionKind`): its size, its parts for a snapshot, its encoding, with two new
- *    tags. A line in `values/all-values.ts`. Its structure goes into `collections/`. `packed-texts.ts` and
- *    `text-table.ts` may serve: whatever a snapshot could still be reading must be shared, not changed.
- * 2. `calls/KIND-*.ts` declare its commands, with a line for each file in `calls/all-calls.ts`. A call reads with
- *    `call.find`, changes what `call.open` or `call.openOrCreate` gives, and ends with `save()`. It refuses before it
- *    changes anything, with a `ErrorReply`; `refusal(text)` is one in Redis' words.
- * 3. Its commands' group in `ShardCommand`, and its name in `docs/reference/redis-commands.md`. `test/store/value-kinds.test.ts`
- *    asks for some values.
+ * Finds Redis commands by name. The log has one operation and one query for all commands that execute in the shard: `call`, which carries the
+ * arguments of the request. The state machine is given the table that defines their meaning, and imports no command.
  */
-import { assert } from "../../base/assert.ts";
-import * as all from "../../commands/all-shard-commands.ts";
+import { assert, InvariantError } from "../../base/assert.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
 import { wrongArguments } from "./arguments.ts";
+import { arityAllows } from "./command-metadata.ts";
 import type { ShardCommand } from "./shard-command.ts";
 
 const NAME_SHOWN_MAX = 128;
 
-/** Every call, in alphabetical order. */
-export const CALLS: readonly ShardCommand[] = Object.freeze(
-  Object.values(all).sort((left, right) => (left.name < right.name ? -1 : 1)),
-);
+/** An immutable index. A lookup allocates nothing for a name in lower or upper case, which is what clients send. */
+export class CommandIndex<Entry> {
+  readonly entries: readonly Entry[];
+  readonly #byName = new Map<string, Entry>();
 
-const byName = new Map<string, ShardCommand>();
-for (const spec of CALLS) {
-  assert(!byName.has(spec.name), "a call is declared once", { name: spec.name });
-  byName.set(spec.name, spec);
-  byName.set(spec.name.toUpperCase(), spec);
+  constructor(entries: readonly Entry[], nameOf: (entry: Entry) => string) {
+    this.entries = entries;
+    for (const entry of entries) {
+      const name = nameOf(entry);
+      assert(!this.#byName.has(name), "a command is declared once", { name });
+      this.#byName.set(name, entry);
+      this.#byName.set(name.toUpperCase(), entry);
+    }
+  }
+
+  /** The command called `name`, in any case. */
+  find(name: string): Entry | undefined {
+    return this.#byName.get(name) ?? this.#byName.get(name.toLowerCase());
+  }
 }
 
-/** The call of this name, in any case; undefined when there is none. */
-export function callSpec(name: string): ShardCommand | undefined {
-  return byName.get(name) ?? byName.get(name.toLowerCase());
-}
+/** The commands that execute in the shard. */
+export type ShardCommands = Pick<CommandIndex<ShardCommand>, "entries" | "find">;
 
-/** The call that `args` name, or why there is none. */
-export function checkedCall(args: readonly string[]): ShardCommand | ErrorReply {
+/** For a state machine that never gets a `call`. A lookup is a bug, and must not pass for an unknown command. */
+export const NO_COMMANDS: ShardCommands = Object.freeze({
+  entries: [],
+  find(): never {
+    throw new InvariantError("invariant broken: a state machine that runs Redis commands has their table");
+  },
+});
+
+/** For counting the bytes of a request, where keys need not be distinguished from other arguments. */
+export const IGNORE_KEYS: ShardCommands = Object.freeze({ entries: [], find: () => undefined });
+
+/** The command that `args` invoke, or the error for an unknown name or a wrong number of arguments. */
+export function checkedCommand(commands: ShardCommands, args: readonly string[]): ShardCommand | ErrorReply {
   const name = args[0] ?? "";
-  const spec = callSpec(name);
+  const spec = commands.find(name);
   if (spec === undefined) return refusal(`ERR unknown command '${name.slice(0, NAME_SHOWN_MAX)}'`);
-  const { arity } = spec;
-  const fits = arity < 0 ? args.length >= -arity : args.length === arity;
-  return fits ? spec : wrongArguments(spec.name);
+  return arityAllows(spec.arity, args.length) ? spec : wrongArguments(spec.name);
 }

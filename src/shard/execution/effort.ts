@@ -1,13 +1,13 @@
 /** How long a call will take on a shard as it is now. */
 import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { checkedCall } from "./command-table.ts";
+import { checkedCommand } from "./command-table.ts";
 import { EFFORT_AT_ONCE_MAX } from "./incremental.ts";
 import { type CallArguments, ShardCall } from "./shard-call.ts";
 
 /** As `ShardCommand.effort` has it; 0 for a call that is never long, or refused. */
 export function effortOf(shard: ShardState, call: CallArguments): number {
-  const spec = checkedCall(call.args);
+  const spec = checkedCommand(shard.commands, call.args);
   if (spec instanceof ErrorReply || spec.effort === undefined) return 0;
   return spec.effort(new ShardCall(shard, call, false));
 }

@@ -7,12 +7,11 @@ import { DeferredCharges } from "../metering/call-charges.ts";
 import type { CallQuery } from "../queries/call.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { callSpec } from "./command-table.ts";
+import { keyPositions } from "./command-metadata.ts";
 import { isLong } from "./effort.ts";
 import { ReadView } from "./read-view.ts";
 import { priceOf } from "./run-command.ts";
 import { ShardCall } from "./shard-call.ts";
-import { keyPositions } from "./shard-command.ts";
 
 export class IncrementalQuery {
   /** Of the last entry that it shows. */
@@ -30,7 +29,7 @@ export class IncrementalQuery {
   static begin(shard: ShardState, query: CallQuery, nowMs: number | null): IncrementalQuery | null {
     if (!isLong(shard, query)) return null;
     const { args } = query;
-    const spec = callSpec(args[0] ?? "");
+    const spec = shard.commands.find(args[0] ?? "");
     if (spec?.work === undefined || !spec.flags.includes("readonly")) return null;
     const keys = keyPositions(spec, args).map((at) => args[at] as string);
     if (lookUpMany(shard, keys, nowMs) instanceof ExpiredFirst) return null;

@@ -12,7 +12,7 @@ import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.t
 import { type RestoreOp, restoring } from "../ops/restore.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { checkedCall } from "./command-table.ts";
+import { checkedCommand } from "./command-table.ts";
 import { callsIn } from "./commands-in.ts";
 import { isLong } from "./effort.ts";
 import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER } from "./incremental.ts";
@@ -134,7 +134,7 @@ export class Precomputations implements PrecomputedResults {
     // A long step of a transaction sees what short ones have done before it.
     const takesAll = calls.length > 1 && calls.some((each) => isLong(this.#shard, each));
     for (const each of calls) {
-      const spec = checkedCall(each.args);
+      const spec = checkedCommand(this.#shard.commands, each.args);
       // Release 0.2.0 does not precompute a call that sets a packing threshold.
       if (spec instanceof ErrorReply || each.packedBytesMax !== undefined) continue;
       const { work, run } = spec;

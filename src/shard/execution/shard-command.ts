@@ -1,12 +1,11 @@
-/** What a call declares: everything that a door, a script or a program has to know of a Redis command on collections. */
-import type { Category, KeyAccess } from "../../base/categories.ts";
+/** The part of a declaration that applies to a Redis command that executes inside the state machine. */
 import type { Work } from "../../store/work.ts";
+import { type KeyEvent, NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE, type CommandReplication } from "../effects/replication.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
+import type { CommandMetadata, KeyFlags } from "./command-metadata.ts";
 import type { ShardCall } from "./shard-call.ts";
-
-/** Redis' own flags. `write` and `readonly` also decide whether a call goes through the log. */
-export type CallFlag = "blocking" | "denyoom" | "fast" | "readonly" | "write";
 
 /**
  * How an answer is written, as far as its value does not tell. `plain`: strings, numbers, null and lists as they are. `list`: the same, but
@@ -32,18 +31,6 @@ export type CallForm =
   | "scores"
   | "places";
 
-/** Redis' own grouping, which also decides who may use it. */
-export type CallGroup =
-  | "bitmap"
-  | "generic"
-  | "geo"
-  | "hash"
-  | "hyperloglog"
-  | "list"
-  | "set"
-  | "sorted-set"
-  | "stream";
-
 /** The value that a call makes: the key that gets it, and its bytes at most. */
 export interface MadeValue {
   readonly key: string;
@@ -68,30 +55,22 @@ export interface Waiting {
   readonly moveBack?: (call: ShardCall, text: string) => void;
 }
 
-export interface ShardCommand {
-  /** Lower case. */
-  readonly name: string;
-  /** Arguments including the name; -n means at least n. */
-  readonly arity: number;
-  readonly flags: readonly CallFlag[];
-  /** Position of the first key. 0 with {@link ShardCommand.findKeys} where the arguments decide it, as Redis has it. */
-  readonly firstKey: number;
-  /** Position of the last key; negative counts from the end. */
-  readonly lastKey: number;
-  readonly keyStep: number;
-  /** Positions of all keys, in order, where they depend on other arguments. */
-  readonly findKeys?: (args: readonly string[]) => readonly number[];
-  /** Positions of patterns of further keys that it reads, each with an asterisk. They must be on the same shard. */
-  readonly findPatterns?: (args: readonly string[]) => readonly number[];
-  /** What it does with its key at a position, for access rules. Default: it reads, or writes, as its flags say. */
-  readonly access?: KeyAccess | ((args: readonly string[], at: number) => KeyAccess);
-  readonly group: CallGroup;
-  /** Default: that of its group. */
-  readonly categories?: readonly Category[];
-  /** What follows the name, as `server/syntax.ts` reads it. */
-  readonly syntax: string;
-  /** One sentence. */
-  readonly summary: string;
+/** What every write declares about its changes. */
+export interface WriteEffects {
+  /**
+   * The keyspace events that it can publish, besides `new` and `del`. A change publishes the first, unless the command passes another to `save`.
+   */
+  readonly notifies: readonly KeyEvent[];
+  /** What Redis replicas are sent: `VERBATIM`, `BY_VALUE`, or a function. */
+  readonly replicates: CommandReplication;
+}
+
+export const READ_ONLY_EFFECTS: WriteEffects = Object.freeze({ notifies: NO_EVENTS, replicates: BY_VALUE });
+
+/** A command as the state machine finds it in its table. */
+export interface ShardCommand extends CommandMetadata, ShardExecution, WriteEffects {}
+
+export interface ShardExecution {
   /** Its arguments without a database that they choose for a key, which gets its name there instead; or why they are refused. */
   readonly resolve?: (args: readonly string[]) => readonly string[] | ErrorReply;
   /** Where its answer names keys: it begins with one, or every other item is one. Left out: nowhere. */
@@ -99,7 +78,7 @@ export interface ShardCommand {
   /** Default: plain. */
   readonly form?: CallForm | ((args: readonly string[]) => CallForm);
   /** Of a family: what follows the name chooses one of these. */
-  readonly members?: CallMembers;
+  readonly subcommands?: CallMembers;
   /** It has to know the time, which comes with it so that all replicas have the same. */
   readonly isTimed?: boolean;
   /**
@@ -117,11 +96,11 @@ export interface ShardCommand {
   /** How long it will take, told by the members that it goes through. Changes nothing, and takes little itself. Left out: never long. @see in-steps.ts */
   readonly effort?: (call: ShardCall) => number;
   /**
-   * Steps that the meter is charged before the command starts. Left out: they follow from {@link ShardCommand.effort}. A command without either calls
+   * Steps that the meter is charged before the command starts. Left out: they follow from {@link ShardExecution.effort}. A command without either calls
    * {@link ShardCall.spend} before any work that is not proportional to its arguments.
    */
   readonly price?: (call: ShardCall) => number;
-  /** The same as {@link ShardCommand.run} a piece at a time. It finds all keys through `call`, and changes nothing before its last piece. */
+  /** The same as {@link ShardExecution.run} a piece at a time. It finds all keys through `call`, and changes nothing before its last piece. */
   readonly work?: (call: ShardCall) => Work<Reply>;
   /** What it does, in the same way on every replica. A refused call changes nothing. */
   readonly run: (call: ShardCall) => Reply;
@@ -134,25 +113,10 @@ export interface CallMember {
   /** How to call it: its name in capitals, then as `ShardCommand.syntax`. */
   readonly usage: string;
   readonly summary: string;
+  readonly keyFlags: KeyFlags;
   readonly form?: CallForm;
   readonly run: (call: ShardCall) => Reply;
 }
 
 /** By name in lower case. */
 export type CallMembers = Readonly<Record<string, CallMember>>;
-
-/** A call on one key, its first argument. */
-export function singleKeyCall(spec: Omit<ShardCommand, "firstKey" | "lastKey" | "keyStep">): ShardCommand {
-  return { ...spec, firstKey: 1, lastKey: 1, keyStep: 1 };
-}
-
-/** Where the keys stand among `args`, in order. */
-export function keyPositions(spec: ShardCommand, args: readonly string[]): readonly number[] {
-  if (spec.findKeys !== undefined) return spec.findKeys(args);
-  const { firstKey, lastKey, keyStep } = spec;
-  if (firstKey === lastKey && firstKey < args.length) return [firstKey];
-  const positions: number[] = [];
-  const last = lastKey < 0 ? args.length + lastKey : Math.min(lastKey, args.length - 1);
-  for (let at = firstKey; at <= last; at += keyStep) positions.push(at);
-  return positions;
-}

@@ -14,6 +14,8 @@ import {
 } from "../../base/field-codec.ts";
 import type { BootNonce } from "../../base/ids.ts";
 import { LOCK_PERMITS_MAX } from "../../base/limits.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../metering/prices.ts";
@@ -91,6 +93,8 @@ export const acquireLockOp: LogOpSpec<AcquireLockOp> = {
     return { type: "acquire-lock", owner, id, name, permits, ttlMs, place, waits: reader.bool() };
   },
   price: (shard, { name, permits }) => priceOfServing(shard, name, permits),
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply: (shard, op) => shard.locks.acquire(op),
 };
 
@@ -101,6 +105,8 @@ export const renewLockOp: LogOpSpec<RenewLockOp> = {
   applied: "once",
   write: (writer, op) => writeTicket(writer, RENEW, op),
   read: (reader) => ({ type: "renew-lock", ...readTicket(reader) }),
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply: (shard, op) => shard.locks.renew(op),
 };
 
@@ -115,6 +121,8 @@ export const releaseLockOp: LogOpSpec<ReleaseLockOp> = {
     const ticket = shard.locks.find(op);
     return ticket === undefined ? 0 : priceOfServing(shard, ticket.lock.name, ticket.permits);
   },
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply: (shard, op) => (shard.locks.release(op) ? 1 : 0),
 };
 
@@ -135,6 +143,8 @@ export const sweepLocksOp: LogOpSpec<SweepLocksOp> = {
     if (Math.max(names.length, absent.length) > SWEEP_ITEMS_MAX) reader.fail("a sweep of too many locks");
     return { type: "sweep-locks", names, absent };
   },
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, { names, absent }) {
     shard.locks.sweep(names, absent);
     return null;
@@ -152,6 +162,8 @@ export const beginTokenEraOp: LogOpSpec<BeginTokenEraOp> = {
     writer.varint(wallMs);
   },
   read: (reader) => ({ type: "begin-token-era", era: reader.varint(), wallMs: reader.varint() }),
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, { era, wallMs }) {
     shard.locks.tokens.beginEra(era, wallMs);
     return null;
@@ -169,6 +181,8 @@ export const raiseCountersOp: LogOpSpec<RaiseCountersOp> = {
     writer.varint(wallMs);
   },
   read: (reader) => ({ type: "raise-counters", revision: reader.varint(), wallMs: reader.varint() }),
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, { revision, wallMs }) {
     shard.raiseRevision(Math.min(revision, REVISION_MAX));
     shard.locks.tokens.raiseTo(wallMs);

@@ -1,16 +1,14 @@
-/** Commands that can make a shard grow by much more than they carry. The meter checks their growth while they are applied. */
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { callSpec, checkedCall } from "../execution/command-table.ts";
+import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
 import type { MadeValue } from "../execution/shard-command.ts";
-import { type Growth, growthOfValue, NO_GROWTH, valueBytes } from "../growth.ts";
+import { type Growth, growthOfValue, NO_GROWTH } from "../growth.ts";
 import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import type { SingleOp, Step } from "../transactions/step.ts";
+import { type SingleOp, type Step, singleOpSpec } from "../transactions/step.ts";
 
 /** Scripts are not meant: their growth cannot be estimated. */
-export function amplifies(command: SingleOp): boolean {
-  if (command.type !== "call") return command.type === "set-bit" || command.type === "set-range";
-  const spec = callSpec(command.args[0] ?? "");
+export function amplifies(command: SingleOp, commands: ShardCommands): boolean {
+  if (command.type !== "call") return singleOpSpec(command).makes !== undefined;
+  const spec = commands.find(command.args[0] ?? "");
   return spec?.copies === true || spec?.makes !== undefined;
 }
 
@@ -38,11 +36,8 @@ export function certainGrowthOf(shard: ShardState, steps: readonly Step[]): Grow
 
 function madeBy(shard: ShardState, command: SingleOp): MadeValue | undefined {
   if (command.type === "call") {
-    const spec = checkedCall(command.args);
+    const spec = checkedCommand(shard.commands, command.args);
     return spec instanceof ErrorReply ? undefined : spec.makes?.(shard, command.args);
   }
-  if (command.type !== "set-bit" && command.type !== "set-range") return undefined;
-  const { key, offset } = command;
-  const end = command.type === "set-bit" ? Math.floor(offset / 8) + 1 : offset + command.value.length;
-  return { key, bytes: Math.max(valueBytes(shard, key), Math.min(end, VALUE_BYTES_MAX)) };
+  return singleOpSpec(command).makes?.(shard, command);
 }

@@ -3,7 +3,7 @@
  * traffic never exhausts the meter of an entry, and an entry blocks the event loop only briefly. It is no part of the replicated behaviour.
  */
 
-import { checkedCall } from "../execution/command-table.ts";
+import { checkedCommand } from "../execution/command-table.ts";
 import { priceOf } from "../execution/run-command.ts";
 import { ShardCall } from "../execution/shard-call.ts";
 import { isSingle, type LogOp } from "../log-op.ts";
@@ -36,7 +36,7 @@ export function entryShareOf(shard: ShardState, command: LogOp): number {
 /** The growth that the meter should allow `command`, if it is much more than the command carries; else 0. May be an overestimate. */
 export function amplifiedBytesOf(shard: ShardState, command: LogOp): number {
   const commands = "steps" in command ? command.steps.map((step) => step.command) : [command];
-  if (!commands.some((each) => each !== null && isSingle(each) && amplifies(each))) return 0;
+  if (!commands.some((each) => each !== null && isSingle(each) && amplifies(each, shard.commands))) return 0;
   return Math.max(0, logOpSpec(command).growth(shard, command).bytes);
 }
 
@@ -54,7 +54,7 @@ function workOf(shard: ShardState, command: LogOp): number {
   const rewritten = spec.rewrites?.(shard, command) ?? 0;
   if (command.type !== "call")
     return Math.max(rewritten, (spec.price?.(shard, command) ?? 0) * BYTES_PER_STEP);
-  const called = checkedCall(command.args);
+  const called = checkedCommand(shard.commands, command.args);
   if (called instanceof ErrorReply || called.price === undefined) return rewritten;
   return Math.max(rewritten, priceOf(called, new ShardCall(shard, command, false)) * BYTES_PER_STEP);
 }

@@ -1,6 +1,8 @@
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { flatConcat } from "../../store/flat-string.ts";
+import { onKey } from "../effects/effect.ts";
+import { events } from "../effects/key-events.ts";
 import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps } from "../metering/prices.ts";
@@ -33,6 +35,9 @@ export const appendOp: LogOpSpec<AppendOp> = {
   growth: (shard, { key, value }) => growthOfValue(shard, key, valueBytes(shard, key) + value.length),
   rewrites: (shard, { key }) => valueBytes(shard, key),
   price: (shard, { key }) => copySteps(stringBytes(shard, key)),
+  isPredictable: () => true,
+  notifies: events("string", "append"),
+  replicates: ({ key, value }) => [onKey("APPEND", key, value)],
   apply(shard, { key, value }) {
     const entry = shard.live(key);
     const old = entry === undefined ? "" : entry.value;

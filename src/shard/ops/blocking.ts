@@ -1,6 +1,8 @@
 /** Log operations that add and remove blocked clients, such as those of BLPOP. */
 
 import type { BootNonce } from "../../base/ids.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { readArguments, writeArguments } from "../execution/command-codec.ts";
 import type { CallArguments } from "../execution/shard-call.ts";
 import { neverGrows } from "../growth.ts";
@@ -37,9 +39,11 @@ export const waitOp: LogOpSpec<WaitOp> = {
     ticket: reader.varint(),
     ...readArguments(reader),
   }),
-  carry: (op, payload) => callOp.carry({ ...op, type: "call" }, payload),
+  carry: (op, payload, commands) => callOp.carry({ ...op, type: "call" }, payload, commands),
   growth: (shard, op) => callOp.growth(shard, { ...op, type: "call" }),
-  mayGrow: (op) => callOp.mayGrow?.({ ...op, type: "call" }) ?? true,
+  mayGrow: (op, commands) => callOp.mayGrow?.({ ...op, type: "call" }, commands) ?? true,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply: (shard, { owner, ticket, args, atMs = 0 }) => shard.waits.begin({ owner, ticket, args, atMs }),
 };
 
@@ -77,6 +81,8 @@ export const endWaitsOp: LogOpSpec<EndWaitsOp> = {
   },
   carry: () => {},
   growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply: (shard, { owner, tickets, givesBack }) => shard.waits.end(owner, tickets, givesBack),
 };
 
@@ -105,5 +111,7 @@ export const dropWaitsOp: LogOpSpec<DropWaitsOp> = {
   read: (reader) => ({ type: "drop-waits", owner: reader.bootNonce(), mayLive: reader.bool() }),
   carry: () => {},
   growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply: (shard, { owner, mayLive }) => (shard.claimed.count === 0 ? shard.waits.drop(owner, mayLive) : null),
 };

@@ -2,12 +2,14 @@ import { bytesInSortedSet } from "../../store/collections/sorted-set.ts";
 import { overheadOf } from "../../store/memory-cost.ts";
 import { bytesOf, type StoredValue } from "../../store/value-table.ts";
 import { setKind } from "../../store/values/set.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
 import { carryCall, readCall, writeArguments } from "../execution/command-codec.ts";
-import { callSpec, checkedCall } from "../execution/command-table.ts";
+import { keyPositions } from "../execution/command-metadata.ts";
+import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
 import { effortOf } from "../execution/effort.ts";
 import { runCall } from "../execution/run-command.ts";
 import type { CallArguments } from "../execution/shard-call.ts";
-import { keyPositions, type MadeValue, type ShardCommand } from "../execution/shard-command.ts";
+import type { MadeValue, ShardCommand } from "../execution/shard-command.ts";
 import { growthOfValue, NO_GROWTH } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { ErrorReply } from "../reply.ts";
@@ -44,13 +46,13 @@ export const callOp: LogOpSpec<CallOp> = {
     writeArguments(writer, op);
   },
   read: readCall,
-  carry: ({ args }, payload) => carryCall(args, payload),
+  carry: ({ args }, payload, commands) => carryCall(args, payload, commands),
   mayGrow,
   /** At most: who gives a member another value may add less. */
   growth(shard, op) {
     const { args } = op;
-    const spec = callSpec(args[0] ?? "");
-    if (spec === undefined || !mayGrow(op)) return NO_GROWTH;
+    const spec = shard.commands.find(args[0] ?? "");
+    if (spec === undefined || !mayGrow(op, shard.commands)) return NO_GROWTH;
     const made = madeBy(shard, args);
     if (made !== undefined) return growthOfValue(shard, made.key, made.bytes);
     let bytes = 0;
@@ -76,11 +78,16 @@ export const callOp: LogOpSpec<CallOp> = {
     const { args } = call;
     const made = madeBy(shard, args)?.bytes;
     if (made !== undefined) return made;
-    const bytes = isOrdered(callSpec(args[0] ?? "")) ? REORDERED_BYTES : REWRITTEN_BYTES;
+    const bytes = isOrdered(shard.commands.find(args[0] ?? "")) ? REORDERED_BYTES : REWRITTEN_BYTES;
     return args.length * bytes + effortOf(shard, call) * EFFORT_BYTES;
   },
+  notifies: NO_EVENTS,
+  replicates: ({ args }, reply, after) => {
+    const spec = after.shard.commands.find(args[0] ?? "");
+    return spec?.replicates(args, reply, after, spec) ?? null;
+  },
   apply(shard, op) {
-    const spec = checkedCall(op.args);
+    const spec = checkedCommand(shard.commands, op.args);
     return spec instanceof ErrorReply ? spec : runCall(shard, spec, op, true);
   },
 };
@@ -97,10 +104,10 @@ function copiedBytes(value: StoredValue, isInOrder: boolean): number {
 }
 
 function madeBy(shard: ShardState, args: readonly string[]): MadeValue | undefined {
-  const spec = checkedCall(args);
+  const spec = checkedCommand(shard.commands, args);
   return spec instanceof ErrorReply ? undefined : spec.makes?.(shard, args);
 }
 
-function mayGrow({ args }: CallOp): boolean {
-  return callSpec(args[0] ?? "")?.flags.includes("denyoom") ?? false;
+function mayGrow({ args }: CallOp, commands: ShardCommands): boolean {
+  return commands.find(args[0] ?? "")?.flags.includes("denyoom") ?? false;
 }

@@ -1,5 +1,8 @@
 /** Log operations that remove all keys of a shard or of one database. */
+
 import { readDatabase } from "../../base/field-codec.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { affordableOnce, STEPS_PER_LOOKUP } from "../metering/prices.ts";
@@ -19,6 +22,8 @@ export const clearOp: LogOpSpec<ClearOp> = {
   read: () => ({ type: "clear" }),
   carry: () => {},
   growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard) {
     // Expired keys are removed first, in an order that is the same on every replica.
     const due = shard.keyspace.expiries.due(shard.machineTimeMs, shard.keyspace.size);
@@ -54,6 +59,8 @@ export const clearAllOp: LogOpSpec<ClearAllOp> = {
   read: () => ({ type: "clear-all" }),
   carry: () => {},
   growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard) {
     const { keyspace, machineTimeMs } = shard;
     const count = keyspace.size - keyspace.expiries.countDue(machineTimeMs);
@@ -85,6 +92,8 @@ export const clearDatabaseOp: LogOpSpec<ClearDatabaseOp> = {
     const keys = keyspace.sizeOf(database);
     return keys === 0 || keys === keyspace.size ? 0 : affordableOnce(keyspace.size * STEPS_PER_LOOKUP);
   },
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, { database }) {
     const { keyspace, machineTimeMs } = shard;
     const count = keyspace.countLiving(database, machineTimeMs);

@@ -1,6 +1,8 @@
 /** Log operations that delete keys by name. */
 
 import { readKey, readKeys, writeKey, writeKeys } from "../../base/field-codec.ts";
+import { events } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
@@ -26,6 +28,9 @@ export const deleteOp: LogOpSpec<DeleteOp> = {
     for (const key of keys) payload.key(key);
   },
   growth: neverGrows,
+  isPredictable: () => true,
+  notifies: events("generic", "del"),
+  replicates: BY_VALUE,
   apply(shard, { keys }) {
     let removed = 0;
     for (const key of keys) {
@@ -64,6 +69,8 @@ export const deleteIfVersionOp: LogOpSpec<DeleteIfVersionOp> = {
   }),
   carry: ({ key }, payload) => payload.key(key),
   growth: neverGrows,
+  notifies: events("generic", "del"),
+  replicates: BY_VALUE,
   apply(shard, { key, expectedVersion }) {
     const entry = shard.live(key);
     if (entry === undefined || entry.version !== expectedVersion) return 0;
@@ -91,6 +98,9 @@ export const getDeleteOp: LogOpSpec<GetDeleteOp> = {
   read: (reader) => ({ type: "get-delete", key: readKey(reader) }),
   carry: ({ key }, payload) => payload.key(key),
   growth: neverGrows,
+  isPredictable: () => true,
+  notifies: events("generic", "del"),
+  replicates: BY_VALUE,
   apply(shard, { key }) {
     shard.dropGuard(key);
     const entry = shard.live(key);

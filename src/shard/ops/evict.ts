@@ -1,4 +1,6 @@
 import { choiceAt, readKey, writeKey } from "../../base/field-codec.ts";
+import { events } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import type { EvictionReason } from "../shard-state.ts";
@@ -50,6 +52,8 @@ export const evictOp: LogOpSpec<EvictOp> = {
    * A key that was written since it was chosen has another version and stays. A key that has expired at this
    * entry is already absent, as for every command.
    */
+  notifies: events("evicted", "evicted"),
+  replicates: BY_VALUE,
   apply(shard, { reason, items }) {
     let removed = 0;
     for (const { key, version } of items) {

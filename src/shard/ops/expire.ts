@@ -4,6 +4,7 @@ import { unreachable } from "../../base/assert.ts";
 import { choiceAt, readKey, writeKey } from "../../base/field-codec.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
+import { events } from "../effects/key-events.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
@@ -49,6 +50,8 @@ export const expireOp: LogOpSpec<ExpireOp> = withMoment<ExpireOp>(EXPIRE_WITH_MO
   },
   carry: ({ key }, payload) => payload.key(key),
   growth: neverGrows,
+  notifies: events("generic", "expire"),
+  replicates: ({ key }, _, after) => [after.expiry(key)],
   apply(shard, { key, ttlMs, condition, momentMs }) {
     if (ttlMs <= 0) shard.dropGuard(key);
     const entry = shard.live(key);
@@ -110,6 +113,8 @@ export const persistOp: LogOpSpec<PersistOp> = {
   read: (reader) => ({ type: "persist", key: readKey(reader) }),
   carry: ({ key }, payload) => payload.key(key),
   growth: neverGrows,
+  notifies: events("generic", "persist"),
+  replicates: ({ key }, _, after) => [after.expiry(key)],
   apply(shard, { key }) {
     const entry = shard.live(key);
     if (entry === undefined || shard.keyspace.expiryOf(entry) === NEVER_MS) return 0;
@@ -141,6 +146,8 @@ export const getExpireOp: LogOpSpec<GetExpireOp> = withMoment<GetExpireOp>(GET_E
   read: (reader) => ({ type: "get-expire", key: readKey(reader), ttlMs: reader.signed() }),
   carry: ({ key }, payload) => payload.key(key),
   growth: neverGrows,
+  notifies: events("generic", "expire", "persist"),
+  replicates: ({ key }, _, after) => [after.expiry(key)],
   apply(shard, { key, ttlMs, momentMs }) {
     const entry = shard.live(key);
     if (entry === undefined) return null;

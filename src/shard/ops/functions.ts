@@ -1,5 +1,8 @@
 /** Log operations that call Redis functions and change their libraries. */
+
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { STEPS_PER_LOOKUP } from "../metering/prices.ts";
@@ -31,6 +34,8 @@ export const callFunctionOp: LogOpSpec<CallFunctionOp> = {
   carry: ({ order }, payload) => carryOrder(order, payload),
   growth: (shard, { order }) => growthOfOrder(shard, order),
   mayGrow: ({ order }) => !order.isReadOnly,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, { order }, index) {
     const library = shard.libraries.withFunction(order.name);
     return library === undefined ? NO_FUNCTION : shard.runner.call(shard, order, library, index);
@@ -85,6 +90,8 @@ export const changeLibrariesOp: LogOpSpec<ChangeLibrariesOp> = {
     const changes = (removed?.length ?? 0) + added.length;
     return changes * (libraries.all().length + added.length) * STEPS_PER_LOOKUP;
   },
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, { removed, added, replaces }) {
     let libraries: LibraryStore | ErrorReply = removed === null ? new LibraryStore() : shard.libraries;
     for (const name of removed ?? []) {

@@ -3,6 +3,8 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../base/float-text.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
+import { onKey } from "../effects/effect.ts";
+import { events } from "../effects/key-events.ts";
 import { growthOfNumber } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
@@ -35,6 +37,9 @@ export const incrementOp: LogOpSpec<IncrementOp> = {
   },
   carry: ({ key }, payload) => payload.key(key),
   growth: (shard, { key }) => growthOfNumber(shard, key),
+  isPredictable: () => true,
+  notifies: events("string", "incrby"),
+  replicates: ({ key, by }) => [by === 1 ? onKey("INCR", key) : onKey("INCRBY", key, `${by}`)],
   apply(shard, { key, by }) {
     const entry = shard.live(key);
     const text = entry === undefined ? "0" : entry.value;
@@ -71,6 +76,9 @@ export const incrementFloatOp: LogOpSpec<IncrementFloatOp> = {
   carry: ({ key }, payload) => payload.key(key),
   growth: (shard, { key }) => growthOfNumber(shard, key),
   price: (shard, { key }) => decimalSteps(shard.keyspace.entries.get(key)?.value),
+  isPredictable: () => true,
+  notifies: events("string", "incrbyfloat"),
+  replicates: ({ key }, sum) => [onKey("SET", key, String(sum), "KEEPTTL")],
   apply(shard, op) {
     const { key } = op;
     const entry = shard.live(key);

@@ -1,5 +1,7 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import type { ExpiryItem } from "../../store/expiry-index.ts";
+import { events } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 
@@ -36,6 +38,8 @@ export const removeExpiredOp: LogOpSpec<RemoveExpiredOp> = {
     for (const { key } of items) payload.key(key);
   },
   growth: neverGrows,
+  notifies: events("expired", "expired"),
+  replicates: BY_VALUE,
   apply(shard, { items }) {
     let removed = 0;
     for (const { key, expiresAtMs } of items) {

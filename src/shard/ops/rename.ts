@@ -1,5 +1,7 @@
-import { databaseOf } from "../../base/databases.ts";
+import { databaseOf, keyOf } from "../../base/databases.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
+import { onKey } from "../effects/effect.ts";
+import { events } from "../effects/key-events.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
@@ -34,6 +36,9 @@ export const renameOp: LogOpSpec<RenameOp> = {
     payload.key(to);
   },
   growth: neverGrows,
+  notifies: events("generic", "rename_from", "rename_to", "move_from", "move_to"),
+  replicates: ({ from, to }) =>
+    databaseOf(from) === databaseOf(to) ? [onKey("RENAME", from, keyOf(to))] : null,
   apply(shard, { from, to, onlyIfAbsent }) {
     const source = shard.live(from);
     if (source === undefined) return FAULTS["no-such-key"];

@@ -3,6 +3,8 @@ import { NEVER_MS } from "../../store/keyspace.ts";
 import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../../store/value-table.ts";
 import { finish, type Work } from "../../store/work.ts";
 import { UNTOLD } from "../change.ts";
+import { events } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { growthOfValue, NO_GROWTH } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
@@ -65,6 +67,8 @@ export const restoreOp: LogOpSpec<RestoreOp> = withMoment<RestoreOp>(RESTORE_WIT
   growth(shard, { key, value, from }) {
     return from === 0 ? growthOfValue(shard, key, bytesOf(value)) : { ...NO_GROWTH, bytes: bytesOf(value) };
   },
+  notifies: events("generic", "restore"),
+  replicates: BY_VALUE,
   apply(shard, { key, value, from, ttlMs, overwrites, momentMs }) {
     const kind = collectionKindOf(value);
     const entry = shard.live(key);

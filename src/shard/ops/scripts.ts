@@ -1,6 +1,8 @@
 /** Log operations that load, run and flush Lua scripts. */
 
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { compileSteps } from "../metering/prices.ts";
@@ -31,6 +33,8 @@ export const loadScriptOp: LogOpSpec<LoadScriptOp> = {
   carry: ({ source }, payload) => payload.value(source),
   growth: neverGrows,
   price: ({ scripts }, { name, source }) => (scripts.has(name) ? 0 : compileSteps(source)),
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply({ scripts, runner, entryMeter }, { name, source }) {
     const fault = runner.check(name, source, entryMeter.limits !== null);
     if (fault === null) scripts.add(name, source);
@@ -77,6 +81,8 @@ export const runScriptOp: LogOpSpec<RunScriptOp> = {
   mayGrow: ({ order }) => !order.isReadOnly,
   price: ({ scripts }, { source, order }) =>
     source === null || scripts.has(order.name) ? 0 : compileSteps(source),
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, { source: sent, order }, index) {
     const { name } = order;
     const { scripts, runner } = shard;
@@ -104,6 +110,8 @@ export const forgetScriptsOp: LogOpSpec<ForgetScriptsOp> = {
   read: () => ({ type: "forget-scripts" }),
   carry: () => {},
   growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply({ scripts }) {
     scripts.clear();
     return null;

@@ -1,5 +1,8 @@
 /** Log operations that open and close the sessions that make writes exactly-once. */
+
 import type { BootNonce, NodeId } from "../../base/ids.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 
@@ -28,6 +31,8 @@ export const openSessionOp: LogOpSpec<OpenSessionOp> = {
   read: (reader) => ({ type: "open-session", node: reader.nodeId(), boot: reader.bootNonce() }),
   carry: () => {},
   growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply: (shard, { node, boot }, index) => shard.sessions.open(node, boot, index).id,
 };
 
@@ -52,5 +57,7 @@ export const closeSessionOp: LogOpSpec<CloseSessionOp> = {
   read: (reader) => ({ type: "close-session", id: reader.varint() }),
   carry: () => {},
   growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply: (shard, { id }) => (shard.sessions.close(id) ? 1 : 0),
 };

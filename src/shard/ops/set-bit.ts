@@ -1,7 +1,9 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { flatConcat } from "../../store/flat-string.ts";
-import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import { onKey } from "../effects/effect.ts";
+import { events } from "../effects/key-events.ts";
+import { grownString, growthOfValue, stringBytes, valueBytes } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
@@ -39,6 +41,9 @@ export const setBitOp: LogOpSpec<SetBitOp> = {
   rewrites: (shard, { key, offset }) => Math.max(valueBytes(shard, key), byteOf(offset)),
   price: (shard, { key, offset }) =>
     copySteps(Math.max(stringBytes(shard, key), Math.min(byteOf(offset), VALUE_BYTES_MAX))),
+  makes: (shard, { key, offset }) => grownString(shard, key, Math.floor(offset / 8) + 1),
+  notifies: events("string", "setbit"),
+  replicates: ({ key, offset, bit }) => [onKey("SETBIT", key, String(offset), String(bit))],
   apply(shard, { key, offset, bit }) {
     const entry = shard.live(key);
     const at = byteOf(offset);

@@ -1,6 +1,8 @@
+import { databaseOf, keyOf } from "../../base/databases.ts";
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
+import { events } from "../effects/key-events.ts";
 import { growthOfValue } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
@@ -50,6 +52,13 @@ export const setManyOp: LogOpSpec<SetManyOp> = {
       entries += growth.entries;
     }
     return { bytes, entries };
+  },
+  isPredictable: () => true,
+  notifies: events("string", "set"),
+  replicates: ({ pairs }) => {
+    const database = databaseOf(pairs[0]?.[0] ?? "");
+    if (pairs.some(([key]) => databaseOf(key) !== database)) return null;
+    return [{ database, args: ["MSET"].concat(pairs.flatMap(([key, value]) => [keyOf(key), value])) }];
   },
   apply(shard, { pairs, onlyIfAllAbsent }) {
     let added = 0;

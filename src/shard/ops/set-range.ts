@@ -1,7 +1,9 @@
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { flatConcat } from "../../store/flat-string.ts";
-import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
+import { onKey } from "../effects/effect.ts";
+import { events } from "../effects/key-events.ts";
+import { grownString, growthOfValue, stringBytes, valueBytes } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
@@ -40,6 +42,9 @@ export const setRangeOp: LogOpSpec<SetRangeOp> = {
   rewrites: (shard, { key, offset }) => Math.max(valueBytes(shard, key), offset),
   price: (shard, { key, offset }) =>
     copySteps(Math.max(stringBytes(shard, key), Math.min(offset, VALUE_BYTES_MAX))),
+  makes: (shard, { key, offset, value }) => grownString(shard, key, offset + value.length),
+  notifies: events("string", "setrange"),
+  replicates: ({ key, offset, value }) => [onKey("SETRANGE", key, String(offset), value)],
   apply(shard, { key, offset, value }) {
     const entry = shard.live(key);
     const old = entry === undefined ? "" : entry.value;

@@ -4,6 +4,8 @@ import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { CacheEntry } from "../../store/entry.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import { EXPIRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
+import { onKey } from "../effects/effect.ts";
+import { events } from "../effects/key-events.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { growthOfValue } from "../growth.ts";
 import { leasedName } from "../locks/key-leases.ts";
@@ -72,6 +74,9 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     const { bytes, entries } = growthOfValue(shard, key, value.length);
     return { bytes: bytes + (ttlMs > 0 ? EXPIRY_OVERHEAD_BYTES : 0), entries };
   },
+  isPredictable: ({ condition }) => condition !== "if-version",
+  notifies: [...events("string", "set"), ...events("generic", "expire")],
+  replicates: ({ key, value, ttlMs }) => (ttlMs === KEEP_TTL ? [onKey("SET", key, value, "KEEPTTL")] : null),
   apply(shard, op) {
     const { key, value } = op;
     if (value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];

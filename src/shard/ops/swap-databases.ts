@@ -2,6 +2,8 @@ import { databaseOf, keyOf, nameIn } from "../../base/databases.ts";
 import { readDatabase } from "../../base/field-codec.ts";
 import type { StoredValue } from "../../store/value-table.ts";
 import { UNTOLD } from "../change.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { affordableOnce, STEPS_PER_CHANGED, STEPS_PER_LOOKUP } from "../metering/prices.ts";
@@ -40,6 +42,8 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
     const moved = keyspace.sizeOf(first) + keyspace.sizeOf(second);
     return affordableOnce(moved * STEPS_PER_CHANGED + keyspace.size * STEPS_PER_LOOKUP);
   },
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, { first, second }) {
     if (first === second) return null;
     const moving = [...takeOut(shard, first, second), ...takeOut(shard, second, first)];

@@ -1,4 +1,6 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
+import { events } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
 import { growthOfValue } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
@@ -56,6 +58,8 @@ export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
   },
   carry: ({ key }, payload) => payload.key(key),
   growth: (shard, { key }) => growthOfValue(shard, key, STATE_BYTES),
+  notifies: events("string", "set"),
+  replicates: BY_VALUE,
   apply(shard, op) {
     const { key } = op;
     const entry = shard.live(key);

@@ -1,8 +1,8 @@
 import { carryCall, readCall, writeArguments } from "../execution/command-codec.ts";
-import { checkedCall } from "../execution/command-table.ts";
+import { keyPositions } from "../execution/command-metadata.ts";
+import { checkedCommand } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
 import type { CallArguments } from "../execution/shard-call.ts";
-import { keyPositions } from "../execution/shard-command.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUpMany } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
@@ -22,10 +22,10 @@ export const callQuery: QuerySpec<CallQuery> = {
   uses: true,
   write: writeArguments,
   read: readCall,
-  carry: ({ args }, payload) => carryCall(args, payload),
+  carry: ({ args }, payload, commands) => carryCall(args, payload, commands),
   answer({ shard }, query, nowMs) {
     const { args } = query;
-    const spec = checkedCall(args);
+    const spec = checkedCommand(shard.commands, args);
     if (spec instanceof ErrorReply) return spec;
     if (!spec.flags.includes("readonly"))
       return refusal(`ERR '${spec.name}' changes data and cannot be asked`);

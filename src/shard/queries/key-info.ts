@@ -17,6 +17,7 @@ export const existsQuery: QuerySpec<ExistsQuery> = {
   type: "exists",
   tag: 4,
   uses: true,
+  isPredictable: true,
   write: (writer, { keys }) => writeKeys(writer, keys),
   read: (reader) => ({ type: "exists", keys: readKeys(reader) }),
   carry({ keys }, payload) {

@@ -16,6 +16,7 @@ export const getQuery: QuerySpec<GetQuery> = {
   type: "get",
   tag: 1,
   uses: true,
+  isPredictable: true,
   write: (writer, { key }) => writeKey(writer, key),
   read: (reader) => ({ type: "get", key: readKey(reader) }),
   carry: ({ key }, payload) => payload.key(key),
@@ -38,6 +39,7 @@ export const getManyQuery: QuerySpec<GetManyQuery> = {
   type: "get-many",
   tag: 3,
   uses: true,
+  isPredictable: true,
   write: (writer, { keys }) => writeKeys(writer, keys),
   read: (reader) => ({ type: "get-many", keys: readKeys(reader) }),
   carry({ keys }, payload) {
@@ -84,6 +86,7 @@ export const getRangeQuery: QuerySpec<GetRangeQuery> = {
   type: "get-range",
   tag: 6,
   uses: true,
+  isPredictable: true,
   write(writer, { key, first, last }) {
     writeKey(writer, key);
     writer.signed(first);
@@ -120,6 +123,7 @@ export const lengthQuery: QuerySpec<LengthQuery> = {
   type: "length",
   tag: 5,
   uses: true,
+  isPredictable: true,
   write: (writer, { key }) => writeKey(writer, key),
   read: (reader) => ({ type: "length", key: readKey(reader) }),
   carry: ({ key }, payload) => payload.key(key),

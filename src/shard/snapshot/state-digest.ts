@@ -2,9 +2,11 @@
  * A fingerprint of everything that must be equal on all replicas of a shard at one log index, however they
  * were built (by entries or by a snapshot). Its 64 bits detect accidents, not attacks.
  */
+
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { TextHash } from "../../store/text-hash.ts";
 import { kindOf } from "../../store/value-table.ts";
+import type { ShardCommands } from "../execution/command-table.ts";
 import type { Reply } from "../reply.ts";
 import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -44,7 +46,7 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     sums.add(hash);
   }
   for (const [at, record] of transactions.entries()) {
-    hashTransaction(hash, record, at);
+    hashTransaction(hash, record, at, shard.commands);
     sums.add(hash);
   }
   for (const [at, { owner, ticket, args, atMs, sinceMs, answer }] of shard.waits.records().entries()) {
@@ -72,7 +74,12 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
 }
 
 /** `at`: its place among them, which decides who is served first. */
-function hashTransaction(hash: TextHash, record: TransactionRecord, at: number): void {
+function hashTransaction(
+  hash: TextHash,
+  record: TransactionRecord,
+  at: number,
+  commands: ShardCommands,
+): void {
   hash.text(record.type);
   hash.number(record.session);
   hash.number(record.sequence);
@@ -81,7 +88,7 @@ function hashTransaction(hash: TextHash, record: TransactionRecord, at: number):
     hash.number(record.heldSinceMs ?? -1);
     hash.number((record.isSettled ? 1 : 0) + (record.isPredicted ? 2 : 0));
     hash.text(record.command.type);
-    for (const key of keysOf(record.command) ?? []) hash.text(key);
+    for (const key of keysOf(record.command, commands) ?? []) hash.text(key);
   } else {
     hash.number(record.sinceMs);
     for (const shard of record.participants) hash.number(shard);

@@ -1,22 +1,23 @@
 /** What a command concerns and carries. */
+import { IGNORE_KEYS, type ShardCommands } from "../execution/command-table.ts";
 import type { LogOp } from "../log-op.ts";
 import { logOpSpec } from "../log-op-table.ts";
 import { isSingle, keysOfSteps } from "./step.ts";
 
 /** null: all of the shard. */
-export function keysOf(command: LogOp): readonly string[] | null {
+export function keysOf(command: LogOp, commands: ShardCommands): readonly string[] | null {
   switch (command.type) {
     case "transaction":
     case "prepare":
     case "commit": {
-      const keys = keysOfSteps(command.steps);
+      const keys = keysOfSteps(command.steps, commands);
       for (const { key } of command.conditions) keys?.push(key);
       return keys;
     }
     case "ask":
-      return keysOfSteps([{ command: null, query: command.query }]);
+      return keysOfSteps([{ command: null, query: command.query }], commands);
     default:
-      return isSingle(command) ? keysOfSteps([{ command, query: null }]) : [];
+      return isSingle(command) ? keysOfSteps([{ command, query: null }], commands) : [];
   }
 }
 
@@ -26,6 +27,6 @@ export function payloadBytes(command: LogOp): number {
   const count = (text: string): void => {
     bytes += text.length;
   };
-  logOpSpec(command).carry(command, { key: count, value: count });
+  logOpSpec(command).carry(command, { key: count, value: count }, IGNORE_KEYS);
   return bytes;
 }

@@ -10,32 +10,12 @@ import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
 import { leaseTakenBy } from "../ops/set.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import { ShardState } from "../shard-state.ts";
-import { runSteps, type Step } from "./step.ts";
+import { isPredictable, runSteps, type Step } from "./step.ts";
 
-/** Their replies follow from the values of the keys that they name, whenever they are carried out; but for the version that `set` answers. */
-const FORESEEABLE: ReadonlySet<string> = new Set([
-  "append",
-  "delete",
-  "exists",
-  "get",
-  "get-delete",
-  "get-many",
-  "get-range",
-  "increment",
-  "increment-float",
-  "length",
-  "set",
-  "set-many",
-]);
 /** Of a value, and of all replies. What is larger is worked on once, when it is done. */
 const PREDICTED_BYTES_MAX = 16 * 1024;
 /** The meter cannot refuse a part whose replies were predicted, so only cheap parts are. */
 const PREDICTED_STEPS_MAX = 1_000_000;
-
-function isForeseeable({ command, query }: Step): boolean {
-  const { type } = command ?? query ?? { type: "" };
-  return FORESEEABLE.has(type) && !(command?.type === "set" && command.condition === "if-version");
-}
 
 /** Whether nothing but its value decides what becomes of a key, and that is quick to work on. */
 function isSimple(entry: CacheEntry | undefined): boolean {
@@ -57,7 +37,7 @@ export class Prediction {
 
   /** The replies of `steps`, which concern `keys`, as long as nobody else changes these; null: nobody knows. Changes nothing. */
   replies(steps: readonly Step[], keys: readonly string[], index: number): readonly Reply[] | null {
-    if (!steps.every(isForeseeable)) return null;
+    if (!steps.every(isPredictable)) return null;
     const { keyspace, locks } = this.#shard;
     if (
       locks.isActive &&

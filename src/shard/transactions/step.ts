@@ -7,7 +7,7 @@ import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import { listFor } from "../../base/short-list.ts";
 import { applyLogOp } from "../apply-log-op.ts";
-import { callSpec } from "../execution/command-table.ts";
+import type { ShardCommands } from "../execution/command-table.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { type Growth, NO_GROWTH, neverGrows } from "../growth.ts";
 import { LogOpIndex } from "../log-op-index.ts";
@@ -30,17 +30,27 @@ export interface Step {
 }
 
 const specs: readonly unknown[] = Object.values(all);
-const commands = new LogOpIndex(specs as readonly LogOpSpec<SingleOp>[]);
+const ops = new LogOpIndex(specs as readonly LogOpSpec<SingleOp>[]);
 
 /** Whether `command` can be a step. */
 export function isSingle(command: { readonly type: string }): command is SingleOp {
-  return commands.has(command);
+  return ops.has(command);
+}
+
+export function singleOpSpec(command: SingleOp): LogOpSpec<SingleOp> {
+  return ops.of(command);
+}
+
+/** Whether the reply of the step follows from the values of its keys alone. */
+export function isPredictable({ command, query }: Step): boolean {
+  if (command !== null) return ops.of(command).isPredictable?.(command) === true;
+  return query !== null && querySpec(query).isPredictable === true;
 }
 
 export function writeStep(writer: FieldWriter, { command, query }: Step): void {
   writer.bool(command !== null);
   if (command !== null) {
-    commands.of(command).write(writer, command);
+    ops.of(command).write(writer, command);
   } else if (query !== null) {
     const spec = querySpec(query);
     writer.u8(spec.tag);
@@ -55,31 +65,31 @@ export function readStep(reader: FieldReader): Step {
     const spec = querySpecOfTag(tag) ?? reader.fail(`query with unknown tag ${tag}`);
     return { command: null, query: spec.read(reader) };
   }
-  const spec = commands.ofTag(tag) ?? reader.fail(`command with unknown tag ${tag}`);
+  const spec = ops.ofTag(tag) ?? reader.fail(`command with unknown tag ${tag}`);
   if (spec.applied !== "once") reader.fail(`a transaction cannot hold the command with tag ${tag}`);
   return { command: spec.read(reader, tag), query: null };
 }
 
 /** Names the keys and values of the step. */
-export function carryStep({ command, query }: Step, payload: Payload): void {
-  if (command !== null) commands.of(command).carry(command, payload);
-  else if (query !== null) querySpec(query).carry(query, payload);
+export function carryStep({ command, query }: Step, payload: Payload, commands: ShardCommands): void {
+  if (command !== null) ops.of(command).carry(command, payload, commands);
+  else if (query !== null) querySpec(query).carry(query, payload, commands);
 }
 
 /** By how much the shard would grow by the step. */
 export function growthOfStep(shard: ShardState, { command }: Step): Growth {
-  return command === null ? NO_GROWTH : commands.of(command).growth(shard, command);
+  return command === null ? NO_GROWTH : ops.of(command).growth(shard, command);
 }
 
-export function mayStepGrow({ command }: Step): boolean {
+export function mayStepGrow({ command }: Step, commands: ShardCommands): boolean {
   if (command === null) return false;
-  const spec = commands.of(command);
-  return spec.mayGrow?.(command) ?? spec.growth !== neverGrows;
+  const spec = ops.of(command);
+  return spec.mayGrow?.(command, commands) ?? spec.growth !== neverGrows;
 }
 
 /** Bytes of the value that the step writes anew to change a part of it. */
 export function rewrittenByStep(shard: ShardState, { command }: Step): number {
-  return command === null ? 0 : (commands.of(command).rewrites?.(shard, command) ?? 0);
+  return command === null ? 0 : (ops.of(command).rewrites?.(shard, command) ?? 0);
 }
 
 /** A replica that does what all others do. What it remembers of earlier scans would show in its answers. */
@@ -131,7 +141,7 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
 
 /** Does one step. What it asks is answered at machine time. */
 export function runStep(asked: Asked, { command, query }: Step, index: number): Reply {
-  if (command !== null) return applyLogOp(commands.of(command), asked.shard, command, index);
+  if (command !== null) return applyLogOp(ops.of(command), asked.shard, command, index);
   if (query === null) return null;
   const spec = querySpec(query);
   const refused =
@@ -143,22 +153,23 @@ export function runStep(asked: Asked, { command, query }: Step, index: number): 
 }
 
 /** The keys that `steps` concern; null: all of the shard, because one names none, or does not name all. */
-export function keysOfSteps(steps: readonly Step[]): string[] | null {
+export function keysOfSteps(steps: readonly Step[], commands: ShardCommands): string[] | null {
   const keys: string[] = [];
   const payload = { key: (key: string) => keys.push(key), value: () => {} };
   for (const step of steps) {
     const before = keys.length;
-    carryStep(step, payload);
-    if (keys.length === before || mayTouchOthers(step)) return null;
+    carryStep(step, payload, commands);
+    if (keys.length === before || mayTouchOthers(step, commands)) return null;
   }
   return keys;
 }
 
 /** A script finds further keys of its shard while it runs, and so do patterns. */
-function mayTouchOthers({ command, query }: Step): boolean {
+function mayTouchOthers({ command, query }: Step, commands: ShardCommands): boolean {
   if (command?.type === "run-script" || command?.type === "call-function") return true;
   const called = command ?? query;
   return (
-    called?.type === "call" && (callSpec(called.args[0] ?? "")?.findPatterns?.(called.args).length ?? 0) > 0
+    called?.type === "call" &&
+    (commands.find(called.args[0] ?? "")?.findPatterns?.(called.args).length ?? 0) > 0
   );
 }

@@ -1,5 +1,8 @@
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { readKey, readList, writeKey } from "../../base/field-codec.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
+import type { ShardCommands } from "../execution/command-table.ts";
 import { type Growth, NO_GROWTH } from "../growth.ts";
 import { watchedExpiryOf } from "../key-lookup.ts";
 import type { LogOpSpec, Payload } from "../log-op-spec.ts";
@@ -57,6 +60,8 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
   growth: growthOfPart,
   mayGrow: mayPartGrow,
   rewrites: rewrittenByPart,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
   apply(shard, part, index) {
     if (!conditionsHold(shard, part)) return null;
     const meter = shard.entryMeter;
@@ -70,7 +75,7 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
 /** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated. */
 export function runCommittedPart(shard: ShardState, part: Part, index: number): Reply[] {
   shard.entryMeter.beginAccepted(shard.mayOverfill);
-  if (part.steps.some(({ command }) => command !== null && amplifies(command))) {
+  if (part.steps.some(({ command }) => command !== null && amplifies(command, shard.commands))) {
     const { bytes, entries } = growthOfPart(shard, part);
     shard.entryMeter.reserve(bytes, entries);
   }
@@ -108,9 +113,9 @@ function readCondition(reader: FieldReader): Condition {
   return reader.bool() ? { key, version, expiresAtMs: reader.f64() } : { key, version };
 }
 
-export function carryPart({ steps, conditions }: Part, payload: Payload): void {
+export function carryPart({ steps, conditions }: Part, payload: Payload, commands: ShardCommands): void {
   for (const { key } of conditions) payload.key(key);
-  for (const step of steps) carryStep(step, payload);
+  for (const step of steps) carryStep(step, payload, commands);
 }
 
 /** A key that several steps name is counted for each. */
@@ -125,8 +130,8 @@ export function growthOfPart(shard: ShardState, { steps }: Part): Growth {
   return { bytes, entries };
 }
 
-export function mayPartGrow({ steps }: Part): boolean {
-  return steps.some(mayStepGrow);
+export function mayPartGrow({ steps }: Part, commands: ShardCommands): boolean {
+  return steps.some((step) => mayStepGrow(step, commands));
 }
 
 export function rewrittenByPart(shard: ShardState, { steps }: Part): number {

@@ -207,6 +207,6 @@ export const askOp: StagedLogOpSpec<AskOp> = {
     type: "ask",
     query: readStep(reader).query ?? reader.fail("a command where a query was due"),
   }),
-  carry: ({ query }, payload) => querySpec(query).carry(query, payload),
+  carry: ({ query }, payload, commands) => querySpec(query).carry(query, payload, commands),
   growth: neverGrows,
 };

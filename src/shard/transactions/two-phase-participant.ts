@@ -142,7 +142,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   #restoreKeyLock({ session, sequence, command, heldSinceMs, isPredicted, isSettled }: KeyLockRecord): void {
-    const claim = new KeyLock(session, sequence, command, keysOf(command));
+    const claim = new KeyLock(session, sequence, command, keysOf(command, this.#shard.commands));
     claim.heldSinceMs = heldSinceMs;
     claim.isPredicted = isPredicted;
     this.claims.add(claim);
@@ -153,7 +153,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   #takeInLine(session: number, sequence: number, command: LogOp, index: number): Reply | LateReply {
-    const keys = this.claims.count === 0 ? null : keysOf(command);
+    const keys = this.claims.count === 0 ? null : keysOf(command, this.#shard.commands);
     if (!this.claims.blocks(keys)) return this.#run(session, sequence, command, index);
     const claim = new KeyLock(session, sequence, command, keys);
     if (this.claims.bytes + claim.bytes > this.#shard.options.waitingBytesMax) return FAULTS["queue-full"];
@@ -162,7 +162,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   #prepare(session: number, sequence: number, command: PrepareOp, index: number): Reply | LateReply {
-    const keys = keysOf(command);
+    const keys = keysOf(command, this.#shard.commands);
     const name = nameOfTransaction(command.id);
     if (this.#prepared.has(name) || (!command.waits && this.claims.blocks(keys))) return VOTE.claimed;
     const claim = new KeyLock(session, sequence, command, keys);

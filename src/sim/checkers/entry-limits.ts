@@ -2,11 +2,12 @@
  * An entry of commands that compute their values does not grow its shard beyond the limit that it carries.
  * @see docs/decisions/0041-metered-entries.md
  */
+import { SHARD_COMMANDS } from "../../commands/command-table.ts";
+import type { RaftGroup } from "../../host/raft-group.ts";
+import type { Entry } from "../../raft/entry.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import { isSingle } from "../../shard/log-op.ts";
 import { amplifies } from "../../shard/metering/amplifiers.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
-import type { Entry } from "../../raft/entry.ts";
 import { decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
@@ -34,7 +35,7 @@ export class EntryLimitsKept implements Checker {
       return;
     const { commands, limits } = decodeBatch(entry.data);
     if (limits === null || bytes <= limits.bytesMax) return;
-    if (!commands.every(({ command }) => isSingle(command) && amplifies(command))) return;
+    if (!commands.every(({ command }) => isSingle(command) && amplifies(command, SHARD_COMMANDS))) return;
     const found = { group: id, index: entry.index, before: before.bytes, bytes, bytesMax: limits.bytesMax };
     this.#context.report("computed values stay within the limit of their entry", found, [life]);
   }

@@ -2,9 +2,11 @@
  * One shard on two replicas with different histories. One computes long commands in advance and answers the reads. The other applies entries at
  * once, and is replaced by a snapshot of the first now and then. Throws as soon as they differ, or an entry takes more than its meter says.
  */
+
 import { deepStrictEqual, equal, ok } from "node:assert/strict";
 import { bootNonce, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
 import { SCRIPT_MEMORY_BYTES_MAX } from "../../../src/base/limits.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { ExpiredFirst } from "../../../src/shard/cache-machine.ts";
@@ -27,7 +29,8 @@ const CHECKS_TIME = process.env.VITEST === undefined;
 /** Print each command, and compare the replicas after each. */
 export const IS_TRACED = process.env.CREMA_FUZZ_TRACE !== undefined;
 
-const newMachine = (): ShardMachine => new ShardMachine(null, null, new LuaScripts(() => shardId(0)));
+const newMachine = (): ShardMachine =>
+  new ShardMachine(null, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
 
 export function processorMs(): number {
   const { user, system } = process.cpuUsage();

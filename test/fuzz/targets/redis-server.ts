@@ -5,8 +5,9 @@
 
 import { deepStrictEqual } from "node:assert/strict";
 import { Random } from "../../../src/base/random.ts";
-import { arityAllows, forEachKey } from "../../../src/commands/command-facts.ts";
+import { forEachKey } from "../../../src/commands/command-facts.ts";
 import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
+import { arityAllows } from "../../../src/shard/execution/command-metadata.ts";
 import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import type { RespTestClient, Value } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";

@@ -1,12 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { shardId } from "../../../src/base/ids.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { HINT_KEYS_MAX, UseHints } from "../../../src/replica/capacity/use-hints.ts";
 
 const SHARD = shardId(3);
 
 describe("hints of use", () => {
   it("name each key once, however often it was read, and are handed out once", () => {
-    const hints = new UseHints();
+    const hints = new UseHints(SHARD_COMMANDS);
     hints.note(SHARD, { type: "get", key: "a" });
     hints.note(SHARD, { type: "length", key: "a" });
     hints.note(SHARD, { type: "get-many", keys: ["a", "b"] });
@@ -19,7 +20,7 @@ describe("hints of use", () => {
   });
 
   it("leave out questions about no key in particular, and those that are no use", () => {
-    const hints = new UseHints();
+    const hints = new UseHints(SHARD_COMMANDS);
     hints.note(SHARD, { type: "count" });
     hints.note(SHARD, { type: "ttl", key: "a" });
     hints.note(SHARD, { type: "keys", pattern: "*", limit: 10 });
@@ -27,7 +28,7 @@ describe("hints of use", () => {
   });
 
   it("are bounded in keys and in bytes, and count what they drop", () => {
-    const hints = new UseHints();
+    const hints = new UseHints(SHARD_COMMANDS);
     for (let at = 0; at < HINT_KEYS_MAX + 5; at++) hints.note(SHARD, { type: "get", key: `key:${at}` });
     expect(hints.counters).toEqual({ gathered: HINT_KEYS_MAX, dropped: 5 });
     for (let shard = 10; shard < 40; shard++)

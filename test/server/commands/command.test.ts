@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { keyFlagsOf } from "../../../src/commands/key-flags.ts";
+import { keyFlagsOf } from "../../../src/commands/command-facts.ts";
 import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
 import { Status, type Value } from "../resp-client.ts";
 import { useDoor as doorOfTests } from "./use-door.ts";
@@ -123,7 +123,7 @@ describe("COMMAND", () => {
     const writing = COMMAND_SPECS.filter(({ firstKey, flags }) => firstKey > 0 && flags.includes("write"));
     expect(writing.length).toBeGreaterThan(80);
     const wrong = writing.filter((spec) =>
-      [0, 1].every((at) => keyFlagsOf(spec, [spec.name, "delconsumer"], at)[0] === "RO"),
+      [0, 1].every((at) => keyFlagsOf(spec, [spec.name, "delconsumer"], at).startsWith("RO")),
     );
     expect(wrong.map(({ name }) => name)).toEqual([]);
   });

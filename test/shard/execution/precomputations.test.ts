@@ -2,11 +2,14 @@
  * Replicas agree whether or not they go through long calls before they apply them: what is precomputed is what the call
  * does, or it is not used.
  */
+
 import { expect, it } from "vitest";
 import { bootNonce, type LogIndex, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
 import { Random } from "../../../src/base/random.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
 import type { LogOp, SessionOp } from "../../../src/shard/log-op.ts";
+import { NO_RUNNER } from "../../../src/shard/scripts/script-runner.ts";
 import { SortedSet } from "../../../src/store/collections/sorted-set.ts";
 import { TextList } from "../../../src/store/collections/text-list.ts";
 import { TextTable } from "../../../src/store/collections/text-table.ts";
@@ -23,8 +26,8 @@ const MANY = 3_000;
 
 /** Two replicas with the same log. One of them goes through long calls in advance, and pauses after each piece. */
 class Pair {
-  readonly eager = new CacheMachine();
-  readonly plain = new CacheMachine();
+  readonly eager = new CacheMachine({}, null, NO_RUNNER, SHARD_COMMANDS);
+  readonly plain = new CacheMachine({}, null, NO_RUNNER, SHARD_COMMANDS);
   /** Pieces after which the eager one has paused. */
   pauses = 0;
   stampMs = 1_000;

@@ -1,9 +1,10 @@
 /** One shard behind the real Redis commands, which applies every request as a log entry with the given limits. */
+
 import { bootNonce, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
 import { sha1 } from "../../../src/base/sha1.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import { callSpec } from "../../../src/shard/execution/command-table.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
 import { type EntryLimits, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { ErrorReply, type Reply } from "../../../src/shard/reply.ts";
@@ -23,7 +24,7 @@ export const times = <Item>(count: number, item: (at: number) => Item): Item[] =
 /** Each command as a step; one that only reads as a query. */
 export function steps(commands) {
   return commands.map((command) =>
-    command.type === "call" && callSpec(command.args[0])?.flags.includes("readonly")
+    command.type === "call" && SHARD_COMMANDS.find(command.args[0])?.flags.includes("readonly")
       ? { command: null, query: command }
       : { command, query: null },
   );
@@ -37,7 +38,7 @@ export const outcome = (reply: unknown): unknown =>
   reply instanceof ErrorReply ? reply.text || reply.code : reply;
 
 export class MeteredShard {
-  readonly machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)));
+  readonly machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
   limits: EntryLimits | null;
   /** Whether long commands are computed before their entry is applied. */
   prepares = false;

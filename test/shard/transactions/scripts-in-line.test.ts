@@ -1,8 +1,10 @@
 /** Scripts and functions among the claims of transactions. Entries without limits keep the results of release 0.2.0. */
+
 import { describe, expect, it } from "vitest";
 import { logIndex, shardId } from "../../../src/base/ids.ts";
 import { LateResult } from "../../../src/base/late-result.ts";
 import { sha1 } from "../../../src/base/sha1.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
@@ -20,7 +22,7 @@ const script = { type: "run-script", source: MOVE, order: { ...order, name: sha1
 const increment = (key: string): SingleOp => ({ type: "increment", key, by: 1 });
 
 function openShard(limits: EntryLimits | null) {
-  const machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)));
+  const machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
   let index = 0;
   const run = (command: LogOp): { value: Reply | undefined } => {
     const [reply] = machine.apply(

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { logOpSpec } from "../../../src/shard/log-op-table.ts";
 import type { Query } from "../../../src/shard/query.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
@@ -127,6 +128,6 @@ it("a transaction names the keys and values of its conditions and steps", () => 
   const payload = { key: (key: string) => named.push(key), value: (value: string) => named.push(value) };
   const steps = [doing(setCommand("a", "1")), get("b")];
   const command = { type: "transaction", steps, conditions: [{ key: "c", version: 1 }] } as const;
-  logOpSpec(command).carry(command, payload);
+  logOpSpec(command).carry(command, payload, SHARD_COMMANDS);
   expect(named).toEqual(["c", "a", "1", "b"]);
 });

@@ -1,14 +1,17 @@
 /**
  * What one shard does in transactions over several: entries in, replies out, at once or later.
  */
+
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { logIndex, shardId } from "../../../src/base/ids.ts";
 import { LateResult } from "../../../src/base/late-result.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
 import type { CacheOptions } from "../../../src/shard/options.ts";
 import { ErrorReply, type LateReply, type Reply } from "../../../src/shard/reply.ts";
+import { NO_RUNNER } from "../../../src/shard/scripts/script-runner.ts";
 import type { Step } from "../../../src/shard/transactions/step.ts";
 import type { Condition } from "../../../src/shard/transactions/transaction.ts";
 import type { TransactionId } from "../../../src/shard/transactions/transaction-id.ts";
@@ -26,7 +29,7 @@ class Shard {
   #index = 0;
 
   constructor(options: Partial<CacheOptions> = {}) {
-    this.machine = new CacheMachine(options);
+    this.machine = new CacheMachine(options, null, NO_RUNNER, SHARD_COMMANDS);
     this.entry({ session: 0, sequence: 0, command: { type: "open-session", node: NODE, boot: BOOT } });
   }
 
@@ -66,7 +69,7 @@ class Answer {
 }
 
 function restoredFrom(machine: CacheMachine): CacheMachine {
-  const restored = new CacheMachine();
+  const restored = new CacheMachine({}, null, NO_RUNNER, SHARD_COMMANDS);
   const sink = restored.beginRestore();
   const writer = new ByteWriter();
   for (const chunk of drained(machine.beginSnapshot())) {

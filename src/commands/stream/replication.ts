@@ -1,29 +1,33 @@
-/** The effects of calls on streams that depend on the time, or on how entries lie in pages. All have succeeded. */
+/** Replicates the stream commands whose result depends on the time or on the layout of pages. */
 import { databaseOf, keyOf } from "../../base/databases.ts";
-import { idArgument, type TrimOptions, trimOptions } from "../../commands/stream/arguments.ts";
-import { type ReadOptions, readOptions } from "../../commands/stream/read-options.ts";
+import { type Aftermath, type Effect, onKey, onKeyWith } from "../../shard/effects/effect.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import type { StreamGroup } from "../../store/collections/stream-groups.ts";
 import { idText, type StreamId } from "../../store/collections/stream-id.ts";
-import { ErrorReply, type Reply } from "../reply.ts";
-import { type Aftermath, type Effect, onKey, onKeyWith } from "./effect.ts";
+import { idArgument, type TrimOptions, trimOptions } from "./arguments.ts";
+import { type ReadOptions, readOptions } from "./read-options.ts";
 
 /** Where XCLAIM names its first id. */
 const IDS_AT = 5;
 
-export function addingEntry(args: readonly string[], id: Reply, after: Aftermath): readonly Effect[] {
+export function replicateXadd(args: readonly string[], id: Reply, after: Aftermath): readonly Effect[] {
   const name = args[1] as string;
   const { trimming, end } = trimOptions(args, true) as TrimOptions;
   const kept = trimming === null ? [] : lengthOf(after, name);
   return [onKeyWith("XADD", name, [...kept, id as string].concat(args.slice(end + 1)))];
 }
 
-export function trimming([, name = ""]: readonly string[], _: Reply, after: Aftermath): readonly Effect[] {
+export function replicateXtrim(
+  [, name = ""]: readonly string[],
+  _: Reply,
+  after: Aftermath,
+): readonly Effect[] {
   return [onKeyWith("XTRIM", name, lengthOf(after, name))];
 }
 
 /** A read for each stream, of as many entries as it gave here. */
-export function readingAsGroup(args: readonly string[], reply: Reply): readonly Effect[] | null {
+export function replicateXreadgroup(args: readonly string[], reply: Reply): readonly Effect[] | null {
   const { group, consumer, isAcknowledged, streams } = readOptions(args) as ReadOptions;
   // The reply does not say which read of a stream that is named twice has found something.
   if (new Set(streams.map(({ key }) => key)).size < streams.length) return null;
@@ -32,17 +36,17 @@ export function readingAsGroup(args: readonly string[], reply: Reply): readonly 
     const count = found[0] === name ? (found.splice(0, 2)[1] as readonly Reply[]).length : 0;
     if (count === 0) return onGroup("CREATECONSUMER", name, group, consumer);
     const options = ["COUNT", String(count), ...(isAcknowledged ? ["NOACK"] : [])];
-    const told = ["XREADGROUP", "GROUP", group, consumer, ...options, "STREAMS", keyOf(name), id];
-    return { database: databaseOf(name), args: told };
+    const read = ["XREADGROUP", "GROUP", group, consumer, ...options, "STREAMS", keyOf(name), id];
+    return { database: databaseOf(name), args: read };
   });
 }
 
 /** XCLAIM and XAUTOCLAIM: what has become of each id that they may have touched. */
-export function claiming(args: readonly string[], reply: Reply, after: Aftermath): readonly Effect[] {
+export function replicateClaim(args: readonly string[], reply: Reply, after: Aftermath): readonly Effect[] {
   const [command = "", name = "", group = "", consumer = ""] = args;
   const { groups } = after.valueOf(name) as Stream;
   const effects = [onGroup("CREATECONSUMER", name, group, consumer)];
-  for (const id of command.toLowerCase() === "xclaim" ? namedIds(args) : toldIds(reply)) {
+  for (const id of command.toLowerCase() === "xclaim" ? namedIds(args) : repliedIds(reply)) {
     const pending = groups.findPending(group, id);
     if (pending === undefined) {
       effects.push(onKey("XACK", name, group, idText(id)));
@@ -76,13 +80,13 @@ function namedIds(args: readonly string[]): readonly StreamId[] {
 }
 
 /** What XAUTOCLAIM took, with fields or without, and what it found gone. */
-function toldIds(reply: Reply): readonly StreamId[] {
+function repliedIds(reply: Reply): readonly StreamId[] {
   const [, taken, gone] = reply as readonly [
     string,
     readonly (string | readonly [string])[],
     readonly string[],
   ];
-  return [...taken, ...gone].map((told) => idArgument(typeof told === "string" ? told : told[0]) as StreamId);
+  return [...taken, ...gone].map((item) => idArgument(typeof item === "string" ? item : item[0]) as StreamId);
 }
 
 /** Trims to exactly what the stream has now. */

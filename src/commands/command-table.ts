@@ -1,0 +1,15 @@
+/** The table of data commands. The server adds the commands that need a connection. */
+import { CommandIndex, type ShardCommands } from "../shard/execution/command-table.ts";
+import * as all from "./all-commands.ts";
+import type { CommandSpec } from "./command-spec.ts";
+
+/** Every command that needs no connection, in alphabetical order. */
+export const DATA_COMMANDS: readonly CommandSpec[] = Object.freeze(
+  Object.values(all).sort((left, right) => (left.name < right.name ? -1 : 1)),
+);
+
+/** The commands that execute in the shard, for the state machine and for the code that routes requests to it. */
+export const SHARD_COMMANDS: ShardCommands = new CommandIndex(
+  DATA_COMMANDS.flatMap(({ inShard }) => inShard ?? []),
+  ({ name }) => name,
+);

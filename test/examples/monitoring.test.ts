@@ -11,6 +11,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { passwordOfSecret } from "../../cli/operator/secret-password.ts";
 import { METRIC_TEXTS } from "../../src/http/metric-texts.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
+import { metricsPage } from "../architecture/metrics-page.ts";
 import { DOCUMENTS } from "../docs/markdown.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { newKey } from "../support/secret-file.ts";
@@ -101,6 +102,10 @@ describe("/metrics", () => {
     const told = [...page.matchAll(/^# HELP crema_(\S+)/gm)].map(([, name = ""]) => name);
     const own = told.filter((name) => !/^(process|nodejs)_/.test(name));
     expect(own.sort()).toEqual(Object.keys(METRIC_TEXTS).sort());
+  });
+
+  it("is what docs/reference/metrics.md describes", async () => {
+    await expect(metricsPage(page)).toMatchFileSnapshot(`${ROOT}docs/reference/metrics.md`);
   });
 
   it("has the figures that the documents name", () => {

@@ -1,5 +1,5 @@
 /**
- * The entry `crema-node/client`: what a program needs that uses a cluster without being part of it.
+ * A client for programs that use a cluster without being a member.
  */
 
 export type { CacheStats, Codec } from "./api/cache-api.ts";

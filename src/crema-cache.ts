@@ -31,7 +31,7 @@ export interface CacheSource extends DataSource {
   readonly watches: Watches;
 }
 
-/** What {@link CremaNode} and {@link CremaClient} have in common. */
+/** The data API that {@link CremaNode} and {@link CremaClient} share. Writes are linearizable and applied exactly once. */
 export abstract class CremaCache {
   readonly #source: () => CacheSource;
   readonly #computed: ComputedValues;
@@ -49,17 +49,18 @@ export abstract class CremaCache {
     this.#near = new NearCaches(this.#source);
   }
 
-  /** For `crema-node/opentelemetry`, which draws traces of all requests. null: nobody does. */
+  /** Sets the tracer for all requests, or removes it with null. Used by `crema-node/opentelemetry`. @internal */
   traceWith(tracer: Tracer | null): void {
     this.#tracer = tracer;
     this.#source();
   }
 
-  /** @see CacheApi.put */
+  /** Stores a value. Returns the new version, or null if `ifAbsent` or `ifPresent` failed. */
   put(key: string, value: CacheValue, options?: PutOptions): Promise<{ version: number } | null> {
     return this.#source().cache.put(key, value, options);
   }
 
+  /** Stores a value that expires after `ttlMs` milliseconds. Returns the new version. */
   putWithTtl(
     key: string,
     value: CacheValue,
@@ -69,46 +70,60 @@ export abstract class CremaCache {
     return this.#source().cache.putWithTtl(key, value, ttlMs, options);
   }
 
-  /** Local: may be stale, never uncommitted, and never misses what was written through this node. */
+  /**
+   * Reads the local or nearest replica, and returns null if the key does not exist. The value may be stale, but is
+   * never uncommitted or older than a write through this node.
+   */
   get(key: string, options?: CallOptions): Promise<string | null> {
     return this.#source().cache.get(key, options);
   }
 
+  /** Like `get`, but returns bytes. */
   getBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
     return this.#source().cache.getBytes(key, options);
   }
 
   /**
-   * What {@link get} would find on this node, at once. null: no such key here. undefined: this node holds no replica of the key's shard, or one
-   * that lacks what was written through this node; ask with `get`. Throws what `get` rejects with before it waits. @see CacheApi.peek
+   * Reads the local replica synchronously. Returns null if the key does not exist. Returns undefined if there is no
+   * local replica, or it lacks a write through this node; use `get` then. Throws CREMA_KEY_INVALID, CREMA_NOT_READY,
+   * CREMA_BUSY or CREMA_CLOSED.
    */
   peek(key: string): string | null | undefined {
     return this.#source().cache.peek(key);
   }
 
-  /** @see peek */
+  /** Like `peek`, but returns bytes. */
   peekBytes(key: string): Uint8Array | null | undefined {
     return this.#source().cache.peekBytes(key);
   }
 
-  /** Linearizable: never older than anything acknowledged before the call. */
+  /**
+   * Reads linearizably: the value is never older than a write acknowledged before the call. Returns null if the key
+   * does not exist.
+   */
   consistentGet(key: string, options?: CallOptions): Promise<string | null> {
     return this.#source().cache.consistentGet(key, options);
   }
 
+  /** Like `consistentGet`, but returns bytes. */
   consistentGetBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
     return this.#source().cache.consistentGetBytes(key, options);
   }
 
+  /** Reads linearizably, with the version and the remaining time to live. */
   getVersioned(key: string, options?: CallOptions): Promise<Versioned | null> {
     return this.#source().cache.getVersioned(key, options);
   }
 
+  /** Deletes a key. Returns whether it existed. */
   delete(key: string, options?: CallOptions): Promise<boolean> {
     return this.#source().cache.delete(key, options);
   }
 
-  /** Stores `value` if the key's version is `expectedVersion` (0: absent); null when it is another. */
+  /**
+   * Stores `value` if the key has `expectedVersion` (0: the key does not exist), and otherwise returns null. Keeps the
+   * expiry unless `ttlMs` is given.
+   */
   cas(
     key: string,
     expectedVersion: number,
@@ -118,13 +133,15 @@ export abstract class CremaCache {
     return this.#source().cache.cas(key, expectedVersion, value, options);
   }
 
+  /** Adds `by` (default 1) to an integer; a missing key counts as 0. Returns the sum, as a bigint beyond 2^53. */
   increment(key: string, by?: number | bigint, options?: CallOptions): Promise<number | bigint> {
     return this.#source().cache.increment(key, by, options);
   }
 
   /**
-   * Does all `operations` at one moment, in their order, or none: null when a version that `ifVersions` names is not the present one. Their keys may be
-   * on any shards. Rejects when one of them is refused, as `increment` is of a text; the others are carried out all the same.
+   * Runs `operations` atomically and in order, on keys of any shards. Returns null and changes nothing if a version in
+   * `ifVersions` differs. Rejects if an operation is refused, such as `increment` of a non-integer; the other
+   * operations are still applied.
    */
   transaction<const Operations extends readonly Operation[]>(
     operations: Operations,
@@ -133,74 +150,85 @@ export abstract class CremaCache {
     return this.#source().cache.transaction(operations, options);
   }
 
+  /** Sets the time to live, in milliseconds. Returns whether the key exists. */
   expire(key: string, ttlMs: number, options?: CallOptions): Promise<boolean> {
     return this.#source().cache.expire(key, ttlMs, options);
   }
 
+  /** Returns whether the key exists. Linearizable. */
   contains(key: string, options?: CallOptions): Promise<boolean> {
     return this.#source().cache.contains(key, options);
   }
 
-  /** Removes every key of the cluster; answers how many there were. */
+  /**
+   * Deletes all keys of Redis database 0, which this API uses, and returns their number. Atomic per shard, but not
+   * across shards.
+   */
   clear(options?: CallOptions): Promise<number> {
     return this.#source().cache.clear(options);
   }
 
-  /** Keys of the whole cluster. */
+  /** Returns the number of keys in Redis database 0 of the cluster. */
   entryCount(options?: CallOptions): Promise<number> {
     return this.#source().cache.entryCount(options);
   }
 
+  /** Returns the number and size of the keys, in total and per shard. */
   stats(options?: CallOptions): Promise<CacheStats> {
     return this.#source().cache.stats(options);
   }
 
   /**
-   * Every change under `prefix`, in order per shard, from when `started` of the result resolves. Ends with the node, and with
-   * CREMA_WATCH_LAGGED rather than leave a change out.
+   * Yields every change under `prefix`, in order per shard, once `started` has resolved. Ends when the node closes.
+   * Fails with CREMA_WATCH_LAGGED rather than miss a change.
    */
   watch(prefix: string, options?: WatchOptions): Watch {
     return this.#source().watches.watch(prefix, options);
   }
 
-  /** Keys that begin with `name:`, with values of one type. */
+  /** Returns a view of the keys that begin with `name:`, with values of one type. */
   namespace<Value>(name: string, options?: NamespaceOptions<Value>): Namespace<Value> {
     return new Namespace(name, this.#source, this.#computed, this.#near, options);
   }
 
-  /** The hash at `key`: fields with values of one type. It is there as long as it has a field, and so are all collections. */
+  /** Returns the hash at `key`. It exists as long as it has a field. */
   hash<Value = string>(key: string, options?: CollectionOptions<Value>): Hash<Value> {
     return new Hash(this.#source, key, options);
   }
 
+  /** Returns the list at `key`. It exists as long as it has an element. */
   list<Value = string>(key: string, options?: CollectionOptions<Value>): List<Value> {
     return new List(this.#source, key, options);
   }
 
+  /** Returns the set at `key`. It exists as long as it has a member. */
   set<Value = string>(key: string, options?: CollectionOptions<Value>): ValueSet<Value> {
     return new ValueSet(this.#source, key, options);
   }
 
+  /** Returns the sorted set at `key`. It exists as long as it has a member. */
   sortedSet<Value = string>(key: string, options?: CollectionOptions<Value>): SortedSet<Value> {
     return new SortedSet(this.#source, key, options);
   }
 
+  /** Returns the stream at `key`. */
   stream<Fields extends object>(key: string, options?: CollectionOptions<unknown>): Stream<Fields> {
     return new Stream(this.#source, key, options);
   }
 
   /**
-   * The value at `key`, computed by `load` if there is none: once for all who ask at the same time, in the whole cluster. Stored as in a
-   * {@link namespace} without options. null and undefined are answered, and not stored. A write, deletion or invalidation of the key wins over a load in
-   * flight. Rejects with what `load` fails with, CREMA_TIMEOUT, CREMA_ABORTED, and with `TypeError` inside the loader of the same key.
+   * Returns the value at `key`, or computes it with `load`, once for all concurrent callers in the cluster. The value
+   * is encoded as in a `namespace` without options; null and undefined are returned but not stored. A write, deletion
+   * or invalidation of the key wins over a load in flight. Rejects with the error of `load`, CREMA_TIMEOUT or
+   * CREMA_ABORTED, and with `TypeError` inside the loader of the same key.
    */
   getOrSet<Value>(key: string, load: Load<Value>, options?: GetOrSetOptions): Promise<Value> {
     return this.#computed.getOrSet(this.#placeOf<Value>(key), load, options);
   }
 
   /**
-   * As {@link getOrSet} for each of `keys`, with one call of `load` for those that have no value and that no other caller is loading. Returns
-   * the values in the order of `keys`, null where there is none.
+   * Like `getOrSet` for several keys, with one call of `load` for those that have no value and that no other caller is
+   * loading. Returns the values in the order of `keys`, with null for missing ones.
    */
   getOrSetMany<Value>(
     keys: readonly string[],
@@ -217,14 +245,14 @@ export abstract class CremaCache {
     return { name: key, key, encode, decode };
   }
 
-  /** Removes every value that `getOrSet` has stored with this one among its `tags`; answers how many there were. */
+  /** Removes every value that `getOrSet` stored with this tag. Returns their number. */
   invalidateTag(tag: string, options?: CallOptions): Promise<number> {
     return invalidateTag(this.#source(), tag, options);
   }
 
   /**
-   * Waits for the lock `name`, which one program in the cluster holds at a time; who asked first gets it first. Rejects with CREMA_TIMEOUT,
-   * CREMA_ABORTED.
+   * Waits for the cluster-wide exclusive lock `name`. Waiters are served in request order. Rejects with CREMA_TIMEOUT
+   * or CREMA_ABORTED.
    */
   lock(name: string, options?: LockOptions): Promise<Lock> {
     return Lock.acquire(this.#source(), name, "exclusive", options);
@@ -245,7 +273,7 @@ export abstract class CremaCache {
     return Lock.attempt(this.#source(), name, "read", options);
   }
 
-  /** Waits for one of `permits` that the semaphore `name` has, as for a {@link lock}. All who use it say the same number. */
+  /** Waits for one of the `permits` of the semaphore `name`, like `lock`. All users must pass the same number of permits. */
   semaphore(name: string, permits: number, options?: LockOptions): Promise<Lock> {
     return Lock.acquire(this.#source(), name, { permits }, options);
   }
@@ -255,12 +283,12 @@ export abstract class CremaCache {
     return Lock.attempt(this.#source(), name, { permits }, options);
   }
 
-  /** Makes this program a candidate for the leader `name`, until it resigns. The cluster has one at a time. */
+  /** Makes this program a candidate in the election `name` until it resigns. There is one leader at a time. */
   elect(name: string, options?: ElectionOptions): Election {
     return new Election(name, this.#source, options);
   }
 
-  /** A limit that all programs of the cluster share. All who use it say the same. */
+  /** Returns a cluster-wide rate limit. All users must pass the same options. */
   rateLimit(name: string, options: RateLimitOptions): RateLimit {
     return new RateLimit(name, this.#source, options);
   }

@@ -8,7 +8,7 @@ import { CremaCache } from "./crema-cache.ts";
 import type { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
 import type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
 
-/** A client of one cluster. It has no data of its own, opens no port, and needs to reach the cluster port of every member. */
+/** A client of one cluster. It holds no data and opens no port, and must be able to reach the cluster port of every member. */
 export class CremaClient extends CremaCache {
   readonly #client: RejoiningClient;
 
@@ -18,9 +18,12 @@ export class CremaClient extends CremaCache {
   }
 
   /**
-   * Resolves once one of `nodes` has told which machines belong to the cluster. From then on the client follows the cluster, also when all of
-   * `nodes` are replaced. Rejects with `TypeError`/`RangeError` for bad options, CREMA_UNREACHABLE, CREMA_ABORTED, CREMA_PROTOCOL when members run
-   * releases without clients, and CREMA_SECRET_MISMATCH, CREMA_SECRET_INVALID, CREMA_CERTIFICATE_INVALID.
+   * Connects, and resolves once one of `nodes` has sent the member list. The client then follows membership changes,
+   * even if all of `nodes` are replaced.
+   *
+   * Rejects with `TypeError` or `RangeError` for invalid options, with CREMA_PROTOCOL if the members' release does not
+   * support clients, and with CREMA_UNREACHABLE, CREMA_ABORTED, CREMA_SECRET_MISMATCH, CREMA_SECRET_INVALID or
+   * CREMA_CERTIFICATE_INVALID.
    */
   static async connect(options: GivenClientOptions): Promise<CremaClient> {
     const { openClient } = await import("./run/open-client.ts");
@@ -37,22 +40,25 @@ export class CremaClient extends CremaCache {
     return this.#client.onRejoined(listener);
   }
 
-  /** Like {@link CremaNode.eventual}: a member does what is asked. A call that fails may have been done all the same where it says `ambiguous`. */
+  /**
+   * Like {@link CremaNode.eventual}, with each call carried out by a member. A call that fails as `ambiguous` may have
+   * been applied.
+   */
   eventual(keyspace: string): EventualKeyspace {
     return this.#client.eventual(keyspace);
   }
 
-  /** @see CremaNode.keyspaces */
+  /** Manages eventual keyspaces, like {@link CremaNode.keyspaces}. */
   get keyspaces(): Keyspaces {
     return this.#client.allKeyspaces;
   }
 
-  /** Says goodbye: the cluster forgets this client. What waits fails with CREMA_CLOSED. Idempotent. */
+  /** Disconnects, and the cluster releases this client's state. Pending calls fail with CREMA_CLOSED. Idempotent. */
   close(): Promise<void> {
     return this.#client.close();
   }
 
-  /** @see CremaClient.close */
+  /** Calls `close`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

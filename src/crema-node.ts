@@ -24,16 +24,20 @@ import type { ServiceHandlers, UnknownHandlers } from "./node/services/service-t
 import { shardsOf } from "./placement/shard-map.ts";
 import type { RunningNode } from "./run/running-node.ts";
 
+/** Callbacks and resources for {@link CremaNode.open}. */
 export interface OpenHooks {
-  /** Hears every event from the very first on; `on` comes too late for those of the start. */
+  /** Receives every event, including those during the start, which `on` would miss. */
   readonly onEvent?: (event: NodeEvent) => void;
-  /** Lines for people. Default: nothing is printed. */
+  /** Receives log lines. Default: nothing is logged. */
   readonly onLog?: (level: LogLevel, message: string) => void;
-  /** After `open` has resolved: the node cannot go on, and has closed itself. CREMA_ID_CONFLICT: its disk is a copy of another node's, or an old state. */
+  /**
+   * Called after `open` has resolved if the node cannot continue and has closed itself. CREMA_ID_CONFLICT means that
+   * its data directory is a copy or an old state.
+   */
   readonly onFatal?: (error: CremaError) => void;
-  /** Gives up waiting for a cluster: the node is closed and `open` rejects with CREMA_ABORTED. */
+  /** Aborts the wait for a cluster: the node closes, and `open` rejects with CREMA_ABORTED. */
   readonly signal?: AbortSignal;
-  /** Where this node keeps eventual keyspaces whose `storage` is `disk`. Default: in `dataDir`, if there is one. */
+  /** Stores the eventual keyspaces whose `storage` is `disk`. Default: `dataDir`, if there is one. */
   readonly eventualStorage?: EventualStorage;
 }
 
@@ -41,7 +45,7 @@ export interface OpenHooks {
 const REMOTE_LEAVE_TIMEOUT_MS = 60_000;
 const READY_TIMEOUT_MS = 30_000;
 
-/** One node of a cluster inside this process. */
+/** A cluster member that runs inside this process. */
 export class CremaNode extends CremaCache {
   readonly #running: RunningNode;
 
@@ -51,166 +55,175 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Opens a node and resolves once it is a member of a cluster and knows its map. Without seeds it founds a cluster of
-   * its own, unless one that had a member at its address still lives; with seeds it waits for one of them, for ever.
-   * With `dataDir` it is the node that this folder tells of. A folder that cannot be believed any more is put aside, and the node
-   * joins its cluster again as a new one; where there is no seed to join, it is an error.
-   * Rejects with `TypeError`/`RangeError` for bad options, CREMA_ADDRESS_IN_USE, CREMA_ADDRESS_UNAVAILABLE, CREMA_INSECURE_HOST,
-   * CREMA_ABORTED, and CREMA_ID_CONFLICT, CREMA_STORE_LOCKED, CREMA_STORE_FORMAT, CREMA_STORE_UNWRITABLE, CREMA_STORE_DAMAGED,
-   * CREMA_DISK_FULL.
+   * Opens a node, and resolves once it is a member and knows the cluster map. Without seeds it founds a cluster, unless
+   * a running cluster had a member at its address. With seeds it waits for one of them without a time limit.
+   *
+   * With `dataDir` the node resumes the identity stored there. If that store can no longer be trusted, it is archived
+   * and the node rejoins as a new member, which requires a seed.
+   *
+   * Rejects with `TypeError` or `RangeError` for invalid options, and with CREMA_ADDRESS_IN_USE,
+   * CREMA_ADDRESS_UNAVAILABLE, CREMA_INSECURE_HOST, CREMA_ABORTED, CREMA_ID_CONFLICT, CREMA_STORE_LOCKED,
+   * CREMA_STORE_FORMAT, CREMA_STORE_UNWRITABLE, CREMA_STORE_DAMAGED or CREMA_DISK_FULL.
    */
   static async open(given: GivenNodeOptions = {}, hooks: OpenHooks = {}): Promise<CremaNode> {
     const { RunningNode } = await import("./run/running-node.ts");
     return new CremaNode(await RunningNode.open(given, hooks));
   }
 
+  /** The id of this node. */
   get nodeId(): NodeId {
     return this.#running.node.nodeId;
   }
 
-  /** null only before `open` has resolved. */
+  /** The id of the cluster; null only before `open` has resolved. */
   get clusterId(): ClusterId | null {
     return this.#running.node.clusterId;
   }
 
-  /** What other nodes dial. */
+  /** The address to which other nodes connect. */
   get clusterAddress(): Address {
     return this.#running.node.address;
   }
 
-  /** The Redis door; null when it is closed. */
+  /** The address of the Redis port, or null if it is closed. */
   get respAddress(): Address | null {
     return this.#running.doors.respAddress;
   }
 
+  /** The address of the HTTP port, or null if it is closed. */
   get httpAddress(): Address | null {
     return this.#running.doors.httpAddress;
   }
 
   /**
-   * Gives `message` to everybody in the cluster who listens to `channel`, Redis clients too, at most once; nothing is kept. Resolves to how many
-   * these are, as far as this node knows.
+   * Delivers `message` at most once to every subscriber of `channel` in the cluster, including Redis clients. Messages
+   * are not stored. Returns the number of subscribers that this node knows of.
    */
   publish(channel: string, message: CacheValue): Promise<number> {
     return this.#running.node.messageApi.publish(channel, message);
   }
 
   /**
-   * The messages that are published to `channels` through any node, from when `started` of the result resolves. A name with `*`, `?` or `[` is a
-   * pattern, where a backslash takes the next character literally. Ends with the node, and with CREMA_WATCH_LAGGED when too many are not read.
+   * Yields the messages published to `channels` through any node, once `started` has resolved. A name with `*`, `?` or
+   * `[` is a pattern, in which a backslash escapes the next character. Ends when the node closes, and fails with
+   * CREMA_WATCH_LAGGED if too many messages are unread.
    */
   subscribe(channels: string | readonly string[], options: SubscribeOptions = {}): Subscription {
     return this.#running.node.messageApi.subscribe(channels, options);
   }
 
   /**
-   * Keys and values that every member holds and can change at any time, whether it reaches the others or not; they become equal again by themselves. Not
-   * those of the other calls, and without their guarantees: of two writes of a key at the same time one is lost.
+   * Returns an eventually consistent keyspace, which every member can write even during a partition. Its keys are
+   * separate from those of the other calls and lack their guarantees: of two concurrent writes to a key, one is lost.
    */
   eventual(keyspace: string): EventualKeyspace {
     return new EventualKeyspace(keyspace, this.#running.keyspaces);
   }
 
-  /** Sets up, lists, drops and repairs what {@link eventual} gives. */
+  /** Configures, lists, drops and repairs eventual keyspaces. */
   get keyspaces(): Keyspaces {
     return new Keyspaces(this.#running.keyspaces);
   }
 
   /**
-   * Offers functions to the other members' programs, under `name`; each takes one value and answers one, or as an async generator many. Ends with the node, or when
-   * the function that is answered is called. Throws `TypeError` when `name` is taken on this node.
+   * Offers functions to other members under `name`. Each takes one value and returns one, or yields many as an async
+   * generator. Returns a function that withdraws the service. Throws `TypeError` if this node already serves `name`.
    */
   serve(name: string, handlers: ServiceHandlers): () => void {
     return this.#running.services.serve(name, handlers);
   }
 
-  /** What members serve as `name`. `Handlers`: the type of what was given to {@link serve} there. */
+  /** Returns a client for the service `name`. `Handlers` is the type of the object passed to `serve`. */
   service<Handlers extends ServiceHandlers = UnknownHandlers>(name: string): Service<Handlers> {
     return new Service(name, () => this.#running.node);
   }
 
+  /** Returns the members that this node knows. */
   members(): readonly MemberStatus[] {
     return this.#running.node.view.members();
   }
 
+  /** Returns the status of all members and shards. */
   status(): Promise<ClusterStatus> {
     return this.#running.node.view.status();
   }
 
-  /** Which groups have lost their majority, and what {@link recover} would do about it. */
+  /** Returns the groups that have lost their majority, and what `recover` would do about them. */
   recoveryPlan(): Promise<RecoveryPlan> {
     return this.#running.node.control.recovery.plan();
   }
 
   /**
-   * The way out when machines are lost for good and majorities with them: removes the members `lost`, exactly those that the plan
-   * names, and lets each group without a majority go on with the replica that reaches furthest of those left. What only the lost
-   * had acknowledged is gone. CREMA_RECOVERY_REFUSED: nothing was done.
+   * Recovers from the permanent loss of a majority. Removes the members `lost`, which must equal those of the plan, and
+   * restarts each group without a majority from its most advanced surviving replica. Writes that only the lost members
+   * had are gone. CREMA_RECOVERY_REFUSED means that nothing was done.
    */
   recover(lost: readonly NodeId[]): Promise<RecoveryPlan> {
     return this.#running.recover(lost);
   }
 
-  /** The shards that cannot apply a log entry, and what {@link skipEntry} would skip in each. */
+  /** Returns the shards that cannot apply a log entry, and what `skipEntry` would skip in each. */
   skipPlan(): Promise<readonly SkipPlan[]> {
     return this.#running.node.quarantines.plan();
   }
 
   /**
-   * Skips the failing command of a quarantined shard on all replicas. `order` is an item of {@link skipPlan}. Resolves with what was
-   * skipped. CREMA_RECOVERY_REFUSED: nothing was done.
+   * Skips the failing command of a quarantined shard on all replicas, and returns what was skipped. `order` is an item
+   * of `skipPlan`. CREMA_RECOVERY_REFUSED means that nothing was done.
    */
   skipEntry(order: SkipOrder): Promise<SkipPlan> {
     return this.#running.skipEntry(order);
   }
 
-  /** Whether every member runs a release that speaks what this node's brought, and who does not. @see upgrade */
+  /** Returns what `upgrade` would change, and which members are too old for it. */
   async upgradePlan(): Promise<UpgradePlan> {
     return this.#running.node.control.upgrade.plan();
   }
 
   /**
-   * The last step of an upgrade, once every machine runs the new release: from here on the cluster uses what it brought, and no member
-   * can go back to an older one. CREMA_UPGRADE_REFUSED names who is too old; then nothing was done. CREMA_NO_LEADER, CREMA_TIMEOUT.
+   * Finishes an upgrade once every member runs the new release. The cluster then uses the new features, and no member
+   * can be downgraded. Rejects with CREMA_UPGRADE_REFUSED, which names the outdated members and changes nothing, or
+   * with CREMA_NO_LEADER or CREMA_TIMEOUT.
    */
   upgrade(): Promise<UpgradePlan> {
     return this.#running.upgrade();
   }
 
+  /** Returns the current counters and gauges of this node. */
   metrics(): NodeMetrics {
     return this.#running.node.metrics();
   }
 
   /**
-   * Stops moving replicas for the sake of balance, in the whole cluster, until {@link resumeRebalancing}; resolves once that is
-   * committed. Moves that have begun are finished, and what dies or leaves is replaced all the same. CREMA_NO_LEADER.
+   * Pauses moves that only improve balance, in the whole cluster, and resolves once that is committed. Running moves
+   * finish, and dead or leaving members are still replaced. Rejects with CREMA_NO_LEADER.
    */
   pauseRebalancing(): Promise<void> {
     return this.#running.setRebalancePaused(true);
   }
 
-  /** @see pauseRebalancing */
+  /** Undoes `pauseRebalancing`. */
   resumeRebalancing(): Promise<void> {
     return this.#running.setRebalancePaused(false);
   }
 
-  /** Whether it is paused, what is on its way, and how far from even the nodes are. */
+  /** Returns whether rebalancing is paused, the pending moves, and each node's share. */
   rebalanceStatus(): Promise<RebalanceStatus> {
     return this.#running.node.rebalancing.status();
   }
 
-  /** Why this node cannot serve now; null when it can. */
+  /** Returns why this node cannot serve, or null if it can. */
   notReadyReason(): string | null {
     return this.#running.node.notReadyReason();
   }
 
-  /** The leader of every shard as far as this node knows; by shard id. */
+  /** Returns the leader of each shard as known to this node, indexed by shard. */
   shardLeaders(): readonly (NodeId | null)[] {
     const { node } = this.#running;
     return shardsOf(node.control.map).groups.map((group) => node.leaderOf(group));
   }
 
-  /** Resolves when every shard has a leader that this node knows. CREMA_NOT_READY when time runs out. */
+  /** Resolves when this node knows a leader for every shard. Rejects with CREMA_NOT_READY after `timeoutMs` (default 30,000). */
   async waitUntilReady(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     if (await this.#running.node.waitFor(() => this.#running.node.notReadyReason() === null, timeoutMs)) {
       // Whoever listens hears it first.
@@ -224,7 +237,7 @@ export class CremaNode extends CremaCache {
     );
   }
 
-  /** Resolves when some shard has a leader. CREMA_NO_LEADER when time runs out. */
+  /** Resolves when any shard has a leader. Rejects with CREMA_NO_LEADER after `timeoutMs` (default 30,000). */
   async waitForLeader(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     if (
       await this.#running.node.waitFor(() => this.shardLeaders().some((leader) => leader !== null), timeoutMs)
@@ -236,9 +249,9 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Joins the cluster that one of `seeds` belongs to. A node that waits for a cluster tries them at once. A node that
-   * founded its own, is alone in it and was never written to, gives that up and joins under a new id. Any other
-   * cluster is not given up: CREMA_CLUSTER_MISMATCH. Where the node is alone `force` gives up what it holds.
+   * Joins the cluster of one of `seeds`. A node that is waiting for a cluster tries them at once. A node that is alone
+   * in its own cluster and has had no writes abandons it and joins under a new id; with `force` it also discards its
+   * data. Any other node rejects with CREMA_CLUSTER_MISMATCH.
    */
   async join(
     seeds: readonly (string | Address)[],
@@ -249,22 +262,25 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Leaves the cluster for good: hands over leaderships and replicas within `drainTimeoutMs`, says farewell, and closes. Idempotent:
-   * whoever calls it while the node leaves, by command or by itself, waits for the same end.
-   * Rejects with CREMA_LEAVE_REFUSED where data or a majority would be lost with this node; it goes on then. `force` accepts the loss. A
-   * program that ends, whatever is lost, calls {@link stop} or {@link close}.
+   * Leaves the cluster permanently: hands over leaderships and replicas within `drainTimeoutMs`, then closes.
+   * Idempotent: concurrent calls wait for the same departure.
+   *
+   * If data or a majority would be lost, rejects with CREMA_LEAVE_REFUSED and keeps running, unless `force` is set. A
+   * program that must exit in any case calls `stop` or `close`.
    */
   leave(options?: LeaveOptions): Promise<void> {
     return this.#running.leave(options);
   }
 
   /**
-   * Drains a member for good: it hands over what it leads, its replicas are made anew elsewhere, the cluster forgets it, and it
-   * closes. Of another node it resolves once the cluster map does not list it any more; of this one (no `nodeId`) once it is closed,
-   * like {@link leave}, but a drain that cannot begin is an error and the node goes on. The only node of a cluster ends as by `leave`.
-   * Rejects with `TypeError` for what is no node id, CREMA_UNREACHABLE when no member has it, CREMA_LEAVE_REFUSED when something would be
-   * lost with it (`force` accepts that), CREMA_NO_LEADER when the cluster could not be told, CREMA_TIMEOUT when the drain has begun and
-   * is not over.
+   * Removes a member permanently: its leaderships and replicas move to other members, and it closes. For another node,
+   * resolves once the cluster map no longer lists it. For this node (the default), resolves once it has closed, like
+   * `leave`, but a drain that cannot begin is an error and the node keeps running. The only node of a cluster ends as
+   * with `leave`.
+   *
+   * Rejects with `TypeError` for an invalid node id, CREMA_UNREACHABLE for an unknown one, CREMA_LEAVE_REFUSED if data
+   * or a majority would be lost and `force` is not set, CREMA_NO_LEADER if the drain could not be committed, and
+   * CREMA_TIMEOUT if it has begun but not finished.
    */
   async drain(
     nodeId: string = this.nodeId,
@@ -275,7 +291,7 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Why stopping this node now would put some shard below full tolerance, for people; null when it is safe. Asked anew
+   * Returns why stopping this node now would leave a shard below full fault tolerance, or null if it is safe. Call it
    * before each step of a rolling restart.
    */
   unsafeToStopReason(): Promise<string | null> {
@@ -283,32 +299,29 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Stops in order, for the end of a program. A durable node stays a member: it hands its leaderships over, closes, and goes on where it
-   * was when it is started again on its `dataDir`. A node in memory has nothing to come back with, so it leaves; when
-   * `drainTimeoutMs` is over it goes, and says in the log what is lost with it.
+   * Stops gracefully. A durable node transfers its leaderships, remains a member, and resumes when it is restarted on
+   * its `dataDir`. An in-memory node leaves the cluster; after `drainTimeoutMs` it stops anyway and logs what is lost.
    */
   stop(): Promise<void> {
     return this.#running.endings.stop();
   }
 
-  /**
-   * As {@link stop}, but it waits 5 s at most for machines that do not answer, and what goes wrong on the way is logged, not thrown.
-   * Idempotent.
-   */
+  /** Like `stop`, but waits at most 5 s for unresponsive nodes, and logs errors instead of throwing them. Idempotent. */
   close(): Promise<void> {
     return this.#running.endings.close();
   }
 
-  /** Ends the node at once: to the others this is a crash. Idempotent. */
+  /** Stops at once, which other nodes see as a crash. Idempotent. */
   terminate(): Promise<void> {
     return this.#running.endings.terminate();
   }
 
-  /** @see CremaNode.stop */
+  /** Stops the node gracefully. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }
 
+  /** Adds a listener for one type of event. Returns a function that removes it. */
   on<Type extends NodeEvent["type"]>(
     type: Type,
     listener: (event: Extract<NodeEvent, { type: Type }>) => void,

@@ -1,5 +1,5 @@
 /**
- * The front door of the package: what a program may use. Everything else may change without notice.
+ * A cluster member embedded in your process, and the types of the data API.
  */
 
 export type { CacheStats, Codec } from "./api/cache-api.ts";

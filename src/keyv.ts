@@ -1,27 +1,29 @@
 /**
- * The entry `crema-node/keyv`: a store for Keyv 5 and 6 on a node or client. It does not import Keyv.
+ * A store for Keyv 5 and 6, backed by a node or client.
  *
- * Keyv 5 assigns `namespace` to its store and, by default, sends keys as `namespace:key`. Keyv 6 sends `namespace::key` to a store that has
- * no such property, which lets several Keyv share one store. So this class must not define `namespace` until somebody assigns it. Keys
- * that arrive without their namespace get the form of Keyv 6 here.
+ * Keyv 5 assigns `namespace` to its store and, by default, sends keys as `namespace:key`. Keyv 6 sends `namespace::key`
+ * to a store that has no such property, which lets several Keyv share one store. So this class must not define
+ * `namespace` until it is assigned. Keys that arrive without their namespace get the form of Keyv 6 here. This module
+ * does not import Keyv.
  */
 import { EventEmitter } from "node:events";
 import type { CremaCache } from "./crema-cache.ts";
 import type { Namespace } from "./api/namespace.ts";
 
+/** Options of {@link KeyvCrema}. */
 export interface KeyvCremaOptions {
-  /** What all keys of this store begin with, before a colon: `clear()` removes these only. Default `keyv`. */
+  /** Key prefix, followed by a colon. `clear()` removes only keys with this prefix. Default `keyv`. */
   readonly prefix?: string;
 }
 
 /** A longer time-to-live, such as `Infinity`, means none. */
 const TTL_MS_MAX = 1_000 * 365 * 86_400_000;
 
-/** `new Keyv({ store: new KeyvCrema(client) })`. The node or client is closed by whoever opened it. */
+/** Use as `new Keyv({ store: new KeyvCrema(client) })`. The store does not close the node or client. */
 export class KeyvCrema extends EventEmitter {
-  /** Keyv 5 looks here whether a store can list its keys, and knows some dialects only. */
+  /** Keyv 5 reads this to decide whether the store can list its keys, and accepts only certain dialects. */
   readonly opts: Record<string, unknown> = { dialect: "redis", url: "" };
-  /** Assigned by Keyv 5. If several share this store, it is that of the last one. */
+  /** Assigned by Keyv 5. If several instances share this store, the last assignment wins. */
   declare namespace?: string | undefined;
   readonly #cache: CremaCache;
   readonly #prefix: string;
@@ -33,6 +35,7 @@ export class KeyvCrema extends EventEmitter {
   /** Keyv 5 has prefixed a key that begins with a colon, so `namespace::key` is not a form that this store made. */
   #getsPrefixedKeys = false;
 
+  /** Creates a store that uses `cache`. */
   constructor(cache: CremaCache, { prefix = "keyv" }: KeyvCremaOptions = {}) {
     super();
     this.#cache = cache;
@@ -42,16 +45,18 @@ export class KeyvCrema extends EventEmitter {
     this.setMaxListeners(0).on("newListener", () => this.#trackNamespace());
   }
 
+  /** Returns the value, or undefined if the key does not exist. */
   async get<Value>(key: string): Promise<Value | undefined> {
     return ((await this.#entries.get(this.#placeOf(key))) ?? undefined) as Value | undefined;
   }
 
+  /** Returns the values in the order of `keys`. */
   async getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
     const values = await this.#entries.getMany(keys.map((key) => this.#placeOf(key)));
     return values.map((value) => (value ?? undefined) as Value | undefined);
   }
 
-  /** `ttl` in milliseconds. Without one, or with 0, the default of the node or client applies. */
+  /** Stores a value. `ttl` is in milliseconds; if it is missing or 0, the default of the node or client applies. */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
     const place = this.#placeOf(key);
     if (ttl !== undefined && ttl < 0) await this.#entries.delete(place);
@@ -65,21 +70,24 @@ export class KeyvCrema extends EventEmitter {
     return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
   }
 
+  /** Deletes a key. Returns whether it existed. */
   async delete(key: string): Promise<boolean> {
     return this.#entries.delete(this.#placeOf(key));
   }
 
-  /** Whether any of them existed. Keyv 6 gets a boolean for each key instead. */
+  /** Deletes keys. Returns whether any existed, or for Keyv 6 a boolean per key. */
   async deleteMany(keys: string[]): Promise<boolean> {
     const existed = await Promise.all(keys.map((key) => this.delete(key)));
     const isKeyv6 = this.listenerCount("error") > 0 && !("namespace" in this);
     return isKeyv6 ? (existed as unknown as boolean) : existed.includes(true);
   }
 
+  /** Returns whether the key exists. */
   async has(key: string): Promise<boolean> {
     return (await this.get(key)) !== undefined;
   }
 
+  /** Returns whether each key exists. */
   async hasMany(keys: string[]): Promise<boolean[]> {
     return (await this.getMany(keys)).map((value) => value !== undefined);
   }

@@ -1,6 +1,7 @@
 /**
- * The entry `crema-node/opentelemetry`: spans for what a program asks of the cluster, and for what its node serves. It is the only file that loads
- * `@opentelemetry/api`.
+ * OpenTelemetry spans for a program's requests, and for those that its node serves.
+ *
+ * This is the only module that loads `@opentelemetry/api`.
  */
 import {
   type Attributes,
@@ -18,12 +19,13 @@ import type { NodeId, ShardId } from "./base/ids.ts";
 import type { CremaCache } from "./crema-cache.ts";
 import type { RequestSpan, ServedSpan, Tracer } from "./contracts/tracing.ts";
 
+/** Options of {@link traceCalls}. */
 export interface TracingOptions {
-  /** Default: the one that is registered for the process. */
+  /** Default: the globally registered provider. */
   readonly tracerProvider?: TracerProvider;
 }
 
-/** From now on each request of `cache` is a span, below the one that is active in the program. Returns how to stop. */
+/** Records each request of `cache` as a child of the active span. Returns a function that stops tracing. */
 export function traceCalls(cache: CremaCache, { tracerProvider }: TracingOptions = {}): () => void {
   const provider = tracerProvider ?? trace.getTracerProvider();
   cache.traceWith(new CallTracer(provider.getTracer("crema-node")));

@@ -3,9 +3,10 @@
  */
 import type { CremaCache } from "../crema-cache.ts";
 
+/** A counter and the remaining time of its window. */
 export interface Count {
   readonly value: number;
-  /** Until it begins again; null: never. */
+  /** Milliseconds until the counter resets, or null if it never does. */
   readonly leftMs: number | null;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The entry `crema-node/fastify-session`: a store for @fastify/session on a node or client. It needs nothing of Fastify itself.
+ * A session store for `@fastify/session`, backed by a node or client.
  */
 import type { CremaCache } from "../crema-cache.ts";
 import {
@@ -18,25 +18,29 @@ export type { SessionStoreOptions } from "./session-records.ts";
  */
 const STORED = "crema:stored";
 
-/** `app.register(session, { store: new CremaSessionStore(client), … })`. The node or client is closed by whoever opened it. */
+/** Use as `app.register(session, { store: new CremaSessionStore(client) })`. The store does not close the node or client. */
 export class CremaSessionStore {
   readonly #records: SessionRecords<StoredSession>;
 
+  /** Creates a store that uses `cache`. */
   constructor(cache: CremaCache, options: SessionStoreOptions = {}) {
     this.#records = new SessionRecords(cache, options);
   }
 
+  /** Reads a session; the result is null if it does not exist. */
   // biome-ignore lint/suspicious/noExplicitAny: programs add fields of their own to the sessions of Fastify.
   get(id: string, callback: (error: any, session?: any) => void): void {
     const marked = (session: StoredSession | null) => session && { ...session, [STORED]: undefined };
     tell(this.#records.read(id).then(marked), callback);
   }
 
+  /** Stores a session. */
   set(id: string, session: StoredSession, callback: Callback<void>): void {
     if (STORED in session) this.#records.markStored(id, session);
     tell(this.#records.write(id, session), callback);
   }
 
+  /** Deletes a session. */
   destroy(id: string, callback: Callback<void>): void {
     tell(this.#records.remove(id), callback);
   }

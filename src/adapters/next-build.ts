@@ -9,7 +9,7 @@ import { resolve } from "node:path";
 /** What Next.js passes to the constructor of a cache handler. */
 export interface NextServerContext {
   readonly serverDistDir?: string;
-  /** Next.js' access to files. */
+  /** The file system interface of Next.js. */
   readonly fs?: unknown;
 }
 

@@ -34,18 +34,18 @@ interface Entry extends Found {
   readonly stamp?: Stamp;
 }
 
-/** What Next.js says about an entry that it reads or stores. */
+/** The context that Next.js passes when it reads or stores an entry. */
 interface NextContext {
   readonly kind?: string;
   readonly fetchCache?: boolean;
   readonly tags?: readonly string[];
-  /** Of the path that the data is fetched for. */
+  /** Implicit tags of the path for which the data is fetched. */
   readonly softTags?: readonly string[];
   readonly revalidate?: number | false;
   readonly cacheControl?: CacheControl;
 }
 
-/** The `CacheHandler` class of Next.js 16. Next.js makes an instance for each request. */
+/** The `CacheHandler` class of Next.js 16. Next.js creates an instance for each request. */
 export interface PageCacheHandler {
   get(key: string, context?: NextContext): Promise<Found | null>;
   set(key: string, value: NextValue | null, context?: NextContext): Promise<void>;
@@ -61,7 +61,7 @@ const READS_MAX = 1_000;
 /** Next.js computes ages with another clock than `Date.now()`. */
 const AGE_MARGIN_MS = 1_000;
 
-/** Returns the class that the file named by `cacheHandler` exports. */
+/** Returns the class to export from the file that `cacheHandler` names. */
 export function cremaCacheHandler(
   connect: Connect,
   options: NextCacheOptions = {},

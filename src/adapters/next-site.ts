@@ -6,16 +6,17 @@ import type { CremaCache } from "../crema-cache.ts";
 import { checkOptions } from "../contracts/call-options.ts";
 import { type Durations, NextTags } from "./next-tags.ts";
 
+/** Options of the Next.js cache handlers. */
 export interface NextCacheOptions {
-  /** What the keys begin with, before a colon: one for each site. Default `next`. */
+  /** Key prefix, followed by a colon. Use a different one for each site. Default `next`. */
   readonly prefix?: string;
-  /** The longest time that an entry is kept, in milliseconds. Default: 30 days. */
+  /** Maximum lifetime of an entry, in milliseconds. Default: 30 days. */
   readonly ttlMs?: number;
-  /** Called when a read or write failed. The page is rendered all the same. Default: a warning of the process. */
+  /** Called when a read or write fails. The page is still rendered. Default: a process warning. */
   readonly onError?: (error: unknown) => void;
 }
 
-/** Opens the node or client. It is called at the first use, and again after a failure. */
+/** Opens the node or client. Called on first use, and again after a failure. */
 export type Connect = () => CremaCache | Promise<CremaCache>;
 
 export interface SiteConnection {

@@ -36,7 +36,7 @@ interface Stored extends Omit<UseCacheEntry, "value"> {
 /** Distinct stamps that a process remembers. */
 const STAMPS_MAX = 1_000;
 
-/** Returns the object that a file named in `cacheHandlers` exports. */
+/** Returns the object to export from a file that `cacheHandlers` names. */
 export function cremaUseCacheHandler(connect: Connect, options: NextCacheOptions = {}): UseCacheHandler {
   const site = new NextSite(connect, options);
   const entriesIn = (cache: CremaCache): Namespace<Stored> => cache.namespace(`${site.prefix}:use-cache`);

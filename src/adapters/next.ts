@@ -1,6 +1,8 @@
 /**
- * The entry `crema-node/next`: cache handlers for Next.js 16. All servers of a site share what is cached, and a revalidation on one of
- * them applies to all at once. The edge runtime gets `edge-runtime.ts` instead.
+ * Cache handlers for Next.js 16. All servers of a site share one cache, and a revalidation on one server applies to all
+ * at once.
+ *
+ * The edge runtime gets `edge-runtime.ts` instead.
  */
 export { cremaCacheHandler, type PageCacheHandler } from "./next-pages.ts";
 export type { NextCacheOptions } from "./next-site.ts";

@@ -5,18 +5,20 @@ import type { CremaCache } from "../crema-cache.ts";
 import type { Namespace } from "../api/namespace.ts";
 import { checkOptions } from "../contracts/call-options.ts";
 
+/** Options of the session stores. */
 export interface SessionStoreOptions {
-  /** What the keys begin with, before a colon. Default `session`. */
+  /** Key prefix, followed by a colon. Default `session`. */
   readonly prefix?: string;
-  /** How long a session is kept whose cookie has no end, in milliseconds from its last use. Default: a day. */
+  /** Lifetime of a session whose cookie has no expiry, in milliseconds since its last use. Default: one day. */
   readonly ttlMs?: number;
 }
 
-/** What a store has to know of a session. */
+/** The part of a session that the store inspects. */
 export interface StoredSession {
   readonly cookie?: { readonly expires?: Date | string | boolean | null | undefined };
 }
 
+/** A Node.js-style callback. */
 export type Callback<Value> = (error?: unknown, value?: Value) => void;
 
 const OPTIONS: Readonly<Record<keyof SessionStoreOptions, true>> = Object.freeze({

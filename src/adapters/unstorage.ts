@@ -1,17 +1,18 @@
 /**
- * The entry `crema-node/unstorage`: a driver for unstorage on a node or client. It needs nothing of unstorage itself.
+ * A driver for unstorage, backed by a node or client.
  */
 import type { CremaCache } from "../crema-cache.ts";
 import { checkOptions } from "../contracts/call-options.ts";
 
+/** Options of {@link cremaDriver}. */
 export interface CremaDriverOptions {
-  /** What the keys begin with, before a colon. Default `storage`. */
+  /** Key prefix, followed by a colon. Default `storage`. */
   readonly prefix?: string;
-  /** Time-to-live of what is stored without one, in seconds, as everywhere in unstorage. Default: that of the node or client. */
+  /** Default time to live, in seconds as elsewhere in unstorage. Default: that of the node or client. */
   readonly ttl?: number;
 }
 
-/** Given with one value. */
+/** Options for one item. `ttl` is in seconds. */
 interface ItemOptions {
   readonly ttl?: number;
 }
@@ -20,7 +21,7 @@ type RawValue = string | ArrayBuffer | ArrayBufferView;
 
 const OPTIONS: Readonly<Record<keyof CremaDriverOptions, true>> = Object.freeze({ prefix: true, ttl: true });
 
-/** `createStorage({ driver: cremaDriver(client) })`. The node or client is closed by whoever opened it. */
+/** Use as `createStorage({ driver: cremaDriver(client) })`. The driver does not close the node or client. */
 export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {}) {
   checkOptions(options, OPTIONS);
   const { prefix = "storage" } = options;
@@ -43,7 +44,7 @@ export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {})
     setItemRaw: (key: string, value: RawValue, itemOptions?: ItemOptions) =>
       put(key, rawOf(value), itemOptions),
     removeItem: async (key: string) => void (await cache.delete(keyOf(key))),
-    /** What is left of its time-to-live, in seconds. */
+    /** Returns the remaining time to live, in seconds. */
     getMeta: async (key: string): Promise<{ ttl?: number } | null> => {
       const found = await cache.getVersioned(keyOf(key));
       if (found === null) return null;

@@ -46,22 +46,22 @@ import { CollectionCommands } from "./collections/collection-commands.ts";
 import { guardRemovals, removesGuards, writeWithGuard } from "./guard-removal.ts";
 import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
 
-/** Between what a program works with and what is stored. */
+/** Converts between a program's values and stored bytes. */
 export interface Codec<Value> {
-  /** Throws `TypeError` for what it cannot store. */
+  /** Encodes a value. Throws `TypeError` if the value cannot be stored. */
   encode(value: Value): CacheValue;
-  /** Throws for bytes that `encode` has not made. */
+  /** Decodes a value. Throws if `encode` did not produce the bytes. */
   decode(bytes: Uint8Array): Value;
 }
 
 const PACKED: Codec<unknown> = Object.freeze({ encode: packValue, decode: unpackValue });
 
-/** Over all databases of Redis clients. */
+/** The size of the cluster's data, over all Redis databases. */
 export interface CacheStats {
   readonly keys: number;
-  /** Of keys and values. */
+  /** Bytes of keys and values. */
   readonly bytes: number;
-  /** The same and what they cost beside: what limits count, once for each replica. */
+  /** Bytes including overhead. Memory limits count this once for each replica. */
   readonly accountedBytes: number;
   readonly shards: readonly {
     readonly shard: number;

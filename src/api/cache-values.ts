@@ -12,13 +12,14 @@ import { binaryFromBytes, binaryFromText, bytesFromBinary, textFromBinary } from
 /** Half of what an integer can hold exactly: added to any machine time it still is one. */
 const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
 
+/** A value to store. Strings are encoded as UTF-8. */
 export type CacheValue = string | Uint8Array;
 
 /** A value with the version that `cas` compares. */
 export interface Versioned {
   readonly value: string;
   readonly version: number;
-  /** Remaining time-to-live in milliseconds; null without one. */
+  /** Remaining time to live in milliseconds, or null if the key does not expire. */
   readonly ttlMs: number | null;
 }
 

@@ -12,23 +12,25 @@ import type { NearCache, NearOptions, NearStats } from "./near/near-cache.ts";
 import type { NearCaches } from "./near/near-caches.ts";
 import { type CodecChoice, ValueCodec } from "./value-codec.ts";
 
+/** Options of {@link CremaCache.namespace}. */
 export interface NamespaceOptions<Value> {
-  /** Time-to-live of what is stored without one, in milliseconds. Default: that of the node or client. */
+  /** Default time to live, in milliseconds. Default: that of the node or client. */
   readonly ttlMs?: number;
-  /** How values are stored. Default `packed`. */
+  /** How values are encoded. Default `packed`. */
   readonly codec?: CodecChoice<Value>;
   /**
-   * Keeps values that were read in this program until they change. Plain objects and arrays are frozen then: everybody who reads a key gets the
-   * same ones. Default: nothing is kept.
+   * Caches values in this process until they change. All readers of a key then share one value, so plain objects and
+   * arrays are frozen. Default: no near cache.
    */
   readonly near?: NearOptions;
 }
 
+/** A value of a namespace, with its version. */
 export interface TypedValue<Value> {
   readonly value: Value;
-  /** For {@link Namespace.cas}. */
+  /** The version that {@link Namespace.cas} compares. */
   readonly version: number;
-  /** Remaining time-to-live in milliseconds; null without one. */
+  /** Remaining time to live in milliseconds, or null if the key does not expire. */
   readonly ttlMs: number | null;
 }
 
@@ -40,7 +42,9 @@ const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.
 /** Keys that `getMany` and `setMany` have on their way at a time. */
 const AT_ONCE = 1_000;
 
+/** Keys with a common prefix and values of one type, returned by {@link CremaCache.namespace}. */
 export class Namespace<Value> {
+  /** The key prefix, without the colon. */
   readonly name: string;
   readonly #source: () => DataSource;
   readonly #computed: ComputedValues;
@@ -70,25 +74,25 @@ export class Namespace<Value> {
         : nearCaches.cacheOf(this.keyOf(""), codec, near, (at, bytes) => this.#codec.decode(at, bytes));
   }
 
-  /** What is kept in this program, and of how much use it was; null without `near`. */
+  /** Statistics of the near cache, or null without `near`. */
   get nearStats(): NearStats | null {
     return this.#near?.stats ?? null;
   }
 
-  /** The key in the cluster, for other clients. */
+  /** Returns the full key, as other clients see it. */
   keyOf(key: string): string {
     return `${this.name}:${key}`;
   }
 
-  /** May be stale, but never older than what was written through the same node or client. null: there is none. */
+  /** Returns the value, or null. It may be stale, but is never older than a write through the same node or client. */
   get(key: string, options?: CallOptions): Promise<Value | null> {
     const kept = options === undefined ? this.#near?.look(key) : undefined;
     return kept === undefined ? this.#get(key, options) : Promise.resolve(kept.value);
   }
 
   /**
-   * What {@link get} would find, if that needs no other machine: what is kept near, or this node's replica. null: there is no such key. undefined:
-   * only `get` can tell.
+   * Reads synchronously from the near cache or the local replica. Returns null if the key does not exist, and undefined
+   * if `get` is needed.
    */
   peek(key: string): Value | null | undefined {
     const kept = this.#near?.look(key) ?? this.#near?.lookHere(key);
@@ -105,14 +109,14 @@ export class Namespace<Value> {
     return bytes === null ? null : this.#codec.decode(at, bytes);
   }
 
-  /** Linearizable. */
+  /** Reads linearizably. Returns null if the key does not exist. */
   async consistentGet(key: string, options?: CallOptions): Promise<Value | null> {
     const at = this.keyOf(key);
     const bytes = await this.#source().cache.consistentGetBytes(at, options);
     return bytes === null ? null : this.#codec.decode(at, bytes);
   }
 
-  /** Linearizable, with the version that {@link cas} compares. */
+  /** Reads linearizably, with the version that `cas` compares. */
   async getVersioned(key: string, options?: CallOptions): Promise<TypedValue<Value> | null> {
     const at = this.keyOf(key);
     const stored: StoredValue | null = await this.#source().cache.lookUp(at, "linearizable", options);
@@ -121,13 +125,16 @@ export class Namespace<Value> {
     return { value: this.#codec.decode(at, bytes), version, ttlMs };
   }
 
-  /** Answers the new version, or null when a condition failed. */
+  /** Stores a value. Returns the new version, or null if a condition failed. */
   async put(key: string, value: Value, options: PutOptions = {}): Promise<{ version: number } | null> {
     const given = options.keepTtl ? options : { ...this.#ttl, ...options };
     return this.#source().cache.put(this.keyOf(key), this.#codec.encode(value), given);
   }
 
-  /** Stores `value` if the key's version is `expectedVersion` (0: absent); null when it is another. The expiry stays unless `ttlMs` is given. */
+  /**
+   * Stores `value` if the key has `expectedVersion` (0: the key does not exist), and otherwise returns null. Keeps the
+   * expiry unless `ttlMs` is given.
+   */
   async cas(
     key: string,
     expectedVersion: number,
@@ -138,12 +145,12 @@ export class Namespace<Value> {
     return this.#source().cache.cas(this.keyOf(key), expectedVersion, this.#codec.encode(value), given);
   }
 
-  /** Whether it existed. */
+  /** Deletes a key. Returns whether it existed. */
   delete(key: string, options?: CallOptions): Promise<boolean> {
     return this.#source().cache.delete(this.keyOf(key), options);
   }
 
-  /** As {@link get}, in the order of `keys`. Each is read by itself. */
+  /** Reads each key separately, like `get`. Returns the values in the order of `keys`. */
   async getMany(keys: readonly string[], options?: CallOptions): Promise<(Value | null)[]> {
     const values: (Value | null)[] = [];
     for (let at = 0; at < keys.length; at += AT_ONCE)
@@ -151,7 +158,7 @@ export class Namespace<Value> {
     return values;
   }
 
-  /** Stores all `entries`; the last one counts where a key comes twice. Not at one moment: that is what `transaction` is for. */
+  /** Stores all entries; of duplicate keys the last wins. Not atomic: use `transaction` for that. */
   async setMany(entries: Iterable<readonly [string, Value]>, options: PutOptions = {}): Promise<void> {
     const all = [...entries];
     for (let at = 0; at < all.length; at += AT_ONCE)
@@ -161,13 +168,16 @@ export class Namespace<Value> {
       );
   }
 
-  /** Every key of this namespace; of those that come or go meanwhile some may be missing, or come twice. */
+  /** Yields every key of the namespace. Keys that are added or removed meanwhile may be missed or appear twice. */
   async *keys(): AsyncGenerator<string, void> {
     const prefix = this.keyOf("");
     for await (const key of keysUnder(this.#source(), prefix)) yield key.slice(prefix.length);
   }
 
-  /** Removes all keys of this namespace that there are when it begins, one after the other, and its remembered misses. Loads in flight are not stored. Answers how many keys there were. */
+  /**
+   * Deletes the keys and cached misses that exist when the call begins, not atomically. Loads in flight are not stored.
+   * Returns the number of deleted keys.
+   */
   async clear(): Promise<number> {
     let removed = 0;
     const batch: string[] = [];
@@ -189,12 +199,12 @@ export class Namespace<Value> {
     return removed;
   }
 
-  /** @see CremaCache.getOrSet */
+  /** Like {@link CremaCache.getOrSet}, within this namespace. */
   getOrSet(key: string, load: Load<Value>, options: GetOrSetOptions = {}): Promise<Value> {
     return this.#computed.getOrSet(this.#placeOf(key), load, { ...this.#ttl, ...options });
   }
 
-  /** @see CremaCache.getOrSetMany */
+  /** Like {@link CremaCache.getOrSetMany}, within this namespace. */
   getOrSetMany(
     keys: readonly string[],
     load: LoadMany<Value>,

@@ -9,24 +9,26 @@ import { promisedReply } from "../contracts/promised-reply.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import type { DataSource } from "./data-source.ts";
 
+/** Options of {@link CremaCache.rateLimit}. */
 export interface RateLimitOptions {
-  /** How many may pass within `perMs`. */
+  /** The number of calls allowed per `perMs` milliseconds. */
   readonly limit: number;
   readonly perMs: number;
   /**
-   * `bucket`: they come back evenly, and up to `burst` may pass at once. `window`: never more than `limit` within any `perMs`, if those of the time
-   * before came evenly. Default `bucket`.
+   * `bucket` is a token bucket that refills evenly and allows `burst` calls at once. `window` is a sliding window,
+   * which assumes that the calls of the previous window were evenly spread. Default `bucket`.
    */
   readonly algorithm?: "bucket" | "window";
-  /** Only for `bucket`. Default: `limit`. */
+  /** The capacity of the bucket. Default: `limit`. */
   readonly burst?: number;
 }
 
+/** The result of {@link RateLimit.take}. */
 export interface RateLimitResult {
   readonly allowed: boolean;
-  /** How many may pass now. */
+  /** The number of calls that would be allowed now. */
   readonly remaining: number;
-  /** 0 when it was allowed; else after how long it would be, if nobody else comes. */
+  /** 0 if the call was allowed; otherwise the wait until it would be, if no other calls arrive. */
   readonly retryAfterMs: number;
 }
 
@@ -39,7 +41,9 @@ const OPTIONS: Readonly<Record<keyof RateLimitOptions, true>> = Object.freeze({
 const TIMEOUT_MS = 5_000;
 const NUMBER_MAX = 2 ** 31;
 
+/** A cluster-wide rate limit, returned by {@link CremaCache.rateLimit}. */
 export class RateLimit {
+  /** The name of the limit. */
   readonly name: string;
   readonly #source: () => DataSource;
   readonly #limit: Required<RateLimitOptions>;
@@ -57,7 +61,10 @@ export class RateLimit {
     this.#limit = { limit, perMs, algorithm, burst };
   }
 
-  /** Takes `count` if so many may pass now; else nothing. Rejects with `RangeError` for more than could ever pass. */
+  /**
+   * Takes `count` units if all are available, and otherwise none. Rejects with `RangeError` if `count` could never be
+   * allowed.
+   */
   async take(count = 1, options: CallOptions = {}): Promise<RateLimitResult> {
     const { limit, perMs, algorithm, burst } = this.#limit;
     const { router } = this.#source();

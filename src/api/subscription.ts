@@ -14,12 +14,13 @@ export const UNREAD_MESSAGES_MAX = 16_384;
 /** What they may hold together. */
 export const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
 
-/** One message as a program reads it. */
+/** A message delivered to a subscription. */
 export class ReceivedMessage {
+  /** The channel to which the message was published. */
   readonly channel: string;
-  /** Through which pattern it came; null: the channel itself was named. */
+  /** The pattern that matched, or null for a subscription to the channel itself. */
   readonly pattern: string | null;
-  /** As UTF-8 text. */
+  /** The message as UTF-8 text. */
   readonly message: string;
   readonly #binary: string;
 
@@ -30,18 +31,23 @@ export class ReceivedMessage {
     this.#binary = text;
   }
 
-  /** As it was sent. */
+  /** The message as bytes. */
   get bytes(): Uint8Array {
     return bytesFromBinary(this.#binary);
   }
 }
 
+/** Options of {@link CremaNode.subscribe}. `signal` ends the subscription. */
 export interface SubscribeOptions {
   readonly signal?: AbortSignalLike;
 }
 
+/** The messages of a subscription, for `for await`. */
 export interface Subscription extends AsyncIterableIterator<ReceivedMessage> {
-  /** Resolves when every member that answers knows of it: what is published from then on, through any node, is heard. Also when it ends before. */
+  /**
+   * Resolves when every reachable member knows the subscription, so that later messages through any node are delivered.
+   * Also resolves if the subscription ends first.
+   */
   readonly started: Promise<void>;
 }
 

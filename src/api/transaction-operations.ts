@@ -24,7 +24,7 @@ import {
   versionOrNull,
 } from "./cache-values.ts";
 
-/** Each is called as the method that does the same alone. */
+/** An operation of a transaction. `type` names the method that performs it outside a transaction. */
 export type Operation =
   | { readonly type: "get" | "getBytes" | "getVersioned" | "contains" | "delete"; readonly key: string }
   | ({ readonly type: "put"; readonly key: string; readonly value: CacheValue } & Omit<
@@ -34,6 +34,7 @@ export type Operation =
   | { readonly type: "increment"; readonly key: string; readonly by?: number | bigint }
   | { readonly type: "expire"; readonly key: string; readonly ttlMs: number };
 
+/** The result of each type of operation. */
 interface Results {
   readonly get: string | null;
   readonly getBytes: Uint8Array | null;
@@ -45,9 +46,10 @@ interface Results {
   readonly expire: boolean;
 }
 
+/** The result of one operation of a transaction. */
 export type ResultOf<One extends Operation> = Results[One["type"]];
 
-/** In the order of the operations. */
+/** The results of a transaction, in the order of its operations. */
 export type ResultsOf<Operations extends readonly Operation[]> = {
   readonly [At in keyof Operations]: ResultOf<Operations[At]>;
 };

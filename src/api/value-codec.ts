@@ -5,8 +5,8 @@ import type { CacheValue } from "./cache-values.ts";
 import type { DataSource } from "./data-source.ts";
 
 /**
- * `packed`: text as it is, everything else as MessagePack: objects, arrays, `Date`, `Uint8Array`, bigint, `Map`, `Set`. `json`: for programs in
- * other languages. Or one of your own.
+ * `packed` stores strings as they are and other values as MessagePack: objects, arrays, `Date`, `Uint8Array`, bigint,
+ * `Map` and `Set`. `json` suits programs in other languages. A {@link Codec} defines a custom encoding.
  */
 export type CodecChoice<Value> = "packed" | "json" | Codec<Value>;
 

@@ -2,7 +2,7 @@
  * Network addresses as values: parsing, printing, comparing. Resolving a name is an adapter's work.
  */
 
-/** Where a node listens: one number for UDP gossip and TCP links. */
+/** A network address. The cluster address of a node uses one port number for UDP gossip and TCP links. */
 export interface Address {
   /** An IP address or a DNS name, without brackets. */
   readonly host: string;
@@ -10,7 +10,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** `host:port`, with brackets around an IPv6 host. */
+/** Formats an address as `host:port`, with brackets around an IPv6 host. */
 export function formatAddress(address: Address): string {
   return address.host.includes(":") ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
@@ -19,10 +19,7 @@ export function sameAddress(left: Address, right: Address): boolean {
   return left.port === right.port && left.host === right.host;
 }
 
-/**
- * Reads `host:port`, `[ipv6]:port`, or a bare host when `defaultPort` is given.
- * Returns null when the text is not an address; the caller words the error.
- */
+/** Parses `host:port`, `[ipv6]:port`, or a bare host if `defaultPort` is given. Returns null if the text is not an address. */
 export function parseAddress(text: string, defaultPort?: number): Address | null {
   const trimmed = text.trim();
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^\s:/[\]]+))(?::(\d{1,5}))?$/.exec(trimmed);

@@ -3,7 +3,7 @@
  * `docs/reference/errors.md` (a test fails when one is missing there).
  */
 
-/** Every code there is, sorted. `CREMA_CROSS_SHARD` is reserved: nothing throws it, but programs may name it since 0.1.0. */
+/** All error codes, sorted. `CREMA_CROSS_SHARD` is never thrown and remains for programs written against 0.1.0. */
 export const CREMA_ERROR_CODES = [
   "CREMA_ABORTED",
   "CREMA_ADDRESS_IN_USE",
@@ -45,7 +45,7 @@ export const CREMA_ERROR_CODES = [
   "CREMA_WRONG_TYPE",
 ] as const;
 
-/** What went wrong, for programs. */
+/** The stable code of an error. @see docs/reference/errors.md */
 export type CremaErrorCode = (typeof CREMA_ERROR_CODES)[number];
 
 /** Whether `text` is one of our codes; for errors that came over the wire. */
@@ -53,6 +53,7 @@ export function isCremaErrorCode(text: string): text is CremaErrorCode {
   return (CREMA_ERROR_CODES as readonly string[]).includes(text);
 }
 
+/** Optional fields of a {@link CremaError}. */
 export interface CremaErrorOptions {
   /** The same call may succeed later, unchanged. */
   readonly retryable?: boolean;
@@ -63,14 +64,20 @@ export interface CremaErrorOptions {
   readonly cause?: unknown;
 }
 
-/** An operating failure: what happened, to what, and what to do about it. */
+/** An operating failure. Its message says what happened and what to do. @see docs/reference/errors.md */
 export class CremaError extends Error {
+  /** The name of the error class. */
   override readonly name = "CremaError";
+  /** The stable code, for programs to match on. */
   readonly code: CremaErrorCode;
+  /** Whether the call changed nothing and may succeed if it is repeated. */
   readonly retryable: boolean;
+  /** Whether the write may or may not have been applied. */
   readonly ambiguous: boolean;
+  /** How long to wait before a retry, in milliseconds, if known. */
   readonly retryAfterMs: number | undefined;
 
+  /** Creates an error. */
   constructor(code: CremaErrorCode, message: string, options: CremaErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;

@@ -1,17 +1,18 @@
 /**
  * When what a node writes is durable, and so may be acknowledged.
  */
+/** When a write to disk is confirmed. */
 export type FsyncPolicy =
-  /** Once it is synced: it survives a loss of power. The default. */
+  /** After it is synced, so it survives a power loss. The default. */
   | { readonly type: "always" }
-  /** Once the operating system has it: it survives the process. It is synced within so many milliseconds. */
+  /** When the operating system has it, so it survives a crash of the process. It is synced within `intervalMs`. */
   | { readonly type: "interval"; readonly intervalMs: number }
-  /** Once the operating system has it, which syncs it when it likes. */
+  /** When the operating system has it, which decides when to sync. */
   | { readonly type: "never" };
 
 const INTERVAL_MS_MAX = 60_000;
 
-/** `always`, `never` or `interval:<ms>`, 1 .. 60,000 ms; null when `text` is none of them. */
+/** Parses `always`, `never` or `interval:<ms>` (1 to 60,000). Returns null for other text. */
 export function parseFsync(text: string): FsyncPolicy | null {
   if (text === "always" || text === "never") return { type: text };
   const digits = /^interval:(\d{1,6})$/.exec(text)?.[1];

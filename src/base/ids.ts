@@ -8,17 +8,18 @@ import { assert } from "./assert.ts";
 import type { Random } from "./random.ts";
 
 declare const brand: unique symbol;
+/** A primitive type that the compiler distinguishes by `Name`. */
 type Brand<Base, Name extends string> = Base & { readonly [brand]: Name };
 
 /** A Raft term: an integer >= 0 that only grows. @see Raft §5.1 */
 export type Term = Brand<number, "Term">;
 /** A position in a Raft log: an integer >= 0; the first entry has index 1, 0 stands before it. */
 export type LogIndex = Brand<number, "LogIndex">;
-/** One process life of one machine in memory mode, one data directory in durable mode. Never reused. */
+/** Identifies one run of an in-memory node, or one data directory of a durable node. Never reused. */
 export type NodeId = Brand<string, "NodeId">;
-/** One cluster, decided at its founding. Two clusters never merge. */
+/** Identifies a cluster and is chosen at its founding. Clusters never merge. */
 export type ClusterId = Brand<string, "ClusterId">;
-/** Drawn afresh at every start; tells two live holders of one node id apart. */
+/** A random value for each start, which distinguishes two live processes with the same node id. */
 export type BootNonce = Brand<string, "BootNonce">;
 /** A shard of the key space: 0 .. shards-1. */
 export type ShardId = Brand<number, "ShardId">;

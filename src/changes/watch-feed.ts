@@ -5,15 +5,15 @@
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 
-/** One change as a watcher sees it; keys and values as UTF-8 text. */
+/** A change reported by a watch. Keys and values are UTF-8 text. */
 export interface WatchChange {
   readonly shard: ShardId;
-  /** 1, 2, 3, ... per shard. Pass the last one seen of each shard as `from` to go on later. */
+  /** Counts from 1 per shard. To resume, pass the last revision of each shard as `from`. */
   readonly revision: number;
-  /** `put` gave the key a string. `update` made or changed another value, such as a hash, and does not tell it. */
+  /** `put` stored a string. `update` created or changed a value of another type, such as a hash, and does not include it. */
   readonly type: "put" | "update" | "delete" | "expire" | "evict" | "clear";
   readonly key: string;
-  /** Only for `put`. */
+  /** The new value for `put`, otherwise null. */
   readonly value: string | null;
 }
 

@@ -13,17 +13,18 @@ interface Waiting {
   reject(error: CremaError): void;
 }
 
+/** Options of {@link CremaCache.watch}. */
 export interface WatchOptions {
-  /** Per shard: the last revision already seen. Shards that are not named start with what comes next. */
+  /** The last revision seen, by shard. Other shards start with their next change. */
   readonly from?: Readonly<Record<number, number>>;
   readonly signal?: AbortSignalLike;
 }
 
-/** The changes that a program watches, for `for await`. */
+/** The changes of a watch, for `for await`. */
 export interface Watch extends AsyncIterableIterator<WatchChange> {
   /**
-   * Resolves when every shard is watched: what is written from then on is told. Also when the watch ends before, of which the loop tells
-   * the reason.
+   * Resolves when every shard is watched, so that all later writes are reported. Also resolves if the watch ends first;
+   * the iteration then reports the reason.
    */
   readonly started: Promise<void>;
 }

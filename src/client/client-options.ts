@@ -5,7 +5,7 @@ import type { AbortSignalLike } from "../base/abort-signal.ts";
 import type { Address } from "../base/address.ts";
 import { type NodeOptions, parseSeed, resolveNodeOptions } from "../config/options.ts";
 
-/** Options that are those of nodes. */
+/** The options that clients share with nodes. */
 const SHARED = [
   "secret",
   "secretFile",
@@ -18,12 +18,13 @@ const SHARED = [
 
 type SharedOptions = Pick<NodeOptions, (typeof SHARED)[number]>;
 
+/** Options of {@link CremaClient.connect}. The inherited ones work as for nodes. @see docs/reference/options.md */
 export interface GivenClientOptions extends Partial<SharedOptions> {
-  /** Cluster addresses of some nodes, `host:port`; the others are found through them. At least one. */
+  /** Cluster addresses (`host:port`) of one or more nodes. The others are discovered through them. */
   readonly nodes: readonly (string | Address)[];
-  /** How long `connect` tries to reach one of them, in milliseconds. Default 10,000. */
+  /** How long `connect` tries to reach a node, in milliseconds. Default 10,000. */
   readonly connectTimeoutMs?: number;
-  /** Gives up connecting. */
+  /** Aborts `connect`. */
   readonly signal?: AbortSignalLike;
 }
 

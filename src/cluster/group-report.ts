@@ -30,11 +30,12 @@ export interface GroupReport {
   readonly stateBytes: number;
 }
 
+/** How far a learner has caught up. */
 export interface LearnerProgress {
   readonly nodeId: NodeId;
-  /** Entries of the leader's log that it has not confirmed. */
+  /** Entries of the leader's log that the learner has not acknowledged. */
   readonly entriesBehind: number;
-  /** A snapshot is on its way to it, or waits for its turn: the log comes after. */
+  /** Whether a snapshot for the learner is in transit or queued. The log follows it. */
   readonly snapshot: boolean;
 }
 

@@ -19,24 +19,25 @@ const LOOK_EVERY_MS = 20;
 /** Members that a refusal names; the others are counted. */
 const NAMED_MAX = 10;
 
-/** A member that stands in the way. */
+/** A member that prevents an upgrade. */
 export interface OldMember {
   readonly nodeId: NodeId;
   readonly name: string;
   /** host:port of the cluster address. */
   readonly address: string;
-  /** What it runs; null while that is not known: it is down, or has just come back. */
+  /** Its release, or null if unknown because the member is down or has just returned. */
   readonly release: string | null;
 }
 
+/** What {@link CremaNode.upgrade} would change. */
 export interface UpgradePlan {
-  /** In force now. */
+  /** The current cluster version. */
   readonly clusterVersion: number;
-  /** The newest that the asked node speaks: what will be in force. The same when there is nothing to do. */
+  /** The newest cluster version that this node supports. Equals `clusterVersion` if there is nothing to do. */
   readonly nextVersion: number;
-  /** The oldest release that speaks `nextVersion`. No older one can be a member afterwards. */
+  /** The oldest release that supports `nextVersion`. Older releases cannot be members afterwards. */
   readonly release: string;
-  /** Who has to be started with it first. */
+  /** The members that must be upgraded first. */
   readonly tooOld: readonly OldMember[];
 }
 

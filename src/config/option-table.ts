@@ -26,11 +26,13 @@ import {
   toggle,
 } from "./option-kinds.ts";
 
-/** Less than this is no limit but a mistake of units. */
+/** The smallest memory limit, in bytes. A lower value is probably a mistake of units. */
 export const MEMORY_BYTES_MIN = 1024 * 1024;
-/** Idleness is noticed in tenths of a second and judged when a sweep comes round. */
+/** The shortest idle time, in milliseconds. Use is tracked in tenths of a second and checked by periodic sweeps. */
 export const IDLE_TTL_MS_MIN = 1_000;
+/** The longest idle time, in milliseconds: 30 days. */
 export const IDLE_TTL_MS_MAX = IDLE_MS_MAX;
+/** The default port for gossip and links between nodes. */
 export const DEFAULT_CLUSTER_PORT = 7946;
 
 const MIB = 1024 * 1024;

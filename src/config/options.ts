@@ -22,20 +22,25 @@ export {
 type OptionTable = typeof NODE_OPTIONS;
 type OptionName = keyof OptionTable;
 
-/** Units, defaults and limits: docs/reference/options.md. */
+/** The options of a node. @see docs/reference/options.md */
 export type NodeOptions = { readonly [Name in keyof OptionTable]: OptionValue<OptionTable[Name]> };
 
-/** What a program gives: any options, and seeds also as addresses, such as another node's `clusterAddress`. */
+/**
+ * The options of {@link CremaNode.open}. All are optional, and a seed can also be an address, such as another node's
+ * `clusterAddress`.
+ */
 export type GivenNodeOptions = Partial<Omit<NodeOptions, "seeds">> & {
   readonly seeds?: readonly (string | Address)[];
 };
 
+/** The default value of every node option. */
 export const DEFAULT_NODE_OPTIONS: NodeOptions = Object.freeze(
   Object.fromEntries(Object.entries(NODE_OPTIONS).map(([name, { default: value }]) => [name, value])),
 ) as NodeOptions;
 
-/** The ports that `crema-node` opens unless told otherwise. */
+/** The default Redis port of `crema-node`. */
 export const DEFAULT_RESP_PORT = 6380;
+/** The default HTTP port of `crema-node`. */
 export const DEFAULT_HTTP_PORT = 7980;
 
 /** Fills in defaults and validates. Throws `TypeError` or `RangeError` naming the option and what it takes. */

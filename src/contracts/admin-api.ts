@@ -88,12 +88,14 @@ export interface AdminApi {
   reloadReplicas(): Promise<string | null>;
 }
 
+/** Options of {@link CremaNode.join}. */
 export interface JoinOptions {
-  /** Accept that what this node holds is lost, if it is alone in its cluster. Default false: then it is refused. */
+  /** Discards the data of a node that is alone in its cluster. Default false: the join is refused. */
   readonly force?: boolean;
 }
 
+/** Options of {@link CremaNode.leave} and {@link CremaNode.drain}. */
 export interface LeaveOptions {
-  /** Accept that data or a majority is lost with the node. Default false: then it is refused. */
+  /** Accepts the loss of data or of a majority. Default false: the call is refused. */
   readonly force?: boolean;
 }

@@ -4,20 +4,22 @@
  */
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 
+/** Options that most calls accept. */
 export interface CallOptions {
-  /** Longest wait for the answer, all hops and retries included. Default: the node's `requestTimeoutMs`. */
+  /** Maximum wait for the response in milliseconds, including all hops and retries. Default: `requestTimeoutMs`. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignalLike;
 }
 
+/** Options of {@link CremaCache.put}. */
 export interface PutOptions extends CallOptions {
-  /** Time-to-live in milliseconds, > 0. Default: the node's `defaultTtlMs`; 0 = none. */
+  /** Time to live in milliseconds, or 0 for none. Default: `defaultTtlMs`. */
   readonly ttlMs?: number;
-  /** Keep the expiry that the key has. */
+  /** Keeps the key's current expiry. */
   readonly keepTtl?: boolean;
-  /** Only when the key does not exist. */
+  /** Writes only if the key does not exist. */
   readonly ifAbsent?: boolean;
-  /** Only when the key exists. */
+  /** Writes only if the key exists. */
   readonly ifPresent?: boolean;
 }
 
@@ -25,8 +27,9 @@ export interface CasOptions extends CallOptions {
   readonly ttlMs?: number;
 }
 
+/** Options of {@link CremaCache.transaction}. */
 export interface TransactionOptions extends CallOptions {
-  /** By key, the version that it must have, as `getVersioned` and writes tell it; 0: the key must not exist. */
+  /** The version that each key must have, as returned by `getVersioned` or a write. 0 means that the key must not exist. */
   readonly ifVersions?: Readonly<Record<string, number>>;
 }
 

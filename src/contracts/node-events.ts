@@ -34,19 +34,20 @@ export class NodeEvents {
   }
 }
 
-/** A member that is needed and does not answer. */
+/** An unresponsive member that a majority needs. */
 export interface MissingMember {
   readonly nodeId: NodeId;
-  /** null: nobody remembers it. */
+  /** null if the address is unknown. */
   readonly address: Address | null;
 }
 
+/** An event of a node. @see docs/reference/events.md */
 export type NodeEvent =
   | {
       readonly type: "member-joined" | "member-suspected" | "member-died" | "member-left";
       readonly nodeId: NodeId;
       readonly address: Address;
-      /** It does not answer, and had handed over what it led: so does a node that stops in order. Else absent. */
+      /** Present if the member transferred its leaderships before it went silent, as in a graceful stop. */
       readonly handedOver?: true;
     }
   | {
@@ -63,7 +64,7 @@ export type NodeEvent =
       readonly learners: readonly NodeId[];
     }
   | { readonly type: "map-changed"; readonly version: number }
-  /** The voters of a shard have changed from one stable set to another: told once, on every node. */
+  /** A shard has a new stable set of voters. Emitted once on every node. */
   | {
       readonly type: "shard-moved";
       readonly shard: ShardId;
@@ -71,32 +72,32 @@ export type NodeEvent =
       readonly to: readonly NodeId[];
     }
   | { readonly type: "founded" | "joined"; readonly clusterId: ClusterId }
-  /** A new, empty cluster was founded by nodes that were given seeds: where somebody may expect an older one with data. */
+  /** Nodes with seeds founded a new, empty cluster, where an older one with data may have been expected. */
   | { readonly type: "cold-start"; readonly clusterId: ClusterId }
   | { readonly type: "seed-unreachable" | "seed-reachable"; readonly seed: Address; readonly reason: string }
-  /** The machine of this node has another address, and the others are told. */
+  /** The machine has a new address, which the node announces. */
   | { readonly type: "address-changed"; readonly address: Address; readonly previous: Address }
-  /** A firewall, perhaps: one of the two protocols of the cluster port does not pass between this node and others; or does again. */
+  /** UDP or TCP on the cluster port is blocked between this node and others, or passes again. */
   | {
       readonly type: "port-blocked" | "port-open";
       readonly protocol: "udp" | "tcp";
       readonly reason: string;
     }
   | { readonly type: "cluster-conflict"; readonly address: Address; readonly clusterId: ClusterId }
-  /** This node holds as much as it may; or again much less. Both over all its replicas. */
+  /** The node has reached its limits, or is well below them again. The counts cover all its replicas. */
   | {
       readonly type: "capacity-reached" | "capacity-left";
       readonly bytes: number;
       readonly entries: number;
     }
-  /** Writes that add something will be refused before long: `usedShare` (0 .. 1) of what this node may hold is in use. */
+  /** Writes that add data will soon be refused. `usedShare` (0 to 1) is the used share of the limit. */
   | {
       readonly type: "capacity-near";
       readonly bytes: number;
       readonly entries: number;
       readonly usedShare: number;
     }
-  /** The disk is full or nearly so, confirms nothing, or does again what it should (`reason`, for people). */
+  /** The disk is full or nearly full, confirms no writes, or works again. */
   | { readonly type: "disk-full" | "disk-stalled" | "disk-recovered"; readonly reason: string }
   /** The replica on this node cannot apply the log entry at `index`, and serves nothing. */
   | {
@@ -107,7 +108,7 @@ export type NodeEvent =
     }
   /** The quarantine at `index` is over on this node. */
   | { readonly type: "shard-resumed"; readonly shard: ShardId; readonly index: number }
-  /** What the store had kept of a group was damaged: a leader fills it again. */
+  /** The stored data of a group was damaged, and its leader restores it. */
   | { readonly type: "store-damaged"; readonly group: GroupId; readonly reason: string }
   | {
       readonly type: "checkpoint-taken";
@@ -116,31 +117,34 @@ export type NodeEvent =
       readonly bytes: number;
       readonly durationMs: number;
     }
-  /** Groups have had no leader for longer than an election takes: nobody can write to the keys of `shards`. Told once, and again for more of them. */
+  /**
+   * Groups have had no leader for longer than an election takes, so writes to `shards` fail. Emitted again if more
+   * groups fail.
+   */
   | {
       readonly type: "outage";
       readonly shards: readonly ShardId[];
-      /** The system group, too: nobody can join, leave or be replaced. */
+      /** Whether the system group is affected, so that no member can join, leave or be replaced. */
       readonly system: boolean;
-      /** Of the wall clock, in milliseconds. */
+      /** The start of the outage, in wall-clock milliseconds. */
       readonly sinceWallMs: number;
-      /** Members without whom there is no majority. Empty: enough of them answer. */
+      /** The unresponsive members that a majority needs. Empty if enough members respond. */
       readonly missing: readonly MissingMember[];
-      /** What to do, for people. */
+      /** Instructions for the operator. */
       readonly advice: string;
     }
-  /** All of them have had leaders again for a while. */
+  /** All groups of an outage have had leaders again for some time. */
   | {
       readonly type: "outage-over";
       readonly shards: readonly ShardId[];
       readonly system: boolean;
       readonly lastedMs: number;
-      /** Of this node's clients, because nobody led the shard. */
+      /** Requests of this node's clients that failed because of the outage. */
       readonly requestsFailed: number;
     }
-  /** `reason`: for people. Absent from a node of release 0.1. */
+  /** The node cannot serve requests. Nodes of release 0.1 omit `reason`. */
   | { readonly type: "not-ready"; readonly reason?: string }
   | { readonly type: "leaving" | "stopping" | "ready" };
 
-/** How much a line for people matters. */
+/** The severity of a log line. */
 export type LogLevel = "debug" | "info" | "warn" | "error";

@@ -4,23 +4,26 @@ import type { NodeId, ShardId } from "../base/ids.ts";
 /** A replica that cannot apply a log entry. */
 export interface QuarantinedReplica {
   readonly nodeId: NodeId;
-  /** Of the entry. */
+  /** The log index of the entry. */
   readonly index: number;
   readonly reason: string;
 }
 
 /** One command of a log entry. */
 export interface EntryCommand {
-  /** In the entry, from 0. */
+  /** The zero-based position in the entry. */
   readonly position: number;
   readonly name: string;
-  /** The first 10, each cut to 100 bytes. */
+  /** The first 10 keys, each truncated to 100 bytes. */
   readonly keys: readonly string[];
   readonly keyCount: number;
   readonly isSkipped: boolean;
 }
 
-/** Names what is skipped. Taken from a {@link SkipPlan}, so that nothing else is skipped if the shard has moved on since. */
+/**
+ * Identifies the command to skip. It is taken from a {@link SkipPlan}, so that nothing else is skipped if the shard has
+ * moved on.
+ */
 export interface SkipOrder {
   readonly shard: ShardId;
   readonly index: number;
@@ -30,17 +33,23 @@ export interface SkipOrder {
 /** What skipping would do to one quarantined shard. */
 export interface SkipPlan extends SkipOrder {
   readonly reason: string;
-  /** One command of the entry; a command of an earlier entry that waited for a transaction; or all of the entry. */
+  /**
+   * What is skipped: one command of the entry, a command of an earlier entry that waited for a transaction, or the
+   * whole entry.
+   */
   readonly scope: "command" | "waiting-command" | "entry";
   readonly commandCount: number;
-  /** The first 20 of the entry, and the failing one. */
+  /** The first 20 commands of the entry, and the failing one. */
   readonly commands: readonly EntryCommand[];
-  /** Without a disk the failed command cannot be undone, so the keys that it touched are removed. The first 10 of them. */
+  /**
+   * The first 10 keys that will be removed. Without a disk the failed command cannot be undone, so the keys that it
+   * touched are removed.
+   */
   readonly removedKeys: readonly string[];
   readonly removedKeyCount: number;
-  /** Replicas that do not answer. If one of them applied the entry and acknowledged it, the skipped write is lost. */
+  /** Unresponsive replicas. If one of them applied and acknowledged the entry, skipping loses that write. */
   readonly silent: readonly NodeId[];
-  /** Why it cannot be done now; null when it can. */
+  /** Why the skip cannot run now, or null if it can. */
   readonly obstacle: string | null;
 }
 

@@ -2,11 +2,12 @@ import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RebalanceProgress } from "../cluster/rebalancing/rebalance-progress.ts";
 import type { QuarantinedReplica } from "./quarantine.ts";
 
+/** The state of a member in gossip and in the cluster map. */
 export type MemberState = "joining" | "alive" | "suspect" | "dead" | "draining" | "left";
 
 /**
- * What keeps a living member from doing its part. `waiting`: it is no member yet; `barred`: another cluster has its place;
- * `hands-over`: it leads nothing, and does not say why.
+ * The problems of a live member. `waiting`: it is not a member yet. `barred`: another cluster serves its fleet.
+ * `hands-over`: it declines leadership without giving a reason.
  */
 export const MEMBER_TROUBLES = Object.freeze([
   "disk-full",
@@ -20,14 +21,17 @@ export const MEMBER_TROUBLES = Object.freeze([
   "hands-over",
 ] as const);
 
+/** The kind of problem that a live member has. */
 export type MemberTroubleKind = (typeof MEMBER_TROUBLES)[number];
 
+/** A problem that keeps a live member from serving normally. */
 export interface MemberTrouble {
   readonly kind: MemberTroubleKind;
-  /** For people. */
+  /** A human-readable explanation. */
   readonly reason: string;
 }
 
+/** The status of one member. */
 export interface MemberStatus {
   readonly nodeId: NodeId;
   readonly name: string;
@@ -36,45 +40,48 @@ export interface MemberStatus {
   readonly weight: number;
   /** host:port of the cluster address. */
   readonly address: string;
-  /** 0 when the door is closed. */
+  /** 0 if the Redis port is closed. */
   readonly respPort: number;
   readonly httpPort: number;
   readonly self: boolean;
   /**
-   * What it runs: "0.2.0". "0.2.0+": that or a newer one, while this node has not spoken to it. null: it is down, and nobody remembers.
+   * The member's release, such as "0.2.0". "0.2.0+" means that release or newer, until this node has contacted the
+   * member. null if the member is down and its release unknown.
    */
   readonly release: string | null;
-  /** Only in {@link ClusterStatus}. Absent: it does its part, as far as the node that answers could find out. */
+  /** Only in {@link ClusterStatus}. Absent if no problem is known. */
   readonly trouble?: MemberTrouble;
 }
 
+/** The status of a Raft group. */
 export interface GroupStatus {
   readonly leader: NodeId | null;
   readonly term: number;
   readonly commitIndex: number;
   readonly applyIndex: number;
-  /** Who holds what is acknowledged and counts for it: those that vote, and the {@link standby}. */
+  /** The replicas that count for acknowledged writes: the voters and the `standby`. */
   readonly voters: readonly NodeId[];
-  /** Of two machines one decides alone; this is the other one, which every write waits for as long as it keeps up. */
+  /** In a cluster of two nodes, the one that does not decide. Writes wait for it as long as it keeps up. */
   readonly standby?: NodeId;
-  /** Replicas that are being filled, or fell behind. */
+  /** Replicas that are catching up. */
   readonly learners: readonly NodeId[];
   readonly joint: boolean;
-  /** The replicas that the cluster map wants. */
+  /** The replicas that the cluster map assigns. */
   readonly wanted: readonly NodeId[];
-  /** Replicas that cannot apply a log entry. Absent: none. */
+  /** Replicas that cannot apply a log entry. Absent if there are none. */
   readonly quarantined?: readonly QuarantinedReplica[];
 }
 
+/** The status of a shard's Raft group. */
 export interface ShardStatus extends GroupStatus {
   readonly shard: ShardId;
 }
 
-/** The whole cluster as far as this node could find out within a second. */
+/** The status of the cluster, as far as this node could determine it within a second. */
 export interface ClusterStatus {
   readonly nodeId: NodeId;
   readonly clusterId: ClusterId | null;
-  /** What all members may use of what newer releases brought. @see CremaNode.upgrade */
+  /** Determines which features of newer releases the members may use. {@link CremaNode.upgrade} raises it. */
   readonly clusterVersion: number;
   readonly mapVersion: number;
   readonly shardCount: number;
@@ -82,19 +89,19 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
   readonly system: GroupStatus;
   readonly shards: readonly ShardStatus[];
-  /** What the node that answers finds wrong with its address and its network, for people. Absent: nothing. */
+  /** Human-readable problems with the responding node's address or network. Absent if there are none. */
   readonly problems?: readonly string[];
 }
 
-/** Whether replicas move for the sake of balance, and how far they are. Any node answers for the whole cluster. */
+/** The state of rebalancing. Any node reports it for the whole cluster. */
 export interface RebalanceStatus extends RebalanceProgress {
-  /** Who answers. */
+  /** The responding node. */
   readonly nodeId: NodeId;
-  /** Shards that may move at once; null when the leader of the system group does not say. */
+  /** The limit of concurrent moves, or null if the leader of the system group does not report it. */
   readonly movesMax: number | null;
 }
 
-/** Counters and gauges of one node, read when somebody asks. Every one moves. */
+/** The counters and gauges of one node, read on demand. */
 export interface NodeMetrics {
   readonly counters: Readonly<Record<string, number>>;
   readonly gauges: Readonly<Record<string, number>>;

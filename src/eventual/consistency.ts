@@ -3,9 +3,14 @@ import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 
 /**
- * `none`: nobody but this node. `one`, `two`, `three`: so many other members. `quorum`: a majority of the replicas, this node's included.
- * `local-quorum`: a majority of those in this node's zone. `each-quorum`: a majority in every zone that has any. `all`: every replica. Members
- * that the cluster holds for dead do not count.
+ * The members that a call on an eventual keyspace waits for. Members that are declared dead do not count.
+ *
+ * - `none`: only this node.
+ * - `one`, `two`, `three`: that many other members.
+ * - `quorum`: a majority of the replicas, including this node's.
+ * - `local-quorum`: a majority of the replicas in this node's zone.
+ * - `each-quorum`: a majority in every zone that has replicas.
+ * - `all`: every replica.
  */
 export type Consistency =
   | "none"
@@ -40,16 +45,16 @@ export function checkConsistency(consistency: Consistency): void {
     throw new TypeError(`consistency is one of ${CONSISTENCIES.join(", ")}, not ${String(consistency)}`);
 }
 
-/** Fewer members than wanted have answered in time. A write stays on this node, and spreads as soon as it can. */
+/** Too few members responded in time. A write remains on this node and is replicated when possible. */
 export class TooFewAnswersError extends CremaError {
-  /** What that means for the call. */
+  /** What the failure means for the call. */
   readonly what: string;
-  /** Who has answered, beside this node. */
+  /** The other members that responded. */
   readonly answered: readonly NodeId[];
-  /** How many others were to. */
+  /** The required number of other members. */
   readonly needed: number;
 
-  /** A read is retryable. A write is not, and is `ambiguous`: it has been applied, but not confirmed. */
+  /** A read is retryable. A write is not, and is `ambiguous`: it was applied but not confirmed. */
   constructor(what: string, answered: readonly NodeId[], needed: number, retryable: boolean) {
     const who = answered.length === 0 ? "nobody" : answered.join(", ");
     super(

@@ -1,16 +1,17 @@
 /** What a program can say about an eventual keyspace. The members tell each other of it like of any other value. */
 import { CONSISTENCIES, type Consistency, checkConsistency } from "./consistency.ts";
 
+/** The settings of an eventual keyspace. */
 export interface KeyspaceSettings {
-  /** Members that hold each key: all, or so many. Default `all`. */
+  /** The number of members that hold each key. Default `all`. */
   readonly replicas: "all" | number;
-  /** Only members in these zones hold it; empty: in all. */
+  /** The zones whose members hold the keyspace; empty for all zones. */
   readonly zones: readonly string[];
-  /** Every value ends so many milliseconds after it was written, at the latest; 0: never. */
+  /** Maximum lifetime of a value after it is written, in milliseconds; 0 for no limit. */
   readonly ttlMs: number;
-  /** `disk`: also on the disks of the members that have a data directory. Default `memory`. */
+  /** With `disk`, members that have a data directory also store the keyspace there. Default `memory`. */
   readonly storage: "memory" | "disk";
-  /** What calls wait for that do not say. Default `none`. */
+  /** The default consistency of calls. Default `none`. */
   readonly consistency: Consistency;
 }
 

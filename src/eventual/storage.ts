@@ -1,20 +1,21 @@
 /** What an eventual keyspace on disk needs of a disk, or of whatever else outlives the process: a map of bytes. */
 
+/** One change to an {@link EventualStorage}. */
 export interface StoredChange {
   readonly key: Uint8Array;
-  /** null: the key is removed. */
+  /** null deletes the key. */
   readonly value: Uint8Array | null;
 }
 
 /**
- * Where a node keeps its eventual keyspaces. It is asked by one process at a time, and changes are given to it one batch after the other. `crema-node/testing` has a
- * suite that every adapter should pass.
+ * Persistent storage for a node's eventual keyspaces. One process uses it at a time and writes one batch at a time.
+ * `crema-node/testing` has a conformance suite.
  */
 export interface EventualStorage {
-  /** Everything that is stored, in any order. Called once, before anything else. */
+  /** Yields everything stored, in any order. Called once, before any other method. */
   load(): AsyncIterable<readonly [key: Uint8Array, value: Uint8Array]>;
-  /** Resolves once all of it outlives the process. When it rejects, any part of it may have been stored. */
+  /** Resolves once all changes would survive the end of the process. If it rejects, any part may have been stored. */
   write(changes: readonly StoredChange[]): Promise<void>;
-  /** Idempotent. */
+  /** Closes the storage. Idempotent. */
   close(): Promise<void>;
 }

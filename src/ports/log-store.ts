@@ -11,48 +11,48 @@ export interface LogBase {
   readonly configuration: Configuration;
 }
 
-/** A state machine at one log index, which a store holds already and durably, though it belongs to nothing yet. */
+/** A checkpoint that the store already holds durably, but that no group refers to yet. */
 export interface KeptCheckpoint {
-  /** It is of no use after all. Idempotent; never after it was given to a write that succeeded. */
+  /** Deletes the unused checkpoint. Idempotent. Never called after a successful write has used it. */
   discard(): void;
 }
 
 /**
- * What a store is given of a state machine at one log index: the slices of its snapshot, in order, where they are few; or what a
- * {@link CheckpointWriter} has kept. null: the machine as it is made.
+ * A state machine at one log index: the slices of a small snapshot, in order, or the result of a
+ * {@link CheckpointWriter}. null is the initial state.
  */
 export type Checkpoint = readonly Uint8Array[] | KeptCheckpoint | null;
 
-/** Takes the snapshot of a machine slice by slice, so that nobody holds all of it. */
+/** Receives a snapshot slice by slice, so that it never has to be in memory as a whole. */
 export interface CheckpointWriter {
   /**
-   * Takes the next slice, which must not change afterwards. A promise: it would rather have no further one before that is
-   * kept. Rejects when the disk takes no more; then only `abandon` is left.
+   * Takes the next slice, which must not change afterwards. A returned promise signals backpressure. It rejects if the
+   * store has failed; only `abandon` is allowed then.
    */
   write(slice: Uint8Array): void | Promise<void>;
-  /** Everything was written. `kept` is durable, and null with an error. Called once, not after `abandon`. */
+  /** Completes the checkpoint. `kept` is durable, or null on an error. Called once, and never after `abandon`. */
   finish(done: (error: Error | null, kept: KeptCheckpoint | null) => void): void;
-  /** Lets go of what was written. Idempotent. */
+  /** Discards what was written. Idempotent. */
   abandon(): void;
 }
 
 /** One group's share of a durable write. Applied atomically: base, checkpoint, truncation, entries and hard state. */
 export interface GroupWrite {
   readonly group: GroupId;
-  /** Replaces the whole log, and the checkpoint, first: the group begins here, or a snapshot was installed. */
+  /** If set, first replaces the whole log and the checkpoint, because the group begins here or a snapshot was installed. */
   readonly base: LogBase | null;
-  /** The machine at `base`; looked at only when there is a base. */
+  /** The state machine at `base`. Ignored without a base. */
   readonly checkpoint: Checkpoint;
-  /** Contiguous. Whatever the store holds at or above `entries[0].index` is removed first. */
+  /** Contiguous entries. Stored entries at or above `entries[0].index` are removed first. */
   readonly entries: readonly Entry[];
   readonly hardState: HardState | null;
 }
 
-/** What a store gives back for one group at start. */
+/** What a store returns for one group at start. */
 export interface StoredGroup {
   readonly group: GroupId;
   readonly base: LogBase;
-  /** The slices of the machine at `base`, read when they are asked for, and once. null: the machine as it is made. */
+  /** The slices of the state machine at `base`, read lazily and once. null is the initial state. */
   readonly checkpoint: Iterable<Uint8Array> | null;
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
@@ -62,7 +62,7 @@ export interface StoredGroup {
 export interface StoredReplica {
   /** The index of the checkpoint. */
   readonly index: LogIndex;
-  /** null: the machine as it is made. */
+  /** null is the initial state. */
   readonly checkpoint: Iterable<Uint8Array> | null;
   /** Ascending; may begin before the checkpoint. */
   readonly entries: readonly Entry[];
@@ -79,35 +79,32 @@ export interface JournalFile {
   close(): void;
 }
 
-/** What stays of a group that was removed from this node, whether or not it came back since. */
+/** What remains of a group that was removed from this node, even if it has returned since. */
 export interface StoredTombstone {
   readonly group: GroupId;
   readonly tombstone: Tombstone;
 }
 
-/**
- * A group of which the store lost data that was confirmed, though not what its replica had promised: that stays in force by the
- * tombstone, and a leader can fill the group again.
- */
+/** A group whose confirmed data was lost. The tombstone preserves the replica's promises, so a leader can safely restore it. */
 export interface DamagedGroup extends StoredTombstone {
-  /** What is damaged: file, record, index. For people. */
+  /** A description of the damage: file, record and index. */
   readonly what: string;
 }
 
-/** What a node must not forget about itself. `map` and `founding` are the control plane's bytes. */
+/** The persistent identity of a node. `map` and `founding` are opaque to the store. */
 export interface NodeRecord {
   readonly nodeId: NodeId;
-  /** Boot nonces of the lives under this id, the newest last; only the newest few. */
+  /** The most recent boot nonces under this id, the newest last. */
   readonly boots: readonly BootNonce[];
-  /** The one cluster that this id can ever belong to; null before. */
+  /** The only cluster that this id can belong to, or null before the node has joined. */
   readonly clusterId: ClusterId | null;
-  /** The newest cluster map known. May be behind: it is where to begin to ask. */
+  /** The newest known cluster map. It may be stale, and is used to find members. */
   readonly map: Uint8Array | null;
-  /** What was promised and accepted in the founding of a cluster. */
+  /** What the node promised and accepted during the founding of a cluster. */
   readonly founding: Uint8Array | null;
 }
 
-/** Everything a store holds. Nothing but null and empty lists on a fresh disk. */
+/** Everything that a store holds. A new store has only null and empty lists. */
 export interface StoredPast {
   readonly node: NodeRecord | null;
   readonly groups: readonly StoredGroup[];
@@ -116,50 +113,55 @@ export interface StoredPast {
 }
 
 /**
- * The durable memory of one node. Everything given to it is one sequence: it becomes durable, and is confirmed, in the order
- * of the calls, and what a crash leaves is always the result of the first so many of them, never a later one without
- * an earlier. `done` is called once, perhaps before the call returns when nothing has to be waited for, and never after
- * a crash. After an error the store takes no more: everything later is answered with an error, and changes nothing.
- * A full disk is no error: what does not fit waits, in its order, until there is space. @see LogStore.onStall
+ * The durable storage of one node. Calls form one sequence: they become durable and are confirmed in order, and a crash
+ * leaves the result of a prefix of them.
+ *
+ * `done` is called once, possibly before the call returns, and never after a crash. After an error, all later calls
+ * fail and change nothing. A full disk is not an error: writes wait in order until there is space, and `onStall`
+ * reports it.
  */
 export interface LogStore {
-  /** What is written outlives the process. When false, nothing needs to be written that is not written anyway. */
+  /** Whether writes outlive the process. If false, the node omits writes that only serve durability. */
   readonly durable: boolean;
   /**
-   * Entries are confirmed before they are synced, so a loss of power may take the last of them: here, and with the same options on other nodes
-   * of the group. Votes, terms and memberships are synced first all the same. Default false.
+   * Whether entries are confirmed before they are synced, so that a power loss can drop the newest, here and on other
+   * nodes with the same options. Votes, terms and memberships are always synced first. Default false.
    */
   readonly syncsLate?: boolean;
   /**
-   * Everything stored. Called once, before anything is written, and before there is a node.
-   * Rejects with CREMA_STORE_DAMAGED when what was confirmed cannot be read back: this disk must not vote any more.
+   * Returns everything stored. Called once, before any write. Rejects with CREMA_STORE_DAMAGED if confirmed data is
+   * unreadable, in which case this store must not vote again.
    */
   load(): Promise<StoredPast>;
-  /** Makes `writes` durable: the appends of one turn of all groups, one synced write, applied as a whole or not at all. */
+  /** Makes one turn's writes of all groups durable, atomically and with one sync. */
   write(writes: readonly GroupWrite[], done: StoreDone): void;
   /** Begins a checkpoint of `group` for a later `write` or `checkpoint`. Only in durable mode. */
   beginCheckpoint(group: GroupId): CheckpointWriter;
   /**
-   * Keeps `checkpoint` of the machine at `base`, an index within the stored log; a store may keep older ones too, with the log
-   * behind them, and drops the rest. Ignored when the stored base is further. Only in durable mode.
+   * Stores a checkpoint at `base`, an index within the stored log. The store may keep older checkpoints with the log
+   * after them, and drops the rest. Ignored if the stored base is newer. Only in durable mode.
    */
   checkpoint(group: GroupId, base: LogBase, checkpoint: Checkpoint, done: StoreDone): void;
-  /** Reads again what is confirmed of `group`, to rebuild its machine; null: nothing. Left out: the store cannot, until the next start. */
+  /**
+   * Reads the confirmed data of `group` again, to rebuild its state machine; null if there is none. Omitted if the
+   * store can read only at start.
+   */
   reread?(group: GroupId): Promise<StoredReplica | null>;
-  /** Forgets a group that was removed from this node, keeping what {@link Tombstone} says. */
+  /** Deletes a group that was removed from this node, and keeps its {@link Tombstone}. */
   remove(group: GroupId, tombstone: Tombstone): void;
-  /** Replaces what is remembered of the node itself. */
+  /** Replaces the node's record. */
   saveNode(record: NodeRecord, done: StoreDone): void;
   /**
-   * Set by the owner, and called at once if it is so already. `reason`, for people: the disk is full, or nearly so, and this node should not
-   * be the one that others write through; null: there is space again. `takesWrites`: there is some left, for what frees more. Default false.
+   * Sets the listener for a full disk, and calls it at once if the disk is full already. A `reason` means that the disk
+   * is full or nearly full and the node should not lead; null means that there is space again. `takesWrites` (default
+   * false) means that writes that free space still fit.
    */
   set onStall(listener: (reason: string | null, takesWrites?: boolean) => void);
-  /** Set by the owner; called once, when the store takes no more, whatever it was that failed: also what nobody waits for. */
+  /** Sets the listener that is called once when the store fails, even if no call was waiting for the failed operation. */
   set onFailed(listener: (error: Error) => void);
-  /** Counters of the adapter's own, for metrics: camelCase names with their unit. */
+  /** The store's own counters, for metrics. Names are in camelCase and include their unit. */
   counters(): Readonly<Record<string, number>>;
-  /** Waits for what is under way, but not for a disk that is full. Idempotent. */
+  /** Waits for pending writes, but not for a full disk, and closes the store. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -171,5 +173,5 @@ export interface StoreFormat {
   raise(version: number): Promise<void>;
 }
 
-/** null: durable now, with all that was given before. */
+/** Called with null once this write and all earlier ones are durable, or with an error. */
 export type StoreDone = (error: Error | null) => void;

@@ -28,4 +28,5 @@ export interface MembershipEntry {
   readonly configuration: Configuration;
 }
 
+/** An entry of a Raft log. */
 export type Entry = NoopEntry | DataEntry | MembershipEntry;

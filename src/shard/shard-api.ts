@@ -27,8 +27,8 @@ export interface ReplySink {
 }
 
 /**
- * `linearizable`: never stale. `local`: this node's replica, else the nearest one; may be stale, never uncommitted, and never older than what
- * callers of this node were told.
+ * `linearizable` reads are never stale. `local` reads use the local or nearest replica and may be stale, but are never
+ * uncommitted or older than a write acknowledged through this node.
  */
 export type Consistency = "linearizable" | "local";
 

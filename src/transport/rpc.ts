@@ -16,11 +16,15 @@ import type { Dial } from "./dialler.ts";
 import type { PeerLinks } from "./peer-links.ts";
 import { type RpcHandler, RpcServer } from "./rpc-server.ts";
 
+/** Options of a remote call between nodes. */
 export interface RpcOptions {
-  /** From now to the answer, dialling included, in milliseconds. */
+  /** Maximum wait for the response, including connecting, in milliseconds. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
-  /** The cluster version that `params` need. A program that speaks less is not asked: CREMA_PROTOCOL. Default 1. */
+  /**
+   * The cluster version that the parameters require. A call to an older peer fails with CREMA_PROTOCOL without being
+   * sent. Default 1.
+   */
   readonly needs?: number;
 }
 

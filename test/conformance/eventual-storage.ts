@@ -7,13 +7,13 @@ import type { EventualStorage, StoredChange } from "../../src/eventual/storage.t
 
 export type { EventualStorage, StoredChange } from "../../src/eventual/storage.ts";
 
-/** A fresh medium. */
+/** The storage under test, on a new, empty medium. */
 export interface EventualStorageSubject {
-  /** A new process life on the same medium. Only after `close` of the one before. */
+  /** Opens the storage on the same medium, as a restarted process would. Called only after the previous one was closed. */
   open(): EventualStorage | Promise<EventualStorage>;
 }
 
-/** A sentence about storages, and the proof. Throws when it does not hold of `subject`, which is fresh. */
+/** A conformance test. `check` takes a new subject, and throws if the claim in `title` does not hold. */
 export interface EventualStorageClaim {
   readonly title: string;
   readonly check: (subject: EventualStorageSubject) => Promise<void>;
@@ -22,6 +22,7 @@ export interface EventualStorageClaim {
 const MANY = 5_000;
 const LARGE_BYTES = 3 * 1024 * 1024;
 
+/** The conformance tests for an {@link EventualStorage}. */
 export const EVENTUAL_STORAGE_CLAIMS: readonly EventualStorageClaim[] = [
   {
     title: "a fresh storage holds nothing",

@@ -43,21 +43,24 @@ export type { Entry } from "../../src/raft/entry.ts";
 export type { HardState } from "../../src/raft/ready.ts";
 export type { Tombstone } from "../../src/raft/tombstone.ts";
 
-/** One medium, and what can happen to it. */
+/** The log store under test: one medium, with controls for faults. */
 export interface LogStoreSubject {
-  /** A new process life on the same medium. Only after `close` or `crash` of the one before. */
+  /**
+   * Opens the store on the same medium, as a restarted process would. Called only after `close` or `crash` of the
+   * previous one.
+   */
   open(): LogStore;
-  /** Lets everything that is under way end. */
+  /** Waits for all pending operations. */
   settle(): Promise<void>;
-  /** The process that holds `store` dies now. */
+  /** Simulates a crash of the process that holds `store`. */
   crash(store: LogStore): Promise<void>;
-  /** Whether there is no space from now on: what is written waits. */
+  /** Simulates a full disk, on which writes wait. */
   setFull(full: boolean): void;
-  /** Whether writes fail from now on, for another reason than want of space. */
+  /** Simulates write errors other than a full disk. */
   setBroken(broken: boolean): void;
 }
 
-/** A sentence about stores, and the proof. Throws when it does not hold of `subject`, which is fresh. */
+/** A conformance test. `check` takes a new subject, and throws if the claim in `title` does not hold. */
 export interface LogStoreClaim {
   readonly title: string;
   readonly check: (subject: LogStoreSubject) => Promise<void>;
@@ -68,6 +71,7 @@ const TWO = groupId(2);
 const N1 = nodeId("1111111111111111");
 const N2 = nodeId("2222222222222222");
 
+/** The conformance tests for a {@link LogStore}. */
 export const LOG_STORE_CLAIMS: readonly LogStoreClaim[] = [
   {
     title: "a fresh store holds nothing",

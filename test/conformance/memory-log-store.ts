@@ -19,10 +19,13 @@ import type { Tombstone } from "../../src/raft/tombstone.ts";
 import { type StoreChange, StoreRecordEncoder } from "../../src/wire/log-store/store-record.ts";
 import { StoreReplay } from "../../src/wire/log-store/store-replay.ts";
 
-/** What outlives the lives of a node. */
+/** The simulated disk of a {@link MemoryLogStore}, which survives restarts. */
 export class MemoryMedium {
+  /** The durable records. */
   readonly records: Uint8Array[] = [];
+  /** Whether the disk is full. */
   full = false;
+  /** Whether writes fail. */
   broken = false;
 }
 
@@ -37,9 +40,13 @@ class KeptSlices implements KeptCheckpoint {
   discard(): void {}
 }
 
+/** A reference implementation of {@link LogStore} in memory, whose members are described there. */
 export class MemoryLogStore implements LogStore {
+  /** Always true: the medium outlives the store. */
   readonly durable = true;
+  /** The listener for a full medium. */
   onStall: (reason: string | null) => void = () => {};
+  /** The listener for a failure of the store. */
   onFailed: (error: Error) => void = () => {};
   readonly #medium: MemoryMedium;
   readonly #encoder = new StoreRecordEncoder();
@@ -48,11 +55,12 @@ export class MemoryLogStore implements LogStore {
   #stalled = false;
   #ended: "no" | "closed" | "crashed" = "no";
 
-  /** One life on `medium`. */
+  /** Opens a store on `medium`. */
   constructor(medium: MemoryMedium) {
     this.#medium = medium;
   }
 
+  /** Returns everything on the medium. */
   async load(): Promise<StoredPast> {
     const replay = new StoreReplay(1);
     for (const bytes of this.#medium.records) replay.add(bytes);
@@ -63,6 +71,7 @@ export class MemoryLogStore implements LogStore {
     return { node, groups: opened, tombstones, damaged };
   }
 
+  /** Queues the writes of one turn. */
   write(writes: readonly GroupWrite[], done: StoreDone): void {
     const changes = writes.map(({ group, base, checkpoint, entries, hardState }): StoreChange => {
       return { type: "group", group, base, machine: slicesOf(checkpoint), entries, hardState };
@@ -70,6 +79,7 @@ export class MemoryLogStore implements LogStore {
     this.#take({ changes, done });
   }
 
+  /** Begins a checkpoint. */
   beginCheckpoint(): CheckpointWriter {
     const kept = new KeptSlices();
     return {
@@ -79,28 +89,33 @@ export class MemoryLogStore implements LogStore {
     };
   }
 
+  /** Stores a checkpoint of a group. */
   checkpoint(group: GroupId, base: LogBase, checkpoint: Checkpoint, done: StoreDone): void {
     this.#take({ changes: [{ type: "checkpoint", group, base, machine: slicesOf(checkpoint) }], done });
   }
 
+  /** Deletes a group and keeps its tombstone. */
   remove(group: GroupId, tombstone: Tombstone): void {
     this.#take({ changes: [{ type: "remove", group, tombstone }], done: () => {} });
   }
 
+  /** Replaces the node's record. */
   saveNode(record: NodeRecord, done: StoreDone): void {
     this.#take({ changes: [{ type: "node", ...record }], done });
   }
 
+  /** Returns the store's counters. */
   counters(): Readonly<Record<string, number>> {
     return { waiting: this.#calls.length };
   }
 
-  /** The process dies: nobody hears of anything any more. */
+  /** Simulates a crash of the process: pending callbacks are never called. */
   crash(): void {
     this.#ended = "crashed";
     this.#calls = [];
   }
 
+  /** Closes the store. */
   async close(): Promise<void> {
     if (this.#ended !== "no") return;
     if (!this.#medium.full) this.flush();
@@ -108,7 +123,7 @@ export class MemoryLogStore implements LogStore {
     for (const { done } of this.#calls.splice(0)) done(new Error("the store is closed"));
   }
 
-  /** What a turn has to keep becomes durable. Called at the end of a turn, and by whoever cannot wait for that. */
+  /** Makes pending writes durable. Called at the end of a turn, or earlier by a caller that cannot wait. */
   flush(): void {
     this.#tellStall();
     if (this.#medium.full) return;

@@ -1,5 +1,5 @@
 /**
- * `crema-node/testing`: for whoever writes a log store, or a storage of eventual keyspaces, of their own.
+ * Conformance suites for custom log stores and custom storages of eventual keyspaces.
  */
 export * from "./eventual-storage.ts";
 export * from "./log-store.ts";

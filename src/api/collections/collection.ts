@@ -9,14 +9,15 @@ import { bytesFromBinary, textFromBinary } from "../../wire/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { type CodecChoice, ValueCodec } from "../value-codec.ts";
 
+/** Options of a hash, list, set, sorted set or stream. */
 export interface CollectionOptions<Value> {
-  /** How values are stored. Default `packed`. */
+  /** How values are encoded. Default `packed`. */
   readonly codec?: CodecChoice<Value>;
 }
 
-/** Of calls that take something, and may wait until there is something to take. */
+/** Options of calls that remove an element and can wait for one. */
 export interface TakeOptions extends CallOptions {
-  /** Longest wait for something to take, in milliseconds; `Infinity`: as long as it takes. Default 0: none. What an aborted call took is put back. */
+  /** Maximum wait for an element, in milliseconds, or `Infinity`. Default 0. An element taken by an aborted call is put back. */
   readonly waitMs?: number;
 }
 

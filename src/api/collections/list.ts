@@ -3,6 +3,7 @@ import type { CallOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, type TakeOptions } from "./collection.ts";
 
+/** A list of typed values, returned by {@link CremaCache.list}. */
 export class List<Value> {
   readonly #at: Collection<Value>;
 
@@ -10,36 +11,37 @@ export class List<Value> {
     this.#at = new Collection(source, key, options);
   }
 
+  /** The key of the list. */
   get key(): string {
     return this.#at.key;
   }
 
-  /** Adds to the end. Answers the new length. */
+  /** Appends values. Returns the new length. */
   push(...values: readonly Value[]): Promise<number> {
     return values.length === 0 ? this.length() : this.#at.askNumber("rpush", this.#encoded(values));
   }
 
-  /** Adds to the beginning, so that the first one is first. Answers the new length. */
+  /** Prepends values, keeping their order. Returns the new length. */
   unshift(...values: readonly Value[]): Promise<number> {
     return values.length === 0 ? this.length() : this.#at.askNumber("lpush", this.#encoded(values).reverse());
   }
 
-  /** Takes the last value; null: there is none. */
+  /** Removes and returns the last value, or null if the list is empty. */
   async pop(options?: TakeOptions): Promise<Value | null> {
     return this.#at.decodeOrNull((await this.#at.take("brpop", options))?.[0]);
   }
 
-  /** Takes the first value; null: there is none. */
+  /** Removes and returns the first value, or null if the list is empty. */
   async shift(options?: TakeOptions): Promise<Value | null> {
     return this.#at.decodeOrNull((await this.#at.take("blpop", options))?.[0]);
   }
 
-  /** Negative places count from the end. */
+  /** Returns the value at an index, or null. Negative indexes count from the end. */
   async at(place: number, options?: CallOptions): Promise<Value | null> {
     return this.#at.decodeOrNull(await this.#at.ask("lindex", [String(place)], options));
   }
 
-  /** Without `end`, as `Array.slice`. */
+  /** Returns the values from `start` up to but not including `end`, like `Array.slice`. */
   async slice(start = 0, end = Number.POSITIVE_INFINITY, options?: CallOptions): Promise<Value[]> {
     if (end === 0) return [];
     const last = end === Number.POSITIVE_INFINITY ? -1 : end - 1;
@@ -47,11 +49,12 @@ export class List<Value> {
     return listOf(found).map((each) => this.#at.decode(each));
   }
 
-  /** Removes all that are stored as `value` is. Answers how many there were. */
+  /** Removes all elements with the same encoding as `value`. Returns how many were removed. */
   remove(value: Value, options?: CallOptions): Promise<number> {
     return this.#at.askNumber("lrem", ["0", this.#at.encode(value)], options);
   }
 
+  /** Returns the number of elements. */
   length(options?: CallOptions): Promise<number> {
     return this.#at.askNumber("llen", [], options);
   }

@@ -4,24 +4,28 @@ import type { Reply } from "./collection-commands.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, pairsOf, type TakeOptions } from "./collection.ts";
 
+/** A member of a sorted set, with its score. */
 export interface Scored<Value> {
   readonly value: Value;
   readonly score: number;
 }
 
+/** Options of reads from a sorted set. */
 export interface RangeOptions extends CallOptions {
-  /** Highest score first. */
+  /** Orders from the highest score to the lowest. */
   readonly reverse?: boolean;
 }
 
+/** A range of scores. Both ends are inclusive. */
 export interface ScoreRange extends RangeOptions {
-  /** Both ends are included. Default: no limit. */
+  /** The lowest score; `max` is the highest. Default: unbounded. */
   readonly min?: number;
   readonly max?: number;
-  /** Default: all. */
+  /** Maximum number of results. Default: all. */
   readonly limit?: number;
 }
 
+/** A set of typed values ordered by score, returned by {@link CremaCache.sortedSet}. */
 export class SortedSet<Value> {
   readonly #at: Collection<Value>;
 
@@ -29,11 +33,12 @@ export class SortedSet<Value> {
     this.#at = new Collection(source, key, options);
   }
 
+  /** The key of the sorted set. */
   get key(): string {
     return this.#at.key;
   }
 
-  /** Whether the value is new; one that was there has a new score. */
+  /** Adds a value or updates its score. Returns whether the value is new. */
   add(value: Value, score: number, options?: CallOptions): Promise<boolean> {
     return this.#at.askWhether("zadd", [scoreText(score), this.#at.encode(value)], options);
   }
@@ -43,37 +48,41 @@ export class SortedSet<Value> {
     return this.#at.askWhether("zadd", ["NX", scoreText(score), this.#at.encode(value)], options);
   }
 
-  /** Answers the new score; absent: 0. */
+  /** Adds to a score; a missing value starts at 0. Returns the new score. */
   increment(value: Value, by = 1, options?: CallOptions): Promise<number> {
     return this.#at.askNumber("zincrby", [scoreText(by), this.#at.encode(value)], options);
   }
 
+  /** Returns the score of a value, or null if it is not a member. */
   async score(value: Value, options?: CallOptions): Promise<number | null> {
     return numberOrNull(await this.#at.ask("zscore", [this.#at.encode(value)], options));
   }
 
-  /** The scores of `values` at one moment, in their order; null for those that are absent. */
+  /** Reads the scores of `values` atomically, in order, with null for missing ones. */
   async scores(values: readonly Value[], options?: CallOptions): Promise<(number | null)[]> {
     if (values.length === 0) return [];
     const members = values.map((value) => this.#at.encode(value));
     return listOf(await this.#at.ask("zmscore", members, options)).map(numberOrNull);
   }
 
-  /** Adds the values that are absent and raises the scores of the others, at one moment. No score is lowered. Returns how many are new. */
+  /**
+   * Atomically adds missing values and raises the scores of existing ones. No score is lowered. Returns the number of
+   * new values.
+   */
   async raise(entries: readonly (readonly [Value, number])[], options?: CallOptions): Promise<number> {
     if (entries.length === 0) return 0;
     const pairs = entries.flatMap(([value, score]) => [scoreText(score), this.#at.encode(value)]);
     return this.#at.askNumber("zadd", ["GT", ...pairs], options);
   }
 
-  /** How many are before it; null: it is not there. */
+  /** Returns the zero-based position of a value, or null if it is not a member. */
   async rank(value: Value, options: RangeOptions = {}): Promise<number | null> {
     const { reverse = false, ...rest } = options;
     const name = reverse ? "zrevrank" : "zrank";
     return numberOrNull(await this.#at.ask(name, [this.#at.encode(value)], rest));
   }
 
-  /** Those from the rank `start` on and before `end`, which may be negative, as in `Array.slice`. */
+  /** Returns the members from rank `start` up to but not including `end`. Ranks may be negative, as in `Array.slice`. */
   async slice(
     start = 0,
     end = Number.POSITIVE_INFINITY,
@@ -86,7 +95,7 @@ export class SortedSet<Value> {
     return this.#scored(await this.#at.ask("zrange", args, rest));
   }
 
-  /** Those with a score from `min` to `max`. */
+  /** Returns the members with a score from `min` to `max`. */
   async between(range: ScoreRange = {}): Promise<Scored<Value>[]> {
     const { min, max, limit, reverse = false, ...rest } = range;
     const ends = [scoreText(min ?? Number.NEGATIVE_INFINITY), scoreText(max ?? Number.POSITIVE_INFINITY)];
@@ -96,21 +105,22 @@ export class SortedSet<Value> {
     return this.#scored(await this.#at.ask("zrange", args, rest));
   }
 
-  /** Takes the value with the lowest score; null: there is none. */
+  /** Removes and returns the member with the lowest score, or null if the set is empty. */
   async popMin(options?: TakeOptions): Promise<Scored<Value> | null> {
     return this.#firstOf(await this.#at.take("bzpopmin", options));
   }
 
-  /** Takes the value with the highest score; null: there is none. */
+  /** Removes and returns the member with the highest score, or null if the set is empty. */
   async popMax(options?: TakeOptions): Promise<Scored<Value> | null> {
     return this.#firstOf(await this.#at.take("bzpopmax", options));
   }
 
-  /** Whether it was there. */
+  /** Removes a value. Returns whether it was a member. */
   delete(value: Value, options?: CallOptions): Promise<boolean> {
     return this.#at.askWhether("zrem", [this.#at.encode(value)], options);
   }
 
+  /** Returns the number of members. */
   size(options?: CallOptions): Promise<number> {
     return this.#at.askNumber("zcard", [], options);
   }

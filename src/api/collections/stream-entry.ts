@@ -3,9 +3,9 @@ import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import type { Reply } from "./collection-commands.ts";
 import { type Collection, listOf, pairsOf, textOf } from "./collection.ts";
 
-/** An entry is an object. Redis clients see each of its fields, as text where it is text. */
+/** An entry of a stream. Redis clients see each of its fields, with strings as plain text. */
 export interface StreamEntry<Fields extends object> {
-  /** Rises from one to the next. */
+  /** Increases from entry to entry. */
   readonly id: string;
   readonly fields: Fields;
 }

@@ -9,18 +9,19 @@ import type { Reply } from "./collection-commands.ts";
 import { type Collection, listOf, textOf } from "./collection.ts";
 import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
 
+/** Options of {@link Stream.group}. */
 export interface GroupOptions {
-  /** Where a new group begins: behind this id, `0`: with the first entry there is, `$`: with the next that comes. Default `0`. */
+  /** The id after which a new group starts: `0` for the first entry, `$` for the next one added. Default `0`. */
   readonly from?: string;
-  /** Take over what another consumer got so many milliseconds ago and has not acknowledged. Default: nothing is taken over. */
+  /** Claims entries that another consumer has left unacknowledged for this many milliseconds. Default: never. */
   readonly takeOverMs?: number;
-  /** Ends the reading, without an error. */
+  /** Ends the iteration without an error. */
   readonly signal?: AbortSignalLike;
 }
 
-/** An entry that this consumer has to deal with. */
+/** An entry that was delivered to this consumer. */
 export interface GroupEntry<Fields extends object> extends StreamEntry<Fields> {
-  /** It is done: nobody gets it again. Answers false if it was done before. */
+  /** Marks the entry as processed, so that it is not delivered again. Returns false if it was already acknowledged. */
   acknowledge(): Promise<boolean>;
 }
 
@@ -33,6 +34,7 @@ const READ_AT_ONCE = 10;
 const FIRST = "0";
 const NEW = ">";
 
+/** One consumer of a consumer group, returned by {@link Stream.group}. */
 export class StreamGroup<Fields extends object> {
   readonly #at: Collection<unknown>;
   readonly #name: string;
@@ -51,8 +53,8 @@ export class StreamGroup<Fields extends object> {
   }
 
   /**
-   * First what this consumer got earlier and has not acknowledged, then what is new, as it comes. Entries that were deleted or trimmed before
-   * they are read are acknowledged and left out. Ends when `signal` aborts.
+   * Yields this consumer's unacknowledged entries, then new entries as they arrive, until `signal` aborts. Entries that
+   * were deleted or trimmed before they are read are acknowledged and skipped.
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<GroupEntry<Fields>, void> {
     const { signal, takeOverMs } = this.#options;

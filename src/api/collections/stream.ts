@@ -9,15 +9,17 @@ import { Collection, type CollectionOptions, listOf, textOf } from "./collection
 import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
 import { type GroupOptions, StreamGroup } from "./stream-group.ts";
 
+/** Options of {@link Stream.add}. */
 export interface AddOptions extends CallOptions {
-  /** Older entries are removed beyond so many, or a few more. */
+  /** Trims the oldest entries so that this many remain, or slightly more. */
   readonly maxLength?: number;
 }
 
+/** Options of {@link Stream.read}. */
 export interface ReadOptions {
-  /** The id behind which to begin; `0`: with the first entry there is. Default: with the next that comes. */
+  /** The id after which to start, or `0` for the first entry. Default: the next entry added. */
   readonly after?: string;
-  /** Ends the reading, without an error. */
+  /** Ends the iteration without an error. */
   readonly signal?: AbortSignalLike;
 }
 
@@ -26,6 +28,7 @@ const READ_AT_ONCE = "100";
 /** Without an end. */
 const WAIT = ["BLOCK", "0"];
 
+/** An append-only log of objects, returned by {@link CremaCache.stream}. */
 export class Stream<Fields extends object> {
   readonly #at: Collection<unknown>;
 
@@ -33,11 +36,12 @@ export class Stream<Fields extends object> {
     this.#at = new Collection(source, key, options);
   }
 
+  /** The key of the stream. */
   get key(): string {
     return this.#at.key;
   }
 
-  /** Answers the id of the new entry. */
+  /** Appends an entry and returns its id. */
   async add(fields: Fields, options: AddOptions = {}): Promise<string> {
     const { maxLength, ...rest } = options;
     const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
@@ -45,17 +49,18 @@ export class Stream<Fields extends object> {
     return textOf(await this.#at.ask("xadd", [...trimming, "*", ...args], rest));
   }
 
-  /** Up to `count` entries from the first one behind `after`. */
+  /** Returns up to `count` entries after the id `after`. */
   async slice(after = "0", count = 100, options?: CallOptions): Promise<StreamEntry<Fields>[]> {
     const args = [after === "0" ? "-" : `(${after}`, "+", "COUNT", String(count)];
     return listOf(await this.#at.ask("xrange", args, options)).map((each) => entryOf<Fields>(this.#at, each));
   }
 
+  /** Returns the number of entries. */
   length(options?: CallOptions): Promise<number> {
     return this.#at.askNumber("xlen", [], options);
   }
 
-  /** Every entry, also those that are still to come: ends when `signal` aborts. */
+  /** Yields entries and waits for new ones, until `signal` aborts. */
   async *read({ after, signal }: ReadOptions = {}): AsyncGenerator<StreamEntry<Fields>, void> {
     let last = after ?? (await this.#lastId());
     while (signal?.aborted !== true) {
@@ -68,7 +73,7 @@ export class Stream<Fields extends object> {
     }
   }
 
-  /** The entries as the consumer `consumer` of the group `name` gets them: each goes to one consumer. The group is made if there is none. */
+  /** Reads as `consumer` of the group `name`, which is created if necessary. Each entry goes to one consumer of the group. */
   group(name: string, consumer: string, options?: GroupOptions): StreamGroup<Fields> {
     return new StreamGroup(this.#at, name, consumer, options);
   }

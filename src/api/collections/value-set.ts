@@ -3,6 +3,7 @@ import type { CallOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf } from "./collection.ts";
 
+/** A set of typed values, returned by {@link CremaCache.set}. */
 export class ValueSet<Value> {
   readonly #at: Collection<Value>;
 
@@ -10,11 +11,12 @@ export class ValueSet<Value> {
     this.#at = new Collection(source, key, options);
   }
 
+  /** The key of the set. */
   get key(): string {
     return this.#at.key;
   }
 
-  /** Answers how many are new. */
+  /** Adds values. Returns how many are new. */
   async add(...values: readonly Value[]): Promise<number> {
     if (values.length === 0) return 0;
     return this.#at.askNumber(
@@ -23,7 +25,7 @@ export class ValueSet<Value> {
     );
   }
 
-  /** Answers how many of them there were. */
+  /** Removes values. Returns how many were members. */
   async delete(...values: readonly Value[]): Promise<number> {
     if (values.length === 0) return 0;
     return this.#at.askNumber(
@@ -32,25 +34,27 @@ export class ValueSet<Value> {
     );
   }
 
+  /** Returns whether the value is a member. */
   has(value: Value, options?: CallOptions): Promise<boolean> {
     return this.#at.askWhether("sismember", [this.#at.encode(value)], options);
   }
 
-  /** Takes one by chance; null: there is none. */
+  /** Removes and returns a random member, or null if the set is empty. */
   async pop(options?: CallOptions): Promise<Value | null> {
     return this.#at.decodeOrNull(await this.#at.ask("spop", [], options));
   }
 
-  /** All of them at one moment. */
+  /** Reads all members atomically. */
   async values(options?: CallOptions): Promise<Set<Value>> {
     return new Set(listOf(await this.#at.ask("smembers", [], options)).map((each) => this.#at.decode(each)));
   }
 
+  /** Returns the number of members. */
   size(options?: CallOptions): Promise<number> {
     return this.#at.askNumber("scard", [], options);
   }
 
-  /** Some at a time, for sets of any size. */
+  /** Iterates in batches, so the set can have any size. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Value, void> {
     for await (const each of this.#at.scan("sscan")) yield this.#at.decode(each);
   }

@@ -4,17 +4,17 @@ import type { CremaError } from "../../base/errors.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
 import type { Consistency } from "../../shard/shard-api.ts";
 
-/** What a loader is given. */
+/** The argument of a loader. */
 export interface LoadContext {
-  /** Aborts after `loadTimeoutMs`, or when no caller waits any more. */
+  /** Aborts after `loadTimeoutMs`, or when no caller is waiting any more. */
   readonly signal: AbortSignal;
-  /** Replaces the option `ttlMs` for this value. 0: the result is returned and not stored. */
+  /** Overrides the option `ttlMs` for this value. With 0 the result is returned but not stored. */
   readonly setTtl: (ttlMs: number) => void;
   /** Adds to the option `tags` for this value. */
   readonly addTags: (tags: readonly string[]) => void;
 }
 
-/** As {@link LoadContext}, for each key of a batch. */
+/** Like {@link LoadContext}, for a batch of keys. */
 export interface LoadManyContext {
   readonly signal: AbortSignal;
   readonly setTtl: (key: string, ttlMs: number) => void;
@@ -24,7 +24,7 @@ export interface LoadManyContext {
 /** Computes a value. */
 export type Load<Value> = (context: LoadContext) => Value | Promise<Value>;
 
-/** The values of a batch: by key, where an absent key has no value, or in the order of the keys. */
+/** The values of a batch: a map, in which a missing key has no value, or an array in the order of the keys. */
 export type LoadedValues<Value> =
   | ReadonlyMap<string, Value | null | undefined>
   | readonly (Value | null | undefined)[];
@@ -35,24 +35,28 @@ export type LoadMany<Value> = (
   context: LoadManyContext,
 ) => LoadedValues<Value> | Promise<LoadedValues<Value>>;
 
+/** Options of {@link CremaCache.getOrSet} and {@link CremaCache.getOrSetMany}. */
 export interface GetOrSetOptions {
-  /** How long the value is fresh, in milliseconds, > 0. Default: for ever. */
+  /** How long the value is fresh, in milliseconds, > 0. Default: no expiry. */
   readonly ttlMs?: number;
-  /** How long after that it is still answered while a new one is computed, in milliseconds. Default 0. Needs `ttlMs`. */
+  /**
+   * How long after `ttlMs` the stale value is still returned while it is refreshed, in milliseconds. Requires `ttlMs`.
+   * Default 0.
+   */
   readonly staleMs?: number;
-  /** So long before `ttlMs` is over a new one is computed already, if somebody asks, in milliseconds below `ttlMs`. Default 0. */
+  /** A read within this many milliseconds before the end of `ttlMs` starts a refresh. Must be less than `ttlMs`. Default 0. */
   readonly earlyMs?: number;
-  /** By what share `ttlMs` is shortened at most, at random, 0 .. 1: what was stored together does not end together. Default 0. */
+  /** The largest fraction, 0 to 1, by which `ttlMs` is randomly shortened, so that values do not expire together. Default 0. */
   readonly jitter?: number;
-  /** How long it is remembered that there is nothing, when `load` has answered null or undefined, in milliseconds. Default 0. */
+  /** How long a null or undefined result of `load` is cached, in milliseconds. Default 0. */
   readonly nullTtlMs?: number;
-  /** `invalidateTag` removes the value by any of these. */
+  /** Tags by which `invalidateTag` removes the value. */
   readonly tags?: readonly string[];
-  /** How long computing it may take, in milliseconds. Default 30,000. */
+  /** Maximum duration of the loader, in milliseconds. Default 30,000. */
   readonly loadTimeoutMs?: number;
-  /** Gives up waiting. The computation goes on while anybody else waits for it. */
+  /** Stops this caller's wait. The loader continues while other callers wait. */
   readonly signal?: AbortSignalLike;
-  /** Gives up waiting after this many milliseconds, like `signal`. Default: no limit. */
+  /** Stops this caller's wait after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number;
   /** `local` reads as `get` does: faster on a node, but it may return a value that another program has just invalidated. Default `linearizable`. */
   readonly consistency?: Consistency;
@@ -62,7 +66,7 @@ export interface GetOrSetOptions {
   readonly unreachableAfterMs?: number;
   /** With `loadIfUnreachable`: receives the error that the call would have rejected with, for each key. */
   readonly onUnreachable?: (error: CremaError) => void;
-  /** Hears why a stale value could not be computed anew; it is tried again when it is asked for next. Default: nobody. */
+  /** Called when the refresh of a stale value fails. The next read tries again. Default: the error is ignored. */
   readonly onRefreshError?: (error: unknown) => void;
 }
 

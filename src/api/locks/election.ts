@@ -7,23 +7,25 @@ import { checkOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { checkedLockTtl, Lock, termsOf } from "./lock.ts";
 
+/** Options of {@link CremaCache.elect}. */
 export interface ElectionOptions {
-  /** How long a leader that has died remains one, in milliseconds. Default 10,000; at least 100. */
+  /** How long a dead leader keeps the leadership, in milliseconds. Default 10,000; at least 100. */
   readonly ttlMs?: number;
 }
 
 /** One term as leader. */
 export interface Leadership {
-  /** Rises with every leader. */
+  /** A fencing token that increases with every leader. */
   readonly token: number;
-  /** Aborts when the term is over. */
+  /** Aborts when the term ends. */
   readonly signal: AbortSignal;
 }
 
+/** The events of an {@link Election}, with their arguments. */
 export interface ElectionEvents {
-  /** This candidate leads from now on. */
+  /** This candidate has become the leader. */
   readonly elected: Leadership;
-  /** It does so no longer, and is a candidate again unless it has resigned. */
+  /** This candidate has lost the leadership. It remains a candidate unless it has resigned. */
   readonly deposed: Leadership;
 }
 
@@ -34,7 +36,12 @@ const TTL_MS = 10_000;
 /** Who could not stand because nobody leads the shard tries again after so long. */
 const AGAIN_MS = 200;
 
+/**
+ * A candidacy, returned by {@link CremaCache.elect}. A leader remains until it resigns, dies or is partitioned; the
+ * candidate that has waited longest follows.
+ */
 export class Election {
+  /** The name of the election. */
   readonly name: string;
   readonly #source: () => DataSource;
   readonly #ttlMs: number;
@@ -57,24 +64,24 @@ export class Election {
     this.#ended = this.#stand();
   }
 
-  /** The present term; null while somebody else leads. */
+  /** The current term, or null while this candidate is not the leader. */
   get leadership(): Leadership | null {
     return this.#term?.lock.isHeld === true ? this.#term.leadership : null;
   }
 
-  /** Returns how to stop listening. */
+  /** Adds a listener. Returns a function that removes it. */
   on<Type extends keyof ElectionEvents>(type: Type, listener: Listener<ElectionEvents[Type]>): () => void {
     this.#listeners[type].add(listener);
     return () => void this.#listeners[type].delete(listener);
   }
 
-  /** Is no candidate any more; others may lead at once. Idempotent. */
+  /** Ends the candidacy, so that another candidate can lead at once. Idempotent. */
   async resign(): Promise<void> {
     this.#resigned.abort();
     await this.#ended;
   }
 
-  /** @see Election.resign */
+  /** Calls `resign`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.resign();
   }

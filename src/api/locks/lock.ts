@@ -18,15 +18,17 @@ import { LockTicket } from "./lock-ticket.ts";
 import { type Grant, type LockTerms, LockWait, takenError } from "./lock-wait.ts";
 import { Renewal } from "./renewal.ts";
 
+/** Options of calls that acquire a lock without waiting. */
 export interface TryLockOptions {
-  /** How long the lock outlives its holder, in milliseconds. Default 30,000; at least 100. */
+  /** How long the lock outlives a dead or partitioned holder, in milliseconds. Default 30,000; at least 100. */
   readonly ttlMs?: number;
   /** Ends the call. It has no effect on a lock that was granted. */
   readonly signal?: AbortSignalLike;
 }
 
+/** Options of calls that wait for a lock. */
 export interface LockOptions extends TryLockOptions {
-  /** How long to wait while others hold it, in milliseconds. Default: for ever; 0: not at all. */
+  /** Maximum wait for the lock, in milliseconds; 0 does not wait. Default: no limit. */
   readonly timeoutMs?: number;
 }
 
@@ -44,9 +46,14 @@ const TTL_MS_MIN = 100;
 /** An exclusive lock, a read lock, or one permit of a semaphore. */
 export type LockKind = "exclusive" | "read" | { readonly permits: number };
 
+/**
+ * A held lock, read lock or semaphore permit, renewed until it is released. A paused holder can notice too late that it
+ * has lost the lock, so a protected resource should refuse lower values of `token`.
+ */
 export class Lock {
+  /** The name of the lock. */
   readonly name: string;
-  /** Rises with every holder of this lock. */
+  /** A fencing token that increases with every holder of this lock. */
   readonly token: number;
   readonly #source: DataSource;
   readonly #grant: Grant;
@@ -99,17 +106,20 @@ export class Lock {
     );
   }
 
-  /** Whether nobody else can have it yet. */
+  /** Whether the lock is still held, so that no conflicting holder can exist. */
   get isHeld(): boolean {
     return this.#releasing === null && this.#source.clock.nowMs() < this.#grant.untilMs;
   }
 
-  /** Aborts when the lock is lost or its node or client closes, before anybody else can have it. Not by {@link release}. */
+  /**
+   * Aborts when the lock is lost or its node or client closes, before another holder can acquire it. `release` does not
+   * abort it.
+   */
   get signal(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** Lets others have it. Resolves with whether it was held until now. Idempotent. */
+  /** Releases the lock. Returns whether it was still held. Idempotent. */
   release(): Promise<boolean> {
     if (this.#releasing !== null) return this.#releasing;
     this.#renewal.end();
@@ -120,7 +130,7 @@ export class Lock {
     return this.#releasing;
   }
 
-  /** @see Lock.release */
+  /** Calls `release`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }

@@ -13,17 +13,19 @@ import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import type { WatchedSource } from "../data-source.ts";
 import { NearFeed, type NearShard } from "./near-feed.ts";
 
+/** Limits of a near cache. */
 export interface NearOptions {
-  /** Values kept at most. Default 10,000. */
+  /** Maximum number of values. Default 10,000. */
   readonly maxEntries?: number;
-  /** What they and their keys may hold together, counted as they are stored in the cluster. Default 32 MiB. */
+  /** Maximum size of keys and encoded values. Default 32 MiB. */
   readonly maxBytes?: number;
-  /** How long one is kept at most, in milliseconds, > 0. Default: until it changes, expires or has to make room. */
+  /** Maximum time for which a value is cached, in milliseconds, > 0. Default: until it changes, expires or is evicted. */
   readonly ttlMs?: number;
 }
 
+/** Statistics of a near cache. */
 export interface NearStats {
-  /** Reads that asked nobody. */
+  /** Reads served from the near cache. */
   readonly hits: number;
   readonly misses: number;
   readonly entries: number;

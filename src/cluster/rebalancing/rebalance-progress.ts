@@ -13,34 +13,34 @@ import { intended, placementPlan } from "./placement-moves.ts";
 import { sameSet } from "./replica-lists.ts";
 
 /**
- * `moving`: on its way. `waiting`: as many shards move as may at once, or its nodes are busy with other copies. `paused`: only the balance asks for it, and
- * rebalancing is paused. `stuck`: a majority of its voters is gone, so nothing can be decided.
+ * `moving`: in progress. `waiting`: the limit of concurrent moves is reached, or the nodes are busy with other copies.
+ * `paused`: the move only improves balance, and rebalancing is paused. `stuck`: the group has lost its majority.
  */
 export type MoveState = "moving" | "waiting" | "paused" | "stuck";
 
 /**
- * What a moving group is about: `unheard`: its leader has not been heard of; `starting`: a wanted replica is not begun;
- * `catching-up`: learners copy; `joint`: a joint configuration is in force; `removing`: replicas that nobody wants go;
- * `leader-transfer`: all voters are in place, and the leadership goes to the preferred one.
+ * The phase of a move. `unheard`: the leader has not reported. `starting`: a planned replica has not started.
+ * `catching-up`: learners are copying. `joint`: a joint configuration is in force. `removing`: surplus replicas are
+ * being removed. `leader-transfer`: the leadership is moving to the preferred voter.
  */
 export type MovePhase = "unheard" | "starting" | "catching-up" | "joint" | "removing" | "leader-transfer";
 
-/** A group that is not where it should be. */
+/** A group whose placement differs from the plan. */
 export interface GroupMove {
-  /** null: the system group. */
+  /** The shard, or null for the system group. */
   readonly shard: ShardId | null;
   readonly state: MoveState;
-  /** null unless it is moving. */
+  /** null unless the state is `moving`. */
   readonly phase: MovePhase | null;
   readonly leader: NodeId | null;
-  /** The voters it has; in a joint configuration those that go out. */
+  /** The current voters; in a joint configuration, the outgoing ones. */
   readonly from: readonly NodeId[];
-  /** The voters it should have, the preferred leader first. */
+  /** The planned voters, with the preferred leader first. */
   readonly to: readonly NodeId[];
   readonly learning: readonly LearnerProgress[];
 }
 
-/** What one node carries, and what it will when everything is where the plan has it. */
+/** The current and planned replicas and leaderships of one node. */
 export interface NodeShare {
   readonly nodeId: NodeId;
   readonly replicas: number;
@@ -49,17 +49,18 @@ export interface NodeShare {
   readonly leadersPlanned: number;
 }
 
+/** The progress of a rebalance. */
 export interface RebalanceProgress {
   readonly paused: boolean;
-  /** Shards by how they stand; together all there are. */
+  /** The number of shards in each state. */
   readonly shards: Readonly<Record<MoveState | "settled", number>>;
-  /** The system group first, then by shard. Empty when all is where it should be. */
+  /** The system group first, then by shard. Empty if the placement matches the plan. */
   readonly moves: readonly GroupMove[];
-  /** Every member, and whoever else votes. */
+  /** Every member, and any other node that still votes. */
   readonly nodes: readonly NodeShare[];
-  /** Replicas that the plan has where none is in place yet, over all shards. While paused: what resuming will move. */
+  /** Planned replicas that are not in place yet. While rebalancing is paused, the number that resuming will move. */
   readonly replicasToMove: number;
-  /** Shards that another node leads than the plan has it. */
+  /** Shards whose leader differs from the planned one. */
   readonly leadersToMove: number;
 }
 

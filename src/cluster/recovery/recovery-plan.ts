@@ -15,26 +15,27 @@ import type { ClusterMap } from "../cluster-map.ts";
 import type { RemoveLost, WantedReplicas } from "../map-command.ts";
 import type { RecoveryFacts, ReplicaFacts } from "./recovery-facts.ts";
 
-/** A group that has lost its majority, and what becomes of it. */
+/** How a group that has lost its majority will be recovered. */
 export interface RecoveryStep {
   readonly group: GroupId;
-  /** Where its only voter will be. */
+  /** The node that will be its only voter. */
   readonly node: NodeId;
-  /** How far the log of that replica reaches; 0: no replica is left, the group begins empty, and all it held is gone. */
+  /** The last log index of that replica. 0 means that no replica is left, and the group restarts empty. */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Its voters so far, as that replica knows them. */
+  /** The previous voters, as known to that replica. */
   readonly voters: readonly NodeId[];
-  /** Those of them that answer. */
+  /** The previous voters that respond. */
   readonly answering: readonly NodeId[];
 }
 
+/** What {@link CremaNode.recover} would do. */
 export interface RecoveryPlan {
-  /** Members that do not answer: they would be removed for good. Sorted. */
+  /** The unresponsive members, sorted. They would be removed permanently. */
   readonly lost: readonly NodeId[];
-  /** Why it must not be done now, for people; null when it may. */
+  /** Why the recovery cannot run now, or null if it can. */
   readonly obstacle: string | null;
-  /** The system group first, then by shard. Empty: nothing needs to be forced. */
+  /** The system group first, then by shard. Empty if no group needs a forced recovery. */
   readonly steps: readonly RecoveryStep[];
 }
 

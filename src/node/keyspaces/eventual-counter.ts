@@ -3,7 +3,7 @@ import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
 
 const NO_OPTIONS: EventualOptions = Object.freeze({});
 
-/** No step is lost, whoever counts at the same time. What others have counted is known here a moment later. */
+/** A counter that loses no concurrent increment. Increments by other members become visible shortly afterwards. */
 export class EventualCounter {
   readonly #keyspace: string;
   readonly #key: string;
@@ -18,19 +18,20 @@ export class EventualCounter {
     this.#check = check;
   }
 
-  /** Adds `by`, an integer of either sign; resolves to what is known of the counter then. */
+  /** Adds the positive or negative integer `by`. Returns the value known afterwards. */
   async add(by = 1, options: EventualOptions = NO_OPTIONS): Promise<number> {
     this.#check(options);
     if (!Number.isSafeInteger(by)) throw new RangeError(`by must be an integer, got ${by}`);
     return await this.#door.add(this.#keyspace, this.#key, by, options);
   }
 
+  /** Returns the known value of the counter. */
   async value(options: EventualOptions = NO_OPTIONS): Promise<number> {
     this.#check(options);
     return await this.#door.count(this.#keyspace, this.#key, options);
   }
 
-  /** Removes what has been counted so far. Who counts at the same time brings back what it has ever counted. */
+  /** Resets the counter. A member that increments concurrently restores all of its own earlier increments. */
   async delete(options: EventualOptions = NO_OPTIONS): Promise<void> {
     this.#check(options);
     await this.#door.forgetCounter(this.#keyspace, this.#key, options);

@@ -10,12 +10,13 @@ import { EventualCounter } from "./eventual-counter.ts";
 import { EventualSet } from "./eventual-set.ts";
 import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
 
+/** Options of writes to an eventual keyspace. */
 export interface EventualPutOptions extends EventualOptions {
-  /** The value ends so many milliseconds from now; 0, the default: when the keyspace says so. */
+  /** Time to live in milliseconds. Default 0: the keyspace's setting applies. */
   readonly ttlMs?: number;
 }
 
-/** `value` null: the key was deleted, or has ended. */
+/** A change in an eventual keyspace. `value` is null if the key was deleted or has expired. */
 export interface EventualChange {
   readonly key: string;
   readonly value: string | null;
@@ -32,13 +33,14 @@ const PUT_OPTIONS: Readonly<Record<keyof EventualPutOptions, true>> = Object.fre
 const NO_OPTIONS: EventualPutOptions = Object.freeze({});
 
 /**
- * Keys and values that members hold and can change at any time, cut off from all others or not. Of two writes of a key the later one stays, everywhere.
+ * Keys that every member can write, even during a partition. Of two writes to a key, the later one wins everywhere.
  *
- * All calls reject with CREMA_NOT_READY before the node belongs to a cluster whose members all know of this, CREMA_KEY_INVALID, CREMA_CLOSED; and with
- * CREMA_TOO_FEW_ANSWERS ({@link TooFewAnswersError}) if fewer members than `consistency` wants answer in time. Through a client also with what its
- * other calls reject with.
+ * Calls reject with CREMA_NOT_READY until the node belongs to a cluster that supports eventual keyspaces, with
+ * CREMA_KEY_INVALID or CREMA_CLOSED, and with {@link TooFewAnswersError} if fewer members than `consistency` requires
+ * respond in time. Through a client, the errors of its other calls can also occur.
  */
 export class EventualKeyspace {
+  /** The name of the keyspace. */
   readonly name: string;
   readonly #binaryName: string;
   readonly #door: KeyspaceApi;
@@ -51,8 +53,8 @@ export class EventualKeyspace {
   }
 
   /**
-   * Resolves when this node has the value in memory, and as many others as demanded. Where too few answer, the value stays, and spreads later.
-   * Rejects with CREMA_VALUE_TOO_LARGE, CREMA_CAPACITY, too.
+   * Resolves when this node and the required number of others have the value in memory. If too few respond, the value
+   * remains and is replicated later. Also rejects with CREMA_VALUE_TOO_LARGE or CREMA_CAPACITY.
    */
   put(key: string, value: CacheValue, options: EventualPutOptions = NO_OPTIONS): Promise<void> {
     try {
@@ -64,7 +66,7 @@ export class EventualKeyspace {
     }
   }
 
-  /** Like {@link put}, all at once. When it rejects, some may have been written all the same, and what was stays. */
+  /** Like `put` for several entries. If it rejects, some of them may have been written. */
   async putMany(
     entries: Iterable<readonly [key: string, value: CacheValue]>,
     options: EventualPutOptions = NO_OPTIONS,
@@ -74,24 +76,25 @@ export class EventualKeyspace {
     await this.#door.putMany(this.#binaryName, checked, endOf(options.ttlMs ?? 0), options);
   }
 
-  /** Resolves to whether the key was there, as far as this node knows. Other members may know it, and delete it all the same. */
+  /** Deletes a key on all members. Returns whether this node knew it. */
   async delete(key: string, options: EventualOptions = NO_OPTIONS): Promise<boolean> {
     checkWait(options);
     return await this.#door.delete(this.#binaryName, checkedKey(key), options);
   }
 
-  /** The newest value that this node, and as many others as demanded, know of; null without one. */
+  /** Returns the newest value known to this node and the required number of others, or null. */
   async get(key: string, options: EventualOptions = NO_OPTIONS): Promise<string | null> {
     const value = await this.#get(key, options);
     return value === null ? null : textFromBinary(value);
   }
 
+  /** Like `get`, but returns bytes. */
   async getBytes(key: string, options: EventualOptions = NO_OPTIONS): Promise<Uint8Array | null> {
     const value = await this.#get(key, options);
     return value === null ? null : bytesFromBinary(value);
   }
 
-  /** All keys with their values, in no order. What changes meanwhile may be seen or not. */
+  /** Yields all keys and values, in no particular order. Concurrent changes may or may not be seen. */
   async *entries(): AsyncGenerator<readonly [key: string, value: string], void, undefined> {
     for (let from: number | null = 0; from !== null; ) {
       const page = await this.#door.entries(this.#binaryName, from);
@@ -101,8 +104,9 @@ export class EventualKeyspace {
   }
 
   /**
-   * Every change of keys that begin with `prefix`, as it reaches this node, or the one that a client asks; of several quick ones of a key perhaps only the last. What a
-   * member does not hold it does not hear of. Ends with the node, and with CREMA_WATCH_LAGGED when too many are not read.
+   * Yields changes under `prefix` as they reach this node, or the node that a client uses. Rapid changes of one key may
+   * be merged, and a member sees only the keys that it holds. Ends when the node closes, and fails with
+   * CREMA_WATCH_LAGGED if too many changes are unread.
    */
   async *watch(
     prefix = "",
@@ -112,12 +116,12 @@ export class EventualKeyspace {
       yield { key: textFromBinary(key), value: value === null ? null : textFromBinary(value) };
   }
 
-  /** A number that every member can add to. Counters, sets and values of one name are three things. */
+  /** Returns a counter that every member can add to. A counter, a set and a value with the same key are independent. */
   counter(key: string): EventualCounter {
     return new EventualCounter(this.#binaryName, checkedKey(key), this.#door, checkWait);
   }
 
-  /** A set of texts that every member can add to and remove from. Who adds what another one removes at the same time wins. */
+  /** Returns a set of strings that every member can change. An add wins over a concurrent removal. */
   set(key: string): EventualSet {
     return new EventualSet(this.#binaryName, checkedKey(key), this.#door, checkWait);
   }

@@ -5,7 +5,7 @@ import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
 
 const NO_OPTIONS: EventualOptions = Object.freeze({});
 
-/** Its members are texts of up to 65,535 bytes. */
+/** An eventually consistent set of strings of up to 65,535 bytes each. */
 export class EventualSet {
   readonly #keyspace: string;
   readonly #key: string;
@@ -20,22 +20,24 @@ export class EventualSet {
     this.#check = check;
   }
 
+  /** Adds members. */
   async add(members: string | readonly string[], options: EventualOptions = NO_OPTIONS): Promise<void> {
     this.#check(options);
     await this.#door.include(this.#keyspace, this.#key, binaryMembers(members), options);
   }
 
-  /** Resolves to how many of them were there, as far as this node knows. */
+  /** Removes members. Returns how many of them this node knew. */
   async delete(members: string | readonly string[], options: EventualOptions = NO_OPTIONS): Promise<number> {
     this.#check(options);
     return await this.#door.exclude(this.#keyspace, this.#key, binaryMembers(members), options);
   }
 
+  /** Returns whether `member` is in the set. */
   async has(member: string, options: EventualOptions = NO_OPTIONS): Promise<boolean> {
     return (await this.members(options)).includes(member);
   }
 
-  /** In no order. */
+  /** Returns all members, in no particular order. */
   async members(options: EventualOptions = NO_OPTIONS): Promise<readonly string[]> {
     this.#check(options);
     const members = await this.#door.members(this.#keyspace, this.#key, options);

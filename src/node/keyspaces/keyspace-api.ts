@@ -20,11 +20,12 @@ export interface EntriesPage {
   readonly next: number | null;
 }
 
+/** The status of an eventual keyspace. */
 export interface KeyspaceStatus {
   readonly name: string;
-  /** null: nobody has given it any, so it has the defaults. */
+  /** null if the keyspace has the default settings. */
   readonly settings: KeyspaceSettings | null;
-  /** Keys, counters and sets, as far as the node that was asked holds them. */
+  /** The number of keys, counters and sets on the responding node. */
   readonly keys: number;
 }
 
@@ -63,10 +64,10 @@ export interface KeyspaceApi {
   repair(): Promise<number>;
 }
 
-/** What every call on an eventual keyspace takes. */
+/** Options of every call on an eventual keyspace. */
 export interface EventualOptions {
-  /** How many members have to take part before the call resolves. Default: what the keyspace says, `none` unless it was created otherwise. */
+  /** The members that must respond before the call resolves. Default: the keyspace's setting, which defaults to `none`. */
   readonly consistency?: Consistency;
-  /** Longest wait for them, in milliseconds. Default: the node's `requestTimeoutMs`. */
+  /** Maximum wait for those members, in milliseconds. Default: `requestTimeoutMs`. */
   readonly timeoutMs?: number;
 }

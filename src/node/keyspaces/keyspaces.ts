@@ -5,7 +5,7 @@ import { keyError } from "../../replica/request-limits.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import type { KeyspaceApi, KeyspaceStatus } from "./keyspace-api.ts";
 
-/** A keyspace needs no setting up: without it, every member holds all of it in memory. */
+/** Manages eventual keyspaces. A keyspace needs no set-up: by default, every member holds all of it in memory. */
 export class Keyspaces {
   readonly #door: KeyspaceApi;
 
@@ -14,24 +14,27 @@ export class Keyspaces {
   }
 
   /**
-   * Gives a keyspace settings, whether it has others or none. What is in it stays, and moves to where it belongs now. The other members hear of it at once, or when
-   * they can be reached. Rejects with `TypeError` or `RangeError` for settings that are none.
+   * Sets or replaces the settings of a keyspace. Its data remains and moves to its new owners. Other members learn of
+   * the change as soon as they are reachable. Rejects with `TypeError` or `RangeError` for invalid settings.
    */
   async create(name: string, settings: Partial<KeyspaceSettings> = {}): Promise<void> {
     await this.#door.create(binaryName(name), resolveSettings(settings));
   }
 
-  /** Removes a keyspace with all that was written to it before. False: there was none. */
+  /** Removes a keyspace and everything written to it so far. Returns false if it did not exist. */
   async drop(name: string): Promise<boolean> {
     return await this.#door.drop(binaryName(name));
   }
 
-  /** Those that have settings, or something in them, by name. */
+  /** Returns the keyspaces that have settings or data, sorted by name. */
   async list(): Promise<readonly KeyspaceStatus[]> {
     return (await this.#door.list()).map((status) => ({ ...status, name: textFromBinary(status.name) }));
   }
 
-  /** Has the node compare what it holds with all other members now; else it does so every 5 s. Resolves to how many of them have answered. */
+  /**
+   * Compares this node's data with all other members now, which otherwise happens every 5 s. Returns the number of
+   * members that responded.
+   */
   async repair(): Promise<number> {
     return await this.#door.repair();
   }

@@ -5,7 +5,7 @@ import { formatAddress } from "../../base/address.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import { describeOutage } from "../status/outage-text.ts";
 
-/** One line, without a time or a full stop. */
+/** Describes an event in one line, without a timestamp or final full stop. */
 export function describeEvent(event: NodeEvent): string {
   switch (event.type) {
     case "member-joined":

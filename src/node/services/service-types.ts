@@ -2,33 +2,35 @@
 import type { NodeId } from "../../base/ids.ts";
 import type { RpcOptions } from "../../transport/rpc.ts";
 
-/** Who calls, and what it says beside the value. */
+/** The context of a call to a service. */
 export interface ServiceCall {
-  /** The member that calls, perhaps this one. */
+  /** The calling member, which may be this one. */
   readonly from: NodeId;
   readonly headers: Readonly<Record<string, string>>;
-  /** How long the caller still waits; of a stream for the next value. */
+  /** How long the caller still waits, in milliseconds; for a stream, how long it waits for the next value. */
   readonly timeoutMs: number;
 }
 
 /**
- * Values are null, undefined, booleans, numbers, bigints, strings, dates, `Uint8Array`, and arrays and plain objects of these, up to 4 MiB each.
+ * The functions of a service. Arguments and results can be null, undefined, booleans, numbers, bigints, strings, dates,
+ * `Uint8Array`, and arrays and plain objects of these, up to 4 MiB each.
  */
 export type ServiceHandlers = Readonly<Record<string, (given: never, call: ServiceCall) => unknown>>;
-/** Of a service whose types the caller does not name. */
+/** The functions of a service whose types the caller does not specify. */
 export type UnknownHandlers = Readonly<Record<string, (given: unknown, call: ServiceCall) => unknown>>;
 
+/** Options of a call to a service. */
 export interface ServiceOptions {
-  /** Longest wait for the answer, of a stream for each value. Default: the node's `requestTimeoutMs`. */
+  /** Maximum wait for the response, or for each value of a stream, in milliseconds. Default: `requestTimeoutMs`. */
   readonly timeoutMs?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: NonNullable<RpcOptions["signal"]>;
 }
 
-/** Whom to ask: a member by its id, or the one that leads the shard of a key. */
+/** The member to call: by id, or the leader of a key's shard. */
 export type ServiceTarget = NodeId | { readonly ownerOf: string };
 
-/** What one member said to a call of all. */
+/** One member's result of {@link Service.callAll}. */
 export type MemberAnswer<Result> =
   | { readonly nodeId: NodeId; readonly value: Result }
   | { readonly nodeId: NodeId; readonly error: Error };
@@ -43,12 +45,14 @@ export type ResultOfCall<Handlers extends ServiceHandlers, Method extends Method
 export type ItemOf<Handlers extends ServiceHandlers, Method extends Methods<Handlers>> =
   ReturnType<Handlers[Method]> extends AsyncIterable<infer Item> ? Item : never;
 
-/** The function behind a call has thrown this, on another member perhaps. */
+/** A service function threw an error, possibly on another member. */
 export class ServiceError extends Error {
+  /** The name of the error class. */
   override readonly name = "ServiceError";
-  /** What was thrown there: `TypeError`. */
+  /** The name of the original error, such as `TypeError`. */
   readonly thrown: string;
 
+  /** Creates an error from the name and message of the original one. */
   constructor(thrown: string, message: string) {
     super(message);
     this.thrown = thrown;

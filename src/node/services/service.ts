@@ -38,10 +38,14 @@ export function serveServices(calls: Rpc, services: ServiceRegistry): void {
 }
 
 /**
- * All calls reject with {@link ServiceError} when the function itself fails, CREMA_PROTOCOL where the member does not serve it, and CREMA_UNREACHABLE,
- * CREMA_TIMEOUT, CREMA_BUSY, CREMA_ABORTED, CREMA_NO_LEADER, CREMA_NOT_READY. Where `ambiguous` is true the function may have run.
+ * A client for a service, returned by {@link CremaNode.service}.
+ *
+ * Calls reject with {@link ServiceError} if the function throws, with CREMA_PROTOCOL if the member does not serve it,
+ * and with CREMA_UNREACHABLE, CREMA_TIMEOUT, CREMA_BUSY, CREMA_ABORTED, CREMA_NO_LEADER or CREMA_NOT_READY. If
+ * `ambiguous` is true, the function may have run.
  */
 export class Service<Handlers extends ServiceHandlers> {
+  /** The name of the service. */
   readonly name: string;
   readonly #source: () => ServiceSource;
 
@@ -51,6 +55,7 @@ export class Service<Handlers extends ServiceHandlers> {
     this.#source = source;
   }
 
+  /** Calls a function on one member and returns its result. */
   async call<Method extends keyof Handlers & string>(
     target: ServiceTarget,
     method: Method,
@@ -64,7 +69,7 @@ export class Service<Handlers extends ServiceHandlers> {
     throw new TypeError(`'${method}' of '${this.name}' answers many values: read them with stream()`);
   }
 
-  /** Asks every living member, this one included, and resolves when each has answered or failed. */
+  /** Calls a function on every live member, including this one. Resolves when each has responded or failed. */
   async callAll<Method extends keyof Handlers & string>(
     method: Method,
     given: GivenTo<Handlers, Method>,
@@ -83,7 +88,7 @@ export class Service<Handlers extends ServiceHandlers> {
     );
   }
 
-  /** The values that an async generator gives, as fast as they are read. */
+  /** Calls an async generator on one member and yields its values, with backpressure. */
   async *stream<Method extends keyof Handlers & string>(
     target: ServiceTarget,
     method: Method,

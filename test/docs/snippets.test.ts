@@ -66,7 +66,9 @@ describe("the code in the sentences", () => {
       [...readSource(file).matchAll(/process\.env\.(CREMA_\w+)/g)].map(([, name = ""]) => name),
     );
     const ofCommands = ["CREMA_HTTP", "CREMA_BACKUP_KEY_FILE"];
-    const known = new Set([...ofCommands, ...CREMA_ERROR_CODES, ...FLAG_NAMES.map(environmentName), ...read]);
+    // The API reference also names the list of the codes.
+    const codes = [...CREMA_ERROR_CODES, "CREMA_ERROR_CODES"];
+    const known = new Set([...ofCommands, ...codes, ...FLAG_NAMES.map(environmentName), ...read]);
     for (const file of DOCUMENTS) {
       const named = readSource(file).match(/\bCREMA_[A-Z_]+\b/g) ?? [];
       expect([file, named.filter((name) => !known.has(name))]).toEqual([file, []]);

@@ -105,6 +105,19 @@ describe("README.md", () => {
   });
 });
 
+describe("the manual", () => {
+  const pages = DOCUMENTS.filter(
+    (file) => !/^(docs\/)?README|^docs\/(decisions|reference\/api)\/(?!README)/.test(file),
+  );
+
+  it.each(["README.md", "docs/README.md"])("has every page linked from %s", (index) => {
+    const linked = [...readSource(index).matchAll(/\]\(([^)#]+)\)/g)].map(([, link = ""]) =>
+      join(dirname(index), link),
+    );
+    expect(pages.filter((page) => !linked.includes(page))).toEqual([]);
+  });
+});
+
 describe("a document", () => {
   it.each(DOCUMENTS)("%s names only flags that exist", (file) => {
     const known = new Set<string>([

@@ -35,8 +35,9 @@ export class CremaClient extends CremaCache {
    * versions that it returned earlier are meaningless. Returns a function that removes `listener`.
    */
   on(type: "rejoined", listener: (event: RejoinedEvent) => void): () => void {
-    if (type !== "rejoined") throw new TypeError(`a client has the event 'rejoined', not '${type}'`);
-    if (typeof listener !== "function") throw new TypeError("a listener is a function");
+    if (type !== "rejoined")
+      throw new TypeError(`unknown client event '${type}': only 'rejoined' is supported`);
+    if (typeof listener !== "function") throw new TypeError("a listener must be a function");
     return this.#client.onRejoined(listener);
   }
 

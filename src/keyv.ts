@@ -7,8 +7,8 @@
  * does not import Keyv.
  */
 import { EventEmitter } from "node:events";
-import type { CremaCache } from "./crema-cache.ts";
 import type { Namespace } from "./api/namespace.ts";
+import type { CremaCache } from "./crema-cache.ts";
 
 /** Options of {@link KeyvCrema}. */
 export interface KeyvCremaOptions {
@@ -97,7 +97,7 @@ export class KeyvCrema extends EventEmitter {
     if (this.#namespaces.size > 1 && this.listenerCount("error") > 1 && !this.#hasWarned) {
       this.#hasWarned = true;
       process.emitWarning(
-        `Several Keyv 5 share one KeyvCrema, so clear() of each removes the namespace '${this.namespace}'. Give each its own store.`,
+        `Several Keyv 5 instances share one KeyvCrema, so clear() on any of them clears the namespace '${this.namespace}'. Give each its own store.`,
       );
     }
     await this.#part(this.namespace).clear();

@@ -3,58 +3,63 @@
  */
 
 const REMEDIES: Readonly<Record<string, string>> = Object.freeze({
-  dead: "Find out why, and start it again or a new one. Its shards have new leaders, and after --dead-grace other nodes get its replicas. If it does not come back, let it leave.",
-  suspect: "It has a few seconds to answer. If it does not, its shards elect new leaders.",
-  "disk full": "Free some space. The node continues by itself.",
-  "disk stalls": "Check the disk: queue, credits, neighbours. The node continues by itself.",
-  "hands over": "It leads nothing. See its log for the reason.",
-  "store failed": "Keep the log, which says why, and restart the node.",
-  "groups failed": "Keep the log, which says which and why, and restart the node.",
-  removed: "Start it again: it joins as a new node.",
+  dead:
+    "Find the cause, then restart the node or start a new one. Its shards have new leaders, and its " +
+    "replicas are replaced after --dead-grace. If it will not return, remove it with crema leave.",
+  suspect: "If it does not respond within a few seconds, its shards elect new leaders.",
+  "disk full": "Free some disk space. The node resumes automatically.",
+  "disk stalled":
+    "Check the disk's queue length, I/O credits and other users. The node resumes automatically.",
+  "handing over": "The node leads no shards. See its log for the reason.",
+  "store failed": "Save the node's log, which has the cause, and restart the node.",
+  "groups failed": "Save the node's log, which names the groups and the cause, and restart the node.",
+  removed: "Restart it: it joins as a new node.",
   barred:
-    "Another cluster has its place. Save its data with crema backup, and start it with the seed of the right cluster.",
-  "no leader": "An election is running, which takes a second or two. If it stays so, see crema events.",
-  "no quorum":
-    "Start or reconnect the machines that are missing. If they are lost for good, use crema recover.",
+    "The node conflicts with another cluster. Save its data with crema backup, and restart it with a seed of the correct cluster.",
+  "no leader": "An election is in progress and takes a second or two. If this persists, see crema events.",
+  "no quorum": "Start or reconnect the missing machines. If they are permanently lost, use crema recover.",
   quarantined:
-    "A log entry cannot be applied. Keep the logs. If no healthy replica replaces it, use crema recover.",
-  "one copy": "Start more machines: each shard wants as many as there are copies.",
-  "two copies": "Start another machine: each shard wants as many as there are copies.",
-  "few copies": "Start another machine: each shard wants as many as there are copies.",
+    "A log entry cannot be applied. Save the logs. If no healthy replica is available, use crema recover.",
+  "one copy": "Start more machines: each replica of a shard needs its own.",
+  "two copies": "Start another machine: each replica of a shard needs its own.",
+  "few copies": "Start another machine: each replica of a shard needs its own.",
 });
 
 /** Of alarms that machines raise over their own figures: what it means, and what to do. */
 export const ALARMS: Readonly<Record<string, readonly [meaning: string, remedy: string]>> = Object.freeze({
-  CremaNodeNotReady: ["Not ready for a minute", "Ask /readyz of the machine for the reason."],
+  CremaNodeNotReady: ["Not ready for a minute", "Request /readyz on that machine for the reason."],
   CremaWritesRefused: [
     "Writes are refused because a machine is full",
     "Add nodes, raise the limit, enlarge the heap, or delete keys.",
   ],
   CremaRequestsFail: [
-    "More than one request of a hundred fails",
-    "See the messages that clients get. Usually something else on this list is the cause.",
+    "More than 1% of requests fail",
+    "Check the errors that clients receive. Another problem in this list is usually the cause.",
   ],
-  CremaBusy: ["Requests are turned away because queues are full", "Add nodes, or slow down the clients."],
+  CremaBusy: ["Requests are rejected because queues are full", "Add nodes, or slow down the clients."],
   CremaProcessPauses: [
-    "The process was stopped for moments",
-    "Look for a processor quota, swap, or a paused virtual machine.",
+    "The process was paused",
+    "Check for a CPU quota, swapping, or a paused virtual machine.",
   ],
-  CremaSlowTurns: ["Requests wait for long work", "The log names what took so long."],
+  CremaSlowTurns: ["Long event loop turns delay requests", "The log names the slow operations."],
   CremaPortBlocked: [
-    "The cluster port is blocked in one protocol",
-    "Open it for UDP and TCP between all machines. crema health says which one does not pass.",
+    "The cluster port is blocked for UDP or TCP",
+    "Open it for UDP and TCP between all machines. crema health reports which protocol is blocked.",
   ],
   CremaHandshakesRefused: [
-    "Refuses another node, or is refused",
-    "The log names the other side: a node of another cluster, or one with the same id. Stop the wrong one.",
+    "Connections with another node are refused",
+    "The log names the peer: a node of another cluster, or one with the same id. Stop the wrong one.",
   ],
   CremaPeerSlow: ["Messages to another machine are dropped", "Check that machine and the network."],
-  CremaCheckpointsFail: ["Checkpoints cannot be written", "Check the disk. The log says why."],
+  CremaCheckpointsFail: ["Checkpoints cannot be written", "Check the disk. The log has the cause."],
   CremaSnapshotsFail: [
-    "Replicas fail to reach other machines",
-    "Check the network, and the memory of the machines that are being filled.",
+    "Snapshot transfers fail",
+    "Check the network, and the memory of the receiving machines.",
   ],
-  CremaClientsRefused: ["More Redis clients than one machine takes", "Spread them, or pool connections."],
+  CremaClientsRefused: [
+    "The Redis client limit is reached",
+    "Spread clients over more nodes, or pool connections.",
+  ],
 });
 
 /** A newer node may raise others. */

@@ -19,7 +19,7 @@ import { bytesText, totalText } from "./transfer-view.ts";
 export const backupCommand: OperatorCommand = {
   name: "backup",
   usage: "[verify] [file]",
-  meaning: "write all keys to a file, through any node; 'backup verify <file>' checks one",
+  meaning: "back up all keys to a file through any node; 'backup verify <file>' checks a backup",
   flags: [
     { name: "out", meaning: "where to write the backup; - for standard output", placeholder: "file" },
     KEY_FILE_FLAG,
@@ -27,13 +27,13 @@ export const backupCommand: OperatorCommand = {
     JSON_FLAG,
   ],
   examples: [
-    ["$0 backup --out monday.crema", "each shard as it was at one moment, with checksums"],
+    ["$0 backup --out monday.crema", "take a point-in-time copy of each shard, with checksums"],
     [
       "$0 backup --out monday.crema --key-file backup.key",
-      "encrypted; 'crema secret > backup.key' makes a key",
+      "encrypt the backup; 'crema secret > backup.key' generates a key",
     ],
-    ["$0 backup --out - | aws s3 cp - s3://backups/monday.crema", "without a file on this machine"],
-    ["$0 backup verify monday.crema", "check a backup, and show what it contains"],
+    ["$0 backup --out - | aws s3 cp - s3://backups/monday.crema", "stream the backup without a local file"],
+    ["$0 backup verify monday.crema", "verify a backup and show its contents"],
   ],
   async run(given, context) {
     const { verify, file } = given.positional;
@@ -65,7 +65,7 @@ async function backup(
     const contents = await cluster.contents();
     const { BackupRun, reasonOf } = await import("./take-backup.ts");
     const run = new BackupRun(cluster, contents, file, (shard, error) =>
-      screen.print(`shard ${shard} is read again: ${reasonOf(error)}`),
+      screen.print(`retrying shard ${shard}: ${reasonOf(error)}`),
     );
     const progress = () => ({
       doing: "backing up",
@@ -90,7 +90,7 @@ async function backup(
     }
     const done = totalText(totals.keys, totals.bytes, elapsedMs());
     screen.print(
-      `${counted(totals.shards, "shard")}, ${done}: ${out} has ${bytesText(fileBytes)}${encryptedText(keys !== null)}`,
+      `${counted(totals.shards, "shard")}, ${done}: wrote ${bytesText(fileBytes)} to ${out}${encryptedText(keys !== null)}`,
     );
     return 0;
   } finally {
@@ -105,14 +105,14 @@ async function verifyFile(
 ): Promise<number> {
   const { out, force, json } = given.flags;
   if (out !== undefined || force !== undefined)
-    throw new UsageError("backup verify takes neither --out nor --force");
+    throw new UsageError("backup verify does not accept --out or --force");
   const screen = new TransferScreen(stdout, colours, json !== undefined);
   const summary = await checkFile(path, await keysOf(given), screen);
   const { header, fileBytes, ...counts } = summary;
   const createdAt = new Date(header.createdAtMs).toISOString();
   if (json !== undefined)
     screen.document({ file: path, clusterId: header.clusterId, createdAt, ...counts, fileBytes });
-  screen.print(`${path} is whole: ${summaryText(summary)}`);
+  screen.print(`${path} is valid: ${summaryText(summary)}`);
   screen.print(
     `cluster ${header.clusterId}, ${counted(header.shardCount, "shard")}, created ${createdAt}${encryptedText(summary.encrypted)}`,
   );
@@ -148,5 +148,5 @@ function encryptedText(encrypted: boolean): string {
 
 /** `12 keys (3 kB) in 2 blocks, 1 kB packed`. */
 export function summaryText({ keys, bytes, blocks, fileBytes }: BackupSummary): string {
-  return `${counted(keys, "key")} (${bytesText(bytes)}) in ${counted(blocks, "block")}, ${bytesText(fileBytes)} packed`;
+  return `${counted(keys, "key")} (${bytesText(bytes)}) in ${counted(blocks, "block")}, ${bytesText(fileBytes)} compressed`;
 }

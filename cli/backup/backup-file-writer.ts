@@ -85,7 +85,7 @@ export class BackupFileWriter implements BackupSink {
       if (!this.#force) await refuseExisting(this.#path);
       // Whatever has come there meanwhile: nothing but a file is replaced.
       else if ((await stat(this.#path).catch(() => null))?.isFile() === false)
-        throw new CommandFailed(`${this.#path} is not a file any more`);
+        throw new CommandFailed(`${this.#path} is no longer a regular file`);
       await rename(this.#temporary, this.#path);
       this.#committed = true;
       await syncFolder(dirname(this.#path));
@@ -109,7 +109,7 @@ async function refuseExisting(path: string): Promise<void> {
   } catch {
     return;
   }
-  throw new CommandFailed(`${path} exists already; --force replaces it`);
+  throw new CommandFailed(`${path} already exists; use --force to replace it`);
 }
 
 /** Windows knows no such thing, and keeps names by itself. */

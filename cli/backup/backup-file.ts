@@ -52,7 +52,7 @@ export async function readBackupFile(
     throw error instanceof BackupFault ? new CommandFailed(faultText(path, error), { cause: error }) : error;
   }
   const { header, totals } = reader;
-  if (header === null) throw new Error("a file that was read to its end has a header");
+  if (header === null) throw new Error("a completely read backup has a header");
   const { shards, blocks, entries, bytes } = totals;
   return { header, shards, blocks, keys: entries, bytes, fileBytes, encrypted: decryption.isEncrypted };
 }
@@ -98,9 +98,9 @@ function unreadable(path: string, error: unknown): CommandFailed {
 function faultText(path: string, fault: BackupFault): string {
   switch (fault.kind) {
     case "not-a-backup":
-      return `${path} is not a backup of crema: ${fault.message}`;
+      return `${path} is not a Crema backup: ${fault.message}`;
     case "newer-format":
-      return `${path} was written by a newer version of crema: ${fault.message}`;
+      return `${path} was written by a newer version of Crema: ${fault.message}`;
     case "damaged": {
       const where = fault.shard === null ? "" : `, in shard ${fault.shard}`;
       return `${path} is damaged at byte ${fault.offset}${where}: ${fault.message}`;

@@ -72,7 +72,7 @@ export class BackupStreamWriter implements BackupSink {
       }
     } catch (error) {
       throw new CommandFailed(
-        `a part of it does not fit into ${tmpdir()} (TMPDIR names another folder): ${reasonOf(error)}`,
+        `cannot buffer the output in ${tmpdir()} (set TMPDIR to use another directory): ${reasonOf(error)}`,
         { cause: error },
       );
     }
@@ -88,7 +88,7 @@ export class BackupStreamWriter implements BackupSink {
     for (let at = 0; at < this.#waitingBytes; ) {
       const wanted = Math.min(COPIED_BYTES, this.#waitingBytes - at);
       const { bytesRead } = await this.#waiting.read(buffer, 0, wanted, at);
-      if (bytesRead === 0) throw new Error("what was written can be read");
+      if (bytesRead === 0) throw new Error("buffered output can be read back");
       await this.#send(buffer.subarray(0, bytesRead)).catch((error: unknown) => {
         throw unwritable(this.#name, this.#what, error);
       });

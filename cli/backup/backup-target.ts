@@ -26,15 +26,15 @@ export async function openTarget(path: string, force: boolean, what = "backup"):
   if (isStandardOutput(path)) {
     if (process.stdout.isTTY && !force)
       throw new CommandFailed(
-        "standard output is a terminal: send it to a file or a program, or add --force",
+        "standard output is a terminal: redirect it to a file or a pipe, or add --force",
       );
     return await BackupStreamWriter.toStandardOutput(what);
   }
   const found = await stat(path).catch(() => null);
-  if (found?.isDirectory()) throw new CommandFailed(`${path} is a folder: name a file in it`);
+  if (found?.isDirectory()) throw new CommandFailed(`${path} is a directory; specify a file`);
   if (found === null || found.isFile()) return await BackupFileWriter.open(await linkedPath(path), force);
   if (found.isBlockDevice() && !force)
-    throw new CommandFailed(`${path} is a disk; --force writes over what is on it`);
+    throw new CommandFailed(`${path} is a block device; use --force to overwrite it`);
   return await BackupStreamWriter.open(path, what);
 }
 
@@ -42,7 +42,7 @@ export async function openTarget(path: string, force: boolean, what = "backup"):
 async function linkedPath(path: string, links = 0): Promise<string> {
   const found = await lstat(path).catch(() => null);
   if (found === null || !found.isSymbolicLink()) return path;
-  if (links === LINKS_MAX) throw new CommandFailed(`${path} is a link that leads nowhere`);
+  if (links === LINKS_MAX) throw new CommandFailed(`${path} is a dangling symbolic link`);
   return await linkedPath(resolve(dirname(path), await readlink(path)), links + 1);
 }
 

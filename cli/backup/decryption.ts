@@ -60,7 +60,7 @@ export class Decryption {
         yield left;
         return;
       }
-      if (this.#part === "end") throw this.#damage("more bytes follow its end");
+      if (this.#part === "end") throw this.#damage("unexpected data after the end");
       const taken = left.subarray(0, this.#wanted - this.#held);
       this.#buffer.set(taken, this.#held);
       this.#held += taken.length;
@@ -72,7 +72,7 @@ export class Decryption {
 
   /** Throws {@link BackupFault} unless everything was read to its end. */
   finish(): void {
-    if (this.#part !== "end" && this.#part !== "plain") throw this.#damage("it ends too early");
+    if (this.#part !== "end" && this.#part !== "plain") throw this.#damage("unexpected end of file");
   }
 
   /** Returns what can be handed on now. */
@@ -93,7 +93,7 @@ export class Decryption {
         return null;
       case "chunk-head": {
         const head = readChunkHead(held);
-        if (head === null) throw this.#damage("no part of a backup begins like this");
+        if (head === null) throw this.#damage("invalid frame header");
         this.#part = "chunk";
         this.#wanted += head.sealedBytes;
         return null;
@@ -109,11 +109,11 @@ export class Decryption {
     const format = held.readUInt16BE(BACKUP_MAGIC.length);
     if (format === BACKUP_FORMAT && this.#keys !== null) {
       throw new CommandFailed(
-        `${this.#path} is not encrypted, so it may come from somebody without the key. If you trust it, use it without --key-file and CREMA_BACKUP_KEY_FILE`,
+        `${this.#path} is not encrypted, so its origin cannot be verified. If you trust it, run again without --key-file and CREMA_BACKUP_KEY_FILE`,
       );
     }
     if (format !== ENCRYPTED_BACKUP_FORMAT) return this.#passOn(held);
-    if (backupHeaderBytes(held) !== HEADER_BYTES) throw this.#damage("its header has another length");
+    if (backupHeaderBytes(held) !== HEADER_BYTES) throw this.#damage("invalid header length");
     this.#part = "header";
     this.#wanted = HEADER_BYTES;
     return null;
@@ -132,20 +132,18 @@ export class Decryption {
       throw this.#damage(error.message, error);
     }
     if (this.#keys === null)
-      throw new CommandFailed(`${this.#path} is encrypted: name the file with its key by --key-file`);
+      throw new CommandFailed(`${this.#path} is encrypted: specify its key with --key-file`);
     const body = header.subarray(HEADER_START_BYTES, HEADER_START_BYTES + HEADER_BODY_BYTES);
     const opener = ChunkOpener.find(body, this.#keys.keys);
     if (opener === null)
-      throw new CommandFailed(
-        `${this.#path} was encrypted with another key than those in ${this.#keys.path}`,
-      );
+      throw new CommandFailed(`${this.#path} was encrypted with a key that is not in ${this.#keys.path}`);
     return opener;
   }
 
   #chunk(held: Buffer): Uint8Array {
     const head = held.subarray(0, CHUNK_HEAD_BYTES);
     const content = this.#opener?.open(head, held.subarray(CHUNK_HEAD_BYTES), this.#chunks) ?? null;
-    if (content === null) throw this.#damage("what is there was changed, or belongs elsewhere");
+    if (content === null) throw this.#damage("authentication failed: the data was modified or misplaced");
     this.#chunks++;
     this.#expect(readChunkHead(head)?.last === true ? "end" : "chunk-head", CHUNK_HEAD_BYTES);
     return content;

@@ -128,6 +128,6 @@ function mayPass(error: unknown): boolean {
 export function stoppedText(error: Error, run: RestoreRun, keysExpected: number | null): string {
   const code = error instanceof AnswerRefused ? error.code : undefined;
   const what = code === "CLUSTER_FULL" ? `the cluster is full: ${error.message}` : error.message;
-  const so = `stopped after ${run.keys}${keysExpected === null ? "" : ` of ${keysExpected}`} keys; what was restored stays.`;
-  return `${what}\n${so} Run it again with --merge to go on; existing keys are kept.`;
+  const so = `stopped after ${run.keys}${keysExpected === null ? "" : ` of ${keysExpected}`} keys; the restored keys remain.`;
+  return `${what}\n${so} Run it again with --merge to continue; existing keys are kept.`;
 }

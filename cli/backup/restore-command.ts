@@ -16,11 +16,11 @@ import { paceText } from "./transfer-view.ts";
 export const restoreCommand: OperatorCommand = {
   name: "restore",
   usage: "[file]",
-  meaning: "restore the keys of a backup, into a cluster of any size",
+  meaning: "restore a backup into a cluster of any size",
   flags: [
     { name: "in", meaning: "the backup to read, as [file]; - for standard input", placeholder: "file" },
     KEY_FILE_FLAG,
-    { name: "merge", meaning: "restore into a cluster that holds keys already", placeholder: null },
+    { name: "merge", meaning: "restore into a cluster that already holds keys", placeholder: null },
     {
       name: "existing",
       meaning: "with --merge: skip or overwrite existing keys [default: skip]",
@@ -28,14 +28,14 @@ export const restoreCommand: OperatorCommand = {
     },
     {
       name: "keep-ttl",
-      meaning: "times to live continue as if no time had passed since the backup",
+      meaning: "resume TTLs as if no time had passed since the backup",
       placeholder: null,
     },
     JSON_FLAG,
   ],
   examples: [
-    ["$0 restore --in monday.crema", "fill an empty cluster"],
-    ["aws s3 cp s3://backups/monday.crema - | $0 restore -", "without a file on this machine"],
+    ["$0 restore --in monday.crema", "restore into an empty cluster"],
+    ["aws s3 cp s3://backups/monday.crema - | $0 restore -", "stream the backup without a local file"],
     ["$0 restore --in monday.crema --merge --existing overwrite", "overwrite newer values"],
   ],
   async run(given, { cluster, colours, stdout }) {
@@ -52,8 +52,8 @@ export const restoreCommand: OperatorCommand = {
       throw new CommandFailed(`${cluster.address} does not belong to a cluster yet`);
     if (contents.keys > 0 && given.flags.merge === undefined) {
       throw new CommandFailed(
-        `the cluster holds ${counted(contents.keys, "key")} already. Nothing was written; --merge restores into it ` +
-          "anyway, and --existing chooses what happens to existing keys",
+        `the cluster already holds ${counted(contents.keys, "key")}. Nothing was written; ` +
+          "use --merge to restore anyway, and --existing to skip or overwrite existing keys",
       );
     }
     const { RestoreRun, stoppedText } = await import("./put-back.ts");
@@ -130,10 +130,10 @@ function existingOf({ flags: { merge, existing } }: CommandArguments): "skip" | 
 function restText({ skipped, expired, libraries }: RestoreRun): string {
   const parts = [
     ...(libraries > 0
-      ? [`with ${countText(libraries)} ${libraries === 1 ? "library" : "libraries"} of functions`]
+      ? [`with ${countText(libraries)} function ${libraries === 1 ? "library" : "libraries"}`]
       : []),
-    ...(skipped > 0 ? [`${countText(skipped)} were there already`] : []),
-    ...(expired > 0 ? [`${countText(expired)} had expired meanwhile`] : []),
+    ...(skipped > 0 ? [`${countText(skipped)} already existed`] : []),
+    ...(expired > 0 ? [`${countText(expired)} had expired`] : []),
   ];
   return parts.length === 0 ? "" : ` (${parts.join(", ")})`;
 }

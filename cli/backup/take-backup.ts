@@ -88,7 +88,7 @@ export class BackupRun {
       for (const { frame, bytes } of reader.push(chunk)) {
         if (frame?.type === "begin" && frame.clusterId !== this.#contents.clusterId) {
           throw new CommandFailed(
-            `the backup began in cluster ${this.#contents.clusterId}, and ${this.#cluster.address} belongs to ${frame.clusterId} now`,
+            `the backup started in cluster ${this.#contents.clusterId}, but ${this.#cluster.address} now belongs to ${frame.clusterId}`,
           );
         }
         await this.#file.write(bytes);

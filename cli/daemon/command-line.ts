@@ -28,7 +28,7 @@ export function readCommandLine(argv: readonly string[]): FlagValues {
   }
   const positional = parsed._[0];
   if (positional !== undefined)
-    throw new UsageError(`unexpected argument '${positional}'; settings start with --`);
+    throw new UsageError(`unexpected argument '${positional}'; options start with --`);
   const values: FlagValues[] = [];
   for (const [name, value] of Object.entries(parsed)) {
     if (NOT_FLAGS.has(name) || value === undefined) continue;
@@ -39,7 +39,7 @@ export function readCommandLine(argv: readonly string[]): FlagValues {
     }
     if (SECRET_FLAGS.has(flag))
       throw new UsageError(
-        `--${flag} would show it to everybody on this machine: set ${environmentName(flag)}, or "${flag}" in the file of --config`,
+        `--${flag} would be visible to all users of this machine: set ${environmentName(flag)}, or "${flag}" in the --config file`,
       );
     const texts = (Array.isArray(value) ? value : [value]).map(String);
     values.push(readFlag(flag, texts, `--${flag}`));

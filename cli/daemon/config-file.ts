@@ -46,7 +46,7 @@ function fieldTexts(field: keyof typeof FLAGS, value: unknown, path: string): re
     if (typeof element === "string" || typeof element === "number" || typeof element === "boolean")
       return String(element);
     throw new UsageError(
-      `${path}: "${field}" must be a text or a number${FLAGS[field].repeats ? ", or a list of them" : ""}`,
+      `${path}: "${field}" must be a string or a number${FLAGS[field].repeats ? ", or a list of them" : ""}`,
     );
   });
 }

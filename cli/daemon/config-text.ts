@@ -19,7 +19,7 @@ export function decodeText(bytes: Uint8Array): string {
   try {
     return new TextDecoder(wide?.[0] ?? "utf-8", { fatal: true }).decode(bytes);
   } catch {
-    throw new Error("it is not text in UTF-8: save it with that encoding");
+    throw new Error("the file is not UTF-8 text: save it as UTF-8");
   }
 }
 
@@ -30,14 +30,13 @@ export function readFields(text: string): readonly (readonly [name: string, valu
   const root = jsonc.parseTree(text, errors, { allowTrailingComma: true });
   const [error] = errors;
   if (error !== undefined && !/^\s*\{/m.test(text) && OTHER_FORMAT.test(text))
-    throw new Error(
-      'settings are read as JSON, not TOML, YAML or INI: write them like { "resp-port": 6380 }',
-    );
+    throw new Error('the file must be JSON, not TOML, YAML or INI, for example { "resp-port": 6380 }');
   if (error !== undefined)
     throw new Error(
       `${placeOf(text, error.offset)}: ${causeOf(text, error, jsonc.printParseErrorCode(error.error))}`,
     );
-  if (root?.type !== "object") throw new Error("it must hold one JSON object with settings as fields");
+  if (root?.type !== "object")
+    throw new Error("the file must contain one JSON object with settings as fields");
   const fields = new Map<string, unknown>();
   for (const { children } of root.children ?? []) {
     const [name, value] = children as [Node, Node];
@@ -55,9 +54,9 @@ function placeOf(text: string, offset: number): string {
 
 function causeOf(text: string, { offset }: ParseError, name: string): string {
   const found = text.slice(offset).match(/^\s*(\S)/)?.[1];
-  if (found === undefined) return "the file ends too early";
+  if (found === undefined) return "unexpected end of file";
   if ("\u201c\u201d\u201e\u00ab\u00bb'\u2018\u2019`".includes(found))
-    return `texts stand between straight double quotes ("), not ${found}`;
+    return `strings need straight double quotes ("), not ${found}`;
   const cause = name.replace(/(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase();
   return `${cause} at ${JSON.stringify(text.slice(offset, offset + 20).split("\n")[0])}`;
 }

@@ -59,7 +59,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   };
   const onLog: OpenHooks["onLog"] = (level, message) => log[level](message);
   const onFatal: OpenHooks["onFatal"] = (error) => {
-    log.fatal(errorFields(error), `crema-node cannot go on: ${error.message}`);
+    log.fatal(errorFields(error), `crema-node cannot continue: ${error.message}`);
     process.exit(1);
   };
   const opening = CremaNode.open(settings.node, { onEvent, onLog, onFatal }).catch((error: unknown) => {
@@ -68,7 +68,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   });
   const node = await Promise.race([opening, stop.requested]);
   if (node === undefined) {
-    log.info("stopped before it became a member");
+    log.info("stopped before joining a cluster");
     process.exit(0);
   }
   if (await Promise.race([untilReady(node), stop.requested.then(() => false)])) announce(log, node);
@@ -78,7 +78,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
     if (!stop.isSignalled) await Promise.race([node.leave(), stop.signalled]);
     await node.stop();
   } catch (error) {
-    log.error(errorFields(error), "could not stop in order");
+    log.error(errorFields(error), "graceful shutdown failed");
     process.exit(1);
   }
   log.info("stopped");
@@ -119,13 +119,13 @@ class StopRequest {
     // A terminal that closes may say so more than once, and be followed by the shell's own word.
     if (this.#signal !== null && signal === "SIGHUP") return;
     if (this.#signal !== null && this.#signal !== "SIGHUP") {
-      this.#log.warn(`${signal} again: stopping at once`);
+      this.#log.warn(`${signal} received again: exiting immediately`);
       process.exit(1);
     }
     const isFirst = this.#signal === null;
     this.#signal = signal;
     if (!isFirst) return;
-    this.#log.info(`${signal}: stopping in order; once more stops at once`);
+    this.#log.info(`${signal} received: shutting down gracefully; a second signal exits immediately`);
     this.request();
     this.#resolveSignalled();
   }
@@ -141,7 +141,7 @@ class StopRequest {
       return;
     }
     process.on("disconnect", () => {
-      this.#log.warn("the starting process is gone: stopping at once");
+      this.#log.warn("the parent process exited: exiting immediately");
       process.exit(1);
     });
   }

@@ -9,24 +9,24 @@ import { DEFAULT_HTTP_PORT, DEFAULT_RESP_PORT } from "../../src/config/options.t
 import { choiceFlag, type Flag, flagOfOption, switchFlag, textFlag } from "./flag.ts";
 
 const PROCESS_FLAGS = Object.freeze({
-  "no-resp": switchFlag({ meaning: "open no Redis port" }),
-  "no-http": switchFlag({ meaning: "open no HTTP port" }),
+  "no-resp": switchFlag({ meaning: "disable the Redis port" }),
+  "no-http": switchFlag({ meaning: "disable the HTTP port" }),
   config: textFlag(4_096, {
     meaning: "JSON file with any of these settings, comments allowed",
     placeholder: "file",
   }),
-  "print-config": switchFlag({ meaning: "print the settings that count, as a file for --config, and end" }),
+  "print-config": switchFlag({ meaning: "print the effective settings in --config format and exit" }),
   "log-level": choiceFlag(["trace", "debug", "info", "warn", "error", "fatal", "silent"], {
     placeholder: "level",
-    meaning: "lowest level: trace, debug, info, warn, error, fatal, silent",
+    meaning: "minimum level: trace, debug, info, warn, error, fatal, silent",
     defaultText: "info",
   }),
   "log-format": choiceFlag(["pretty", "json"], {
     meaning: "format of log lines",
-    defaultText: "pretty on a terminal, else json",
+    defaultText: "pretty on a terminal, otherwise json",
   }),
   "exit-with-parent": switchFlag({
-    meaning: "stop when the parent process ends (needs an IPC channel to it)",
+    meaning: "exit when the parent process exits (needs an IPC channel)",
   }),
 });
 
@@ -53,14 +53,14 @@ export interface FlagGroup {
 
 /** Every flag, in the order in which people read about them. */
 export const FLAG_GROUPS: readonly FlagGroup[] = Object.freeze([
-  { title: "Finding other nodes", flags: nodeFlags("finding") },
+  { title: "Discovery", flags: nodeFlags("finding") },
   { title: "Addresses", flags: [...nodeFlags("listening"), "no-resp", "no-http"] },
   { title: "Security", flags: nodeFlags("security") },
-  { title: "The cluster", flags: nodeFlags("cluster") },
-  { title: "Data on disk", flags: nodeFlags("disk") },
+  { title: "Cluster", flags: nodeFlags("cluster") },
+  { title: "Storage", flags: nodeFlags("disk") },
   { title: "Limits", flags: nodeFlags("holding") },
   {
-    title: "The process",
+    title: "Process",
     flags: [...nodeFlags("process"), "config", "print-config", "log-level", "log-format", "exit-with-parent"],
   },
 ]);

@@ -63,7 +63,7 @@ export function toStandardOutput(): WriteLine {
   if (stdout.isTTY) (stdout as unknown as TerminalStream)._handle?.setBlocking?.(false);
   return (line) => {
     if (failure !== null) throw failure;
-    if (stdout.writableLength > WAITING_BYTES_MAX) throw new Error("its reader is too slow");
+    if (stdout.writableLength > WAITING_BYTES_MAX) throw new Error("the log reader is too slow");
     stdout.write(line);
   };
 }

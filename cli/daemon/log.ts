@@ -23,7 +23,7 @@ export function openLog(format: LogFormat, level: LogLevel, write: WriteLine = t
     format === "json" ? { write: (line) => output.write(escapeLines(line)) } : forPeople(output),
   );
   output.onMissing = ({ lines, reason }) =>
-    log.warn({ missingLines: lines }, `${lines} lines of this log are missing: ${reason}`);
+    log.warn({ missingLines: lines }, `${lines} log lines were dropped: ${reason}`);
   return log;
 }
 

@@ -58,15 +58,16 @@ function nodeOptions(values: FlagValues): Partial<NodeOptions> {
   const hasSecret = values["secret-file"] !== undefined || values.secret !== undefined;
   if (values.insecure !== true && !hasSecret && !isLoopback(host)) {
     throw new UsageError(
-      `--host ${host} is not a loopback address, and nothing is encrypted without a secret: make one with ` +
-        `'crema secret > cluster.key', and give it to all machines with --secret-file; or add --insecure if the network is trusted`,
+      `--host ${host} is not a loopback address, and traffic is not encrypted without ` +
+        "a secret: generate one with 'crema secret > cluster.key' and pass it to every " +
+        "node with --secret-file, or add --insecure if the network is trusted",
     );
   }
   const options: Record<string, unknown> = {};
   for (const [name, { flag, group }] of Object.entries(NODE_OPTIONS)) {
     if (flag === null || values[flag] === undefined) continue;
     if (group === "disk" && values["data-dir"] === undefined)
-      throw new UsageError(`--${flag} needs --data-dir: without one this node keeps nothing on a disk`);
+      throw new UsageError(`--${flag} needs --data-dir: without it this node stores nothing on disk`);
     options[name] = values[flag];
   }
   return {
@@ -84,7 +85,7 @@ function doorPort(
 ): number | null {
   const chosen = values[port];
   if (values[closed] !== true) return chosen ?? defaultPort;
-  if (chosen !== undefined) throw new UsageError(`--${closed} and --${port} ${chosen} contradict each other`);
+  if (chosen !== undefined) throw new UsageError(`--${closed} conflicts with --${port} ${chosen}`);
   return null;
 }
 

@@ -17,15 +17,15 @@ const PARENT_CHECK_MS = 500;
 export const localCommand: OperatorCommand = {
   name: "local",
   usage: "",
-  meaning: "run a cluster on this machine and watch it, until Ctrl-C",
+  meaning: "run a cluster on this machine and show its status until Ctrl-C",
   flags: [
     {
       name: "nodes",
-      meaning: `how many nodes, 1 .. ${NODES_MAX} [default: ${NODES_DEFAULT}]`,
+      meaning: `number of nodes, 1 .. ${NODES_MAX} [default: ${NODES_DEFAULT}]`,
       placeholder: "n",
     },
   ],
-  examples: [["$0 local --nodes 5", "five processes, one cluster"]],
+  examples: [["$0 local --nodes 5", "run a cluster of five processes"]],
   async run(given, context) {
     const text = given.flags.nodes ?? String(NODES_DEFAULT);
     const count = Number(text);
@@ -153,9 +153,9 @@ function footer(
 function invitation(cluster: LocalCluster, completeAfter: string): readonly string[] {
   const living = cluster.nodes.filter((node) => node.state === "ready");
   const [first, second] = [living[0]?.addresses, living.at(-1)?.addresses];
-  if (first == null || second == null) return ["no node is left"];
+  if (first == null || second == null) return ["all nodes have exited"];
   return [
-    `ready after ${completeAfter}. Any node answers any request:`,
+    `ready after ${completeAfter}. Any node serves any request:`,
     "",
     `  redis-cli -p ${portOf(first.resp)} set user:1 Alice`,
     `  redis-cli -p ${portOf(second.resp)} get user:1`,

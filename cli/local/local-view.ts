@@ -27,15 +27,12 @@ const SHARDS_SHOWN_MAX = 64;
 /** How far the cluster has come, in one line; the same text as long as nothing changed. */
 export function progressText(nodes: readonly LocalNode[], status: ClusterStatus | null): string {
   const running = nodes.filter((node) => node.pid !== null && node.state !== "gone").length;
-  if (status === null) return `${running} of ${nodes.length} processes run, no member answers yet`;
+  if (status === null) return `${running} of ${nodes.length} processes running, no member responding yet`;
   const alive = status.members.filter((member) => member.state === "alive").length;
   const led = status.shards.filter((shard) => shard.leader !== null).length;
   const copies = Math.min(status.replicationFactor, nodes.length);
   const full = status.shards.filter((shard) => isFull(shard, copies)).length;
-  return (
-    `${alive} of ${nodes.length} nodes found each other, ` +
-    `${led} of ${status.shardCount} leaders elected, ${full} of ${status.shardCount} shards on ${copies} nodes`
-  );
+  return `${alive} of ${nodes.length} nodes joined, ${led} of ${status.shardCount} leaders elected, ${full} of ${status.shardCount} shards on ${copies} nodes`;
 }
 
 /** Whether everything that `crema local` set out to start is there. */
@@ -93,8 +90,8 @@ function nodeLines(
 function stateCell(node: LocalNode, status: ClusterStatus | null, colours: Colours): Cell {
   const member = status?.members.find((candidate) => candidate.nodeId === node.addresses?.nodeId);
   if (node.ending !== null) {
-    const asSeen = member === undefined ? "" : `, ${member.state} to the others`;
-    return { text: `gone (${node.ending}${asSeen})`, paint: colours.red };
+    const asSeen = member === undefined ? "" : `, seen as ${member.state}`;
+    return { text: `exited (${node.ending}${asSeen})`, paint: colours.red };
   }
   if (node.pid === null) return { text: "waiting", paint: colours.dim };
   if (member === undefined) return { text: "starting", paint: colours.yellow };
@@ -115,7 +112,7 @@ function shardMap(nodes: readonly LocalNode[], status: ClusterStatus, colours: C
   }
   const hidden = status.shards.length - SHARDS_SHOWN_MAX;
   if (hidden > 0) lines.push(colours.dim(`and ${hidden} more; 'crema shards' lists all`));
-  lines.push(colours.dim(`${" ".repeat(nameWidth)}    ● leads   ○ votes   ◌ learns   · holds no copy`));
+  lines.push(colours.dim(`${" ".repeat(nameWidth)}    ● leader   ○ voter   ◌ learner   · no replica`));
   return lines;
 }
 

@@ -99,7 +99,7 @@ export class ClusterHttp {
     const { addresses } = this.#doors;
     if (addresses.length > 1)
       throw new UsageError(
-        `${what} is about one node: name it with --http, instead of ${addresses.join(", ")}`,
+        `${what} applies to one node: pass a single address to --http instead of ${addresses.join(", ")}`,
       );
   }
 
@@ -286,7 +286,7 @@ export class ClusterHttp {
     try {
       for await (const chunk of withinStall(response)) yield chunk;
     } catch (error) {
-      const message = `${this.address} hung up in the middle of shard ${shard}`;
+      const message = `${this.address} closed the connection while sending shard ${shard}`;
       this.#doors.brokeOff();
       throw new NodeUnreachable(message, { cause: error });
     } finally {
@@ -343,7 +343,7 @@ export class ClusterHttp {
         for (const line of lines) if (line !== "") yield line;
       }
     } catch (error) {
-      throw new CommandFailed(`${this.address} hung up`, { cause: error });
+      throw new CommandFailed(`${this.address} closed the connection`, { cause: error });
     }
   }
 
@@ -405,7 +405,7 @@ function failureIn(text: string): { readonly message: unknown } | null {
 
 /** The chunks of `response`; a node that sends nothing for long is taken for gone. */
 async function* withinStall(response: IncomingMessage): AsyncGenerator<Uint8Array> {
-  const timer = setTimeout(() => response.destroy(new Error("nothing came for too long")), STALL_MS);
+  const timer = setTimeout(() => response.destroy(new Error("timed out waiting for data")), STALL_MS);
   try {
     for await (const chunk of response) {
       yield chunk;

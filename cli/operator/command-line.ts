@@ -63,8 +63,8 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
 
 /** What the first word of all commands of two words stands for. */
 export const COMMAND_GROUPS: Readonly<Record<string, string>> = Object.freeze({
-  rebalance: "show, pause or resume moves that even out the load of nodes",
-  keyspace: "set up, list, drop or repair eventual keyspaces",
+  rebalance: "show, pause or resume rebalancing",
+  keyspace: "create, list, drop or repair eventual keyspaces",
   sim: "simulate whole clusters under faults, in virtual time",
 });
 
@@ -72,7 +72,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, string>> = Object.freeze({
 export const HTTP_FLAG: CommandFlag = {
   name: "http",
   meaning:
-    "HTTP address of any node, or several with commas: the first that answers is asked; also CREMA_HTTP [default: 127.0.0.1:7980]",
+    "HTTP address of any node, or a comma-separated list to try in order; also CREMA_HTTP [default: 127.0.0.1:7980]",
   placeholder: "host:port",
 };
 
@@ -80,7 +80,7 @@ export const HTTP_FLAG: CommandFlag = {
 export const USER_FLAG: CommandFlag = {
   name: "user",
   meaning:
-    "who asks, also CREMA_USER; the password is in CREMA_PASSWORD, or in a file named by CREMA_PASSWORD_FILE [default: default]",
+    "user name, also CREMA_USER; set the password in CREMA_PASSWORD or CREMA_PASSWORD_FILE [default: default]",
   placeholder: "name",
 };
 
@@ -99,13 +99,13 @@ export async function readCommandLine(argv: readonly string[]): Promise<ChosenCo
   const [only = "", ...more] = argv;
   if (more.length === 0 && only in COMMAND_GROUPS) {
     const words = membersOf(only).map(([word]) => word);
-    throw new UsageError(`which command of ${only}: ${words.join(" or ")}?`);
+    throw new UsageError(`${only} needs a subcommand: ${words.join(" or ")}`);
   }
   const chosen: ChosenCommand[] = [];
   let parser = yargs(markTexts(argv))
     .scriptName("crema")
     .locale("en")
-    .usage("$0 <command>\n\nShows and changes a crema cluster through the HTTP address of any node.")
+    .usage("$0 <command>\n\nInspects and manages a Crema cluster through the HTTP address of any node.")
     .parserConfiguration({
       "boolean-negation": false,
       "camel-case-expansion": false,
@@ -215,7 +215,7 @@ function refusalText(message: string, argv: readonly string[]): string {
 /** Why no command was chosen, for people. */
 function notChosen(parsed: Parsed): string {
   const [first] = Array.isArray(parsed._) ? parsed._ : [];
-  if (first === undefined) return "which command?";
+  if (first === undefined) return "missing command";
   const name = parsed.command === undefined ? String(first) : `${first} ${parsed.command}`;
   const known = [...COMMANDS.map((command) => command.name), ...Object.keys(COMMAND_GROUPS)];
   return `unknown command '${name}'${didYouMean(name, known)}`;

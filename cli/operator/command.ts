@@ -45,6 +45,6 @@ export interface OperatorCommand {
 export const JSON_FLAG: CommandFlag = { name: "json", meaning: "print JSON", placeholder: null };
 export const WATCH_FLAG: CommandFlag = {
   name: "watch",
-  meaning: "keep showing it until Ctrl-C",
+  meaning: "refresh until Ctrl-C",
   placeholder: null,
 };

@@ -13,7 +13,8 @@ import { passwordOfSecret } from "./secret-password.ts";
 type Environment = Readonly<Record<string, string | undefined>>;
 
 const HOW_TO_GIVE =
-  "Give it in CREMA_PASSWORD, or name a file with it in CREMA_PASSWORD_FILE, or the secret of the cluster in CREMA_SECRET_FILE; --user or CREMA_USER names any other user than 'default'.";
+  "Set CREMA_PASSWORD or CREMA_PASSWORD_FILE, or point CREMA_SECRET_FILE to the " +
+  "cluster secret. Use --user or CREMA_USER for a user other than 'default'.";
 
 export class Credentials {
   readonly #user: string | null;
@@ -39,14 +40,14 @@ export class Credentials {
     const user = this.#user ?? "default";
     const message =
       this.#password === null
-        ? `${address} wants the password of user ${user}.\n${HOW_TO_GIVE}`
-        : `${address} does not know user ${user} with the password in ${this.#source}.\n${HOW_TO_GIVE}`;
+        ? `${address} requires the password of user ${user}.\n${HOW_TO_GIVE}`
+        : `${address} rejected user ${user} with the password in ${this.#source}.\n${HOW_TO_GIVE}`;
     return new AnswerRefused(message, { status: 401 });
   }
 
   get #source(): string {
     const { CREMA_PASSWORD, CREMA_PASSWORD_FILE } = this.#environment;
-    if (!CREMA_PASSWORD?.trim() && !CREMA_PASSWORD_FILE) return "the secret of the cluster";
+    if (!CREMA_PASSWORD?.trim() && !CREMA_PASSWORD_FILE) return "the cluster secret";
     return CREMA_PASSWORD?.trim() ? "CREMA_PASSWORD" : `${CREMA_PASSWORD_FILE} (CREMA_PASSWORD_FILE)`;
   }
 

@@ -58,7 +58,7 @@ export async function examineNode(
   address: string | null,
   { authorization }: Credentials,
 ): Promise<NodeFindings> {
-  if (address === null) return { files: [], missing: ["its HTTP port is closed, or not known"] };
+  if (address === null) return { files: [], missing: ["its HTTP port is disabled or unknown"] };
   const door = { address, authorization };
   const [status, facts, metrics] = await Promise.all([
     ask<ClusterStatus>(door, "/status", JSON.parse),
@@ -68,7 +68,7 @@ export async function examineNode(
   const answering = status.answer?.nodeId ?? facts.answer?.nodeId;
   if (answering !== member.nodeId) {
     // Whatever a stranger has said has no place here.
-    const stranger = answering === undefined ? status.failure : `is the address of node ${answering} now`;
+    const stranger = answering === undefined ? status.failure : `now belongs to node ${answering}`;
     return { files: [], missing: [`${address} ${stranger ?? STRANGE}`] };
   }
   const files = [
@@ -79,14 +79,14 @@ export async function examineNode(
   const missing = [status, facts, metrics].flatMap(({ path, failure }) => {
     if (failure === null) return [];
     if (path === "/debug" && failure === NOT_FOUND)
-      return [`its release (${member.release ?? "unknown"}) does not tell its log, events and options`];
+      return [`its release (${member.release ?? "unknown"}) does not report its log, events and options`];
     return [`${address}${path} ${failure}`];
   });
   return { files, missing };
 }
 
-const NOT_FOUND = "answered HTTP 404";
-const STRANGE = "answers as no crema node does";
+const NOT_FOUND = "returned HTTP 404";
+const STRANGE = "is not a Crema node";
 
 type Asked<Answer> = { readonly path: string } & (
   | { readonly answer: Answer; readonly failure: null }
@@ -102,8 +102,8 @@ async function ask<Answer>(
   const failed = (failure: string): Asked<Answer> => ({ path, answer: null, failure });
   try {
     const { status, body } = await exchange({ ...door, method: "GET", path, timeoutMs: TIMEOUT_MS });
-    if (status === 401) return failed("does not know who asks: its passwords are others");
-    if (status !== 200) return failed(`answered HTTP ${status}`);
+    if (status === 401) return failed("rejected the credentials: it has different passwords");
+    if (status !== 200) return failed(`returned HTTP ${status}`);
     return { path, answer: read(body.toString()), failure: null };
   } catch (error) {
     return failed(error instanceof ExchangeFailed ? failureText(error) : STRANGE);

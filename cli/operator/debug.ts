@@ -16,13 +16,13 @@ import { writeOutcome } from "./outcome.ts";
 export const debugCommand: OperatorCommand = {
   name: "debug",
   usage: "",
-  meaning: "collect logs, settings and figures of all nodes for a maintainer, without keys or values",
+  meaning: "collect logs, settings and metrics of all nodes for a bug report, without keys or values",
   flags: [
     { name: "out", meaning: "where to write the archive; - for standard output", placeholder: "file" },
     { name: "force", meaning: "replace an existing file", placeholder: null },
     JSON_FLAG,
   ],
-  examples: [["$0 debug --out trouble.tgz", "an archive to attach to a report"]],
+  examples: [["$0 debug --out trouble.tgz", "write an archive to attach to a bug report"]],
   async run(given, { cluster, colours, stdout }) {
     const { out, force } = given.flags;
     if (out === undefined) throw new UsageError("debug needs --out file");
@@ -48,7 +48,7 @@ export const debugCommand: OperatorCommand = {
         given,
         { stdout: told },
         { file: out, fileBytes, nodes },
-        `${answers} of ${counted(nodes.length, "node")} answered: ${out} has ${bytesText(fileBytes)}${gaps.join("")}`,
+        `${answers} of ${counted(nodes.length, "node")} responded: wrote ${bytesText(fileBytes)} to ${out}${gaps.join("")}`,
       );
       return 0;
     } finally {

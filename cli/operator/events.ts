@@ -7,9 +7,9 @@ import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 export const eventsCommand: OperatorCommand = {
   name: "events",
   usage: "",
-  meaning: "print members, elections and replica moves as the node sees them, until Ctrl-C",
+  meaning: "print the node's membership, election and replica events until Ctrl-C",
   flags: [JSON_FLAG],
-  examples: [["$0 events --json", "one JSON object per line"]],
+  examples: [["$0 events --json", "print one JSON object per line"]],
   async run(given, { cluster, colours, stdout }) {
     for await (const event of cluster.events()) {
       const time = new Date().toTimeString().slice(0, 8);

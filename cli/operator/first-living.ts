@@ -62,7 +62,7 @@ async function whyDead(address: string, signal: AbortSignal): Promise<string | n
   const timeoutMs = ANSWER_TIMEOUT_MS;
   try {
     const { status } = await exchange({ address, method: "GET", path: "/healthz", timeoutMs, signal });
-    return status === 200 ? null : `answers as no crema node does (HTTP ${status})`;
+    return status === 200 ? null : `is not a Crema node (HTTP ${status})`;
   } catch (error) {
     return failureText(error);
   }
@@ -71,7 +71,7 @@ async function whyDead(address: string, signal: AbortSignal): Promise<string | n
 /** What became of a request, to be read after the address it went to. */
 export function failureText(error: unknown): string {
   if (!(error instanceof ExchangeFailed)) return String(error);
-  if (error.isLate) return "did not answer in time";
+  if (error.isLate) return "timed out";
   const why = error.code ?? error.message;
-  return error.mayHaveArrived ? `hung up (${why})` : `cannot be reached (${why})`;
+  return error.mayHaveArrived ? `closed the connection (${why})` : `cannot be reached (${why})`;
 }

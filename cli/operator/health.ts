@@ -17,11 +17,11 @@ const ASK_AGAIN_MS = 500;
 export const healthCommand: OperatorCommand = {
   name: "health",
   usage: "",
-  meaning: "exit code 0 if the node at --http can serve, else 1 and the reason",
+  meaning: "exit with 0 if the node at --http is ready, otherwise print the reason and exit with 1",
   flags: [
     {
       name: "safe-to-stop",
-      meaning: "check instead whether the node can be stopped without risk",
+      meaning: "check instead whether the node is safe to stop",
       placeholder: null,
     },
     {
@@ -29,12 +29,12 @@ export const healthCommand: OperatorCommand = {
       meaning: "repeat the check for up to this long [default: 0]",
       placeholder: "duration",
     },
-    { name: "timeout", meaning: "how long one answer may take [default: 5s]", placeholder: "duration" },
+    { name: "timeout", meaning: "timeout of each request [default: 5s]", placeholder: "duration" },
     JSON_FLAG,
   ],
   examples: [
-    ["$0 health", "a container's health check"],
-    ["$0 health --safe-to-stop --wait 10m", "before each machine of a rolling restart"],
+    ["$0 health", "use as a container health check"],
+    ["$0 health --safe-to-stop --wait 10m", "run before stopping each node in a rolling restart"],
   ],
   async run(given, context) {
     const { cluster } = context;

@@ -14,7 +14,7 @@ export function httpAddresses(
   // It may be a password, which is not shown.
   if (text.includes("@"))
     throw new UsageError(
-      `${origin} takes host:port; who asks is said by --user or CREMA_USER, and CREMA_PASSWORD`,
+      `${origin} takes host:port; pass credentials with --user or CREMA_USER, and CREMA_PASSWORD`,
     );
   const addresses = text.split(",").map((part) => {
     // As people copy it from a browser.

@@ -15,15 +15,15 @@ export const getCommand: OperatorCommand = {
   meaning: "print a value; exit code 1 when there is no such key",
   flags: [
     { name: "local", meaning: "read the node's own replica: faster, may be stale", placeholder: null },
-    { name: "raw", meaning: "print only the value's bytes, without a line end", placeholder: null },
+    { name: "raw", meaning: "print only the value's bytes, without a newline", placeholder: null },
     JSON_FLAG,
   ],
-  examples: [["$0 get user:1", "the value, never stale"]],
+  examples: [["$0 get user:1", "read a value with linearizable consistency"]],
   async run(given, context) {
     const { cluster, stdout } = context;
     const key = given.positional.key ?? "";
     if (given.flags.raw !== undefined && given.flags.json !== undefined)
-      throw new UsageError("--raw and --json exclude each other");
+      throw new UsageError("--raw and --json are mutually exclusive");
     const value = await cluster.get(key, given.flags.local === undefined ? "linearizable" : "local");
     if (given.flags.json !== undefined) {
       writeOutcome(given, context, { key, ...valueDocument(value) });
@@ -43,9 +43,9 @@ export const getCommand: OperatorCommand = {
 export const setCommand: OperatorCommand = {
   name: "set",
   usage: "<key> [value]",
-  meaning: "store a value, given or from standard input",
+  meaning: "store a value from an argument or standard input",
   flags: [
-    { name: "ttl", meaning: "remove the key after this time, like 30s or 1h", placeholder: "duration" },
+    { name: "ttl", meaning: "expire the key after this time, such as 30s or 1h", placeholder: "duration" },
     JSON_FLAG,
   ],
   examples: [
@@ -61,7 +61,7 @@ export const setCommand: OperatorCommand = {
     }
     const value = given.positional.value;
     if (value === undefined && stdin.isTTY)
-      throw new UsageError("set needs a value, or one on standard input");
+      throw new UsageError("set needs a value, as an argument or on standard input");
     const key = given.positional.key ?? "";
     await cluster.set(key, value ?? (await buffer(stdin)), ttlMs);
     writeOutcome(given, context, { key, stored: true });

@@ -11,22 +11,29 @@ const SECOND_MS = 1_000;
 export const keyspaceCreateCommand: OperatorCommand = {
   name: "keyspace create",
   usage: "<name>",
-  meaning: "give an eventual keyspace settings; what is in it stays",
+  meaning: "create or reconfigure an eventual keyspace; existing data is kept",
   flags: [
-    { name: "replicas", meaning: "members that hold each key [default: all]", placeholder: "n" },
-    { name: "zones", meaning: "only members in these zones hold it", placeholder: "a,b" },
-    { name: "ttl", meaning: "values end so many seconds after they were written", placeholder: "seconds" },
-    { name: "storage", meaning: "memory, or disk: also in data directories", placeholder: "memory|disk" },
+    { name: "replicas", meaning: "number of members that hold each key [default: all]", placeholder: "n" },
+    { name: "zones", meaning: "store it only on members in these zones", placeholder: "a,b" },
+    {
+      name: "ttl",
+      meaning: "expire values this many seconds after they are written",
+      placeholder: "seconds",
+    },
+    {
+      name: "storage",
+      meaning: "memory, or disk to also store it in the data directories",
+      placeholder: "memory|disk",
+    },
     {
       name: "consistency",
-      meaning:
-        "what calls wait for that do not say: none, one, two, three, quorum, local-quorum, each-quorum or all",
+      meaning: "default consistency: none, one, two, three, quorum, local-quorum, each-quorum or all",
       placeholder: "level",
     },
     JSON_FLAG,
   ],
   examples: [
-    ["$0 keyspace create presence --replicas 3 --ttl 60", "three members hold each key, for a minute"],
+    ["$0 keyspace create presence --replicas 3 --ttl 60", "keep each key on three members for a minute"],
   ],
   async run(given, context) {
     const { name = "" } = given.positional;
@@ -39,7 +46,7 @@ export const keyspaceCreateCommand: OperatorCommand = {
 export const keyspaceListCommand: OperatorCommand = {
   name: "keyspace list",
   usage: "",
-  meaning: "eventual keyspaces, their settings, and the keys that the asked node holds",
+  meaning: "list eventual keyspaces with their settings and the node's key counts",
   flags: [JSON_FLAG],
   examples: [],
   async run(given, context) {
@@ -52,13 +59,13 @@ export const keyspaceListCommand: OperatorCommand = {
 export const keyspaceDropCommand: OperatorCommand = {
   name: "keyspace drop",
   usage: "<name>",
-  meaning: "remove an eventual keyspace with all that is in it",
+  meaning: "delete an eventual keyspace and all its data",
   flags: [JSON_FLAG],
   examples: [],
   async run(given, context) {
     const { name = "" } = given.positional;
     const dropped = await context.cluster.dropKeyspace(name);
-    writeOutcome(given, context, { dropped }, dropped ? "OK" : `there is no keyspace ${name}`);
+    writeOutcome(given, context, { dropped }, dropped ? "OK" : `no such keyspace: ${name}`);
     return dropped ? 0 : 1;
   },
 };
@@ -66,12 +73,12 @@ export const keyspaceDropCommand: OperatorCommand = {
 export const keyspaceRepairCommand: OperatorCommand = {
   name: "keyspace repair",
   usage: "",
-  meaning: "have the asked node compare its eventual keyspaces with all others now, not every 5 s only",
+  meaning: "synchronize the node's eventual keyspaces with all members now (otherwise every 5 s)",
   flags: [JSON_FLAG],
   examples: [],
   async run(given, context) {
     const compared = await context.cluster.repairKeyspaces();
-    writeOutcome(given, context, { compared }, `compared with ${compared} other members`);
+    writeOutcome(given, context, { compared }, `synchronized with ${compared} other members`);
     return 0;
   },
 };
@@ -89,13 +96,13 @@ function settingsIn({ flags }: CommandArguments): Readonly<Record<string, unknow
 
 function numberIn(flag: string, text: string): number {
   if (/^\d+$/.test(text)) return Number(text);
-  throw new UsageError(`--${flag} is a number, not '${text}'`);
+  throw new UsageError(`--${flag} must be a number, got '${text}'`);
 }
 
 function keyspaceLines(keyspaces: readonly KeyspaceStatus[]): readonly string[] {
   if (keyspaces.length === 0) return ["there are no eventual keyspaces"];
   return keyspaces.map(({ name, settings, keys }) => {
-    const words = [name, `${keys} keys here`];
+    const words = [name, `${keys} keys on this node`];
     if (settings === null) return [...words, "default settings"].join("  ");
     const { replicas, zones, ttlMs, storage, consistency } = settings;
     words.push(`replicas ${replicas}`, `storage ${storage}`, `consistency ${consistency}`);

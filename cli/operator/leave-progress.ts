@@ -17,13 +17,13 @@ export async function whileLeaving<Result>(
   isSilent: boolean,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  let text = `${name} leaves ...`;
+  let text = `${name} is leaving ...`;
   const over = new AbortController();
   const look = async (): Promise<void> => {
     while (!over.signal.aborted) {
       const held = await heldBy(nodeId, cluster, over.signal);
       if (held === 0) text = `${name} is being removed ...`;
-      else if (held !== null) text = `${name} leaves: ${held} replicas are still there`;
+      else if (held !== null) text = `${name} is leaving: ${held} replicas remaining`;
       await delay(LOOK_EVERY_MS, null, { signal: over.signal }).catch(() => {});
     }
   };

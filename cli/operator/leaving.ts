@@ -23,7 +23,7 @@ export async function untilLeft(
   while (!(await hasLeft(nodeId, cluster, witnesses))) {
     if (Date.now() >= deadlineMs)
       throw new CommandFailed(
-        `node ${nodeId} is draining, and has not left yet; 'crema status' shows what it holds`,
+        `node ${nodeId} is still draining; 'crema status' shows its remaining replicas`,
       );
     await delay(POLL_INTERVAL_MS);
   }

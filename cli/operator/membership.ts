@@ -15,7 +15,11 @@ export const joinCommand: OperatorCommand = {
   usage: "<seed..>",
   meaning: "make the node at --http contact other members",
   flags: [
-    { name: "force", meaning: "give up what the node holds in a cluster of its own", placeholder: null },
+    {
+      name: "force",
+      meaning: "discard the data of the node's current single-node cluster",
+      placeholder: null,
+    },
     JSON_FLAG,
   ],
   examples: [["$0 join 10.0.0.9:7946", "join the cluster that 10.0.0.9 belongs to"]],
@@ -35,30 +39,30 @@ export const joinCommand: OperatorCommand = {
 
 const WAIT_FLAG: CommandFlag = {
   name: "wait",
-  meaning: "wait until the node has left, and fail after this time",
+  meaning: "wait until the node has left; fail after this time",
   placeholder: "duration",
 };
 
 const FORCE_FLAG: CommandFlag = {
   name: "force",
-  meaning: "do it although data or a majority is lost with the node",
+  meaning: "proceed even if data or a majority is lost with the node",
   placeholder: null,
 };
 
 export const leaveCommand: OperatorCommand = {
   name: "leave",
   usage: "[node]",
-  meaning: "move a node's shards to others and remove it; default: the node at --http",
+  meaning: "move a node's replicas to other nodes and remove it; default: the node at --http",
   flags: [WAIT_FLAG, FORCE_FLAG, JSON_FLAG],
   examples: [
     ["$0 leave 5f3a", "drain the node whose id begins with 5f3a"],
-    ["$0 leave --wait 60s", "drain the node at --http, and return when it has left"],
+    ["$0 leave --wait 60s", "drain the node at --http and wait until it has left"],
   ],
   async run(given, context) {
     const { cluster } = context;
     const startedMs = Date.now();
     const { node } = given.positional;
-    if (node === undefined) cluster.requireOne("leave without a name");
+    if (node === undefined) cluster.requireOne("leave without a node name");
     const waitMs = given.flags.wait === undefined ? null : waitTime(given.flags.wait);
     const isForced = given.flags.force !== undefined;
     if (node === undefined && waitMs === null) {
@@ -95,7 +99,8 @@ function resolveNode(text: string, { members }: ClusterStatus): string {
   const named = members.filter((member) => member.name === text || member.address === text);
   const found = named.length > 0 ? named : members.filter((member) => member.nodeId.startsWith(text));
   const [only] = found;
-  if (only === undefined) throw new UsageError(`no member is called '${text}'; 'crema members' lists them`);
-  if (found.length > 1) throw new UsageError(`'${text}' matches ${found.length} members; use more of the id`);
+  if (only === undefined) throw new UsageError(`no member matches '${text}'; 'crema members' lists them`);
+  if (found.length > 1)
+    throw new UsageError(`'${text}' matches ${found.length} members; use a longer id prefix`);
   return only.nodeId;
 }

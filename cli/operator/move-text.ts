@@ -9,7 +9,7 @@ export function stateText({ state, phase, to, learning }: GroupMove, labels: Nod
     case "stuck":
       return "no majority";
     case "waiting":
-      return "waits for room";
+      return "queued";
     case "paused":
       return "paused";
     case "moving":
@@ -20,19 +20,21 @@ export function stateText({ state, phase, to, learning }: GroupMove, labels: Nod
       return learning
         .map(({ nodeId, entriesBehind, snapshot }) =>
           snapshot
-            ? `${labels.of(nodeId)} gets a snapshot`
+            ? `${labels.of(nodeId)} is receiving a snapshot`
             : `${labels.of(nodeId)} is ${entriesBehind} entries behind`,
         )
         .join(", ");
     case "starting":
       return "begins";
     case "joint":
-      return "joint change";
+      return "joint configuration";
     case "removing":
-      return "removes old replicas";
+      return "removing old replicas";
     case "leader-transfer":
-      return to[0] === undefined ? "hands over" : `hands over to ${labels.of(to[0])}`;
+      return to[0] === undefined
+        ? "transferring leadership"
+        : `transferring leadership to ${labels.of(to[0])}`;
     default:
-      return "not heard of";
+      return "no report";
   }
 }

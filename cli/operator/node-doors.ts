@@ -11,7 +11,7 @@ import { ExchangeFailed, exchange, type HttpAnswer, type HttpRequest, stream } f
 export type ServerRequest = Omit<HttpRequest, "address" | "authorization">;
 
 const ADVICE =
-  "Start a node with 'crema-node', or name the HTTP address of a running one: --http host:port or CREMA_HTTP.";
+  "Start a node with 'crema-node', or pass the HTTP address of a running node with --http host:port or CREMA_HTTP.";
 
 export class NodeApis {
   /** `host:port` each, in the order in which they are tried. */
@@ -85,15 +85,15 @@ export class NodeApis {
 }
 
 function unansweredText(address: string, error: unknown, mayBeDone: boolean): string {
-  const doubt = mayBeDone ? "\nIt may have done what it was told: look before you repeat the command." : "";
-  if (error instanceof ExchangeFailed && error.isLate) return `${address} did not answer in time${doubt}`;
+  const doubt = mayBeDone ? "\nThe command may have taken effect: check before you repeat it." : "";
+  if (error instanceof ExchangeFailed && error.isLate) return `${address} timed out${doubt}`;
   const code = error instanceof ExchangeFailed && error.code !== null ? ` (${error.code})` : "";
   return mayBeDone
-    ? `http://${address} hung up${code}${doubt}`
-    : `nobody answers at http://${address}${code}\n${ADVICE}`;
+    ? `http://${address} closed the connection${code}${doubt}`
+    : `cannot connect to http://${address}${code}\n${ADVICE}`;
 }
 
 function nobodyText(addresses: readonly string[], failures: ReadonlyMap<string, string>): string {
-  const lines = addresses.map((address) => `  ${address} ${failures.get(address) ?? "was not asked"}`);
-  return [`none of ${addresses.length} nodes answers:`, ...lines, ADVICE].join("\n");
+  const lines = addresses.map((address) => `  ${address} ${failures.get(address) ?? "was not tried"}`);
+  return [`none of ${addresses.length} nodes responded:`, ...lines, ADVICE].join("\n");
 }

@@ -8,15 +8,15 @@ import { passwordOfSecret } from "./secret-password.ts";
 export const passwordCommand: OperatorCommand = {
   name: "password",
   usage: "",
-  meaning: "print the password that clients need in a cluster with a secret and no other passwords",
+  meaning: "print the client password derived from the cluster secret (used when no other is set)",
   flags: [
     {
       name: "secret-file",
-      meaning: "the secret of the cluster; also CREMA_SECRET_FILE or CREMA_SECRET",
+      meaning: "file with the cluster secret; also CREMA_SECRET_FILE or CREMA_SECRET",
       placeholder: "file",
     },
   ],
-  examples: [["$0 password --secret-file cluster.key", "for the settings of your programs"]],
+  examples: [["$0 password --secret-file cluster.key", "print the password to configure in your clients"]],
   run(given, { stdout }) {
     const file = given.flags["secret-file"];
     const password = passwordOfSecret(file === undefined ? process.env : { CREMA_SECRET_FILE: file });

@@ -34,7 +34,9 @@ export function rebalanceLines(status: RebalanceStatus, colours: Colours): reado
 
 function headline({ paused, movesMax }: RebalanceStatus, colours: Colours): string {
   const most = movesMax === null ? "" : `, at most ${movesMax} shards at once`;
-  return paused ? colours.yellow("rebalancing is paused") : `${colours.green("rebalancing is on")}${most}`;
+  return paused
+    ? colours.yellow("rebalancing is paused")
+    : `${colours.green("rebalancing is enabled")}${most}`;
 }
 
 function counts({ shards }: RebalanceStatus, colours: Colours): string {
@@ -42,15 +44,15 @@ function counts({ shards }: RebalanceStatus, colours: Colours): string {
   return [
     `shards: ${settled} settled`,
     `${moving} moving`,
-    ...(waiting > 0 ? [`${waiting} waiting for room`] : []),
-    ...(shards.paused > 0 ? [colours.yellow(`${shards.paused} held back by the pause`)] : []),
+    ...(waiting > 0 ? [`${waiting} queued`] : []),
+    ...(shards.paused > 0 ? [colours.yellow(`${shards.paused} paused`)] : []),
     ...(stuck > 0 ? [colours.red(`${stuck} stuck without a majority`)] : []),
   ].join(", ");
 }
 
 function distance({ replicasToMove, leadersToMove }: RebalanceStatus): string {
-  if (replicasToMove === 0 && leadersToMove === 0) return "to go: nothing, all is where the plan has it";
-  return `to go: replicas ${replicasToMove}, leaders ${leadersToMove}`;
+  if (replicasToMove === 0 && leadersToMove === 0) return "remaining: nothing, the cluster is balanced";
+  return `remaining: replicas ${replicasToMove}, leaders ${leadersToMove}`;
 }
 
 function nodeLines({ nodes }: RebalanceStatus, labels: NodeLabels, colours: Colours): readonly string[] {

@@ -9,9 +9,9 @@ import { show } from "./shown.ts";
 export const rebalanceStatusCommand: OperatorCommand = {
   name: "rebalance status",
   usage: "",
-  meaning: "what moves, what waits and why, and how even the loads are",
+  meaning: "show active and queued moves, and the load of each node",
   flags: [JSON_FLAG, WATCH_FLAG],
-  examples: [["$0 rebalance status --watch", "how a new machine gets its share"]],
+  examples: [["$0 rebalance status --watch", "watch a new node receive its replicas"]],
   run: (given, context) =>
     show(given.flags, context, {
       ask: (cluster) => cluster.rebalanceStatus(),
@@ -23,9 +23,9 @@ export const rebalanceStatusCommand: OperatorCommand = {
 export const rebalancePauseCommand: OperatorCommand = {
   name: "rebalance pause",
   usage: "",
-  meaning: "stop moves for balance; replicas of dead and leaving nodes are still replaced",
+  meaning: "pause balancing moves; replicas of dead and leaving nodes are still replaced",
   flags: [JSON_FLAG],
-  examples: [["$0 rebalance pause", "before several machines are added, so that each shard moves once"]],
+  examples: [["$0 rebalance pause", "pause before adding several nodes, so that each shard moves once"]],
   async run(given, context) {
     await context.cluster.pauseRebalancing(true);
     writeOutcome(given, context, { paused: true });
@@ -36,7 +36,7 @@ export const rebalancePauseCommand: OperatorCommand = {
 export const rebalanceResumeCommand: OperatorCommand = {
   name: "rebalance resume",
   usage: "",
-  meaning: "start moves for balance again",
+  meaning: "resume balancing moves",
   flags: [JSON_FLAG],
   examples: [],
   async run(given, context) {

@@ -10,19 +10,19 @@ export const recoverCommand: OperatorCommand = {
   name: "recover",
   usage: "",
   meaning:
-    "when a majority of replicas is lost for good, or a shard is quarantined: show what can be saved, and what is lost",
+    "show the recovery plan and its data loss after a majority is permanently lost or a shard is quarantined",
   flags: [
     {
       name: "force",
       meaning:
-        "remove the members that do not answer, and continue with what the others hold; skip what keeps a shard in quarantine",
+        "remove unreachable members and continue with the remaining replicas; skip log entries that keep a shard quarantined",
       placeholder: null,
     },
     JSON_FLAG,
   ],
   examples: [
-    ["$0 recover", "which groups have lost their majority, and what would happen to them"],
-    ["$0 recover --force", "accept the loss and continue"],
+    ["$0 recover", "show which groups have lost their majority, and how they would be recovered"],
+    ["$0 recover --force", "accept the data loss and recover"],
   ],
   async run(given, context) {
     const { cluster, colours, stdout } = context;
@@ -45,7 +45,7 @@ export const recoverCommand: OperatorCommand = {
         ? json(done)
         : text([
             "",
-            `Done: ${done.steps.length} groups go on. New replicas are being made; see 'crema status'.`,
+            `Done: ${done.steps.length} groups recovered. New replicas are being created; see 'crema status'.`,
           ]),
     );
     return 0;
@@ -63,7 +63,9 @@ async function skipEntries(
   const possible = plan.skips.filter(({ obstacle }) => obstacle === null);
   say(plan.skips.flatMap((skip) => [...skipLines(skip, colours), ""]));
   if (!isForced) {
-    say([`Nothing was done.${possible.length === 0 ? "" : " To skip what is shown: crema recover --force"}`]);
+    say([
+      `Nothing was changed.${possible.length === 0 ? "" : " To skip the commands shown: crema recover --force"}`,
+    ]);
     if (isJson) stdout.write(json(plan));
     return 0;
   }
@@ -90,8 +92,8 @@ async function skipEntries(
 
 function advice({ steps, obstacle }: RecoveryPlan): readonly string[] {
   if (steps.length === 0) return [];
-  if (obstacle !== null) return ["", `It cannot be done now: ${obstacle}.`];
-  return ["", "Nothing was done. If the machines are lost for good: crema recover --force"];
+  if (obstacle !== null) return ["", `Not possible now: ${obstacle}.`];
+  return ["", "Nothing was changed. If the machines are permanently lost: crema recover --force"];
 }
 
 function text(lines: readonly string[]): string {

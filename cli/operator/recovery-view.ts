@@ -13,7 +13,8 @@ export function recoveryLines(
 ): readonly string[] {
   const { lost, steps } = plan;
   if (steps.length === 0) {
-    const who = lost.length === 0 ? "Every member answers" : `${count(lost.length, "member")} silent`;
+    const who =
+      lost.length === 0 ? "All members are reachable" : `${count(lost.length, "member")} unreachable`;
     return [`${who}, and every group has its majority: there is nothing to recover.`];
   }
   const labels = new NodeLabels([
@@ -22,7 +23,7 @@ export function recoveryLines(
   ]);
   const groups = count(steps.length, "group");
   return [
-    `${lost.length} of ${members.length} members do not answer:`,
+    `${lost.length} of ${members.length} members are unreachable:`,
     ...lost.map((node) => {
       const member = members.find(({ nodeId }) => nodeId === node);
       return `  ${labels.of(node)}  ${member?.address ?? ""}`;
@@ -45,15 +46,15 @@ function stepLines({ steps }: RecoveryPlan, labels: NodeLabels, colours: Colours
     { title: "GROUP" },
     { title: "VOTERS" },
     { title: "ANSWER" },
-    { title: "GOES ON WITH" },
-    { title: "LOG UP TO", align: "right" },
+    { title: "CONTINUES ON" },
+    { title: "LAST ENTRY", align: "right" },
   ] as const;
   const rows = steps.map(({ group, node, voters, answering, lastIndex }): readonly Cell[] => [
     group === 0 ? "system" : `shard ${group - 1}`,
     labels.all(voters),
     labels.all(answering),
     labels.of(node),
-    lastIndex === 0 ? { text: "nothing left", paint: colours.red } : String(lastIndex),
+    lastIndex === 0 ? { text: "no replica", paint: colours.red } : String(lastIndex),
   ]);
   return textTable(columns, rows, colours.dim);
 }
@@ -61,16 +62,16 @@ function stepLines({ steps }: RecoveryPlan, labels: NodeLabels, colours: Colours
 function priceLines({ steps }: RecoveryPlan, colours: Colours): readonly string[] {
   const emptied = steps.filter(({ group, lastIndex }) => group !== 0 && lastIndex === 0).length;
   return [
-    colours.yellow("What it costs:"),
-    "  Each of these groups continues with one replica: of those left, the one with the newest log.",
-    "  Writes that only the lost machines had are gone, although they were acknowledged.",
+    colours.yellow("Consequences:"),
+    "  Each of these groups continues with the surviving replica that has the newest log.",
+    "  Acknowledged writes that only the lost machines held are lost.",
     ...(emptied === 0
       ? []
       : [
-          `  Of ${count(emptied, "shard")} no replica is left: all keys there are gone. Restore them from a backup.`,
+          `  No replica is left of ${count(emptied, "shard")}: all their keys are lost. Restore them from a backup.`,
         ]),
     "  The lost members are removed. If they return, they join as new nodes, without their data.",
-    "  If they are only cut off, they may still serve clients, and what clients write there will be lost.",
-    "  Make sure that they are off.",
+    "  If they are only partitioned, they may still serve clients, and those writes will be lost.",
+    "  Make sure that they are shut down.",
   ];
 }

@@ -11,9 +11,9 @@ const OWNER_ONLY = 0o600;
 export const secretCommand: OperatorCommand = {
   name: "secret",
   usage: "",
-  meaning: "make a secret for crema-node --secret-file: the same file on all machines of a cluster",
+  meaning: "generate a cluster secret for crema-node --secret-file; use the same file on all nodes",
   flags: [],
-  examples: [["$0 secret > cluster.key", "a new one, that only you can read"]],
+  examples: [["$0 secret > cluster.key", "write a new secret to a file that only you can read"]],
   run(_given, { stdout }) {
     // The shell has made the file, for everybody to read as a rule.
     if (stdout === process.stdout && fstatSync(1).isFile()) fchmodSync(1, OWNER_ONLY);

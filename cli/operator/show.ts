@@ -13,19 +13,19 @@ const STATUS = of(statusLines, (status) => status);
 export const statusCommand: OperatorCommand = {
   name: "status",
   usage: "",
-  meaning: "what is wrong, members, and every shard with its leader, term, indexes, voters and learners",
+  meaning: "show problems, members, and each shard's leader, term, indexes, voters and learners",
   flags: [
-    { name: "check", meaning: "end with exit code 1 if anything is wrong", placeholder: null },
+    { name: "check", meaning: "exit with code 1 if there is a problem", placeholder: null },
     JSON_FLAG,
     WATCH_FLAG,
   ],
   examples: [
-    ["$0 status", "the cluster, as the node at 127.0.0.1:7980 sees it"],
-    ["$0 status --http 10.0.0.5:7980 --json", "the same of another node, for programs"],
+    ["$0 status", "show the cluster as seen by the node at 127.0.0.1:7980"],
+    ["$0 status --http 10.0.0.5:7980 --json", "query another node and print JSON"],
   ],
   async run({ flags }, context) {
     if (flags.check === undefined) return await show(flags, context, STATUS);
-    if (flags.watch !== undefined) throw new UsageError("--check and --watch exclude each other");
+    if (flags.watch !== undefined) throw new UsageError("--check and --watch are mutually exclusive");
     // Asked once: what is printed is what counts.
     const status = await context.cluster.status();
     await show(flags, context, { ...STATUS, ask: async () => status });
@@ -36,7 +36,7 @@ export const statusCommand: OperatorCommand = {
 export const membersCommand: OperatorCommand = {
   name: "members",
   usage: "",
-  meaning: "members with state, zone, addresses and load",
+  meaning: "list members with their state, zone, addresses and load",
   flags: [JSON_FLAG, WATCH_FLAG],
   examples: [],
   run: (given, context) =>
@@ -50,7 +50,7 @@ export const membersCommand: OperatorCommand = {
 export const shardsCommand: OperatorCommand = {
   name: "shards",
   usage: "",
-  meaning: "every shard with its leader, term, indexes, voters and learners",
+  meaning: "list shards with their leader, term, indexes, voters and learners",
   flags: [JSON_FLAG, WATCH_FLAG],
   examples: [],
   run: (given, context) =>

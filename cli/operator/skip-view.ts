@@ -24,9 +24,9 @@ export function skipLines(plan: SkipPlan, colours: Colours): readonly string[] {
     ...(rows.length === 0 ? [] : textTable(COLUMNS, rows, colours.dim)),
     ...(commandCount > commands.length ? [`and ${commandCount - commands.length} more commands`] : []),
     "",
-    colours.yellow("What it costs:"),
+    colours.yellow("Consequences:"),
     ...costs(plan).map((line) => `  ${line}`),
-    ...(plan.obstacle === null ? [] : ["", `It cannot be done now: ${plan.obstacle}.`]),
+    ...(plan.obstacle === null ? [] : ["", `Not possible now: ${plan.obstacle}.`]),
   ];
 }
 
@@ -48,19 +48,23 @@ function costs({ scope, commands, removedKeys, removedKeyCount, silent }: SkipPl
   const lines = {
     command: ["The marked command is refused on all replicas. All other commands and entries are applied."],
     "waiting-command": [
-      "An earlier command that waited for the transaction which ends here is refused. All others are applied.",
+      "An earlier command that waited for this transaction is refused. All others are applied.",
     ],
-    entry: ["The failure belongs to no single command, so none of this entry is applied. Later entries are."],
+    entry: [
+      "The failure cannot be attributed to one command, so the whole entry is skipped. Later entries are applied.",
+    ],
   }[scope];
   if (scope === "command" && endsTransaction)
-    lines.push("The transaction's writes to this shard are lost, although its other shards may have theirs.");
+    lines.push(
+      "The transaction's writes to this shard are lost; its writes to other shards may have been applied.",
+    );
   if (removedKeyCount > 0)
     lines.push(
-      `No checkpoint can undo the failed command, so the keys that it touched are removed: ${keysText(removedKeys, removedKeyCount)}`,
+      `No checkpoint can undo the failed command, so the keys it touched are deleted: ${keysText(removedKeys, removedKeyCount)}`,
     );
   if (silent.length > 0)
     lines.push(
-      `Replicas that do not answer follow when they return: ${silent.join(" ")}. If one had acknowledged the command, that write is lost.`,
+      `Unreachable replicas skip it when they return: ${silent.join(" ")}. If one of them had acknowledged the command, that write is lost.`,
     );
   return lines;
 }

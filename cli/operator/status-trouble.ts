@@ -9,14 +9,14 @@ const COPIES = ["one copy", "two copies"];
 
 const TROUBLE_WORDS: Readonly<Record<MemberTroubleKind, string>> = {
   "disk-full": "disk full",
-  "disk-stalled": "disk stalls",
+  "disk-stalled": "disk stalled",
   "store-failed": "store failed",
   "groups-failed": "groups failed",
   waiting: "waiting",
   barred: "barred",
   removed: "removed",
   stopping: "stopping",
-  "hands-over": "hands over",
+  "hands-over": "handing over",
 };
 
 /** How a member is, in a word or two: what keeps it from its part says more than that it lives. */
@@ -77,7 +77,7 @@ function troubledMembers(status: ClusterStatus): readonly Trouble[] {
     const { nodeId, name, address, state, trouble } = member;
     const who = `${labels.of(nodeId)} at ${address}${name === "" || name === address ? "" : ` (${name})`}`;
     if (state === "dead") return { state, text: `${who} is dead` };
-    if (state === "suspect") return { state, text: `${who} does not answer` };
+    if (state === "suspect") return { state, text: `${who} is not responding` };
     if (trouble === undefined || state === "left" || state === "draining") return [];
     return { state: memberState(member), text: `${who}: ${trouble.reason}` };
   });
@@ -94,7 +94,7 @@ function troubledGroups({ system, shards, members, shardCount }: ClusterStatus):
     text: `${count} of ${shardCount} shards: ${state}`,
   }));
   const ofMap = shardCount > 0 ? groupState(system, members) : "ok";
-  return isTrouble(ofMap) ? [{ state: ofMap, text: `the cluster map: ${ofMap}` }, ...ofShards] : ofShards;
+  return isTrouble(ofMap) ? [{ state: ofMap, text: `system group: ${ofMap}` }, ...ofShards] : ofShards;
 }
 
 /** It passes by itself, or is as it should be. */

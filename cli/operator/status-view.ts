@@ -96,7 +96,7 @@ function headlines(status: ClusterStatus, colours: Colours): readonly string[] {
   // A node of 0.1.0 does not say the version, nor the releases of the members.
   const cluster = `cluster ${status.clusterId ?? "none yet"} at version ${status.clusterVersion ?? 1}`;
   return [
-    `${cluster}   map version ${status.mapVersion}   as ${labelsOf(status).of(status.nodeId)} sees it`,
+    `${cluster}   map version ${status.mapVersion}   as seen by ${labelsOf(status).of(status.nodeId)}`,
     `${alive} of ${status.members.length} members alive   ${paint(`${led} of ${status.shardCount} shards led`)}`,
   ];
 }

@@ -8,18 +8,18 @@ import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 export const upgradeCommand: OperatorCommand = {
   name: "upgrade",
   usage: "",
-  meaning: "when all members run a newer release: let the cluster use its new features, for good",
+  meaning: "enable a newer release's features once all members run it; cannot be undone",
   flags: [
     {
       name: "dry-run",
-      meaning: "only show whether this is possible, and which members prevent it",
+      meaning: "only check whether the upgrade is possible, and list the members that block it",
       placeholder: null,
     },
     JSON_FLAG,
   ],
   examples: [
-    ["$0 upgrade --dry-run", "whether every machine runs the new release"],
-    ["$0 upgrade", "no way back to the older one from here on"],
+    ["$0 upgrade --dry-run", "check that every node runs the new release"],
+    ["$0 upgrade", "finalize the upgrade; nodes cannot be downgraded afterwards"],
   ],
   async run({ flags }, { cluster, stdout }) {
     const isDryRun = flags["dry-run"] !== undefined;
@@ -38,23 +38,21 @@ const isDoneAlready = ({ clusterVersion, nextVersion }: UpgradePlan): boolean =>
 function plannedText(plan: UpgradePlan): string {
   if (isDoneAlready(plan)) return doneText(plan);
   return (
-    `Every member runs release ${plan.release} or newer: 'crema upgrade' takes the cluster from version ` +
-    `${plan.clusterVersion} to ${plan.nextVersion}. After that no member can go back to an older release.`
+    `Every member runs release ${plan.release} or newer: 'crema upgrade' raises the cluster from version ` +
+    `${plan.clusterVersion} to ${plan.nextVersion}. After that no member can be downgraded.`
   );
 }
 
 function doneText(plan: UpgradePlan): string {
   if (isDoneAlready(plan))
-    return `The cluster is at version ${plan.clusterVersion} already, the newest that the asked node knows.`;
-  return `The cluster is at version ${plan.nextVersion} now: every member needs release ${plan.release} or newer.`;
+    return `The cluster is already at version ${plan.clusterVersion}, the newest that this node supports.`;
+  return `The cluster is now at version ${plan.nextVersion}: every member needs release ${plan.release} or newer.`;
 }
 
 function oldMembersText({ release, tooOld }: UpgradePlan): string {
   const lines = tooOld.map(({ nodeId, name, address, release: runs }) => {
     const who = name === "" || name === address ? address : `${name} at ${address}`;
-    return `  ${who} (${nodeId}) ${runs === null ? "is not heard of" : `runs ${runs}`}`;
+    return `  ${who} (${nodeId}) ${runs === null ? "is unreachable" : `runs ${runs}`}`;
   });
-  return [`every member has to run release ${release} or newer first, and these do not:`, ...lines].join(
-    "\n",
-  );
+  return [`every member must run release ${release} or newer first; blocked by:`, ...lines].join("\n");
 }

@@ -42,10 +42,10 @@ export function archiveEntry({ path, contents }: ArchivedFile, modifiedAtMs: num
 function splitPath(path: string): { readonly prefix: Uint8Array; readonly name: Uint8Array } {
   const bytes = Buffer.from(path);
   if (bytes.length === 0 || bytes.includes(0) || bytes.at(-1) === SLASH)
-    throw new RangeError(`not the path of a file: ${JSON.stringify(path)}`);
+    throw new RangeError(`not a file path: ${JSON.stringify(path)}`);
   if (bytes.length <= NAME_BYTES_MAX) return { prefix: bytes.subarray(0, 0), name: bytes };
   const cut = bytes.indexOf(SLASH, bytes.length - NAME_BYTES_MAX - 1);
-  if (cut <= 0 || cut > PREFIX_BYTES_MAX) throw new RangeError(`too long for an archive: ${path}`);
+  if (cut <= 0 || cut > PREFIX_BYTES_MAX) throw new RangeError(`path too long for the archive: ${path}`);
   return { prefix: bytes.subarray(0, cut), name: bytes.subarray(cut + 1) };
 }
 

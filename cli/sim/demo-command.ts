@@ -24,16 +24,16 @@ const READING_MS: Readonly<Record<StoryStep["type"], number>> = {
 export const demoCommand: OperatorCommand = {
   name: "sim demo",
   usage: "",
-  meaning: "watch three nodes elect a leader, lose it and get it back",
+  meaning: "watch three nodes elect a leader and recover from a partition",
   flags: [
-    { name: "seed", meaning: `another history [default: ${SEED_DEFAULT}]`, placeholder: "seed" },
+    { name: "seed", meaning: `random seed [default: ${SEED_DEFAULT}]`, placeholder: "seed" },
     {
       name: "speed",
-      meaning: "fast, or slow enough to read along [default: slow on a terminal, else fast]",
+      meaning: "fast, or slow enough to read [default: slow on a terminal, otherwise fast]",
       placeholder: "fast|slow",
     },
   ],
-  examples: [["$0 sim demo", "what happens when the leader is cut off, in half a minute"]],
+  examples: [["$0 sim demo", "show in half a minute what happens when the leader is partitioned"]],
   async run({ flags }, { colours, stdout }) {
     const seed = parseSeed("seed", flags.seed ?? SEED_DEFAULT);
     const speed = flags.speed ?? (stdout.isTTY ? "slow" : "fast");
@@ -42,7 +42,7 @@ export const demoCommand: OperatorCommand = {
     }
     const view = new DemoView(colours, Math.min(WIDTH_MAX, stdout.columns ?? WIDTH_MAX));
     const title = `crema sim demo --seed ${seed}`;
-    const subtitle = "three nodes, one shard, in virtual time; the code is what crema-node runs";
+    const subtitle = "three nodes and one shard in virtual time, running the same code as crema-node";
     stdout.write(`${colours.bold(title)}  ${colours.dim(subtitle)}\n`);
     const { tellDemo } = await import("../../src/sim/demo/tell-demo.ts");
     let holds = false;

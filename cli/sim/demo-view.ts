@@ -14,7 +14,7 @@ const COLUMNS = [
   { title: "NETWORK" },
   { title: "ROLE" },
   { title: "TERM", align: "right" },
-  { title: "LOG ENDS AT", align: "right" },
+  { title: "LAST INDEX", align: "right" },
   { title: "COMMITTED", align: "right" },
   { title: "APPLIED", align: "right" },
   { title: "LEADER" },

@@ -23,7 +23,7 @@ export function headingLines(plan: RunPlan, colours: Colours): readonly string[]
   const seeds = plan.single
     ? `seed ${plan.first}`
     : `${counted(plan.seeds, "seed")}, ${plan.first} .. ${last}`;
-  const again = plan.single ? "" : colours.dim(`  (again: --seeds ${plan.seeds} --first ${plan.first})`);
+  const again = plan.single ? "" : colours.dim(`  (to repeat: --seeds ${plan.seeds} --first ${plan.first})`);
   return [`${colours.bold(`crema sim run: ${seeds}`)}${again}`, colours.dim(optionsText(plan.options))];
 }
 
@@ -65,7 +65,7 @@ function doneText({ done, seeds }: Progress): string {
 }
 
 function paceText({ done, events, virtualMs, elapsedMs }: Progress): string {
-  if (done === 0) return "the first ones are running";
+  if (done === 0) return "first seeds running";
   const perSecond = elapsedMs === 0 ? 0 : (events * 1_000) / elapsedMs;
   return `${rateText(perSecond)} events/s, ${virtualText(virtualMs)} (${speedText(virtualMs, elapsedMs)})`;
 }

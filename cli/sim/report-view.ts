@@ -23,7 +23,7 @@ export function reportLines(report: RunReport, version: string, colours: Colours
     ["seed", String(options.seed)],
     ["options", optionsText(options)],
     ["code", version],
-    ["switched on", enabled.length === 0 ? "no faults" : enabled.join(", ")],
+    ["enabled", enabled.length === 0 ? "no faults" : enabled.join(", ")],
     ["storage", durable ? "disk" : "memory"],
     ["trace hash", traceHash],
   ] as const;
@@ -39,7 +39,7 @@ export function reportLines(report: RunReport, version: string, colours: Colours
   );
   if (failure.details !== "") lines.push("", ...failure.details.split("\n").map((line) => `  ${line}`));
   if (failure.lastEvents.length > 0) {
-    lines.push("", colours.dim("the last events of the nodes concerned"), ...failure.lastEvents);
+    lines.push("", colours.dim("last events of the affected nodes"), ...failure.lastEvents);
   }
   return lines;
 }
@@ -53,11 +53,11 @@ export function shrinkText(tries: number, options: RunOptions): string {
 export function shrunkLines(before: RunReport, after: RunReport, colours: Colours): readonly string[] {
   const command = colours.bold(replayCommand(after.options));
   if (replayCommand(before.options) === replayCommand(after.options)) {
-    return ["nothing could be left out: every smaller run passes", `  ${command}`];
+    return ["cannot shrink further: every smaller run passes", `  ${command}`];
   }
   const kinds = after.options.faults.length === 0 ? "none" : after.options.faults.join(", ");
   return [
-    `smaller, and still ${colours.red(after.failure?.checker ?? "failing")}: ${after.failure?.message ?? ""}`,
+    `shrunk, and still ${colours.red(after.failure?.checker ?? "failing")}: ${after.failure?.message ?? ""}`,
     `  ${optionsText(after.options)}`,
     ...wrapText(`faults: ${kinds}`, WIDTH - 2).map((line) => `  ${line}`),
     `  ${command}`,

@@ -23,12 +23,15 @@ export function runCommandWith(openPool: (jobs: number) => SeedPool): OperatorCo
   return {
     name: "sim run",
     usage: "",
-    meaning: "simulate clusters under random faults, one per seed, and check every guarantee",
+    meaning: "simulate one cluster per seed under random faults, and check every guarantee",
     flags: RUN_FLAGS,
     examples: [
-      ["$0 sim run --seeds 1000", "a thousand histories; exit code 1 if any fails"],
-      ["$0 sim run --seed 42 --trace", "one history, line by line"],
-      ["$0 sim run --faults partition,crash --minutes 5", "five virtual minutes of two kinds of faults each"],
+      ["$0 sim run --seeds 1000", "run a thousand seeds; exit code 1 if any fails"],
+      ["$0 sim run --seed 42 --trace", "print the trace of one seed"],
+      [
+        "$0 sim run --faults partition,crash --minutes 5",
+        "inject two kinds of faults for five virtual minutes per seed",
+      ],
     ],
     async run({ flags }, { colours, stdout }) {
       const plan = readRunFlags(flags, availableParallelism());

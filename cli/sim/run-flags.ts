@@ -26,29 +26,29 @@ export const RANDOM_SEED_END = 2 ** 40;
 const defaults = DEFAULT_RUN_OPTIONS;
 
 export const RUN_FLAGS: readonly CommandFlag[] = [
-  { name: "seeds", meaning: `how many seeds [default: ${SEEDS_DEFAULT}]`, placeholder: "n" },
+  { name: "seeds", meaning: `number of seeds [default: ${SEEDS_DEFAULT}]`, placeholder: "n" },
   {
     name: "first",
-    meaning: "the first seed; the others follow it [default: random]",
+    meaning: "first seed of a consecutive range [default: random]",
     placeholder: "seed",
   },
-  { name: "seed", meaning: "run this one seed and report on it", placeholder: "seed" },
+  { name: "seed", meaning: "run only this seed and print its report", placeholder: "seed" },
   {
     name: "trace",
-    meaning: "with --seed: print everything that happens, with its virtual time",
+    meaning: "with --seed: print every event with its virtual time",
     placeholder: null,
   },
-  { name: "shrink", meaning: "make the first failing run as small as possible", placeholder: null },
+  { name: "shrink", meaning: "minimize the first failing run", placeholder: null },
   { name: "nodes", meaning: `machines, 1 .. 9 [default: ${defaults.nodes}]`, placeholder: "n" },
   { name: "shards", meaning: `shards, 1 .. 64 [default: ${defaults.shards}]`, placeholder: "n" },
   {
     name: "replication-factor",
-    meaning: `voters of every shard, 1 .. 7 [default: ${defaults.replicationFactor}]`,
+    meaning: `voters per shard, 1 .. 7 [default: ${defaults.replicationFactor}]`,
     placeholder: "n",
   },
   {
     name: "minutes",
-    meaning: `virtual minutes of faults per seed, 0.5 for instance [default: ${defaults.chaosMs / MINUTE_MS}]`,
+    meaning: `virtual minutes of faults per seed, such as 0.5 [default: ${defaults.chaosMs / MINUTE_MS}]`,
     placeholder: "m",
   },
   { name: "clients", meaning: `clients, 0 .. 64 [default: ${defaults.clients}]`, placeholder: "n" },
@@ -59,7 +59,7 @@ export const RUN_FLAGS: readonly CommandFlag[] = [
   },
   {
     name: "no-swarm",
-    meaning: "use all of --faults for every seed, not a random part of them",
+    meaning: "use all of --faults for every seed instead of a random subset",
     placeholder: null,
   },
   {
@@ -69,12 +69,12 @@ export const RUN_FLAGS: readonly CommandFlag[] = [
   },
   {
     name: "limits",
-    meaning: `limits of the nodes: none, or small (so that they evict) [default: ${defaults.limits}]`,
+    meaning: `memory limits of the nodes: none, or small to force eviction [default: ${defaults.limits}]`,
     placeholder: "kind",
   },
   {
     name: "jobs",
-    meaning: `threads that run seeds side by side [default: one per core, at most ${JOBS_DEFAULT_MAX}]`,
+    meaning: `number of worker threads [default: one per core, at most ${JOBS_DEFAULT_MAX}]`,
     placeholder: "n",
   },
   JSON_FLAG,
@@ -100,20 +100,19 @@ export function readRunFlags(flags: Readonly<Record<string, string>>, cores: num
   if (single) {
     if (flags.seeds !== undefined)
       throw new UsageError(
-        "--seed runs one seed and --seeds many: give one of the two (--first says where many begin)",
+        "--seed and --seeds are mutually exclusive; use --first to set the start of a range",
       );
-    if (flags.first !== undefined) throw new UsageError("--first belongs to --seeds, not to --seed");
+    if (flags.first !== undefined) throw new UsageError("--first applies to --seeds, not to --seed");
   }
-  if (flags.trace !== undefined && !single)
-    throw new UsageError("--trace needs --seed: it tells one history");
+  if (flags.trace !== undefined && !single) throw new UsageError("--trace needs --seed");
   if (flags.trace !== undefined && flags.json !== undefined)
-    throw new UsageError("--trace and --json exclude each other");
+    throw new UsageError("--trace and --json are mutually exclusive");
   const seeds = single ? 1 : integer(flags, "seeds", 1, SEEDS_MAX, SEEDS_DEFAULT);
   const firstFlag = single ? "seed" : "first";
   const given = flags[firstFlag];
   const first = given === undefined ? BigInt(randomInt(RANDOM_SEED_END)) : parseSeed(firstFlag, given);
   if (first + BigInt(seeds) > SEED_END)
-    throw new UsageError(`--first: only ${SEED_END - first} seeds are left from there on`);
+    throw new UsageError(`--first: only ${SEED_END - first} seeds remain after this value`);
   return {
     options: readOptions(flags),
     first,
@@ -140,7 +139,8 @@ export function parseFaults(text: string): readonly FaultKind[] {
   const named = text.split(",").map((word) => word.trim());
   for (const word of named) {
     if (isFaultKind(word)) continue;
-    const hint = didYouMean(word, [...FAULT_KINDS, "all", "none"]) || `; there are ${FAULT_KINDS.join(", ")}`;
+    const hint =
+      didYouMean(word, [...FAULT_KINDS, "all", "none"]) || `; valid faults are ${FAULT_KINDS.join(", ")}`;
     throw new UsageError(`--faults: unknown fault '${word}'${hint}`);
   }
   return FAULT_KINDS.filter((kind) => named.includes(kind));

@@ -29,8 +29,11 @@ export function scenarioCommandWith(openPool: (jobs: number) => Pool): OperatorC
     flags: SCENARIO_FLAGS,
     examples: [
       ["$0 sim scenario --list", "list all scenarios"],
-      ["$0 sim scenario voter-dies --seeds 100", "a hundred histories of one; exit code 1 if any fails"],
-      ["$0 sim scenario voter-dies --seed 7 --trace", "one history, line by line"],
+      [
+        "$0 sim scenario voter-dies --seeds 100",
+        "run one scenario with a hundred seeds; exit code 1 if any fails",
+      ],
+      ["$0 sim scenario voter-dies --seed 7 --trace", "print the trace of one seed"],
     ],
     async run({ positional, flags }, { colours, stdout }) {
       const { SCENARIOS } = await import("../../src/sim/scenarios/all-scenarios.ts");
@@ -70,7 +73,9 @@ async function carryOut(
   };
   if (!plan.single)
     screen.print([
-      colours.dim(`${counted(plan.seeds, "seed")} of each, from ${plan.first}; again: --first ${plan.first}`),
+      colours.dim(
+        `${counted(plan.seeds, "seed")} per scenario, starting at ${plan.first}; to repeat: --first ${plan.first}`,
+      ),
     ]);
   if (!plan.trace) screen.follow({ lines: () => [done()], text: done });
   let complete = true;

@@ -12,21 +12,21 @@ const SEEDS_MAX = 1_000_000_000;
 
 export const SCENARIO_FLAGS: readonly CommandFlag[] = [
   { name: "list", meaning: "list all scenarios", placeholder: null },
-  { name: "seeds", meaning: `how many seeds of each [default: ${SEEDS_DEFAULT}]`, placeholder: "n" },
+  { name: "seeds", meaning: `number of seeds per scenario [default: ${SEEDS_DEFAULT}]`, placeholder: "n" },
   {
     name: "first",
-    meaning: "the first seed; the others follow it [default: random]",
+    meaning: "first seed of a consecutive range [default: random]",
     placeholder: "seed",
   },
-  { name: "seed", meaning: "run this one seed and report on it", placeholder: "seed" },
+  { name: "seed", meaning: "run only this seed and print its report", placeholder: "seed" },
   {
     name: "trace",
-    meaning: "with a name and --seed: print everything that happens, with its virtual time",
+    meaning: "with a name and --seed: print every event with its virtual time",
     placeholder: null,
   },
   {
     name: "jobs",
-    meaning: `threads that run side by side [default: one per core, at most ${JOBS_DEFAULT_MAX}]`,
+    meaning: `number of worker threads [default: one per core, at most ${JOBS_DEFAULT_MAX}]`,
     placeholder: "n",
   },
   JSON_FLAG,
@@ -54,15 +54,15 @@ export function readScenarioFlags(
 ): ScenarioPlan {
   if (name !== undefined && !names.includes(name))
     throw new UsageError(
-      `there is no scenario '${name}'${didYouMean(name, names) || `; there are ${names.join(", ")}`}`,
+      `unknown scenario '${name}'${didYouMean(name, names) || `; valid scenarios are ${names.join(", ")}`}`,
     );
   const single = flags.seed !== undefined;
   if (single && (flags.seeds !== undefined || flags.first !== undefined))
-    throw new UsageError("--seed runs one seed; --seeds and --first run many: give one or the other");
+    throw new UsageError("--seed cannot be combined with --seeds or --first");
   if (flags.trace !== undefined && (!single || name === undefined))
-    throw new UsageError("--trace needs a scenario and --seed: it tells one history");
+    throw new UsageError("--trace needs a scenario and --seed");
   if (flags.trace !== undefined && flags.json !== undefined)
-    throw new UsageError("--trace and --json exclude each other");
+    throw new UsageError("--trace and --json are mutually exclusive");
   const given = flags[single ? "seed" : "first"];
   const seeds = single ? 1 : integer(flags, "seeds", 1, SEEDS_MAX, SEEDS_DEFAULT);
   const scenarios = name === undefined ? names : [name];

@@ -25,13 +25,13 @@ export function tallyLines(tally: ScenarioTally, colours: Colours): readonly str
   const { failures } = tally;
   const outcome =
     failures.length === 0
-      ? colours.green("every promise held")
-      : colours.red(`${countText(failures.length)} with a broken promise`);
+      ? colours.green("all checks passed")
+      : colours.red(`${countText(failures.length)} failed`);
   const lines = [
     `${colours.bold(tally.name)}: ${counted(tally.done, "seed")}, ${virtualText(tally.virtualMs)}, ${outcome}`,
   ];
   for (const [name, { runs, median, most }] of Object.entries(tally.measured())) {
-    const figures = `median ${countText(median)}, most ${countText(most)}`;
+    const figures = `median ${countText(median)}, max ${countText(most)}`;
     lines.push(`  ${name}: ${figures}${colours.dim(` in ${counted(runs, "run")}`)}`);
   }
   for (const report of failures.slice(0, FAILURES_SHOWN_MAX)) lines.push(...failureLines(report, colours));
@@ -62,7 +62,6 @@ export function scenarioReportLines(
   const { checker, atMs, message, details, lastEvents } = failure;
   lines.push("", `${colours.red(checker)} at ${atMs.toFixed(1)} ms: ${colours.bold(message)}`);
   if (details !== "") lines.push("", ...details.split("\n").map((line) => `  ${line}`));
-  if (lastEvents.length > 0)
-    lines.push("", colours.dim("the last events of the nodes concerned"), ...lastEvents);
+  if (lastEvents.length > 0) lines.push("", colours.dim("last events of the affected nodes"), ...lastEvents);
   return lines;
 }

@@ -96,9 +96,9 @@ export function verdictLines(ended: Ended, colours: Colours): readonly string[] 
     : [colours.dim(`not finished: ${[...ended.running].join(", ") || "none"}`)];
   if (tally.failed === 0) {
     const paint = ended.complete ? colours.green : colours.yellow;
-    return [paint(`${done}, no broken promise`), ...unfinished];
+    return [paint(`${done}, all checks passed`), ...unfinished];
   }
-  const lines = [colours.red(`${done}, ${countText(tally.failed)} with a broken promise:`), ...unfinished];
+  const lines = [colours.red(`${done}, ${countText(tally.failed)} failed:`), ...unfinished];
   for (const report of tally.failures.slice(0, FAILURES_SHOWN_MAX))
     lines.push("", ...failureLines(report, colours));
   const hidden = tally.failed - Math.min(FAILURES_SHOWN_MAX, tally.failures.length);

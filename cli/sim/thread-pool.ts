@@ -80,7 +80,7 @@ export class ThreadPool<Options, Report> implements RunPool<Options, Report> {
     const worker = new Worker(this.#script);
     worker.on("message", (message: FromWorker<Report>) => this.#heard(worker, message));
     worker.on("error", (error) => this.#died(worker, error));
-    worker.on("exit", (code) => this.#died(worker, new Error(`the thread ended with code ${code}`)));
+    worker.on("exit", (code) => this.#died(worker, new Error(`the worker thread exited with code ${code}`)));
     return worker;
   }
 

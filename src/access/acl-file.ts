@@ -49,7 +49,7 @@ function readUser(
   rights: Rights,
 ): string | null {
   if (keyword !== "user" || name === undefined) return "should begin with the word user and a name";
-  if (users.has(name)) return `there is a user '${name}' above already`;
+  if (users.has(name)) return `duplicate user '${name}'`;
   const user = new User(name, rights);
   users.set(name, user);
   for (const [index, rule] of rules.entries()) {

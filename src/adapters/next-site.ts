@@ -2,8 +2,8 @@
  * What the two handlers for Next.js share: their options, and a connection that is opened at the first use.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { CremaCache } from "../crema-cache.ts";
 import { checkOptions } from "../contracts/call-options.ts";
+import type { CremaCache } from "../crema-cache.ts";
 import { type Durations, NextTags } from "./next-tags.ts";
 
 /** Options of the Next.js cache handlers. */
@@ -48,7 +48,7 @@ export class NextSite {
     checkOptions(options, OPTIONS);
     const { prefix = "next", ttlMs = MONTH_MS, onError = warn } = options;
     if (typeof connect !== "function")
-      throw new TypeError("connect is a function that returns a node or client");
+      throw new TypeError("connect must be a function that returns a node or client");
     if (!(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
     this.prefix = prefix;
     this.#ttlMs = ttlMs;

@@ -7,8 +7,8 @@
  * placed on it too.
  */
 import { createHash, randomInt } from "node:crypto";
-import type { CremaCache } from "../crema-cache.ts";
 import type { SortedSet } from "../api/collections/sorted-set.ts";
+import type { CremaCache } from "../crema-cache.ts";
 
 /** `stale`: an entry may be served while a new one is rendered. `expired`: it may not be served. */
 export type TagState = "fresh" | "stale" | "expired";
@@ -131,7 +131,7 @@ export class NextTags {
       this.#epoch = epoch;
     }
     throw new Error(
-      `the key '${this.#records.key}' is removed as soon as it is written; the cluster may be short of memory`,
+      `the key '${this.#records.key}' was removed right after it was written; the cluster may be short of memory`,
     );
   }
 }

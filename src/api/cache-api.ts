@@ -280,7 +280,7 @@ export class CacheApi {
     for (const { key } of operations) this.#tellWritten(binaryFromText(key));
     for (const each of replies.slice(operations.length))
       if (each instanceof ErrorReply)
-        throw mayHaveChanged(faultError(each), "the rest of the transaction is done");
+        throw mayHaveChanged(faultError(each), "the rest of the transaction was applied");
     return resultsOf(operations, replies);
   }
 

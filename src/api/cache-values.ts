@@ -25,9 +25,10 @@ export interface Versioned {
 
 /** `key` is binary. Throws for options that contradict each other, and for what is no value. */
 export function putCommand(key: string, value: CacheValue, options: PutOptions, defaultTtlMs: number): SetOp {
-  if (options.ifAbsent && options.ifPresent) throw new TypeError("ifAbsent and ifPresent exclude each other");
+  if (options.ifAbsent && options.ifPresent)
+    throw new TypeError("ifAbsent and ifPresent are mutually exclusive");
   if (options.keepTtl && options.ttlMs !== undefined)
-    throw new TypeError("keepTtl and ttlMs exclude each other");
+    throw new TypeError("keepTtl and ttlMs are mutually exclusive");
   const ttlMs = options.keepTtl ? KEEP_TTL : checkedTtl(options.ttlMs ?? defaultTtlMs);
   const condition = options.ifAbsent ? "if-absent" : options.ifPresent ? "if-present" : "always";
   return {
@@ -53,7 +54,7 @@ export function checkStep(by: number | bigint): void {
 export function binaryOf(value: CacheValue): string {
   if (typeof value === "string") return binaryFromText(value);
   if (value instanceof Uint8Array) return binaryFromBytes(value);
-  throw new TypeError("a value is a string or a Uint8Array");
+  throw new TypeError("a value must be a string or a Uint8Array");
 }
 
 export function checkedTtl(ttlMs: number): number {

@@ -71,7 +71,7 @@ export class MessageApi {
 
   close(): void {
     this.#closed = true;
-    const error = new CremaError("CREMA_CLOSED", "the node closed while its program was subscribed");
+    const error = new CremaError("CREMA_CLOSED", "the node closed during the subscription");
     for (const reader of [...this.#open]) reader.fail(error);
   }
 
@@ -91,11 +91,11 @@ function topicOf(name: string): Topic {
 }
 
 function checkedName(name: string): string {
-  if (typeof name !== "string") throw new TypeError("a channel is named by a string");
+  if (typeof name !== "string") throw new TypeError("a channel name must be a string");
   const binary = binaryFromText(name);
   if (binary.length <= KEY_BYTES_MAX) return binary;
   throw new CremaError(
     "CREMA_KEY_INVALID",
-    `the name of a channel, of ${binary.length} bytes, is too long: at most ${KEY_BYTES_MAX} are allowed`,
+    `a channel name of ${binary.length} bytes is too long: at most ${KEY_BYTES_MAX} are allowed`,
   );
 }

@@ -2,8 +2,8 @@
  * Keys with a common beginning whose values are of one type. `namespace<User>("users")` keeps the user 17 at the key `users:17`.
  */
 import { afterWrites, allWrites } from "../base/partial-writes.ts";
-import type { StoredValue } from "./cache-values.ts";
 import { type CallOptions, checkOptions, type PutOptions } from "../contracts/call-options.ts";
+import type { StoredValue } from "./cache-values.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
 import type { DataSource } from "./data-source.ts";
@@ -61,7 +61,8 @@ export class Namespace<Value> {
   ) {
     checkOptions(options, OPTIONS);
     const { ttlMs, codec = "packed", near } = options;
-    if (typeof name !== "string" || name === "") throw new TypeError("a namespace has a name");
+    if (typeof name !== "string" || name === "")
+      throw new TypeError("a namespace name must be a non-empty string");
     if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
     this.name = name;
     this.#source = source;

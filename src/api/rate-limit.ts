@@ -53,9 +53,9 @@ export class RateLimit {
     const { limit, perMs, algorithm = "bucket", burst = limit } = options;
     for (const [option, value] of Object.entries({ limit, perMs, burst })) checkNumber(option, value);
     if (algorithm !== "bucket" && algorithm !== "window")
-      throw new TypeError(`algorithm is 'bucket' or 'window', not '${algorithm}'`);
+      throw new TypeError(`algorithm must be 'bucket' or 'window', got '${algorithm}'`);
     if (algorithm === "window" && options.burst !== undefined)
-      throw new TypeError("burst belongs to the algorithm 'bucket'");
+      throw new TypeError("burst applies only to the algorithm 'bucket'");
     this.name = name;
     this.#source = source;
     this.#limit = { limit, perMs, algorithm, burst };
@@ -69,7 +69,7 @@ export class RateLimit {
     const { limit, perMs, algorithm, burst } = this.#limit;
     const { router } = this.#source();
     checkNumber("count", count);
-    if (count > burst) throw new RangeError(`the limit '${this.name}' never lets ${count} pass at once`);
+    if (count > burst) throw new RangeError(`the rate limit '${this.name}' can never allow ${count} at once`);
     if (!router.allows(SINCE.rateLimits)) throw needsUpgrade();
     const key = binaryFromText(`rate:${this.name}`);
     const command = {

@@ -5,9 +5,9 @@
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import { BoundedQueue } from "../base/bounded-queue.ts";
 import { CremaError } from "../base/errors.ts";
+import type { PacedReader, WatchPace } from "../changes/watch-pace.ts";
 import type { Listener, Message } from "../pubsub/listeners.ts";
 import { bytesFromBinary, textFromBinary } from "../wire/binary-text.ts";
-import type { PacedReader, WatchPace } from "../changes/watch-pace.ts";
 
 /** Messages that a program may leave unread. */
 export const UNREAD_MESSAGES_MAX = 16_384;
@@ -124,7 +124,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     }
     if (this.#state === "ended") return Promise.resolve(DONE);
     if (this.#waiting !== null)
-      return Promise.reject(new TypeError("a subscription is read by one reader at a time"));
+      return Promise.reject(new TypeError("a subscription allows only one reader at a time"));
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
       this.readOn();
@@ -172,7 +172,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
 function behindError(): CremaError {
   return new CremaError(
     "CREMA_WATCH_LAGGED",
-    `the subscriber has not read ${UNREAD_MESSAGES_MAX} messages, or ${UNREAD_BYTES_MAX} bytes of them`,
+    `the subscriber is more than ${UNREAD_MESSAGES_MAX} messages or ${UNREAD_BYTES_MAX} bytes behind`,
     { retryable: true },
   );
 }

@@ -96,7 +96,7 @@ export function stepOf(
       return done({ type: "expire", key, ttlMs: checkedTtl(operation.ttlMs), condition: "always" });
     default:
       throw new TypeError(
-        `a transaction knows ${Object.keys(RESULTS).join(", ")}, and not ${JSON.stringify(operation)}`,
+        `a transaction supports ${Object.keys(RESULTS).join(", ")}, got ${JSON.stringify(operation)}`,
       );
   }
 }
@@ -107,7 +107,7 @@ export function conditionsOf(
 ): readonly TransactionCondition[] {
   return Object.entries(versions).map(([text, version]) => {
     if (!Number.isSafeInteger(version) || version < 0)
-      throw new RangeError(`a version is an integer >= 0, and that of ${text} is ${version}`);
+      throw new RangeError(`the version of ${text} must be an integer >= 0, got ${version}`);
     const key = binaryFromText(text);
     return { shard: shardOf(key), key, version };
   });
@@ -131,7 +131,11 @@ export function resultsOf<const Operations extends readonly Operation[]>(
 }
 
 function refused(what: string, { code, message }: CremaError): CremaError {
-  return new CremaError(code, `${what} was refused, and the rest of the transaction is done: ${message}`, {
-    ambiguous: true,
-  });
+  return new CremaError(
+    code,
+    `${what} was refused, and the rest of the transaction was applied: ${message}`,
+    {
+      ambiguous: true,
+    },
+  );
 }

@@ -13,7 +13,7 @@ export type CodecChoice<Value> = "packed" | "json" | Codec<Value>;
 const JSON_CODEC: Codec<unknown> = Object.freeze({
   encode(value: unknown): string {
     const text = JSON.stringify(value);
-    if (text === undefined) throw new TypeError(`JSON has no ${typeof value}`);
+    if (text === undefined) throw new TypeError(`a value of type ${typeof value} cannot be encoded as JSON`);
     return text;
   },
   decode: (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes)),
@@ -26,7 +26,9 @@ export class ValueCodec<Value> {
 
   constructor(source: () => DataSource, codec: CodecChoice<Value> = "packed") {
     if (typeof codec === "string" && codec !== "packed" && codec !== "json")
-      throw new TypeError(`codec is 'packed', 'json' or an object with encode and decode, not '${codec}'`);
+      throw new TypeError(
+        `codec must be 'packed', 'json' or an object with encode and decode, got '${codec}'`,
+      );
     this.#source = source;
     this.#given = codec === "packed" ? null : codec === "json" ? (JSON_CODEC as Codec<Value>) : codec;
   }

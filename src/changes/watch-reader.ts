@@ -79,7 +79,7 @@ export class WatchReader implements Watch, PacedReader {
     }
     if (this.#place === null) return Promise.resolve({ done: true, value: undefined });
     if (this.#waiting !== null) {
-      return Promise.reject(new TypeError("a watch is read by one reader at a time"));
+      return Promise.reject(new TypeError("a watch allows only one reader at a time"));
     }
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };

@@ -287,7 +287,7 @@ export class Watches {
     this.#topics.forEach(({ feed }) => void feed.finish());
   }
 
-  close(error = new CremaError("CREMA_CLOSED", "the node closed while it was watched")): void {
+  close(error = new CremaError("CREMA_CLOSED", "the node closed during the watch")): void {
     this.#closed = true;
     this.#retryTimer?.cancel();
     this.#failAll(error);

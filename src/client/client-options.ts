@@ -40,9 +40,9 @@ const CONNECT_TIMEOUT_MS_MAX = 24 * 3_600_000;
 export function resolveClientOptions(given: GivenClientOptions): ClientOptions {
   const { nodes, connectTimeoutMs = CONNECT_TIMEOUT_MS, signal: _signal, ...shared } = given;
   if (!Array.isArray(nodes) || nodes.length === 0)
-    throw new TypeError("option nodes: a list of cluster addresses, such as ['10.0.0.5:7946']");
+    throw new TypeError("option nodes must be a list of cluster addresses, such as ['10.0.0.5:7946']");
   for (const name of Object.keys(shared))
-    if (!SHARED.some((known) => known === name)) throw new TypeError(`unknown option '${name}' of a client`);
+    if (!SHARED.some((known) => known === name)) throw new TypeError(`unknown client option '${name}'`);
   if (!(connectTimeoutMs >= 1 && connectTimeoutMs <= CONNECT_TIMEOUT_MS_MAX))
     throw new RangeError(`option connectTimeoutMs must be 1 .. ${CONNECT_TIMEOUT_MS_MAX}`);
   return { ...resolveNodeOptions(shared), nodes: nodes.map(parseSeed), connectTimeoutMs };

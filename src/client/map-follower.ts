@@ -70,8 +70,7 @@ export class MapFollower {
     const reasons = new Map<string, string>();
     while (this.#map === null) {
       for (const address of order) {
-        if (isAborted() || this.#closed)
-          throw new CremaError("CREMA_ABORTED", "the client gave up connecting");
+        if (isAborted() || this.#closed) throw new CremaError("CREMA_ABORTED", "connecting was aborted");
         const leftMs = untilMs - clock.nowMs();
         if (leftMs <= 0) throw unreachable(reasons, timeoutMs);
         try {
@@ -223,7 +222,7 @@ function tooOld(who: string): CremaError {
 
 function unreachable(reasons: ReadonlyMap<string, string>, timeoutMs: number): CremaError {
   const each = [...reasons].map(([address, reason]) => `${address}: ${reason}`).join("; ");
-  return new CremaError("CREMA_UNREACHABLE", `no node answered within ${timeoutMs} ms. ${each}`, {
+  return new CremaError("CREMA_UNREACHABLE", `no node responded within ${timeoutMs} ms. ${each}`, {
     retryable: true,
   });
 }

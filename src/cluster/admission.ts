@@ -76,7 +76,7 @@ export class Admission {
     const result = await system.propose(command, TIMEOUT_MS);
     if (result.type === "applied") return result.version;
     if (result.reason === "too-old" && proved < speaks) {
-      const message = "the cluster was raised to a newer version a moment ago: ask again";
+      const message = "the cluster version was just raised; try again";
       throw new CremaError("CREMA_NOT_READY", message, { retryable: true });
     }
     const codes = { removed: "CREMA_REMOVED", "too-old": "CREMA_PROTOCOL" } as const;
@@ -100,7 +100,7 @@ export class Admission {
   ): Promise<Uint8Array> {
     const { store, links } = this.#parts;
     if (store.map === null) {
-      throw new CremaError("CREMA_NOT_READY", "this node is in no cluster yet", { retryable: true });
+      throw new CremaError("CREMA_NOT_READY", "this node has not joined a cluster yet", { retryable: true });
     }
     const refusal = this.#parts.refusal();
     if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
@@ -118,7 +118,11 @@ export class Admission {
         if (map !== null && map.version >= version && findMember(map, node) !== null) {
           resolve(encodeMap(map));
         } else if (clock.nowMs() > deadlineMs) {
-          reject(new CremaError("CREMA_TIMEOUT", "the new map did not arrive here", { retryable: true }));
+          reject(
+            new CremaError("CREMA_TIMEOUT", "this node has not received the new cluster map", {
+              retryable: true,
+            }),
+          );
         } else {
           clock.setTimer(POLL_MS, check);
         }
@@ -130,5 +134,5 @@ export class Admission {
 
 function bytesOf(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return value;
-  throw new WireError("a request to join and its answer are bytes", 0);
+  throw new WireError("malformed join message: expected bytes", 0);
 }

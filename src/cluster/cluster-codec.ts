@@ -233,7 +233,7 @@ export function readIdentity(reader: ByteReader): MemberIdentity {
   const zone = reader.utf8(TEXT_BYTES_MAX);
   const weight = reader.f64();
   if (!(weight > 0 && weight < Number.POSITIVE_INFINITY))
-    throw new WireError("weight not > 0", reader.offset);
+    throw new WireError("weight must be > 0", reader.offset);
   const respPort = reader.u16();
   const httpPort = reader.u16();
   return { nodeId, boot, address, name, zone, weight, respPort, httpPort };
@@ -300,7 +300,7 @@ function readClusterVersion(reader: ByteReader): number {
   const version = reader.u8();
   if (version >= CLUSTER_VERSION_MIN && version <= CLUSTER_VERSION_MAX) return version;
   throw new WireError(
-    `of cluster version ${version}, which needs release ${firstRelease(version)}: this one reads up to ${CLUSTER_VERSION_MAX}`,
+    `written at cluster version ${version}, which needs release ${firstRelease(version)}; this release reads up to version ${CLUSTER_VERSION_MAX}`,
     reader.offset - 1,
   );
 }

@@ -169,7 +169,7 @@ export class ControlPlane {
       map: () => this.map,
       leaderHint: (group) => parts.leaderHint(group),
       onClosed: (group) => {
-        parts.log(`group ${group}: this replica is no longer counted on and is closed`);
+        parts.log(`group ${group}: this replica is no longer needed and was closed`);
         parts.onReplicaClosed(group);
       },
     });

@@ -111,7 +111,7 @@ export function encodeReport(report: GroupReport): unknown {
 /** Reads what {@link encodeReport} made. Throws `WireError`: it came from another node. */
 export function decodeReport(value: unknown): GroupReport {
   if (!Array.isArray(value) || value.length !== 13)
-    throw new WireError("a group report has thirteen fields", 0);
+    throw new WireError("malformed group report: expected 13 fields", 0);
   const [group, leader, isLeader, term, commitIndex, applyIndex, ...lists] = value;
   const [voters, votersOutgoing, learners, mapVersion, lagging, learning, stateBytes] = lists;
   return {
@@ -133,24 +133,24 @@ export function decodeReport(value: unknown): GroupReport {
 
 function natural(value: unknown, most = Number.MAX_SAFE_INTEGER): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0 && value <= most) return value;
-  throw new WireError("a group report holds no such number", 0);
+  throw new WireError("malformed group report: invalid number", 0);
 }
 
 function node(value: unknown): NodeId {
   if (typeof value === "string" && isHex64(value)) return nodeId(value);
-  throw new WireError("a group report holds no such node id", 0);
+  throw new WireError("malformed group report: invalid node id", 0);
 }
 
 function nodes(value: unknown): NodeId[] {
   if (Array.isArray(value) && value.length <= NODES_MAX) return value.map(node);
-  throw new WireError("a group report holds no such list of nodes", 0);
+  throw new WireError("malformed group report: invalid node list", 0);
 }
 
 function learnerProgress(value: unknown): LearnerProgress[] {
   if (!Array.isArray(value) || value.length > NODES_MAX)
-    throw new WireError("a group report holds no such list of learners", 0);
+    throw new WireError("malformed group report: invalid learner list", 0);
   return value.map((each: unknown) => {
-    if (!Array.isArray(each)) throw new WireError("a group report holds no such learner", 0);
+    if (!Array.isArray(each)) throw new WireError("malformed group report: invalid learner", 0);
     const [of, entriesBehind, snapshot] = each;
     return { nodeId: node(of), entriesBehind: natural(entriesBehind), snapshot: snapshot === true };
   });

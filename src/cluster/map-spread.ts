@@ -206,5 +206,5 @@ function whereReplicasMove(map: ClusterMap, previous: ClusterMap | null): Readon
 
 function bytesOf(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return value;
-  throw new WireError("a cluster map is bytes", 0);
+  throw new WireError("malformed cluster map: expected bytes", 0);
 }

@@ -90,7 +90,7 @@ export class Returning {
   #report(address: Address | null, error: unknown): void {
     const through = address === null ? "" : ` through ${formatAddress(address)}`;
     const reason = error instanceof Error ? error.message : String(error);
-    const message = `telling the cluster that this node is back${through}: ${reason}`;
+    const message = `announcing this node's return to the cluster${through}: ${reason}`;
     if (message === this.#lastReport) return;
     this.#lastReport = message;
     const conflict = error instanceof CremaError && error.code === "CREMA_ID_CONFLICT";

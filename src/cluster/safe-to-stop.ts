@@ -30,7 +30,7 @@ export function unsafeToStop(
   // A stranger holds nothing. Whether it once did, its former groups would not count on it any more.
   if (findMember(map, node) === null) return null;
   const members = map.members.filter(({ state }) => state !== "dead").length;
-  if (members <= 1) return "it is the only node: without it nothing is served";
+  if (members <= 1) return "it is the only node: stopping it makes the cluster unavailable";
   const problems: string[] = [];
   for (const group of shardsOf(map).allGroups) {
     const shard = group === SYSTEM_GROUP ? null : shardOfGroup(group);
@@ -54,7 +54,7 @@ function problemOf(
   node: NodeId,
   elders: ReadonlySet<NodeId>,
 ): string | null {
-  if (report === undefined) return "has not been heard of";
+  if (report === undefined) return "has not reported its state";
   const { voters, votersOutgoing, learners, lagging } = report;
   if (report.leader === null || !living.has(report.leader)) return "has no leader";
   if (votersOutgoing.length > 0) return "is changing its voters";
@@ -65,7 +65,7 @@ function problemOf(
   const silent = learners.find((learner) => isPair(wanted) && !living.has(learner));
   if (silent !== undefined) return `has a standby that is not alive: ${silent}`;
   const inPlace = replicasInPlace(report, wanted, () => false);
-  if (!sameSet(inPlace, wanted)) return "is still moving to its wanted replicas";
+  if (!sameSet(inPlace, wanted)) return "is still moving to its target replicas";
   if (!voters.includes(node) || standbysOf(report).some((standby) => !elders.has(standby))) return null;
   return (voters.length - 1) * 2 > voters.length
     ? null

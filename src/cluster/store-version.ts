@@ -43,7 +43,7 @@ export class StoreVersion {
       try {
         await this.#format?.raise(version);
       } catch (error) {
-        this.#log(`the store cannot be marked as of cluster version ${version} yet: ${String(error)}`);
+        this.#log(`failed to record cluster version ${version} in the store: ${String(error)}`);
         await new Promise<void>((resolve) => void this.#clock.setTimer(RETRY_MS, resolve));
       }
     }

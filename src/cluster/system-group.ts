@@ -35,7 +35,7 @@ export class SystemGroup {
   constructor(parts: SystemGroupParts) {
     this.#parts = parts;
     parts.calls.handle(METHOD_PROPOSE, (params) => {
-      if (!(params instanceof Uint8Array)) throw new WireError("a map command is bytes", 0);
+      if (!(params instanceof Uint8Array)) throw new WireError("malformed map command: expected bytes", 0);
       return this.proposeHere(decodeMapCommand(params));
     });
   }
@@ -76,7 +76,7 @@ export class SystemGroup {
       }
       await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
     }
-    throw new CremaError("CREMA_NO_LEADER", "the system group has no leader that answers", {
+    throw new CremaError("CREMA_NO_LEADER", "the system group has no reachable leader", {
       retryable: true,
       ambiguous,
       cause: last,

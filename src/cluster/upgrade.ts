@@ -84,9 +84,13 @@ export class Upgrade {
       const isDone = (): boolean =>
         result.type === "applied" ? version.allows(plan.nextVersion) : this.#map().version > map.version;
       if (!(await this.#waitFor(isDone, deadlineMs)))
-        throw new CremaError("CREMA_TIMEOUT", "the cluster map changed too often, or did not arrive here", {
-          retryable: true,
-        });
+        throw new CremaError(
+          "CREMA_TIMEOUT",
+          "the cluster map kept changing, or this node did not receive it",
+          {
+            retryable: true,
+          },
+        );
       if (result.type === "applied") return plan;
     }
   }
@@ -115,7 +119,7 @@ export class Upgrade {
   #map(): ClusterMap {
     const map = this.#parts.map();
     if (map !== null) return map;
-    throw new CremaError("CREMA_NOT_READY", "this node knows no cluster map", { retryable: true });
+    throw new CremaError("CREMA_NOT_READY", "this node has no cluster map yet", { retryable: true });
   }
 
   async #waitFor(condition: () => boolean, deadlineMs: number): Promise<boolean> {
@@ -136,8 +140,8 @@ function oldMember({ nodeId, name, address }: MapMember, speaks: number | null):
 function refusalOf({ tooOld, release }: UpgradePlan): string {
   const named = tooOld.slice(0, NAMED_MAX).map(({ name, address, release: runs }) => {
     const who = name === "" || name === address ? address : `${name} at ${address}`;
-    return runs === null ? `${who} (not heard of)` : `${who} (release ${runs})`;
+    return runs === null ? `${who} (unreachable)` : `${who} (release ${runs})`;
   });
   if (tooOld.length > named.length) named.push(`${tooOld.length - named.length} more`);
-  return `every member has to run release ${release} or newer first, and these do not: ${named.join(", ")}`;
+  return `every member must run release ${release} or newer first; blocked by: ${named.join(", ")}`;
 }

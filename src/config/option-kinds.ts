@@ -184,7 +184,7 @@ export function text<const Flag extends string | null>(
 ): OptionSpec<string, Flag> {
   const check = (name: string, value: string): void => {
     if (typeof value !== "string" || value.length > charactersMax)
-      throw new RangeError(`option ${name} must be a text of at most ${charactersMax} characters`);
+      throw new RangeError(`option ${name} must be a string of at most ${charactersMax} characters`);
   };
   return { ...words, type: { kind: "text", charactersMax }, default: "", check };
 }
@@ -195,7 +195,7 @@ export function eventClasses<const Flag extends string | null>(
 ): OptionSpec<string, Flag> {
   const check = (name: string, value: string): void => {
     if (typeof value !== "string" || keyspaceFlags(value) === null)
-      throw new RangeError(`option ${name} must be letters of Redis' notify-keyspace-events, got ${value}`);
+      throw new RangeError(`option ${name} must consist of Redis notify-keyspace-events flags, got ${value}`);
   };
   return { placeholder: "letters", ...text(32, words), check };
 }
@@ -206,7 +206,7 @@ export function folder<const Flag extends string | null>(
 ): OptionSpec<string | null, Flag> {
   const check = (name: string, value: string | null): void => {
     if (value !== null && (typeof value !== "string" || value === ""))
-      throw new TypeError(`option ${name} must be the path of a folder, or null`);
+      throw new TypeError(`option ${name} must be a directory path or null`);
   };
   const type = { kind: "text", charactersMax: PATH_CHARACTERS_MAX } as const;
   return { placeholder: "dir", ...words, type, default: null, check };
@@ -278,7 +278,7 @@ function checkInteger(name: string, value: number, least: number, most: number):
 
 function checkFile(name: string, value: string | null): void {
   if (value !== null && (typeof value !== "string" || value === ""))
-    throw new TypeError(`option ${name} must be the path of a file, or null`);
+    throw new TypeError(`option ${name} must be a file path or null`);
 }
 
 function checkAddress(name: string, value: string): void {

@@ -39,120 +39,135 @@ const MIB = 1024 * 1024;
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-/** In the order in which people read about them. */
+/** In the order of `--help` and the reference. */
 export const NODE_OPTIONS = Object.freeze({
-  /** `host:port` of machines that may already run. None: found a cluster alone, unless one that had a member at this address still lives. */
+  /**
+   * `host:port` of nodes to join. If empty, the node founds a new cluster, unless an existing cluster had a member at this
+   * address.
+   */
   seeds: addresses({
     flag: "seed",
     group: "finding",
-    meaning: "a machine that may run a node; repeatable. None: found a cluster alone",
+    meaning: "address of a node to join; repeatable. None: found a new cluster",
   }),
-  /** `auto`: found when the rules allow; `never`: only join; `force`: found alone at once although seeds are given. */
+  /**
+   * `auto`: found a cluster when the seeds agree; `never`: only join; `force`: found a cluster alone and immediately, even
+   * with seeds.
+   */
   bootstrap: choice(["auto", "never", "force"], {
     flag: "bootstrap",
     group: "finding",
-    meaning: "found a cluster once seeds agree, never, or alone and at once",
+    meaning: "auto: found when seeds agree; never: only join; force: found now",
   }),
-  /** Found only once this many seeds answer; 0 = a majority of the seed list. */
+  /** Number of seeds that must respond before a cluster is founded; 0 = a majority of the seed list. */
   bootstrapExpect: integer(0, [0, 1_000], {
     flag: "bootstrap-expect",
     group: "finding",
-    meaning: "seeds that must answer before founding; 0 = a majority",
+    meaning: "seeds that must respond before founding; 0 = a majority",
   }),
-  /** How long seeds may stay silent before founding goes on without them, in milliseconds. */
+  /** How long to wait for unreachable seeds before founding a cluster without them, in milliseconds. */
   foundingDelayMs: duration(3_000, [0, 600_000], {
     flag: null,
     group: "finding",
-    meaning: "how long to wait for silent seeds before founding without them",
+    meaning: "time to wait for unreachable seeds before founding without them",
   }),
 
-  /** Interface of the cluster address. Another than loopback needs a secret, or `insecure`. */
+  /** Address that all ports listen on. A non-loopback address needs a secret, or `insecure`. */
   host: host("127.0.0.1", {
     flag: "host",
     group: "listening",
     meaning: "address to listen on, for all ports",
   }),
   /**
-   * Cluster port: gossip on UDP, links on TCP. 0 = any free one: nobody can have known it, so nobody is listened for before a cluster is
-   * founded there, which takes a second otherwise.
+   * Cluster port: gossip over UDP, peer links over TCP. 0 = any free port. With 0 the node also skips the one-second check for
+   * an existing cluster that expects a member at this address.
    */
   port: port(DEFAULT_CLUSTER_PORT, {
     flag: "port",
     group: "listening",
-    meaning: "cluster port: gossip on UDP, peers on TCP; 0 = any free one",
+    meaning: "cluster port: UDP gossip and TCP peer links; 0 = any free port",
   }),
-  /** What others dial, `host` or `host:port`. null: the bound address; where that is all of them, the machine's only one. */
+  /**
+   * Address that other nodes connect to, as `host` or `host:port`. null: the bound address, or the machine's only address if
+   * the node listens on all interfaces.
+   */
   advertise: address({
     flag: "advertise",
     group: "listening",
-    meaning: "address for other machines",
+    meaning: "address that other nodes connect to",
     placeholder: "host[:port]",
-    defaultText: "the bound address; of 0.0.0.0 the only one",
+    defaultText: "the bound address; for 0.0.0.0 the only one",
   }),
-  /** Redis door: a port (0 = any free one) or null for none. `crema-node` opens 6380 unless told otherwise. */
+  /** Port of the Redis server: 0 = any free port, null = disabled. `crema-node` uses 6380 by default. */
   respPort: doorPort({
     flag: "resp-port",
     group: "listening",
-    meaning: "Redis clients; 0 = any free one",
+    meaning: "port for Redis clients; 0 = any free port",
   }),
-  /** HTTP door: likewise. `crema-node` opens 7980 unless told otherwise. */
+  /** Port of the HTTP server: 0 = any free port, null = disabled. `crema-node` uses 7980 by default. */
   httpPort: doorPort({
     flag: "http-port",
     group: "listening",
-    meaning: "status, health, metrics, keys over HTTP; 0 = any free one",
+    meaning: "port for the HTTP API, health and metrics; 0 = any free port",
   }),
   /**
-   * Names by which the HTTP port may be called, beside the node's own; `*` = any. With none, only requests from this machine are held to
-   * that: a page in a browser here could otherwise get in under a name that it has made lead here.
+   * Host names that the HTTP server accepts besides the node's own; `*` = any. If empty, the host name is checked only for
+   * requests from this machine, which protects against DNS rebinding from a local browser.
    * @see docs/guides/security.md
    */
   httpNames: names({
     flag: "http-name",
     group: "listening",
-    meaning: "other names of the HTTP port, such as a proxy's; * = any",
+    meaning: "extra host names accepted over HTTP, such as a proxy's; * = any",
     placeholder: "name",
-    defaultText: "its own",
+    defaultText: "the node's own",
   }),
-  /** Allows a cluster address that is not loopback without a secret. */
+  /** Allows a non-loopback cluster address without a secret. */
   insecure: toggle({
     flag: "insecure",
     group: "listening",
-    meaning: "allow a --host that others can reach without a secret",
+    meaning: "allow a non-loopback --host without a secret",
   }),
 
-  /** The keys of the cluster, one a line, as `crema secret` makes them: nodes encrypt what they say to each other, and listen to nobody without. */
+  /**
+   * File with the cluster's keys, one per line, as generated by `crema secret`. Nodes encrypt their traffic with them and
+   * reject peers without one.
+   */
   secretFile: file({
     flag: "secret-file",
     group: "security",
-    meaning: "the secret of the cluster, the same on all machines: nodes encrypt with it",
+    meaning: "file with the cluster secret, which encrypts traffic between nodes",
   }),
-  /** The same as a text. */
+  /** The contents of `secretFile` as a string. */
   secret: text(4_096, {
     flag: "secret",
     group: "security",
-    meaning: "the secret of the cluster itself, instead of a file",
+    meaning: "the cluster secret as a string, instead of a file",
     placeholder: "text",
     isSecret: true,
   }),
-  /** Certificate of this node, in PEM, from an authority that serves only this fleet. Links between nodes go by it; gossip goes by the secret. */
+  /**
+   * This node's PEM certificate, from a CA used only for this cluster. It secures the links between nodes; gossip uses the
+   * secret.
+   */
   tlsCert: file({
     flag: "tls-cert",
     group: "security",
-    meaning: "certificate of this node, for links between nodes; needs a secret, too",
+    meaning: "TLS certificate for links between nodes; also needs a secret",
   }),
-  /** Its private key, in PEM. */
+  /** PEM private key of `tlsCert`. */
   tlsKey: file({
     flag: "tls-key",
     group: "security",
     meaning: "private key of that certificate",
   }),
-  /** The authority, in PEM. */
+  /** PEM certificate of the CA that signed the certificates of all nodes. */
   tlsCa: file({
     flag: "tls-ca",
     group: "security",
-    meaning: "authority that has signed the certificates of all nodes, and of nobody else",
+    meaning: "CA that signed the certificates of all nodes, and no others",
   }),
-  /** What Redis clients and users of the HTTP port have to give who have no name. Empty: nobody has to, unless there is an ACL file. */
+  /** Password of the default user on the Redis and HTTP ports. If empty, none is required unless an ACL file or a secret is set. */
   password: text(1_024, {
     flag: "password",
     group: "security",
@@ -160,35 +175,35 @@ export const NODE_OPTIONS = Object.freeze({
     placeholder: "text",
     isSecret: true,
   }),
-  /** The same in a file, which is read again when it changes. Each line but a # comment is a password, and all of them open. */
+  /** File with passwords of the default user, reloaded when it changes. Every line except `#` comments is an accepted password. */
   passwordFile: file({
     flag: "password-file",
     group: "security",
-    meaning: "file with the password for clients; each line is one, and all open",
+    meaning: "file with client passwords, one per line; each is accepted",
   }),
-  /** Users and their rights, one a line, in the syntax of Redis. */
+  /** File with users and their permissions, one per line, in Redis ACL syntax. */
   aclFile: file({
     flag: "acl-file",
     group: "security",
-    meaning: "users and their rights, as Redis keeps them: user app on >secret ~app:* +@read",
+    meaning: "users and permissions in Redis ACL syntax: user app on >secret ~app:* +@read",
   }),
-  /** Certificate of the Redis port, in PEM, with those that lead to a known authority. Then every connection there is encrypted. */
+  /** PEM certificate chain of the Redis port. If set, all connections to that port use TLS. */
   respTlsCert: file({
     flag: "resp-tls-cert",
     group: "security",
-    meaning: "certificate of the Redis port, which then speaks TLS (rediss://)",
+    meaning: "certificate that enables TLS on the Redis port (rediss://)",
   }),
-  /** Its private key, in PEM. */
+  /** PEM private key of `respTlsCert`. */
   respTlsKey: file({
     flag: "resp-tls-key",
     group: "security",
     meaning: "private key of that certificate",
   }),
-  /** Authorities, in PEM. Clients have to show a certificate of one of them. */
+  /** PEM certificates of CAs. Redis clients must present a certificate signed by one of them. */
   respTlsCa: file({
     flag: "resp-tls-ca",
     group: "security",
-    meaning: "ask Redis clients for certificates of these authorities",
+    meaning: "require Redis client certificates signed by these CAs",
   }),
 
   /** Number of shards, fixed when the cluster is founded. */
@@ -197,34 +212,34 @@ export const NODE_OPTIONS = Object.freeze({
     group: "cluster",
     meaning: "number of shards; fixed when the cluster is founded",
   }),
-  /** How a key finds its shard, fixed when the cluster is founded. */
+  /** Hash function that maps keys to shards, fixed when the cluster is founded. */
   keyHash: choice(["xxhash64", "crc16"], {
     flag: "key-hash",
     group: "cluster",
-    meaning: "crc16: as Redis Cluster; fixed when the cluster is founded",
+    meaning: "key hash, crc16 as in Redis Cluster; fixed at founding",
   }),
-  /** Voters of every shard once there are enough members, fixed at founding. */
+  /** Voters per shard once there are enough members, fixed when the cluster is founded. */
   replicationFactor: integer(3, [1, REPLICATION_FACTOR_MAX], {
     flag: "replication-factor",
     group: "cluster",
-    meaning: "replicas of each shard; fixed when the cluster is founded",
+    meaning: "replicas per shard; fixed when the cluster is founded",
   }),
-  /** Placement: replicas avoid sharing a zone. */
+  /** Failure domain of this node. Replicas of a shard are placed in different zones where possible. */
   zone: text(64, {
     flag: "zone",
     group: "cluster",
-    meaning: "failure domain, like a rack; a shard's replicas are spread over zones",
+    meaning: "failure domain, such as a rack; replicas are spread over zones",
     placeholder: "zone",
   }),
-  /** For people. */
+  /** Display name of this node. */
   name: text(64, {
     flag: "name",
     group: "cluster",
-    meaning: "name of this node, for people",
+    meaning: "display name of this node",
     placeholder: "name",
     defaultText: "its address",
   }),
-  /** Placement: share of replicas relative to others. */
+  /** This node's share of replicas relative to other nodes. */
   weight: number(1, [0.1, 100], {
     flag: "weight",
     group: "cluster",
@@ -234,11 +249,11 @@ export const NODE_OPTIONS = Object.freeze({
   deadGraceMs: duration(10_000, [0, DAY_MS], {
     flag: "dead-grace",
     group: "cluster",
-    meaning: "how long a member must be dead before its replicas are replaced",
+    meaning: "time a member must be dead before its replicas are replaced",
   }),
   /**
-   * What this node sends in snapshots, all together, in bytes per second; 0 = no limit. By default half of a 1 Gbit/s network
-   * stays for requests, and a shard of 1 GiB still moves in 16 s.
+   * Total bandwidth for snapshots that this node sends, in bytes per second; 0 = no limit. The default leaves half of a 1
+   * Gbit/s network for requests and moves a 1 GiB shard in 16 s.
    */
   snapshotBytesPerSecondMax: bytes(64 * MIB, [65_536, 2 ** 40], {
     flag: "snapshot-bandwidth",
@@ -247,102 +262,106 @@ export const NODE_OPTIONS = Object.freeze({
     zeroIsNone: true,
   }),
   /**
-   * Shards whose replicas move at the same time, while this node leads the system group: give every node the same. By default a
-   * fresh cluster of the default size grows in one go, and a larger one copies on a few streams per node.
+   * Maximum number of shards that move at the same time. The value of the system group's leader applies, so set the same on
+   * all nodes. With the default, a new cluster of the default size grows in one step, and a larger one uses a few streams per
+   * node.
    */
   rebalanceMovesMax: integer(16, [1, SHARDS_MAX], {
     flag: "rebalance-moves",
     group: "cluster",
-    meaning: "shards that move replicas at the same time; equal on all nodes",
+    meaning: "maximum concurrent shard moves; use the same value on all nodes",
   }),
-  /** Timing of failure detection. */
+  /** Timing preset for failure detection. */
   gossip: choice(["lan", "wan", "local"], {
     flag: "gossip",
     group: "cluster",
-    meaning: "timing of failure detection, for the network between nodes",
+    meaning: "failure detection preset for the network between nodes",
   }),
-  /** What one Raft tick lasts, in milliseconds. */
+  /** Duration of one Raft tick, in milliseconds. */
   tickMs: duration(100, [10, 10_000], {
     flag: null,
     group: "cluster",
-    meaning: "length of a Raft tick",
+    meaning: "duration of a Raft tick",
   }),
-  /** Ticks without a leader before an election; drawn from [n, 2n). */
+  /** Ticks without a leader before an election; randomized in [n, 2n). */
   electionTimeoutTicks: integer(10, [3, 1_000], {
     flag: null,
     group: "cluster",
-    meaning: "ticks without a leader before an election; drawn from n to 2n",
+    meaning: "ticks without a leader before an election; randomized from n to 2n",
   }),
 
-  /** Where this node keeps what outlives its process. null: nothing does, and every start is a new node. */
+  /** Directory for persistent data. null: nothing is stored, and every start creates a new node. */
   dataDir: folder({
     flag: "data-dir",
     group: "disk",
-    meaning: "folder for the node's data; without it a restarted node is new and empty",
+    meaning: "data directory; without it a restarted node is new and empty",
   }),
-  /** When a write is durable: `always` (synced), `interval:<ms>` (synced soon), `never` (when the system likes). */
+  /**
+   * When writes are synced to disk: `always` (before they are acknowledged), `interval:<ms>` (periodically), or `never` (left
+   * to the operating system).
+   */
   fsync: fsync("always", {
     flag: "fsync",
     group: "disk",
     meaning: "when to sync; always = before a write is acknowledged",
   }),
-  /** A checkpoint of a shard is due when its log has grown by so many bytes, and by the size of the last one. */
+  /** A shard is checkpointed when its log has grown by this many bytes, and by at least the size of its last checkpoint. */
   checkpointLogBytes: bytes(16 * MIB, [64 * 1024, 2 ** 40], {
     flag: "checkpoint-log-bytes",
     group: "disk",
     meaning: "checkpoint a shard when its log has grown by this much",
   }),
-  /** A checkpoint is due when the last one is so old and there is any log behind it, in milliseconds. */
+  /** A shard is checkpointed when its last checkpoint is this old and its log has newer entries, in milliseconds. */
   checkpointIntervalMs: duration(300_000, [1_000, 7 * DAY_MS], {
     flag: "checkpoint-interval",
     group: "disk",
-    meaning: "checkpoint a shard when its last one is this old",
+    meaning: "checkpoint a shard when its last checkpoint is this old",
   }),
-  /** Checkpoints kept of every shard, with the log behind the oldest. */
+  /** Checkpoints kept per shard. The log is kept from the oldest of them. */
   checkpointsKept: integer(2, [1, 10], {
     flag: "checkpoints-kept",
     group: "disk",
     meaning: "checkpoints kept per shard, with the log since the oldest",
   }),
-  /** With less free space than this on the disk of `dataDir` the node becomes read-only, in bytes. 0: once it is full. */
+  /** The node becomes read-only when the disk of `dataDir` has fewer free bytes than this. 0: only when the disk is full. */
   minFreeDiskBytes: bytes(64 * MIB, [0, Number.MAX_SAFE_INTEGER], {
     flag: "min-free-disk",
     group: "disk",
-    meaning: "with less free space, hand over and refuse writes",
+    meaning: "below this free space, transfer leadership and refuse writes",
   }),
 
   /**
-   * What this node may hold over all its replicas, in accounted bytes: keys, values and what they cost beside. 0 = no limit. Not given: as
-   * much as the process can take, and then nothing is removed, but growth refused.
+   * Memory limit for all replicas on this node, in accounted bytes: keys, values and overhead. 0 = no limit. If omitted, the
+   * limit is what the process can hold, and writes that add data are refused instead of evicting keys.
    * @see docs/reference/limits.md
    */
   maxMemoryBytes: bytes(0, [MEMORY_BYTES_MIN, Number.MAX_SAFE_INTEGER], {
     flag: "max-memory",
     group: "holding",
-    meaning: "data of all replicas on this node; 0 = no limit",
-    defaultText: "what fits; never evicts",
+    meaning: "memory limit for all replicas on this node; 0 = no limit",
+    defaultText: "available memory, no eviction",
     zeroIsNone: true,
   }),
-  /** Keys that this node may hold over all its replicas. 0 = no limit. */
+  /** Maximum number of keys in all replicas on this node. 0 = no limit. */
   maxEntries: integer(0, [0, Number.MAX_SAFE_INTEGER], {
     flag: "max-entries",
     group: "holding",
-    meaning: "number of keys, over all replicas on this node; 0 = no limit",
+    meaning: "key limit for all replicas on this node; 0 = no limit",
   }),
   /**
-   * What happens at these limits. `lru`: keys go that were not used for longest; `lfu`: keys that are used least;
-   * `none`: nothing goes, and writes that add something are refused with CREMA_CAPACITY.
+   * What happens at the memory or key limit. `lru` evicts the least recently used keys, `lfu` the least frequently used.
+   * `none` evicts nothing, and refuses writes that add data with CREMA_CAPACITY.
    */
   evictionPolicy: choice(["lru", "lfu", "none"], {
     flag: "eviction",
     group: "holding",
-    meaning: "remove the least recently or least frequently used, or nothing",
+    meaning: "eviction policy at the limits; none = refuse writes",
   }),
-  /** Keys that nobody has read or written for so long are removed, in milliseconds; 0 = never. */
+  /** Keys that are not read or written for this long are evicted, in milliseconds; 0 = never. */
   idleTtlMs: duration(0, [IDLE_TTL_MS_MIN, IDLE_TTL_MS_MAX], {
     flag: "idle-ttl",
     group: "holding",
-    meaning: "remove keys that were not used for this long; 0 = never",
+    meaning: "evict keys that were unused for this long; 0 = never",
     zeroIsNone: true,
   }),
   /** Time-to-live for `put` without one, in milliseconds; 0 = none. */
@@ -352,62 +371,65 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "default time to live for `put`; 0 = none",
   }),
 
-  /** How long one request may take, all hops and retries included, in milliseconds. */
+  /** Timeout of one request, including forwarding and retries, in milliseconds. */
   requestTimeoutMs: duration(5_000, [1, HOUR_MS], {
     flag: null,
     group: "process",
-    meaning: "time limit of a request, with all hops and retries",
+    meaning: "request timeout, including forwarding and retries",
   }),
   /**
-   * What becomes of requests that a Redis client sends without waiting for answers. `shard`: they run side by side, in the order of each
-   * shard. `strict`: each waits until the one before is answered. `CLIENT ORDER` chooses for one connection.
+   * Execution order of pipelined Redis commands. `shard`: concurrently, in order within each shard. `strict`: each waits for
+   * the reply to the previous one. `CLIENT ORDER` overrides this for one connection.
    */
   pipelineOrder: choice(["shard", "strict"], {
     flag: "pipeline-order",
     group: "process",
-    meaning: "Redis pipelines: in order for each shard, or one by one",
+    meaning: "order of pipelined Redis commands: per shard, or strictly serial",
   }),
-  /** A turn of the event loop that takes longer is counted and logged with what ran in it, in milliseconds; 0 = never. */
+  /** Event loop turns longer than this are counted and logged with the work they ran, in milliseconds; 0 = never. */
   longTurnMs: duration(50, [1, HOUR_MS], {
     flag: "long-turn",
     group: "process",
-    meaning: "log what keeps requests waiting longer than this; 0 = never",
+    meaning: "log event loop turns longer than this; 0 = never",
     zeroIsNone: true,
   }),
   /**
-   * A request that takes longer, from when it was read until its answer is there, is slow, in milliseconds; 0 = none is. By default what a
-   * healthy cluster does even under full load is not, and waiting for a new leader or a stalled disk is.
+   * Requests that take longer than this, from being read to having a reply, are logged as slow, in milliseconds; 0 = never. A
+   * healthy cluster stays below the default even under full load; an election or a stalled disk exceeds it.
    */
   slowRequestMs: duration(100, [1, HOUR_MS], {
     flag: "slow-request",
     group: "process",
-    meaning: "log requests this slow, and keep them for SLOWLOG; 0 = never",
+    meaning: "record slower requests in the log and SLOWLOG; 0 = never",
     zeroIsNone: true,
   }),
-  /** Slow requests of Redis clients that SLOWLOG can tell of: the latest ones. */
+  /** Maximum number of entries in SLOWLOG. The newest are kept. */
   slowRequestsKept: integer(128, [0, SLOW_REQUESTS_KEPT_MAX], {
     flag: "slow-requests-kept",
     group: "process",
-    meaning: "slow requests kept for SLOWLOG",
+    meaning: "maximum number of SLOWLOG entries",
   }),
-  /** Events of keys that clients of this node may hear as messages, in the letters of Redis. Empty: none. */
+  /** Keyspace notifications for clients of this node, as flags of Redis' `notify-keyspace-events`. Empty: none. */
   keyspaceEvents: eventClasses({
     flag: "keyspace-events",
     group: "process",
-    meaning: "events of keys told as messages, such as KEA; none: nothing",
+    meaning: "keyspace notifications to publish, such as KEA",
   }),
-  /** Keys of Redis clients that lie in eventual keyspaces: `prefix=keyspace`. @see docs/guides/eventual.md */
+  /**
+   * Prefixes of Redis keys that are stored in eventual keyspaces, as `prefix=keyspace`.
+   * @see docs/guides/eventual.md
+   */
   eventualKeys: bindings({
     flag: "eventual-keys",
     group: "process",
-    meaning: "Redis keys that begin so lie in that eventual keyspace",
+    meaning: "store Redis keys with this prefix in an eventual keyspace",
     placeholder: "prefix=ks",
     defaultText: "none",
   }),
-  /** How long leaving in order may take when the process ends, in milliseconds. 0 = close at once. */
+  /** Time limit for leaving the cluster gracefully when the process stops, in milliseconds. 0 = close immediately. */
   drainTimeoutMs: duration(25_000, [0, HOUR_MS], {
     flag: "drain-timeout",
     group: "process",
-    meaning: "time to hand over and leave after SIGTERM; 0 = stop at once",
+    meaning: "time limit for draining after SIGTERM; 0 = stop immediately",
   }),
 });

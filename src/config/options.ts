@@ -56,26 +56,24 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   if (options.advertise !== null) {
     const host = parseAddress(options.advertise, DEFAULT_CLUSTER_PORT)?.host ?? "";
     if (isLinkLocalHost(host))
-      throw new RangeError(
-        `option advertise: ${host} is link-local, and others do not know the interface to it`,
-      );
-    if (isWildcardHost(host)) throw new RangeError(`option advertise: nobody can dial ${host}`);
+      throw new RangeError(`option advertise: ${host} is link-local, so other nodes cannot connect to it`);
+    if (isWildcardHost(host)) throw new RangeError(`option advertise: other nodes cannot connect to ${host}`);
   }
   const sources = (["password", "passwordFile", "aclFile"] as const).filter((name) => Boolean(options[name]));
   if (sources.length > 1)
-    throw new TypeError(`options ${sources.join(" and ")} contradict each other: each says who may come in`);
+    throw new TypeError(
+      `options ${sources.join(" and ")} are mutually exclusive: each configures client authentication`,
+    );
   const { tlsCert, tlsKey, tlsCa } = options;
   const hasSecret = options.secret !== "" || options.secretFile !== null;
   if (new Set([tlsCert === null, tlsKey === null, tlsCa === null]).size > 1)
-    throw new TypeError(
-      "options tlsCert, tlsKey and tlsCa belong together: a certificate, its key and who signed it",
-    );
+    throw new TypeError("options tlsCert, tlsKey and tlsCa must be set together");
   if (tlsCert !== null && !hasSecret)
-    throw new TypeError("option tlsCert needs a secret: gossip between nodes goes by it");
+    throw new TypeError("option tlsCert needs a secret, which encrypts gossip between nodes");
   if ((options.respTlsCert === null) !== (options.respTlsKey === null))
-    throw new TypeError("options respTlsCert and respTlsKey belong together: a certificate and its key");
+    throw new TypeError("options respTlsCert and respTlsKey must be set together");
   if (options.respTlsCa !== null && options.respTlsCert === null)
-    throw new TypeError("option respTlsCa needs respTlsCert: without TLS nobody is asked for a certificate");
+    throw new TypeError("option respTlsCa needs respTlsCert: client certificates require TLS");
   return Object.freeze(options);
 }
 

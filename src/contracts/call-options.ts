@@ -66,7 +66,7 @@ export function checkOptions(options: object, known: object, tolerated: object =
   if (options === NO_OPTIONS) return;
   if (typeof options !== "object" || options === null)
     throw new TypeError(
-      `options are an object with any of ${namesOf(known)}, not ${JSON.stringify(options)}`,
+      `options must be an object with any of ${namesOf(known)}, got ${JSON.stringify(options)}`,
     );
   for (const name in options)
     if (
@@ -74,7 +74,7 @@ export function checkOptions(options: object, known: object, tolerated: object =
       !Object.hasOwn(tolerated, name) &&
       Reflect.get(options, name) !== undefined
     )
-      throw new TypeError(`unknown option '${name}': this call takes ${namesOf(known)}`);
+      throw new TypeError(`unknown option '${name}': this call accepts ${namesOf(known)}`);
 }
 
 function namesOf(known: object): string {

@@ -83,7 +83,7 @@ class AbortableSink implements ReplySink {
   readonly #signal: AbortSignalLike;
   readonly #onAbort = (): void => {
     this.#sink.fail(
-      new CremaError("CREMA_ABORTED", "aborted while waiting for the answer", { ambiguous: true }),
+      new CremaError("CREMA_ABORTED", "aborted while waiting for the reply", { ambiguous: true }),
     );
   };
 
@@ -109,10 +109,13 @@ export function faultError(fault: ErrorReply): CremaError {
     case "not-an-integer":
     case "not-a-float":
     case "wrong-type":
-      return new CremaError("CREMA_WRONG_TYPE", `the value does not suit the command: ${fault.code}`);
+      return new CremaError(
+        "CREMA_WRONG_TYPE",
+        `the stored value is not valid for this command: ${fault.code}`,
+      );
     case "increment-overflow":
     case "increment-nan":
-      return new CremaError("CREMA_WRONG_TYPE", `the result does not fit: ${fault.code}`);
+      return new CremaError("CREMA_WRONG_TYPE", `the result is out of range: ${fault.code}`);
     case "shard-full":
       return new CremaError("CREMA_BUSY", "the shard is full", { retryable: true });
     case "value-too-large":
@@ -135,17 +138,15 @@ export function faultError(fault: ErrorReply): CremaError {
     case "session-expired":
     case "session-overrun":
     case "already-acknowledged":
-      return new CremaError("CREMA_INTERNAL", `a command met its session in state ${fault.code}`);
+      return new CremaError("CREMA_INTERNAL", `the command was rejected by its session: ${fault.code}`);
     case "transaction-ended":
-      return new CremaError(
-        "CREMA_BUSY",
-        "the transaction took too long and was given up: nothing was changed",
-        { retryable: true },
-      );
+      return new CremaError("CREMA_BUSY", "the transaction timed out and was aborted: nothing was changed", {
+        retryable: true,
+      });
     case "queue-full":
       return new CremaError(
         "CREMA_BUSY",
-        "too much waits for a transaction that holds this key: nothing was changed",
+        "too many requests are waiting for a transaction that locks this key: nothing was changed",
         { retryable: true },
       );
   }

@@ -118,7 +118,7 @@ function* readBlocks(path: string): Generator<Block, void> {
     const reader = new FileReader(path, file);
     const header = reader.take(HEADER_BYTES);
     if (!MAGIC.equals(header.subarray(0, MAGIC.length)))
-      throw new CheckpointDamage(`${path} is no checkpoint`);
+      throw new CheckpointDamage(`${path} is not a checkpoint file`);
     const version = header.readUInt32BE(MAGIC.length);
     if (version !== CHECKPOINT_FORMAT)
       throw new CheckpointDamage(`${path} has format ${version}, not ${CHECKPOINT_FORMAT}`);
@@ -131,17 +131,17 @@ function* readBlocks(path: string): Generator<Block, void> {
       const checksum = head.readUInt32BE(8);
       if (storedBytes === END_MARK) {
         if (sliceBytes !== checksums.length || checksum !== checksumOf(checksums))
-          throw new CheckpointDamage(`${path}: the end at byte ${at} does not fit what is before it`);
+          throw new CheckpointDamage(`${path}: the trailer at byte ${at} does not match the contents`);
         reader.expectEnd();
         return;
       }
       if (storedBytes > SLICE_BYTES_MAX || sliceBytes > SLICE_BYTES_MAX)
-        throw new CheckpointDamage(`${path}: the block at byte ${at} has an impossible length`);
+        throw new CheckpointDamage(`${path}: the block at byte ${at} has an invalid length`);
       const stored = reader.take(storedBytes);
       if (crc32c(stored) !== checksum)
         throw new CheckpointDamage(`${path}: the block at byte ${at} does not match its checksum`);
       if (storedBytes < 4 || stored.readUInt32LE(0) !== sliceBytes)
-        throw new CheckpointDamage(`${path}: the block at byte ${at} has another length than it says`);
+        throw new CheckpointDamage(`${path}: the block at byte ${at} does not have its declared length`);
       checksums.push(checksum);
       yield { stored, sliceBytes };
     }
@@ -157,7 +157,7 @@ function decompress(path: string, stored: Uint8Array, sliceBytes: number): Uint8
   } catch (error) {
     throw new CheckpointDamage(`${path}: a block cannot be decompressed: ${String(error)}`);
   }
-  throw new CheckpointDamage(`${path}: a block has another length than it says`);
+  throw new CheckpointDamage(`${path}: a block does not have its declared length`);
 }
 
 function checksumOf(checksums: readonly number[]): number {
@@ -183,7 +183,7 @@ class FileReader {
     while (filled < bytes) {
       const read = readSync(this.#file, buffer, filled, bytes - filled, this.offset + filled);
       if (read === 0)
-        throw new CheckpointDamage(`${this.#path} ends too early, at byte ${this.offset + filled}`);
+        throw new CheckpointDamage(`${this.#path} is truncated at byte ${this.offset + filled}`);
       filled += read;
     }
     this.offset += bytes;
@@ -193,6 +193,6 @@ class FileReader {
   expectEnd(): void {
     const read = readSync(this.#file, Buffer.alloc(1), 0, 1, this.offset);
     if (read !== 0)
-      throw new CheckpointDamage(`${this.#path} goes on behind its end, at byte ${this.offset}`);
+      throw new CheckpointDamage(`${this.#path} has unexpected data after its end, at byte ${this.offset}`);
   }
 }

@@ -124,20 +124,21 @@ async function formatOf(path: string): Promise<number | null> {
     if (found.length === 0) return null;
     throw new CremaError(
       "CREMA_STORE_FORMAT",
-      `${path} is not empty and not a data directory of crema (it holds ${found.slice(0, 3).join(", ")}): choose another`,
+      `${path} is not empty and not a Crema data directory (it contains ${found.slice(0, 3).join(", ")}): choose another directory`,
     );
   }
   const description = parse(text);
   if (description?.product !== PRODUCT || typeof description.format !== "number")
     throw new CremaError(
       "CREMA_STORE_FORMAT",
-      `${join(path, DESCRIPTION)} does not describe a data directory of crema`,
+      `${join(path, DESCRIPTION)} does not describe a Crema data directory`,
     );
   if (description.format > CLUSTER_VERSION_MAX)
     throw new CremaError(
       "CREMA_STORE_FORMAT",
-      `the data directory ${path} belongs to a cluster at version ${description.format}, which needs release ` +
-        `${firstRelease(description.format)} or newer, and this release knows up to ${CLUSTER_VERSION_MAX}: use the release that wrote it`,
+      `the data directory ${path} belongs to a cluster at version ${description.format}, ` +
+        `which needs release ${firstRelease(description.format)} or newer; this release ` +
+        `supports up to version ${CLUSTER_VERSION_MAX}: use the release that wrote it`,
     );
   return description.format;
 }

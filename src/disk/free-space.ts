@@ -67,7 +67,7 @@ export class FreeSpace {
     const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(0)} MiB`;
     this.#onLow(
       low
-        ? `only ${mebibytes(this.freeBytes)} are free on the disk, less than ${mebibytes(this.#bytesMin)}`
+        ? `only ${mebibytes(this.freeBytes)} of disk space is free, below the minimum of ${mebibytes(this.#bytesMin)}`
         : null,
     );
   }

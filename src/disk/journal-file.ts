@@ -53,7 +53,7 @@ export class DiskJournalFile implements JournalFile {
     } catch (error) {
       if (!this.#hasWarned)
         this.#warn(
-          `cannot use ${this.#path}; a log entry that ends the process may go unnoticed: ${String(error)}`,
+          `cannot use ${this.#path}; a log entry that crashes the process may go undetected: ${String(error)}`,
         );
       this.#hasWarned = true;
       return undefined;

@@ -177,7 +177,7 @@ export class LevelLogStore implements LogStore {
       await this.#files.sweep(this.#namedFiles());
       await this.#space.start();
       for (const { group, what } of replayed.fallbacks)
-        log("warn", `group ${group} begins from an older checkpoint: ${what}`);
+        log("warn", `group ${group} falls back to an older checkpoint: ${what}`);
       return this.#pastOf(replayed);
     } catch (error) {
       throw logError(logPath, error);
@@ -307,8 +307,7 @@ export class LevelLogStore implements LogStore {
       this.#tidying = this.#tidy()
         .catch((error: unknown) => {
           // The next start tidies what a closed store was not given any more.
-          if (this.#closing === null)
-            this.#parts.log("warn", `the log could not be tidied: ${String(error)}`);
+          if (this.#closing === null) this.#parts.log("warn", `log compaction failed: ${String(error)}`);
         })
         .finally(() => {
           this.#tidying = null;

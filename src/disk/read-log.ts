@@ -46,7 +46,7 @@ export async function readLog(parts: LogParts): Promise<StoreReplay> {
     // Without a mark: a log from which records were dropped just before may begin with some of them, and then a hole. What the node
     // remembers of itself lies behind it.
     if (marked === null && holdsNode(bytes))
-      throw new Error("Corruption: a record before the node's own is missing");
+      throw new Error("Corruption: a record before the node's metadata is missing");
   }
   replay.end();
   replay.index.recall(votesIn(cells));
@@ -58,7 +58,7 @@ export async function readLog(parts: LogParts): Promise<StoreReplay> {
   if (lost > 0)
     log(
       "warn",
-      `the log ends with record ${lastSequence}: the power went before what followed was synced, and ${lost} later records are of no use without it`,
+      `the log ends at record ${lastSequence}: power was lost before the next record was synced, so ${lost} later records were discarded`,
     );
   return replay;
 }

@@ -86,7 +86,7 @@ function encode(turn: number, content: Uint8Array): Uint8Array {
   writer.varint(turn);
   writer.raw(content);
   if (writer.length > SLOT_BYTES - HEADER_BYTES)
-    throw new RangeError(`${content.length} bytes do not fit into a cell`);
+    throw new RangeError(`${content.length} bytes do not fit into a slot`);
   const slot = new Uint8Array(SLOT_BYTES);
   slot[HEADER_BYTES - 1] = writer.length;
   slot.set(writer.view(), HEADER_BYTES);

@@ -44,7 +44,7 @@ export function storeError(directory: string, error: unknown): CremaError {
   if (isNoSpace(error))
     return new CremaError(
       "CREMA_DISK_FULL",
-      `the disk of the data directory ${directory} is full: make space and start again`,
+      `the disk of the data directory ${directory} is full: free some space and restart`,
       { cause: error, retryable: true },
     );
   if (/EROFS|EACCES|EPERM|Permission denied|Read-only file system|ENOTDIR|EEXIST/i.test(text))

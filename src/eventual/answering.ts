@@ -98,7 +98,7 @@ export class Answering implements Responder {
         writeLeafAnswers(answer, question, collection, this.#node.clock.wallMs());
         break;
       default:
-        question.fail("unknown question about eventual keyspaces");
+        question.fail("unknown eventual keyspace request");
     }
     return null;
   }

@@ -42,7 +42,7 @@ export const CONSISTENCIES: readonly Consistency[] = Object.freeze([
 /** Throws `TypeError` for what is no level. */
 export function checkConsistency(consistency: Consistency): void {
   if (!CONSISTENCIES.includes(consistency))
-    throw new TypeError(`consistency is one of ${CONSISTENCIES.join(", ")}, not ${String(consistency)}`);
+    throw new TypeError(`consistency must be one of ${CONSISTENCIES.join(", ")}, got ${String(consistency)}`);
 }
 
 /** Too few members responded in time. A write remains on this node and is replicated when possible. */
@@ -59,7 +59,7 @@ export class TooFewAnswersError extends CremaError {
     const who = answered.length === 0 ? "nobody" : answered.join(", ");
     super(
       "CREMA_TOO_FEW_ANSWERS",
-      `${what}: ${answered.length} of ${needed} other members answered (${who})`,
+      `${what}: ${answered.length} of ${needed} other members responded (${who})`,
       {
         retryable,
         ambiguous: !retryable,

@@ -170,7 +170,7 @@ export class Eventual {
     const ask = (peer: NodeId): Promise<boolean> => this.#readFrom(peer, id, group, found, place);
     const isEnough = await gather({ clock, peers: place.others, quota, timeoutMs: demand.timeoutMs, ask });
     this.#reading.delete(quota);
-    if (!isEnough) throw new TooFewAnswersError("the value may be old", quota.answered, quota.needed, true);
+    if (!isEnough) throw new TooFewAnswersError("the value may be stale", quota.answered, quota.needed, true);
     return this.#living(collection, found);
   }
 

@@ -59,7 +59,7 @@ export class Pages {
       const found = await this.#askFor(id, collection, leaf);
       if (found !== null) return found;
     }
-    throw new TooFewAnswersError("a part of the keyspace cannot be reached", [], 1, true);
+    throw new TooFewAnswersError("part of the keyspace is unreachable", [], 1, true);
   }
 
   /** The leaf `first`, and as many of the following ones of its branch as fit an answer. null: no answer. */

@@ -64,7 +64,7 @@ export class RecordReader {
   read(): KeyedRecord {
     const bytes = this.#bytes;
     const flags = bytes.u8();
-    if ((flags & ~KNOWN_FLAGS) !== 0) bytes.fail("unknown flags of a record");
+    if ((flags & ~KNOWN_FLAGS) !== 0) bytes.fail("unknown record flags");
     const id = (flags & SAME_COLLECTION) === 0 ? bytes.latin1(ID_BYTES_MAX) : this.#id;
     const key = bytes.latin1(RECORD_KEY_BYTES_MAX);
     const ms = bytes.u16() * HIGH_MS + bytes.u32();

@@ -41,19 +41,18 @@ export const NO_RECORD: KeyspaceRecord = Object.freeze({ settings: null, erasedM
 /** Fills in defaults and validates. Throws `TypeError` or `RangeError` naming the setting. */
 export function resolveSettings(given: Partial<KeyspaceSettings>): KeyspaceSettings {
   for (const name of Object.keys(given))
-    if (!Object.hasOwn(DEFAULT_SETTINGS, name))
-      throw new TypeError(`unknown setting '${name}' of a keyspace`);
+    if (!Object.hasOwn(DEFAULT_SETTINGS, name)) throw new TypeError(`unknown keyspace setting '${name}'`);
   const defined = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
   const { replicas, zones, ttlMs, storage, consistency } = { ...DEFAULT_SETTINGS, ...defined };
   const isCount = Number.isInteger(replicas) && Number(replicas) >= 1 && Number(replicas) <= REPLICAS_MAX;
   if (replicas !== "all" && !isCount)
-    throw new RangeError(`replicas is 'all' or 1 .. ${REPLICAS_MAX}, got ${String(replicas)}`);
+    throw new RangeError(`replicas must be 'all' or 1 .. ${REPLICAS_MAX}, got ${String(replicas)}`);
   if (!Array.isArray(zones) || zones.some((zone) => typeof zone !== "string"))
-    throw new TypeError("zones is a list of names");
+    throw new TypeError("zones must be an array of strings");
   if (!(ttlMs >= 0 && ttlMs <= TTL_MS_MAX))
     throw new RangeError(`ttlMs must be 0 .. ${TTL_MS_MAX}, got ${ttlMs}`);
   if (storage !== "memory" && storage !== "disk")
-    throw new TypeError(`storage is 'memory' or 'disk', not ${String(storage)}`);
+    throw new TypeError(`storage must be 'memory' or 'disk', got ${String(storage)}`);
   checkConsistency(consistency);
   return Object.freeze({ replicas, zones: [...zones], ttlMs: Math.ceil(ttlMs), storage, consistency });
 }

@@ -167,7 +167,7 @@ function waitersOf(place: Place, demand: Demand): Waiters | null {
 async function confirmedBy(quota: Quota): Promise<void> {
   if (await quota.over) return;
   throw new TooFewAnswersError(
-    "this node has the write, and will spread it",
+    "this node has applied the write and will replicate it",
     quota.answered,
     quota.needed,
     false,

@@ -263,5 +263,5 @@ export class Gossip {
 
 function bytesOf(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return value;
-  throw new WireError("a state exchange is bytes", 0);
+  throw new WireError("malformed state exchange: expected bytes", 0);
 }

@@ -4,8 +4,8 @@
  * its length, cut wherever a piece ends, and is put together again before the machine sees it.
  */
 import { FRAME_BYTES_MAX } from "../base/limits.ts";
-import { WireError } from "../wire/wire-error.ts";
 import { BULK_CHUNK_BYTES_MAX, type BulkSource } from "../transport/bulk-stream.ts";
+import { WireError } from "../wire/wire-error.ts";
 import { SliceSizes } from "./slice-sizes.ts";
 import type { SnapshotSource } from "./state-machine.ts";
 
@@ -81,8 +81,7 @@ export class SliceJoiner {
 
   /** Throws `WireError` when the stream ended within a slice. */
   finish(): void {
-    if (this.#slice !== null || this.#lengthFilled > 0)
-      throw new WireError("a snapshot ends within a slice", 0);
+    if (this.#slice !== null || this.#lengthFilled > 0) throw new WireError("truncated snapshot slice", 0);
   }
 
   #takeLength(piece: Uint8Array, at: number): number {
@@ -92,7 +91,7 @@ export class SliceJoiner {
     if (this.#lengthFilled < LENGTH_BYTES) return taken;
     this.#lengthFilled = 0;
     const length = new DataView(this.#length.buffer).getUint32(0);
-    if (length === 0 || length > FRAME_BYTES_MAX) throw new WireError(`a slice of ${length} bytes`, at);
+    if (length === 0 || length > FRAME_BYTES_MAX) throw new WireError(`invalid slice length ${length}`, at);
     this.#slice = this.#room(length);
     this.#filled = 0;
     return taken;

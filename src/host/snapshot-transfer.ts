@@ -125,9 +125,13 @@ export class SnapshotTransfer {
     const isCopy = leaderTerm === COPY_TERM;
     const replica = isCopy ? (this.#parts.groups.get(group) ?? null) : this.#parts.admit(group, from);
     if (replica === null || (isCopy && (!replica.isHalted || replica.hasCopy))) {
-      return new CremaError("CREMA_NOT_READY", `group ${group} takes no snapshot from ${from} here`, {
-        retryable: true,
-      });
+      return new CremaError(
+        "CREMA_NOT_READY",
+        `group ${group} on this node does not accept a snapshot from ${from}`,
+        {
+          retryable: true,
+        },
+      );
     }
     const restore: SnapshotSink = replica.machine.beginRestore();
     const writer = isCopy ? null : this.#parts.groups.keepSnapshot(group);
@@ -155,9 +159,13 @@ export class SnapshotTransfer {
         const kept = writer === null ? null : await finished(writer);
         if (isCopy) replica.offerCopy(restore, metadata);
         else if (!this.#parts.groups.installSnapshot(replica, from, leaderTerm, metadata, restore, kept))
-          throw new CremaError("CREMA_NOT_READY", `the replica of group ${group} has gone meanwhile`, {
-            retryable: true,
-          });
+          throw new CremaError(
+            "CREMA_NOT_READY",
+            `the replica of group ${group} was closed during the transfer`,
+            {
+              retryable: true,
+            },
+          );
         this.counters.received++;
         return null;
       },
@@ -207,7 +215,7 @@ function encodeHeader(group: GroupId, leaderTerm: number, at: SnapshotMetadata):
 /** Throws `WireError` or `InvariantError` when the header is not what `encodeHeader` makes. */
 function decodeHeader(header: unknown): { group: GroupId; leaderTerm: number; metadata: SnapshotMetadata } {
   if (!Array.isArray(header) || header.length !== 5)
-    throw new WireError("a snapshot header has five fields", 0);
+    throw new WireError("malformed snapshot header: expected 5 fields", 0);
   const [group, leaderTerm, index, at, configuration] = header as [
     number,
     number,

@@ -177,7 +177,7 @@ export function passes(error: unknown, { deadlineMs }: PutBackOptions): error is
 
 function refusal(fault: ErrorReply): Error {
   if (fault.code === "shard-full") {
-    return new HttpFailure(507, "CLUSTER_FULL", "a shard of the cluster holds as many keys as it can");
+    return new HttpFailure(507, "CLUSTER_FULL", "a shard has reached its key limit");
   }
-  return new CremaError("CREMA_INTERNAL", `a key could not be put back: ${fault.code}`);
+  return new CremaError("CREMA_INTERNAL", `failed to restore a key: ${fault.code}`);
 }

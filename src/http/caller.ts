@@ -45,7 +45,7 @@ export class Caller {
 }
 
 function notAuthenticated(): HttpFailure {
-  const message = "this node wants a password: send it by basic authentication, or as a bearer token";
+  const message = "authentication required: send the password with basic authentication or as a bearer token";
   return new HttpFailure(401, "NOT_AUTHENTICATED", message);
 }
 
@@ -53,6 +53,6 @@ function notAllowed(name: string, rule: string): HttpFailure {
   return new HttpFailure(
     403,
     "NOT_ALLOWED",
-    `user ${name} may not do this: it takes the access rule ${rule}`,
+    `permission denied for user ${name}: the ACL rule ${rule} is required`,
   );
 }

@@ -42,7 +42,7 @@ export class EventStreams {
     });
     this.#open.set(response, mayGoOn);
     response.on("close", () => this.#remove(response));
-    response.on("error", (error) => this.#logger.debug({ error }, "an event stream failed"));
+    response.on("error", (error) => this.#logger.debug({ error }, "event stream failed"));
     this.#stopListening ??= this.#admin.onEvent((event) => this.#broadcast(event));
     this.#heartbeat ??= setInterval(() => this.#broadcast(heartbeat()), this.#heartbeatMs);
     response.write(lineOf(heartbeat()));
@@ -62,7 +62,7 @@ export class EventStreams {
       } else if (response.writableLength + line.length > BEHIND_BYTES_MAX) {
         this.#logger.warn(
           { behindBytes: response.writableLength },
-          "an event stream that is not read is closed",
+          "closed an event stream whose client is not reading",
         );
         response.destroy();
       } else {

@@ -52,7 +52,7 @@ export class FleetHistory {
     const asked = of === undefined ? this.#admin.nodeId : isHex64(of) ? nodeId(of) : null;
     const told = asked === null ? null : await this.#ask(asked, 0);
     if (asked === null || told === null)
-      throw new HttpFailure(404, "NOT_FOUND", `node ${of} is not there, or keeps no figures`);
+      throw new HttpFailure(404, "NOT_FOUND", `node ${of} is unreachable or keeps no metrics history`);
     const steps = new Steps();
     for (const [slot, step] of stepsIn(told)) steps.add(slot, step);
     const step = steps.after(steps.last - 1)[0]?.[1] ?? [];

@@ -68,7 +68,7 @@ export class HttpAccess {
 }
 
 function wrongPassword(): HttpFailure {
-  return new HttpFailure(401, "WRONG_PASSWORD", "there is no user with this name and password");
+  return new HttpFailure(401, "WRONG_PASSWORD", "invalid user name or password");
 }
 
 /** Who somebody says they are. */

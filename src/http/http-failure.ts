@@ -63,7 +63,7 @@ export const INTERNAL_FAILURE: FailureAnswer = Object.freeze({
   status: 500,
   body: {
     code: "CREMA_INTERNAL",
-    message: "internal error, see the log of the node",
+    message: "internal error; see the node's log",
     retryable: false,
     ambiguous: true,
   },

@@ -113,7 +113,7 @@ function checkType(route: Route, { headers }: IncomingMessage): void {
   if (route.method !== "POST") return;
   const type = headers["content-type"]?.split(";")[0]?.trim().toLowerCase();
   if (type === route.takes) return;
-  throw new HttpFailure(415, "UNSUPPORTED_MEDIA_TYPE", `send it with content-type: ${route.takes}`);
+  throw new HttpFailure(415, "UNSUPPORTED_MEDIA_TYPE", `content-type must be ${route.takes}`);
 }
 
 function refuseRoute(
@@ -129,7 +129,11 @@ function refuseRoute(
     return;
   }
   const allow = [...found.routes.keys()].join(", ");
-  const body = { code: "METHOD_NOT_ALLOWED", message: `this path takes ${allow}`, ...failure };
+  const body = {
+    code: "METHOD_NOT_ALLOWED",
+    message: `method not allowed; this path accepts ${allow}`,
+    ...failure,
+  };
   send(response, { status: 405, headers: { allow }, body });
 }
 
@@ -164,7 +168,7 @@ function fail(
   }
   let answer = failureAnswer(error);
   if (answer === null) {
-    logger.error({ error, route: route?.path, requestId }, "an HTTP request failed");
+    logger.error({ error, route: route?.path, requestId }, "HTTP request failed");
     answer = INTERNAL_FAILURE;
   }
   const { status, body, retryAfterSeconds } = answer;

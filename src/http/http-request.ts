@@ -60,7 +60,7 @@ export class HttpRequest {
 
 /** Where a request came from, for people. */
 export function clientOf({ remoteAddress, remotePort = 0 }: Socket): string {
-  if (remoteAddress === undefined) return "a client that has gone";
+  if (remoteAddress === undefined) return "a disconnected client";
   return formatAddress({ host: remoteAddress, port: remotePort });
 }
 
@@ -82,7 +82,7 @@ export async function readBody(message: IncomingMessage, bytesMax: number): Prom
 }
 
 function tooLarge(bytesMax: number): HttpFailure {
-  return new HttpFailure(413, "TOO_LARGE", `the body has more than ${bytesMax} bytes`);
+  return new HttpFailure(413, "TOO_LARGE", `the request body exceeds ${bytesMax} bytes`);
 }
 
 /** The parameter of a path. */

@@ -124,7 +124,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
       new PageGuard(options.names ?? { own: [options.host], added: [] }),
       (user, { socket }) => {
         services.metrics.httpStranger();
-        requests.notLetIn(() => strangerText(user, `a request over HTTP from ${clientOf(socket)}`));
+        requests.notLetIn(() => strangerText(user, `HTTP request from ${clientOf(socket)}`));
       },
     ),
     slowMs: options.slowRequestMs || Number.POSITIVE_INFINITY,
@@ -156,7 +156,7 @@ async function closeServer(
   history.close();
   connections.closeWhenIdle();
   const deadline = setTimeout(() => {
-    logger.warn({}, "HTTP clients that did not finish in time are closed");
+    logger.warn({}, "closed HTTP connections whose requests timed out");
     connections.destroyAll();
   }, CLOSE_TIMEOUT_MS);
   await closed;

@@ -50,7 +50,7 @@ export function entityTag(version: number): string {
 }
 
 export function preconditionFailed(): HttpFailure {
-  return new HttpFailure(412, "PRECONDITION_FAILED", "the key is not as the condition says: read it again");
+  return new HttpFailure(412, "PRECONDITION_FAILED", "precondition failed: read the key again");
 }
 
 function has(tags: Tags, version: number | null): boolean {
@@ -64,7 +64,7 @@ function tagsOf(name: string, header: string | undefined): Tags | null {
   return new Set(
     text.split(",").map((each) => {
       const tag = TAG.exec(each.trim())?.[1];
-      if (tag === undefined) throw badRequest(`${name} is * or a list of entity tags, such as "7"`);
+      if (tag === undefined) throw badRequest(`${name} must be * or a list of entity tags, such as "7"`);
       return /^[1-9][0-9]{0,15}$/.test(tag) ? Number(tag) : 0;
     }),
   );

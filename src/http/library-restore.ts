@@ -29,7 +29,7 @@ export async function putBackLibraries(
     const reply = await untilAnswered(door, source, options);
     if (!(reply instanceof ErrorReply)) libraries++;
     else if (!IS_THERE.test(reply.text))
-      throw new CremaError("CREMA_INTERNAL", `a library could not be put back: ${reply.text}`);
+      throw new CremaError("CREMA_INTERNAL", `failed to restore a library: ${reply.text}`);
   }
   return { written: 0, skipped: 0, expired: 0, libraries };
 }

@@ -91,11 +91,11 @@ function plainName(name: string): string {
 /** Of a page without an address of its own browsers say `null`. */
 function foreignPage(origin = "null"): HttpFailure {
   const whose = origin === "null" ? "another origin" : origin;
-  const message = `a web page of ${whose} may not use this node: let the server of the page ask it`;
+  const message = `cross-origin request from a web page of ${whose} refused: send it from the page's server instead`;
   return new HttpFailure(403, "FOREIGN_PAGE", message);
 }
 
 function unknownName(name: string): HttpFailure {
-  const remedy = `call it by its address, or start it with --http-name ${name} if that is right`;
-  return new HttpFailure(403, "UNKNOWN_NAME", `this node does not know itself as ${name}: ${remedy}`);
+  const remedy = `use the node's address, or start it with --http-name ${name} to allow this name`;
+  return new HttpFailure(403, "UNKNOWN_NAME", `host name ${name} is not allowed: ${remedy}`);
 }

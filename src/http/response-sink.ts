@@ -67,5 +67,5 @@ export class ResponseSink implements BackupSink {
 }
 
 function readerGone(): CremaError {
-  return new CremaError("CREMA_ABORTED", "the reader of the stream has gone");
+  return new CremaError("CREMA_ABORTED", "the client closed the stream");
 }

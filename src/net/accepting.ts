@@ -42,11 +42,11 @@ export class Accepting {
     if (this.#ended || this.#timer !== null) return;
     // One that could not listen again has to go on trying, whatever the reason: somebody else may have taken the port meanwhile.
     if (this.#server.listening && !SHORTAGES.has(error.code)) {
-      this.#log(`the listener at port ${port} reported an error: ${error.message}`);
+      this.#log(`the listener on port ${port} reported an error: ${error.message}`);
       return;
     }
     if (this.#reason !== error.code)
-      this.#log(`port ${port} takes no new connections for now, and is tried again: ${error.message}`);
+      this.#log(`port ${port} cannot accept connections; retrying: ${error.message}`);
     this.#reason = error.code;
     // Only the port: an HTTP server would close its idle connections, too.
     if (this.#server.listening) Server.prototype.close.call(this.#server);

@@ -15,10 +15,10 @@ export function hostToAdvertise(host: string, interfaces: Interfaces = ownInterf
   const addresses = reachableHosts(host, interfaces);
   const [only] = addresses;
   if (only !== undefined && addresses.length === 1) return only;
-  const found = only === undefined ? "no address that others can reach" : `several: ${addresses.join(", ")}`;
+  const found = only === undefined ? "no externally reachable address" : `several: ${addresses.join(", ")}`;
   throw new CremaError(
     "CREMA_ADDRESS_UNAVAILABLE",
-    `--host ${host} listens on all addresses of this machine, which has ${found}: say what others shall dial with --advertise`,
+    `--host ${host} listens on all addresses of this machine, which has ${found}: use --advertise to set the address that other nodes connect to`,
   );
 }
 

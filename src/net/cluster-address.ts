@@ -47,7 +47,7 @@ export function refuseInsecureHost(
   if (isLoopbackHost(host) || insecure || ring?.opensPlain === false) return;
   const why =
     ring === null
-      ? "and nothing is encrypted without a secret: make one with 'crema secret', and give it to all machines (--secret-file)"
+      ? "and traffic is not encrypted without a secret: generate one with 'crema secret' and pass it to every node (--secret-file)"
       : "and the secret allows 'plain'";
   throw new CremaError(
     "CREMA_INSECURE_HOST",

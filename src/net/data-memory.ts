@@ -47,8 +47,9 @@ export function boundsUnlessLimited(
   if (maxMemoryBytes === undefined) return bounds;
   if (maxMemoryBytes > bounds.heapBytes)
     log(
-      `the memory limit is ${mebibytes(maxMemoryBytes)} MiB, but V8's heap takes about ${mebibytes(bounds.heapBytes)} MiB of data, and the ` +
-        "process ends when it is full: enlarge it (NODE_OPTIONS=--max-old-space-size=<MiB>), or lower the limit",
+      `the memory limit is ${mebibytes(maxMemoryBytes)} MiB, but V8's heap holds only about ` +
+        `${mebibytes(bounds.heapBytes)} MiB of data, and the process crashes when it is full: ` +
+        "enlarge the heap (NODE_OPTIONS=--max-old-space-size=<MiB>) or lower the limit",
     );
   return null;
 }

@@ -44,8 +44,8 @@ export function sharesOfProcess(clientsWanted: number, log: (message: string) =>
   const { redis, http, links } = connectionShares(descriptors);
   if (redis < clientsWanted)
     log(
-      `this process may open ${descriptors} files, so it takes ${redis} Redis clients instead of ${clientsWanted}, ` +
-        `${http} HTTP connections and ${links} links of other nodes: raise the limit (ulimit -n) for more`,
+      `the open file limit is ${descriptors}, so this node accepts ${redis} Redis clients instead of ` +
+        `${clientsWanted}, ${http} HTTP connections and ${links} peer links: raise it with ulimit -n`,
     );
   return { redis, http, links };
 }

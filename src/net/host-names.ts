@@ -53,5 +53,5 @@ export class HostNames {
 }
 
 function unknownHost(host: string): Error {
-  return new Error(`no address of ${host} can be used here`);
+  return new Error(`${host} has no address that this node can use`);
 }

@@ -53,12 +53,11 @@ export async function refuseLoopbackHost(
     if (reachable.every((found) => local.has(found))) continue;
     throw new CremaError(
       "CREMA_ADDRESS_UNAVAILABLE",
-      `seed ${formatAddress(seed)} is another machine, and this node would tell it to dial ${here}, where it meets itself: say where ` +
-        `others reach this machine with ${remedy}`,
+      `seed ${formatAddress(seed)} is on another machine and cannot reach this node at the loopback address ${here}: set a reachable address with ${remedy}`,
     );
   }
   if (!isAmongOthers && first === host) return null;
-  return `only nodes on this machine can reach this one at ${here}: for others, say where they reach this machine with ${remedy}`;
+  return `only nodes on this machine can reach this node at ${here}: for other machines, set a reachable address with ${remedy}`;
 }
 
 async function lookUp(

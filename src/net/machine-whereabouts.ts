@@ -40,7 +40,7 @@ export class MachineWhereabouts implements Whereabouts {
     const own = Object.values(interfaces).flatMap((found) => found ?? []);
     if (isLoopbackHost(this.#host) || own.some(({ address }) => address === this.#host)) return null;
     if (!isWildcardHost(this.#bound))
-      return "this machine has lost the address; a node that listens on 0.0.0.0 (--host) follows to the next one";
+      return "this machine no longer has the address; with --host 0.0.0.0 a node follows address changes";
     const found = reachableHosts(this.#bound, interfaces);
     // Of several it is the one from which this machine reaches the others.
     const next = found.length > 1 ? found.find((host) => host === this.#streams?.spokenFrom) : found[0];
@@ -48,7 +48,7 @@ export class MachineWhereabouts implements Whereabouts {
       this.#host = next;
       return null;
     }
-    if (found.length === 0) return "this machine has no address that others can reach";
-    return `this machine has several others, ${found.join(", ")}: say with --advertise which others shall dial`;
+    if (found.length === 0) return "this machine has no externally reachable address";
+    return `this machine has several other addresses (${found.join(", ")}): choose one with --advertise`;
   }
 }

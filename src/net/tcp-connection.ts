@@ -11,7 +11,7 @@ import type { SharedInput } from "./shared-input.ts";
 /** How every connection begins that is encrypted by TLS. No frame of a node does. */
 const TLS_HANDSHAKE = 0x16;
 
-const NOT_ENCRYPTED = "it does not encrypt: it needs the secret of this cluster";
+const NOT_ENCRYPTED = "its connection is not encrypted: it needs the cluster secret";
 
 export class TcpConnection implements Connection {
   readonly remote: Address;
@@ -103,9 +103,7 @@ export class TcpConnection implements Connection {
         if (first === null || socket.bytesWritten > 0 || !socket.writable) this.#read();
         else this.#readInto(input);
       } else if (security === null) {
-        log(
-          `refused ${this.remote.host}: it has the secret of a cluster, and this node has none (--secret-file)`,
-        );
+        log(`refused ${this.remote.host}: it uses a cluster secret, but this node has none (--secret-file)`);
         socket.destroy();
       } else this.#secureWith(security);
     });

@@ -173,13 +173,13 @@ export class ClusterNode {
     this.boot = randomBootNonce(random);
     ports.store.onFailed = (error) => {
       this.storeFailure = error;
-      log("error", `the store takes no more: ${error.message}`);
+      log("error", `log store failed; writes are refused until restart: ${error.message}`);
     };
     this.version = new ClusterVersion(ports.speaks);
     this.#storeVersion = new StoreVersion(ports.format ?? null, clock, (message) => log("warn", message));
     this.#own = openOwnAddress(this, ports, (previous) => this.#moved(previous));
     this.events =
-      ports.events ?? new NodeEvents((error) => log("error", `an event listener failed: ${String(error)}`));
+      ports.events ?? new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`));
     const { links, calls } = openLinks(this, ports, random.fork());
     this.links = links;
     this.#calls = calls;
@@ -411,7 +411,7 @@ export class ClusterNode {
   async join(seeds: readonly Address[], timeoutMs: number): Promise<void> {
     this.#membership.addSeeds(seeds);
     if (await this.waitFor(() => this.control.isListed || this.#closed, timeoutMs)) return;
-    throw new CremaError("CREMA_TIMEOUT", `no cluster could be joined: ${this.#membership.waitingFor}`, {
+    throw new CremaError("CREMA_TIMEOUT", `failed to join a cluster: ${this.#membership.waitingFor}`, {
       retryable: true,
     });
   }
@@ -493,7 +493,9 @@ export class ClusterNode {
   #moved(previous: Address): void {
     const { address, name } = this.identity();
     this.events.emit({ type: "address-changed", address, previous });
-    this.links.restart(`this node has moved from ${formatAddress(previous)} to ${formatAddress(address)}`);
+    this.links.restart(
+      `this node's address changed from ${formatAddress(previous)} to ${formatAddress(address)}`,
+    );
     this.gossip.updateMeta({ address, name });
     this.loneStarts.tell();
     this.#membership.moved();

@@ -45,7 +45,7 @@ export function dispatchFrames(node: LinkedMember): void {
     node.forwarding.onRequestFrame(channel, body);
   });
   links.setRoute(FRAME_RESPONSES, (channel, body) => {
-    turns.begins("frame", "of answers");
+    turns.begins("frame", "of responses");
     node.forwarding.onResponseFrame(channel, body);
   });
   links.setRoute(FRAME_WATCH, (channel, body) => {
@@ -77,7 +77,7 @@ export function dispatchFrames(node: LinkedMember): void {
     node.watches.linkUp();
   };
   links.onLost = (remote, error) => {
-    node.log("debug", `the link with ${remote.node} broke: ${error.message}`);
+    node.log("debug", `the link to ${remote.node} failed: ${error.message}`);
     node.groups.peerSuspected(remote.node);
     node.gossip.probeNow(remote.node);
   };

@@ -90,7 +90,7 @@ export function openTransfers(node: DataNode, background: Background): SnapshotT
     onFailed: (group, peer, error) =>
       node.log("warn", `snapshot of group ${group} to ${peer} failed: ${String(error)}`),
     onPostponed: (group, peer, { message }) =>
-      node.log("debug", `snapshot of group ${group} to ${peer} waits for its turn: ${message}`),
+      node.log("debug", `snapshot of group ${group} to ${peer} is postponed: ${message}`),
   });
 }
 

@@ -3,20 +3,20 @@
  */
 import type { GroupId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import type { Background } from "../scheduler/background.ts";
+import type { Member } from "../contracts/member.ts";
 import { MultiRaft } from "../host/multi-raft.ts";
 import { DEFAULT_HOST_OPTIONS } from "../host/options.ts";
 import { ApplyJournal } from "../host/quarantine/apply-journal.ts";
 import type { SnapshotTransfer } from "../host/snapshot-transfer.ts";
-import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { resolveRaftOptions } from "../raft/options.ts";
 import type { Leadership } from "../raft/ready.ts";
-import { FRAME_RAFT } from "../wire/frame-types.ts";
-import type { Member } from "../contracts/member.ts";
-import type { NodePorts } from "./node-ports.ts";
 import type { Quarantines } from "../replica/quarantine/quarantines.ts";
-import type { ShardMoves } from "./status/shard-moves.ts";
+import type { Background } from "../scheduler/background.ts";
+import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import { FRAME_RAFT } from "../wire/frame-types.ts";
 import type { NodeStanding } from "./lifecycle/standing.ts";
+import type { NodePorts } from "./node-ports.ts";
+import type { ShardMoves } from "./status/shard-moves.ts";
 
 /** Who hears of the groups. It may still be in the making: nothing is heard before the groups start. */
 export interface GroupsOwner extends Omit<Member, "groups"> {
@@ -69,7 +69,7 @@ export function openGroups(
       onSnapshotWanted: (group, peer) => node.transfers.send(group, peer),
       onUnknownGroup: (group, _from, message) => node.control.openFor(group, message),
       onSilent: (peer) => {
-        node.log("debug", `nothing is heard from ${peer}`);
+        node.log("debug", `no messages from ${peer}`);
         node.links.doubt(peer);
         node.gossip.probeNow(peer);
       },
@@ -79,11 +79,11 @@ export function openGroups(
       onOverruled: (group, error) =>
         node.log(
           "warn",
-          `group ${group} lost writes with the power of other machines, and is filled again here: ${error.message}`,
+          `group ${group} lost writes when other machines lost power; this replica will be restored from its leader: ${error.message}`,
         ),
       onCheckpoint: (taken) => node.events.emit({ type: "checkpoint-taken", ...taken }),
       onCheckpointFailed: (group, error) =>
-        node.log("warn", `no checkpoint of group ${group}, it is tried again: ${error.message}`),
+        node.log("warn", `checkpoint of group ${group} failed and will be retried: ${error.message}`),
       onStoreStalled: (stalled) => node.standing.stallChanged(stalled),
     },
     probe: ports.probe,

@@ -112,7 +112,7 @@ export class PubSub implements PubSubApi {
         this.#listeners.deliver(readMessage(reader));
         break;
       default:
-        throw new WireError("unknown operation about messages", 0);
+        throw new WireError("unknown pub/sub operation", 0);
     }
   }
 

@@ -29,7 +29,7 @@ export function proposeConfiguration(
 }
 
 function obstacle(state: RaftState, leading: Leading): string | null {
-  if (leading.transfer !== null) return "leadership is being handed over";
+  if (leading.transfer !== null) return "a leadership transfer is in progress";
   if (state.commit < leading.termStart) return "the leader has not committed an entry of its term yet";
   if (state.configurations.currentIndex > state.commit) return "an earlier change is not committed yet";
   return null;

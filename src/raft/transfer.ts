@@ -10,7 +10,7 @@ import type { RaftState } from "./state.ts";
 
 /** Starts to hand over to `to`, and replaces a running transfer. */
 export function startTransfer(state: RaftState, leading: Leading, to: NodeId): TransferResult {
-  if (to === state.self) return { type: "refused", reason: "this node leads already" };
+  if (to === state.self) return { type: "refused", reason: "this node is already the leader" };
   const peer = leading.peer(to);
   if (peer === undefined || !state.configuration.voters.includes(to)) {
     return { type: "refused", reason: `${to} is not a voter` };

@@ -122,7 +122,7 @@ export class Backups {
     if (!isBackupHeader(header)) return null;
     const awaited = this.#awaited.get(header.backup);
     if (awaited === undefined || awaited.leader !== from.node || awaited.opened) {
-      return new CremaError("CREMA_ABORTED", "nobody waits for this backup any more");
+      return new CremaError("CREMA_ABORTED", "the backup is no longer requested");
     }
     awaited.opened = true;
     return {
@@ -241,8 +241,7 @@ export class Backups {
 
   #checkShard(shard: ShardId): void {
     const shards = this.#parts.shardMap();
-    if (!shards.has(shard))
-      throw new RangeError(`a shard of this cluster is 0 .. ${shards.count - 1}, not ${shard}`);
+    if (!shards.has(shard)) throw new RangeError(`shard must be 0 .. ${shards.count - 1}, got ${shard}`);
   }
 
   #pause(ms: number): Promise<void> {
@@ -276,23 +275,23 @@ function isBackupHeader(header: unknown): header is { readonly backup: number } 
 function readRequest(params: unknown): { readonly shard: ShardId; readonly ticket: number } {
   const [shard, ticket] = Array.isArray(params) ? (params as readonly unknown[]) : [];
   if (typeof shard !== "number" || !Number.isSafeInteger(ticket)) {
-    throw new WireError("a request for a backup names a shard and a ticket", 0);
+    throw new WireError("malformed backup request: expected a shard and a ticket", 0);
   }
   return { shard: shardId(shard), ticket: Number(ticket) };
 }
 
 function tooMany(streams: number): CremaError {
-  return new CremaError("CREMA_BUSY", `${streams} backups are read here already`, {
+  return new CremaError("CREMA_BUSY", `this node is already serving ${streams} backups`, {
     retryable: true,
     retryAfterMs: 1_000,
   });
 }
 
 function broken(leader: NodeId, cause: Error): CremaError {
-  const message = `the backup from node ${leader} broke off: ${cause.message}`;
+  const message = `the backup from node ${leader} was interrupted: ${cause.message}`;
   return new CremaError("CREMA_UNREACHABLE", message, { retryable: true, cause });
 }
 
 function aborted(): CremaError {
-  return new CremaError("CREMA_ABORTED", "the reader of the backup has gone");
+  return new CremaError("CREMA_ABORTED", "the backup client disconnected");
 }

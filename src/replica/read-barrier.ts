@@ -40,7 +40,7 @@ export function atReadBarrier<Result>(
       poll?.cancel();
       const why =
         awaited === null
-          ? `no quorum of shard ${shard} answered`
+          ? `no quorum of shard ${shard} responded`
           : `a transaction on shard ${shard} is still undecided`;
       reject(new CremaError("CREMA_TIMEOUT", why, { retryable: true }));
     });
@@ -75,7 +75,7 @@ export function notLeader(shard: ShardId): CremaError {
 }
 
 export function noLeader(shard: ShardId): CremaError {
-  return new CremaError("CREMA_NO_LEADER", `shard ${shard} has no leader that is known here`, {
+  return new CremaError("CREMA_NO_LEADER", `this node knows no leader of shard ${shard}`, {
     retryable: true,
   });
 }

@@ -15,7 +15,7 @@ export async function reloadReplicas(groups: MultiRaft, clock: Clock): Promise<s
   const untilMs = clock.nowMs() + PATIENCE_MS;
   // Those who wait for one have their answer from the machine that they asked.
   while (machinesOf(groups).some(({ cache }) => cache.hasTransactions)) {
-    if (clock.nowMs() >= untilMs) return "transactions are under way, try again";
+    if (clock.nowMs() >= untilMs) return "transactions are in progress, try again";
     await new Promise<void>((resolve) => clock.setTimer(LOOK_EVERY_MS, resolve));
   }
   return reload(machinesOf(groups));
@@ -27,7 +27,7 @@ function machinesOf(groups: MultiRaft): readonly ShardMachine[] {
 
 function reload(machines: readonly ShardMachine[]): string | null {
   if (machines.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > RELOADED_BYTES_MAX)
-    return "this node holds too much to read it again at once";
+    return "this node holds too much data to reload";
   for (const machine of machines) {
     const source = machine.beginSnapshot();
     const sink = machine.beginRestore();

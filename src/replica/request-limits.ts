@@ -58,7 +58,7 @@ export function commandBytes(command: LogOp): number {
 export function replySizeError(isWrite: boolean): CremaError {
   return new CremaError(
     "CREMA_VALUE_TOO_LARGE",
-    `the answer holds more than ${COMMAND_BYTES_MAX} bytes; ask for fewer keys at a time`,
+    `the reply exceeds ${COMMAND_BYTES_MAX} bytes; request fewer keys at a time`,
     { ambiguous: isWrite },
   );
 }
@@ -67,7 +67,7 @@ function sizeError(bytes: number): CremaError | null {
   if (bytes <= COMMAND_BYTES_MAX) return null;
   return new CremaError(
     "CREMA_VALUE_TOO_LARGE",
-    `one request to a shard holds at most ${COMMAND_BYTES_MAX} bytes, this one has ${bytes}; send fewer keys at a time`,
+    `a request to one shard may have at most ${COMMAND_BYTES_MAX} bytes, got ${bytes}; send fewer keys at a time`,
   );
 }
 
@@ -75,7 +75,7 @@ function countError(asked: LogOp | Query): CremaError | null {
   if (asked.type !== "call" || asked.args.length <= ARGUMENTS_MAX) return null;
   return new CremaError(
     "CREMA_VALUE_TOO_LARGE",
-    `one command on a collection has at most ${ARGUMENTS_MAX} arguments, this one has ${asked.args.length}; send fewer at a time`,
+    `a collection command may have at most ${ARGUMENTS_MAX} arguments, got ${asked.args.length}; send fewer at a time`,
   );
 }
 
@@ -84,7 +84,7 @@ export function keyError(key: string): CremaError | null {
   if (key.length >= 1 && key.length <= KEY_BYTES_MAX) return null;
   return new CremaError(
     "CREMA_KEY_INVALID",
-    `a key has 1 .. ${KEY_BYTES_MAX} bytes, this one has ${key.length}`,
+    `a key must have 1 .. ${KEY_BYTES_MAX} bytes, got ${key.length}`,
   );
 }
 
@@ -93,6 +93,6 @@ export function valueError(value: string): CremaError | null {
   if (value.length <= VALUE_BYTES_MAX) return null;
   return new CremaError(
     "CREMA_VALUE_TOO_LARGE",
-    `a value has at most ${VALUE_BYTES_MAX} bytes, this one has ${value.length}`,
+    `a value may have at most ${VALUE_BYTES_MAX} bytes, got ${value.length}`,
   );
 }

@@ -146,7 +146,8 @@ export class ShardService {
   /** What this replica holds, as it is; may be stale, never uncommitted. Only if {@link canReadLocally}. */
   readLocal(shard: ShardId, query: Query): Reply {
     const reply = this.readIfHere(shard, query, 0);
-    if (reply === undefined) throw new CremaError("CREMA_INTERNAL", `shard ${shard} was never filled here`);
+    if (reply === undefined)
+      throw new CremaError("CREMA_INTERNAL", `the replica of shard ${shard} on this node has no data yet`);
     return reply;
   }
 

@@ -125,7 +125,7 @@ export class Forwarding {
     const number = reader.varint();
     const tag = reader.u8();
     const kind = KINDS[tag % TRACED];
-    if (kind === undefined) throw new WireError("unknown kind of request", reader.offset);
+    if (kind === undefined) throw new WireError("unknown request kind", reader.offset);
     const context = tag >= TRACED ? reader.latin1(TRACE_BYTES_MAX) : null;
     const shard = readShardId(reader);
     const payload = reader.raw(reader.remaining);
@@ -161,7 +161,7 @@ export class Forwarding {
     }
     outstanding.arriving.forget(number);
     const failure = FAILURES[status - 1];
-    if (failure === undefined) throw new WireError("unknown status of a response", reader.offset);
+    if (failure === undefined) throw new WireError("unknown response status", reader.offset);
     if (failure === "not-leader") this.#learnHint(request.shard, channel.remote.node, reader);
     request.dropped(failure);
   }

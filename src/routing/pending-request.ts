@@ -127,12 +127,12 @@ export function deadlineError(request: PendingRequest): CremaError {
   if (request.kind === "write" && request.uncertain > 0) {
     return new CremaError(
       "CREMA_TIMEOUT",
-      `${what}: no answer within the deadline; the write may or may not have been applied`,
+      `${what}: no reply within the deadline; the write may or may not have been applied`,
       { ambiguous: true },
     );
   }
   if (request.uncertain > 0) {
-    return new CremaError("CREMA_TIMEOUT", `${what}: no answer within the deadline`, { retryable: true });
+    return new CremaError("CREMA_TIMEOUT", `${what}: no reply within the deadline`, { retryable: true });
   }
   return new CremaError(
     "CREMA_NO_LEADER",
@@ -150,11 +150,10 @@ export function busyError(shard: ShardId): CremaError {
 
 /** Whoever would have to decide does not answer. */
 export function noQuorumError(shard: ShardId, { voters, answering }: QuorumLoss): CremaError {
-  const who = answering.length === 0 ? "none answers" : `only ${answering.join(" ")} answers`;
+  const who = answering.length === 0 ? "none is reachable" : `only ${answering.join(" ")} is reachable`;
   return new CremaError(
     "CREMA_NO_QUORUM",
-    `shard ${shard} has no majority: of its voters ${voters.join(" ")} ${who}; nothing was changed, and it goes on ` +
-      "when a majority is back",
+    `shard ${shard} has no majority: of its voters ${voters.join(" ")} ${who}; nothing was changed, and the shard resumes when a majority is back`,
     { retryable: true, retryAfterMs: 1_000 },
   );
 }
@@ -163,7 +162,7 @@ export function noQuorumError(shard: ShardId, { voters, answering }: QuorumLoss)
 export function diskFullError(shard: ShardId): CremaError {
   return new CremaError(
     "CREMA_DISK_FULL",
-    `the disk of the node that leads shard ${shard} is full, and no other node can take over; nothing was changed`,
+    `the disk of the leader of shard ${shard} is full, and no other node can take over; nothing was changed`,
     { retryable: true, retryAfterMs: 1_000 },
   );
 }
@@ -171,13 +170,13 @@ export function diskFullError(shard: ShardId): CremaError {
 export function capacityError(shard: ShardId): CremaError {
   return new CremaError(
     "CREMA_CAPACITY",
-    `command not allowed: a node that holds shard ${shard} has no room left, and nothing is removed to make some`,
+    `command not allowed: a node that holds shard ${shard} is full, and no keys can be evicted`,
     { retryable: true, retryAfterMs: 1_000 },
   );
 }
 
 export function closedError(request: PendingRequest): CremaError {
-  return new CremaError("CREMA_CLOSED", `the node closed while a ${request.kind} was under way`, {
+  return new CremaError("CREMA_CLOSED", `the node closed while a ${request.kind} was in progress`, {
     ambiguous: request.kind === "write" && request.uncertain > 0,
   });
 }

@@ -418,7 +418,7 @@ export class Router implements EmbeddedApi {
     if (this.#barred !== null) return barredError(this.#barred, null);
     if (this.#outstanding < OUTSTANDING_MAX) return null;
     this.counters.busy++;
-    return new CremaError("CREMA_BUSY", `${OUTSTANDING_MAX} requests of this node wait for an answer`, {
+    return new CremaError("CREMA_BUSY", `too many pending requests on this node (limit ${OUTSTANDING_MAX})`, {
       retryable: true,
       retryAfterMs: 100,
     });

@@ -199,7 +199,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
       this.#finish(
         request,
         null,
-        new CremaError("CREMA_INTERNAL", "a command was sent again after its answer", { ambiguous: true }),
+        new CremaError("CREMA_INTERNAL", "a command was resent after its reply", { ambiguous: true }),
       );
     } else if (request.kind === "local-read" && !this.localReads.admits(request, index)) {
       this.#askLeader(request);
@@ -447,7 +447,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
 
   #opened(reply: Reply): void {
     if (typeof reply !== "number")
-      throw new CremaError("CREMA_INTERNAL", "the answer to open-session is no session id");
+      throw new CremaError("CREMA_INTERNAL", "the reply to open-session is not a session id");
     if (this.#opening !== null) this.#opening.finished = true;
     this.#opening = null;
     this.#node.counters.sessionsOpened++;

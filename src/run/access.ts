@@ -6,8 +6,8 @@ import { DEFAULT_USER, User } from "../access/user.ts";
 import type { UserStore } from "../access/user-store.ts";
 import { Users } from "../access/users.ts";
 import { CremaError } from "../base/errors.ts";
-import type { ClusterSecret } from "../net/secret/cluster-secret.ts";
 import type { NodeOptions } from "../config/options.ts";
+import type { ClusterSecret } from "../net/secret/cluster-secret.ts";
 import { rightsOf } from "../server/command-rights.ts";
 import { COMMAND_SPECS } from "../server/command-specs.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
@@ -63,11 +63,11 @@ export class Access {
     await warnIfOthersRead(path, log);
     if (secret === null) {
       if (!store.definesDefault)
-        log("warn", `${path} has no line for user default: clients that give no user name are refused`);
+        log("warn", `${path} does not define user default: clients without a user name are refused`);
       return;
     }
     if (users.defaultUser.isOpen)
-      log("warn", `${path} lets user default in without a password, although the cluster has a secret`);
+      log("warn", `${path} allows user default without a password, although the cluster has a secret`);
     this.#forgetSecret = secret.onChange(() => {
       if (!store.definesDefault) users.setDefaultPasswords(passwordHashesOf(secret), false);
     });

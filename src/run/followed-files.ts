@@ -46,10 +46,10 @@ export class FollowedFiles {
       this.#take(contents);
       this.#contents = contents;
       this.#problem = null;
-      this.#log("info", `${this.#paths.join(", ")}: read again, for there was a change`);
+      this.#log("info", `${this.#paths.join(", ")}: reloaded after a change`);
     } catch (error) {
       const problem = error instanceof Error ? error.message : String(error);
-      if (problem !== this.#problem) this.#log("warn", `${problem}; what was read before still counts`);
+      if (problem !== this.#problem) this.#log("warn", `${problem}; the previous contents remain in effect`);
       this.#problem = problem;
     }
   }
@@ -79,5 +79,5 @@ export async function warnIfOthersRead(path: string, log: NodeLog): Promise<void
   // What belongs to somebody else, as mounted secrets do, can only be read here because a group may.
   const tooMuch = uid === process.getuid?.() ? OPEN | GROUP_READS : OPEN;
   if ((mode & tooMuch) === 0) return;
-  log("warn", `others than its owner may read or change ${path}: chmod 600`);
+  log("warn", `${path} is readable or writable by other users: run chmod 600`);
 }

@@ -50,7 +50,7 @@ export async function openClusterNode(world: World, given: NodeOptions): Promise
       options.port,
       new HostNames({
         onStale: (host, address, { message }) =>
-          log("warn", `${host} cannot be looked up (${message}): it is still taken for ${address}`),
+          log("warn", `cannot resolve ${host} (${message}); still using ${address}`),
       }),
       {
         connectionLimit: Math.min(CONNECTION_LIMIT_DEFAULT, connections.links),
@@ -116,7 +116,7 @@ async function openMemory(world: World, options: NodeOptions): Promise<Memory> {
     if (next === null) throw error;
     log("error", error.message);
     const archive = await directory.archive("damaged");
-    log("warn", `the damaged store is kept in ${archive}; this node joins its cluster again under a new id`);
+    log("warn", `the damaged store was moved to ${archive}; this node rejoins its cluster under a new id`);
     return { options: next, ...(await openStore(directory, disk, log)) };
   }
 }

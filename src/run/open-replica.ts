@@ -20,7 +20,7 @@ export async function openReplica(
   const used = storage ?? (await storageIn(directory));
   if (used !== null)
     await Keeping.open(replica, used, clock, (error) =>
-      log("error", `changes of eventual keyspaces are not on disk: ${String(error)}`),
+      log("error", `failed to write eventual keyspaces to disk: ${String(error)}`),
     );
   return replica;
 }

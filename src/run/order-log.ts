@@ -15,10 +15,10 @@ export const BY_PROGRAM = "by the program";
 export const ORDERS = Object.freeze({
   join: (seeds: readonly Address[], force: boolean) =>
     `join the cluster of ${seeds.map(formatAddress).join(", ")}${accepting(force)}`,
-  leave: (node: NodeId, force: boolean) => `let node ${node} leave the cluster${accepting(force)}`,
+  leave: (node: NodeId, force: boolean) => `remove node ${node} from the cluster${accepting(force)}`,
   recover: (lost: readonly NodeId[]) => `recover without the nodes ${lost.join(", ")}`,
   skip: ({ shard, index, step }: SkipOrder) => `skip step ${step} of log entry ${index} of shard ${shard}`,
-  upgrade: () => "finish the upgrade of the cluster",
+  upgrade: () => "finalize the cluster upgrade",
   rebalancing: (paused: boolean) => `${paused ? "pause" : "resume"} rebalancing`,
 });
 
@@ -31,12 +31,12 @@ export class OrderLog {
 
   /** Says that `order` was given, `by` whom, and why it could not be carried out. */
   async follow<Result>(by: string, order: string, carryOut: () => Promise<Result>): Promise<Result> {
-    this.#log("info", `ordered ${by}: ${order}`);
+    this.#log("info", `admin command ${by}: ${order}`);
     try {
       return await carryOut();
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.#log("info", `not done, or not yet: ${order}: ${reason}`);
+      this.#log("info", `admin command failed or is incomplete: ${order}: ${reason}`);
       throw error;
     }
   }
@@ -45,11 +45,11 @@ export class OrderLog {
   leavesOnOrderOfOthers(): void {
     this.#log(
       "info",
-      "ordered through another member: let this node leave the cluster; its log says by whom",
+      "admin command through another member: remove this node from the cluster; that member's log names the client",
     );
   }
 }
 
 function accepting(force: boolean): string {
-  return force ? ", whatever is lost by that" : "";
+  return force ? ", accepting data loss" : "";
 }

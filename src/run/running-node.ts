@@ -83,7 +83,7 @@ export class RunningNode {
       open: (options) => openClusterNode(world, options),
       begins: (next) => this.#begins(next),
       failed: (error) => {
-        world.log("error", `could not come back: ${String(error)}`);
+        world.log("error", `failed to rejoin: ${String(error)}`);
         void this.endings.terminate();
       },
     });
@@ -163,7 +163,7 @@ export class RunningNode {
   async skipEntry(order: SkipOrder, by = BY_PROGRAM): Promise<SkipPlan> {
     const { shard, index, step } = order;
     if (![shard, index, step].every(Number.isSafeInteger) || shard < 0 || shard >= SHARDS_MAX)
-      throw new TypeError("shard, index and step are the integers that skipPlan() returned");
+      throw new TypeError("shard, index and step must be the integers that skipPlan() returned");
     return this.#orders.follow(by, ORDERS.skip(order), () => this.node.quarantines.skip(order));
   }
 
@@ -185,7 +185,7 @@ export class RunningNode {
     const found = (await Promise.all(addresses.map((seed) => this.#world.resolver.resolve(seed)))).flat();
     if (this.#knows(found)) return;
     await refuseGivingUp(this.node, found, timeoutMs, options);
-    this.#lives.succeed("this node gives its cluster up", addresses);
+    this.#lives.succeed("this node is discarding its cluster", addresses);
     await this.#lives.change;
     await this.node.join([], timeoutMs);
   }
@@ -214,7 +214,7 @@ export class RunningNode {
   }
 
   #notInOrder(error: unknown): void {
-    this.#world.log("error", `could not leave in order: ${String(error)}`);
+    this.#world.log("error", `graceful leave failed: ${String(error)}`);
   }
 
   async #fail(error: CremaError): Promise<void> {
@@ -232,7 +232,7 @@ export class RunningNode {
   async #putAside(old: ClusterNode): Promise<void> {
     const archive = await this.#world.directory?.archive(`node-${old.nodeId}`);
     if (archive !== undefined)
-      this.#world.log("warn", `what node ${old.nodeId} had stored is kept in ${archive}`);
+      this.#world.log("warn", `the data of node ${old.nodeId} was moved to ${archive}`);
   }
 
   #begins(node: ClusterNode): void {
@@ -273,7 +273,7 @@ export class RunningNode {
     if (this.#failure !== null) throw this.#failure;
     this.#opened = listed();
     if (this.#opened) return;
-    throw new CremaError("CREMA_ABORTED", "given up before a cluster was joined");
+    throw new CremaError("CREMA_ABORTED", "aborted before joining a cluster");
   }
 
   #adminApi(): AdminApi {

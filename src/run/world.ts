@@ -84,7 +84,7 @@ export async function openWorld(
     hooks.onLog?.(level, message);
   };
   const resolver = new DnsResolver({
-    onFailure: (host, error) => log("debug", `${host} does not resolve: ${error.message}`),
+    onFailure: (host, error) => log("debug", `cannot resolve ${host}: ${error.message}`),
   });
   const warning = await refuseLoopbackHost(options, options.seeds.map(parseSeed), resolver);
   if (warning !== null) log("warn", warning);
@@ -106,7 +106,7 @@ export async function openWorld(
     resolver,
     whereabouts,
     keyHash: await loadKeyHash(),
-    events: new NodeEvents((error) => log("error", `an event listener failed: ${String(error)}`)),
+    events: new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`)),
     listeners: new Listeners(),
     replica,
     services: new ServiceRegistry(clock),

@@ -14,7 +14,7 @@ import type { Request } from "./request.ts";
 
 /** A client that has asked for another database may believe to have it, for libraries send on without looking at the answer. */
 const IN_DATABASE =
-  "ERR not executed: this connection asked for a database that it did not get. SELECT 0 or RESET goes back to database 0";
+  "ERR not executed: SELECT failed on this connection. Send SELECT 0 or RESET to return to database 0";
 
 /** Begins `request`; it may settle before this returns. */
 export function admit(request: Request): void {

@@ -90,9 +90,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
     this.client = new Client(id, owner.services, this);
     socket.on("drain", () => this.#onDrain());
     socket.on("end", () => this.#onEnd());
-    socket.on("error", (error) =>
-      this.#owner.logger.debug({ client: id, error }, "a RESP connection failed"),
-    );
+    socket.on("error", (error) => this.#owner.logger.debug({ client: id, error }, "RESP connection failed"));
     socket.on("close", () => this.#onClose());
   }
 
@@ -186,8 +184,8 @@ export class RespConnection implements RequestHandler, ClientConnection {
 
   brokenBy({ entry }: Request, error: unknown): CremaError {
     const command = entry.spec.name;
-    this.#owner.logger.error({ client: this.client.id, command, error }, "a command failed");
-    return new CremaError("CREMA_INTERNAL", "internal error, see the log of the node", { cause: error });
+    this.#owner.logger.error({ client: this.client.id, command, error }, "command failed");
+    return new CremaError("CREMA_INTERNAL", "internal error; see the node's log", { cause: error });
   }
 
   advanceLater(): void {
@@ -225,7 +223,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
     } catch (error) {
       // Half a reply may be written: nothing that follows could be understood.
       const command = request.entry.spec.name;
-      this.#owner.logger.error({ client: this.client.id, command, error }, "a reply could not be written");
+      this.#owner.logger.error({ client: this.client.id, command, error }, "failed to write a reply");
       this.destroy();
     }
   }
@@ -269,7 +267,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
         address: this.remoteAddress,
         outputBytesMax: this.#owner.limits.outputBytesMax,
       },
-      "a client that does not read its answers is closed",
+      "closed a client that is not reading its replies",
     );
     this.destroy();
   }
@@ -277,7 +275,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
   /** Writes what has gathered, in one write, or what one turn has time for; ends the connection when that was the last of it. */
   flush(): void {
     if (this.#dead) return;
-    this.#owner.services.turns.begins("answer to", this.client.lastCommand);
+    this.#owner.services.turns.begins("reply to", this.client.lastCommand);
     if (!this.#answersSoon) {
       const written = this.#writer.take();
       this.#send(this.#unsentBytes === 0 ? written : [...this.#unsent, ...written]);
@@ -379,7 +377,10 @@ export class RespConnection implements RequestHandler, ClientConnection {
     if (entry === undefined && isHttp(name)) {
       // A browser was lured into speaking to this port: close before it gets to the lines that look like requests.
       this.#owner.services.stats.protocolErrors++;
-      this.#owner.logger.warn({ address: this.remoteAddress }, "an HTTP request on the RESP port is closed");
+      this.#owner.logger.warn(
+        { address: this.remoteAddress },
+        "closed a connection that sent HTTP to the RESP port",
+      );
       this.#finishing = true;
       this.destroy();
       return;

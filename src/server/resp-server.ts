@@ -228,7 +228,9 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   failed(address: string, reason: string): void {
     this.stats.protocolErrors++;
-    this.services.requests.notLetIn(() => `no encryption with a Redis client at ${address}: ${reason}`);
+    this.services.requests.notLetIn(
+      () => `TLS handshake with the Redis client at ${address} failed: ${reason}`,
+    );
   }
 
   flushSoon(connection: RespConnection): void {
@@ -255,7 +257,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   accept(socket: Socket): void {
     if (this.#connections.size >= this.services.settings.maxClients) {
       this.stats.connectionsRejected++;
-      socket.on("error", (error) => this.logger.debug({ error }, "a refused RESP connection failed"));
+      socket.on("error", (error) => this.logger.debug({ error }, "error on a refused RESP connection"));
       // What it has sent is read and dropped: left unread, it would make the system reset the connection before the error arrives.
       socket.resume();
       socket.end("-ERR max number of clients reached\r\n");
@@ -309,10 +311,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   }
 
   #destroyAll(): void {
-    this.logger.warn(
-      { clients: this.#connections.size },
-      "RESP clients that did not finish in time are closed",
-    );
+    this.logger.warn({ clients: this.#connections.size }, "closed RESP connections whose requests timed out");
     for (const connection of this.#connections) connection.destroy();
   }
 }

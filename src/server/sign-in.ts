@@ -38,5 +38,5 @@ export function needsNoPassword(request: Request): boolean {
 
 /** For the log. `user`: null when there is none of that name, which is not shown, for it may be a password in the wrong place. */
 export function strangerText(user: string | null, request: string): string {
-  return `${user === null ? "unknown user" : `wrong password of user ${user}`} in ${request}`;
+  return `${user === null ? "unknown user" : `wrong password for user ${user}`} in ${request}`;
 }

@@ -15,7 +15,7 @@ import type { FleetLife } from "./machine.ts";
 export function whatIsMissing(fleet: Fleet): string | null {
   const { lives } = fleet;
   const first = lives[0];
-  if (first === undefined) return "no process runs";
+  if (first === undefined) return "no process is running";
   for (const life of lives) {
     if (life.process.paused) return `${life.name} is paused`;
     if (life.leaving) return `${life.name} is leaving`;
@@ -23,7 +23,7 @@ export function whatIsMissing(fleet: Fleet): string | null {
     if (reason !== null) return `${life.name} is not ready: ${reason}`;
   }
   const { map } = first.node.control;
-  if (map === null) return `${first.name} knows no map`;
+  if (map === null) return `${first.name} has no cluster map`;
   for (const { name, node } of lives) {
     if (node.control.map?.version !== map.version)
       return `${name} holds map ${node.control.map?.version}, ${first.name} ${map.version}`;
@@ -70,7 +70,7 @@ function missingOfGroup(lives: readonly FleetLife[], map: ClusterMap, group: Gro
     if (leader !== null) return "two replicas lead";
     leader = replica;
   }
-  if (leader === null) return "nobody leads";
+  if (leader === null) return "no leader";
   const { configuration, commit } = leader.raft;
   if (configuration.votersOutgoing.length > 0) return "its configuration is joint";
   const target =

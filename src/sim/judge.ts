@@ -78,8 +78,8 @@ export class Judge {
     else if (verdict.type === "undecided")
       this.fail(
         "linearizability",
-        `the history of ${verdict.key} can be judged`,
-        "too many possibilities",
+        `the history of ${verdict.key} can be checked`,
+        "the search space is too large",
         [],
       );
   }

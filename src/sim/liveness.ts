@@ -27,7 +27,7 @@ export async function becomesWhole(fleet: Fleet, limitMs: number = CALM_LIMIT_MS
   const endMs = fleet.nowMs + limitMs;
   for (;;) {
     const isMoving = fleet.nowMs < fleet.movedAtMs + MOVE_NOTICED_MS;
-    const missing = isMoving ? "machines have moved a moment ago" : whatIsMissing(fleet);
+    const missing = isMoving ? "addresses changed a moment ago" : whatIsMissing(fleet);
     if (missing === null) return null;
     if (fleet.nowMs >= endMs) return missing;
     await fleet.clock.runFor(LOOK_EVERY_MS);
@@ -69,7 +69,7 @@ export async function servesEverywhere(fleet: Fleet, leniency: Leniency = STRICT
   const failures: string[] = [];
   const done = Promise.all(lives.map((life) => serves(life, leniency, failures)));
   if (!(await fleet.settle(done, REQUEST_LIMIT_MS)))
-    return `requests do not end within ${REQUEST_LIMIT_MS} ms`;
+    return `requests do not complete within ${REQUEST_LIMIT_MS} ms`;
   return failures[0] ?? null;
 }
 

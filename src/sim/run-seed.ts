@@ -215,7 +215,7 @@ class Run {
     this.#storm.end();
     this.#workload.stop();
     if (this.#judge.failure !== null) return;
-    await this.#becomeWhole("after the storm a fleet becomes whole again");
+    await this.#becomeWhole("the cluster is healthy after the faults");
     if (this.#judge.failure !== null) return;
     await this.#fleet.clock.runUntil(
       () => (this.#workload.idle && !holdsKeys(this.#fleet)) || this.#judge.failure !== null,
@@ -247,7 +247,7 @@ class Run {
     if (first === undefined) return;
     this.#fleet.boot(first, []);
     for (const machine of others) this.#fleet.boot(machine, [first.address]);
-    await this.#becomeWhole("a fleet that nothing disturbs becomes whole", FOUNDING_LIMIT_MS);
+    await this.#becomeWhole("an undisturbed cluster becomes healthy", FOUNDING_LIMIT_MS);
     this.#begin();
   }
 
@@ -269,7 +269,7 @@ class Run {
     if (wrong !== null)
       this.#judge.fail(
         "liveness",
-        "a whole fleet answers every shard through every node",
+        "a healthy cluster serves every shard through every node",
         wrong,
         this.#judge.everybody(),
       );
@@ -288,14 +288,14 @@ class Run {
     if (life === undefined) return;
     const reckoning = this.#books.reckon(life);
     const ended = await this.#fleet.settle(reckoning, RECKONING_LIMIT_MS);
-    const wrong = ended ? await reckoning : "the reading back does not end";
+    const wrong = ended ? await reckoning : "the final reads do not complete";
     await this.#locks.drain();
     const { wrong: ofLocks } = this.#locks.books;
     if (ofLocks !== null) this.#judge.fail(ofLocks.rule, LOCK_RULES[ofLocks.rule], ofLocks.details, []);
     if (this.#feeds.wrong !== null)
-      this.#judge.fail("feeds", "a replica of Redis is told each write once", this.#feeds.wrong, []);
+      this.#judge.fail("feeds", "a Redis replica receives each write once", this.#feeds.wrong, []);
     if (wrong !== null)
-      this.#judge.fail("counters", "what was acknowledged is there, once", wrong, this.#judge.everybody());
+      this.#judge.fail("counters", "acknowledged writes exist exactly once", wrong, this.#judge.everybody());
     if (this.#judge.failure === null && this.#enabled.includes("transactions"))
       await this.#judgeTransactions(life);
     if (this.#judge.failure === null && this.#enabled.includes("collections"))
@@ -324,7 +324,7 @@ class Run {
       if (this.#judge.failure !== null) return;
       const reckoning = books.reckon(life);
       const ended = await this.#fleet.settle(reckoning, RECKONING_LIMIT_MS);
-      const wrong = ended ? await reckoning : "the reading back does not end";
+      const wrong = ended ? await reckoning : "the final reads do not complete";
       if (wrong !== null) this.#judge.fail(kind, promise, wrong, []);
     }
   }
@@ -332,16 +332,16 @@ class Run {
   async #judgeCollections(life: FleetLife): Promise<void> {
     const reckoning = this.#collections.reckon(life);
     const ended = await this.#fleet.settle(reckoning, RECKONING_LIMIT_MS);
-    const wrong = ended ? await reckoning : "the reading back does not end";
+    const wrong = ended ? await reckoning : "the final reads do not complete";
     if (wrong !== null) this.#judge.fail("collections", "a member is added once, and taken once", wrong, []);
   }
 
   async #judgeTransactions(life: FleetLife): Promise<void> {
     const reckoning = this.#transactions.reckon(life);
     const ended = await this.#fleet.settle(reckoning, RECKONING_LIMIT_MS);
-    const wrong = ended ? await reckoning : "the reading back does not end";
+    const wrong = ended ? await reckoning : "the final reads do not complete";
     if (wrong !== null)
-      this.#judge.fail("transactions", "transactions happen one after the other, each as a whole", wrong, []);
+      this.#judge.fail("transactions", "transactions are serializable and atomic", wrong, []);
   }
 
   /** Lets time pass, until something is found. */

@@ -107,7 +107,7 @@ export function memberMetaProblem(meta: MemberMeta): string | null {
   }
   const bytes = memberMetaBytes(meta);
   if (bytes > MEMBER_META_BYTES_MAX) {
-    return `metadata takes ${bytes} bytes, ${MEMBER_META_BYTES_MAX} are allowed: shorten host, name or zone`;
+    return `metadata has ${bytes} bytes, the limit is ${MEMBER_META_BYTES_MAX}: shorten host, name or zone`;
   }
   return null;
 }

@@ -58,14 +58,14 @@ export class Rumours {
 
 /** A broadcast by this member. Throws `RangeError` if a part exceeds its limits. */
 export function rumourOf(origin: NodeId, key: string, version: number, payload: Uint8Array): Rumour {
-  if (!isRumourKey(key)) throw new RangeError(`a broadcast key has 1..${RUMOUR_KEY_BYTES_MAX} bytes`);
+  if (!isRumourKey(key)) throw new RangeError(`a broadcast key must have 1..${RUMOUR_KEY_BYTES_MAX} bytes`);
   if (payload.length > RUMOUR_PAYLOAD_BYTES_MAX) {
     throw new RangeError(
-      `a broadcast payload has at most ${RUMOUR_PAYLOAD_BYTES_MAX} bytes, got ${payload.length}`,
+      `a broadcast payload may have at most ${RUMOUR_PAYLOAD_BYTES_MAX} bytes, got ${payload.length}`,
     );
   }
   if (!Number.isSafeInteger(version) || version < 0) {
-    throw new RangeError(`a broadcast version is an integer >= 0, got ${version}`);
+    throw new RangeError(`a broadcast version must be an integer >= 0, got ${version}`);
   }
   return { type: "rumour", key, version, origin, payload };
 }

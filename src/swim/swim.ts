@@ -258,7 +258,7 @@ export class Swim {
   updateMeta(nowMs: number, meta: MemberMeta): void {
     this.#enter(nowMs);
     const { id, nonce, clusterId } = this.#self.meta;
-    if (meta.id !== id || meta.nonce !== nonce) throw new RangeError("a member keeps its id and its nonce");
+    if (meta.id !== id || meta.nonce !== nonce) throw new RangeError("a member's id and nonce cannot change");
     this.#self.update(meta);
     if (meta.clusterId !== clusterId) this.#dropForeigners(nowMs);
   }

@@ -24,7 +24,7 @@ import { isForeign, judgeHello, type Objection, objectionToLoopback } from "./ha
 
 const SECRET_WANTED: Objection = Object.freeze({
   code: "CREMA_SECRET_MISMATCH",
-  message: "this cluster has a secret: start the node with the same one (--secret-file)",
+  message: "this cluster requires a secret: start the node with the same one (--secret-file)",
 });
 
 export interface AcceptorEvents {
@@ -69,11 +69,11 @@ export class Acceptor {
     this.#handshaking.add(frames);
     const deadline = clock.setTimer(options.handshakeTimeoutMs, () => {
       counters.handshakesTimedOut++;
-      frames.destroy(new Error("no hello in time"));
+      frames.destroy(new Error("timed out waiting for the hello frame"));
     });
     frames.onClose = () => this.#settle(frames, deadline);
     frames.onFrame = (type, body) => {
-      if (type !== FRAME_HELLO) throw new WireError(`frame ${type} where a hello belongs`, 0);
+      if (type !== FRAME_HELLO) throw new WireError(`expected a hello frame, got frame ${type}`, 0);
       const hello = readHello(new ByteReader(body));
       this.#settle(frames, deadline);
       this.#answer(frames, hello, connection);

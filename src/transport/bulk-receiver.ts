@@ -68,7 +68,7 @@ export class BulkReceiver {
   attach(channel: Channel): void {
     const left = this.#channel;
     this.#channel = channel;
-    left?.destroy(new Error("the bulk stream goes on over another connection"));
+    left?.destroy(new Error("the bulk stream continues on another connection"));
     if (this.#state !== "finished") this.#graceTimer?.cancel();
     channel.onFrame = (type, body) => this.#receive(channel, type, body);
     channel.onClose = (error) => this.#lost(channel, error);
@@ -103,7 +103,7 @@ export class BulkReceiver {
       this.#end(reason);
     } else if (type === FRAME_BULK_DATA && this.#state === "receiving") this.#write(body);
     else if (type === FRAME_BULK_FINISH) this.#finishing(readOffset(body));
-    else throw new WireError(`frame ${type} does not belong here in a bulk stream`, 0);
+    else throw new WireError(`unexpected frame ${type} in a bulk stream`, 0);
   }
 
   #write(chunk: Uint8Array): void {
@@ -111,7 +111,7 @@ export class BulkReceiver {
     this.#takenBytes += bytes;
     this.#shared.counters.bytesReceived += bytes;
     if (this.#takenBytes - this.#digestedBytes > BULK_WINDOW_BYTES)
-      throw new WireError("more bytes than were granted", 0);
+      throw new WireError("received more bytes than were granted", 0);
     let kept: void | Promise<void>;
     try {
       kept = this.#sink?.write(chunk);
@@ -145,7 +145,8 @@ export class BulkReceiver {
 
   /** Told again on every connection on which no result came. The sink hears of it the first time only. */
   #finishing(endBytes: number): void {
-    if (endBytes !== this.#takenBytes) throw new WireError(`an end at ${endBytes} of ${this.#takenBytes}`, 0);
+    if (endBytes !== this.#takenBytes)
+      throw new WireError(`the stream ended at byte ${endBytes}, but ${this.#takenBytes} were received`, 0);
     if (this.#state === "finished") this.#answer();
     if (this.#state !== "receiving") return;
     this.#state = "finishing";
@@ -190,10 +191,14 @@ export class BulkReceiver {
   #graceAgain(error?: Error): void {
     const { clock, options } = this.#shared.links;
     this.#graceTimer?.cancel();
-    const reason = new CremaError("CREMA_UNREACHABLE", `the bulk stream from ${this.#from} broke for good`, {
-      retryable: true,
-      cause: error,
-    });
+    const reason = new CremaError(
+      "CREMA_UNREACHABLE",
+      `the bulk stream from ${this.#from} failed permanently`,
+      {
+        retryable: true,
+        cause: error,
+      },
+    );
     const graceMs = this.#sink?.isImpatient === true ? 0 : options.bulkGraceMs;
     this.#graceTimer = clock.setTimer(graceMs, () => this.abort(reason));
   }

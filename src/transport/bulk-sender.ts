@@ -142,7 +142,7 @@ export class BulkSender {
     const resumed = this.#boot !== null;
     if (resumed && channel.remote.boot !== this.#boot) {
       channel.close();
-      this.#end(this.#unreachable("broke, and its receiver was started anew", null), null);
+      this.#end(this.#unreachable("was interrupted, and its receiver has restarted", null), null);
       return;
     }
     this.#channel = channel;
@@ -173,7 +173,7 @@ export class BulkSender {
     this.#progress();
     switch (type) {
       case FRAME_BULK_ACCEPTED:
-        if (this.#state !== "opening") throw new WireError("a bulk stream is accepted once", 0);
+        if (this.#state !== "opening") throw new WireError("the bulk stream was accepted twice", 0);
         this.#accepted(readAccepted(body));
         break;
       case FRAME_BULK_CREDIT:
@@ -181,20 +181,21 @@ export class BulkSender {
         this.#pump();
         break;
       case FRAME_BULK_RESULT:
-        if (this.#state !== "finishing") throw new WireError("a result before the end of the stream", 0);
+        if (this.#state !== "finishing")
+          throw new WireError("received a result before the end of the stream", 0);
         this.#end(null, readValueFrame(body));
         break;
       case FRAME_BULK_ABORT:
         this.#end(readAbort(body), null);
         break;
       default:
-        throw new WireError(`frame ${type} where an answer to a bulk stream belongs`, 0);
+        throw new WireError(`expected a bulk stream response, got frame ${type}`, 0);
     }
   }
 
   #accepted({ takenBytes, digestedBytes }: BulkPosition): void {
     if (takenBytes < this.#takenBytes || takenBytes > this.#kept.end)
-      throw new WireError(`${takenBytes} bytes taken of ${this.#kept.end}`, 0);
+      throw new WireError(`the receiver reports ${takenBytes} bytes received of ${this.#kept.end}`, 0);
     if (this.#boot === null) this.#boot = this.#channel?.remote.boot ?? null;
     else this.#shared.counters.resumed++;
     if (takenBytes > this.#takenBytes || this.#finishingSinceMs !== null) this.#movedOn();
@@ -207,7 +208,7 @@ export class BulkSender {
 
   #credited(digestedBytes: number): void {
     if (digestedBytes < this.#digestedBytes || digestedBytes > this.#sentBytes)
-      throw new WireError(`${digestedBytes} bytes digested of ${this.#sentBytes}`, 0);
+      throw new WireError(`the receiver reports ${digestedBytes} bytes processed of ${this.#sentBytes}`, 0);
     if (digestedBytes > this.#digestedBytes) this.#movedOn();
     this.#digestedBytes = digestedBytes;
     this.#takenBytes = Math.max(this.#takenBytes, digestedBytes);
@@ -312,7 +313,10 @@ export class BulkSender {
     this.#turn = null;
     this.#stallTimer?.cancel();
     if (error === null || this.#boot === null) {
-      this.#end(this.#unreachable(`broke: ${error?.message ?? "the receiver closed it"}`, error), null);
+      this.#end(
+        this.#unreachable(`was interrupted: ${error?.message ?? "the receiver closed it"}`, error),
+        null,
+      );
       return;
     }
     this.#brokenBy = error;
@@ -344,7 +348,10 @@ export class BulkSender {
 
   #graceEnded(): void {
     const reason = this.#brokenBy?.message ?? "lost";
-    const error = this.#unreachable(`broke and could not go on in time: ${reason}`, this.#brokenBy);
+    const error = this.#unreachable(
+      `was interrupted and could not resume in time: ${reason}`,
+      this.#brokenBy,
+    );
     this.#giveUp(error, error);
   }
 

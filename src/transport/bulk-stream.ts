@@ -101,7 +101,8 @@ export function readAccepted(body: Uint8Array): BulkPosition {
   const reader = new ByteReader(body);
   const position = { takenBytes: reader.varint(), digestedBytes: reader.varint() };
   reader.expectEnd();
-  if (position.digestedBytes > position.takenBytes) throw new WireError("digested before it was taken", 0);
+  if (position.digestedBytes > position.takenBytes)
+    throw new WireError("more bytes processed than received", 0);
   return position;
 }
 

@@ -44,7 +44,7 @@ export class Bulk {
   #closed = false;
   /** Asked for every incoming stream. Until it is set, every stream is refused as not ready. */
   onIncoming: BulkAdmission = () =>
-    new CremaError("CREMA_NOT_READY", "this node takes no bulk streams yet", { retryable: true });
+    new CremaError("CREMA_NOT_READY", "this node does not accept bulk streams yet", { retryable: true });
 
   constructor(links: PeerLinks, background: Background) {
     this.#links = links;
@@ -91,7 +91,7 @@ export class Bulk {
       return Promise.reject(new CremaError("CREMA_ABORTED", "the bulk stream was aborted by its sender"));
     }
     if (!madeRoom(this.#senders, this.#links.options.bulkOutgoingMax)) {
-      const message = `${this.#senders.size} bulk streams leave this node already`;
+      const message = `this node is already sending ${this.#senders.size} bulk streams`;
       return Promise.reject(new CremaError("CREMA_BUSY", message, { retryable: true }));
     }
     const opening = { ...this.#newNumber(), header };
@@ -144,7 +144,8 @@ export class Bulk {
     };
     channel.onClose = settle;
     channel.onFrame = (type, body) => {
-      if (type !== FRAME_BULK_OPEN) throw new WireError(`frame ${type} where a bulk stream opens`, 0);
+      if (type !== FRAME_BULK_OPEN)
+        throw new WireError(`unexpected frame ${type} at the start of a bulk stream`, 0);
       const opening = readOpening(body);
       settle();
       this.#open(channel, opening);
@@ -161,7 +162,7 @@ export class Bulk {
       return;
     }
     // A sender gives no number twice while it uses it, so this one is of a stream that it has left.
-    known?.abort(new CremaError("CREMA_UNREACHABLE", "the sender began another bulk stream of this number"));
+    known?.abort(new CremaError("CREMA_UNREACHABLE", "the sender started another bulk stream with this id"));
     const answer = this.#admit(opening.header, channel.remote);
     if (answer instanceof CremaError) {
       abortChannel(channel, answer);
@@ -189,20 +190,24 @@ function madeRoom(streams: ReadonlyMap<string, BulkSender | BulkReceiver>, most:
   if (streams.size < most) return true;
   for (const stream of streams.values()) {
     if (!stream.suspended) continue;
-    stream.abort(new CremaError("CREMA_BUSY", "a suspended bulk stream made room", { retryable: true }));
+    stream.abort(
+      new CremaError("CREMA_BUSY", "the suspended bulk stream was dropped for a new one", {
+        retryable: true,
+      }),
+    );
     return true;
   }
   return false;
 }
 
 function busy(count: number): CremaError {
-  return new CremaError("CREMA_BUSY", `${count} bulk streams arrive at this node already`, {
+  return new CremaError("CREMA_BUSY", `this node is already receiving ${count} bulk streams`, {
     retryable: true,
   });
 }
 
 function unknownStream(): CremaError {
-  return new CremaError("CREMA_UNREACHABLE", "the receiver does not know this bulk stream any more", {
+  return new CremaError("CREMA_UNREACHABLE", "the receiver no longer knows this bulk stream", {
     retryable: true,
   });
 }

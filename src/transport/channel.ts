@@ -118,7 +118,7 @@ export class Channel {
       this.destroy(
         new CremaError(
           "CREMA_UNREACHABLE",
-          `node ${this.remote.node} was silent for ${Math.round(silentMs)} ms`,
+          `node ${this.remote.node} sent nothing for ${Math.round(silentMs)} ms`,
           {
             retryable: true,
           },
@@ -165,6 +165,6 @@ export class Channel {
   #closed(error: Error | null): void {
     this.onRelease();
     if (this.#farewell) this.onClose(null);
-    else this.onClose(error ?? new Error(`node ${this.remote.node} closed the connection without goodbye`));
+    else this.onClose(error ?? new Error(`node ${this.remote.node} closed the connection unexpectedly`));
   }
 }

@@ -118,7 +118,7 @@ class Attempt implements Dial {
   #sayHello(): void {
     this.#deadline = this.#context.clock.setTimer(this.#context.options.handshakeTimeoutMs, () => {
       this.#context.counters.handshakesTimedOut++;
-      this.#frames.destroy(new Error("no answer to the handshake"));
+      this.#frames.destroy(new Error("the handshake timed out"));
     });
     const writer = this.#frames.beginFrame(FRAME_HELLO);
     if (writer === null) return;
@@ -137,13 +137,13 @@ class Attempt implements Dial {
   #hear(type: number, body: Uint8Array): void {
     if (type === FRAME_WELCOME) this.#welcomed(body);
     else if (type === FRAME_REFUSAL) this.#refused(body);
-    else throw new WireError(`frame ${type} where a welcome belongs`, 0);
+    else throw new WireError(`expected a welcome frame, got frame ${type}`, 0);
   }
 
   #welcomed(body: Uint8Array): void {
     const welcome = readWelcome(new ByteReader(body));
     if (!sameIdentity(this.#local, this.#identity())) {
-      this.#giveUp(this.#unreachable("this node changed its identity meanwhile", null));
+      this.#giveUp(this.#unreachable("this node's identity changed during the handshake", null));
       return;
     }
     const { purpose, expected } = this.#target;
@@ -212,5 +212,5 @@ class Attempt implements Dial {
 function reasonOf(error: Error | null): string {
   const other = error instanceof FrameLengthError ? otherProtocol(error.length) : null;
   if (other === null) return error?.message ?? "closed during handshake";
-  return `${other} answers there. Use the cluster port of the node (--port, default 7946), not its HTTP or Redis port`;
+  return `${other} is listening there. Use the node's cluster port (--port, default 7946), not its HTTP or Redis port`;
 }

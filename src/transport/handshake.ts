@@ -27,11 +27,11 @@ export function judgeHello(hello: Hello, local: Identity, version: ClusterVersio
   if (protocol < Math.max(hello.protocolMin, min)) {
     return refuse(
       "CREMA_PROTOCOL",
-      `this node speaks cluster versions ${min} to ${max}, the dialling one ${hello.protocolMin} to ${hello.protocolMax}`,
+      `this node supports cluster versions ${min} to ${max}, the connecting node ${hello.protocolMin} to ${hello.protocolMax}`,
     );
   }
   if (hello.proof.scheme !== 0) {
-    return refuse("CREMA_PROTOCOL", `authentication scheme ${hello.proof.scheme} is not known here`);
+    return refuse("CREMA_PROTOCOL", `unknown authentication scheme ${hello.proof.scheme}`);
   }
   if (hello.expected !== null && hello.expected !== local.node) {
     return refuse("CREMA_UNREACHABLE", notThere(local, hello.expected));
@@ -73,8 +73,8 @@ export function tooOld(who: string, speaks: number, current: number): Objection 
   return {
     code: "CREMA_PROTOCOL",
     message:
-      `this cluster is at version ${current}, and all its members need release ${firstRelease(current)} or newer: ` +
-      `${who} speaks up to version ${speaks} (release ${firstRelease(speaks)})`,
+      `this cluster is at version ${current}, and all its members need release ${firstRelease(current)} ` +
+      `or newer: ${who} supports up to version ${speaks} (release ${firstRelease(speaks)})`,
   };
 }
 
@@ -123,7 +123,7 @@ export function sameIdentity(then: Identity, now: Identity): boolean {
 }
 
 function notThere(found: Identity, expected: NodeId): string {
-  return `${formatAddress(found.address)} is node ${found.node} now, not ${expected}`;
+  return `${formatAddress(found.address)} is now node ${found.node}, not ${expected}`;
 }
 
 function objectionTo(remote: Identity, local: Identity, purpose: Purpose): Objection | null {
@@ -159,7 +159,7 @@ export function objectionToLoopback(advertised: Address, connection: Connection)
   return {
     code: "CREMA_ADDRESS_UNAVAILABLE",
     message:
-      `a node on ${connection.remote.host} tells others to dial ${formatAddress(advertised)}, which leads each machine to itself: ` +
-      "start it with --host and the address of its machine",
+      `a node on ${connection.remote.host} advertises the loopback address ${formatAddress(advertised)}, ` +
+      "which other machines cannot reach: start it with --host set to its machine's address",
   };
 }

@@ -143,7 +143,7 @@ export class PeerLink {
       if (this.#context.clock.nowMs() - state.sinceMs < REPEATED_AFTER_MS) return;
       state.dial.cancel();
       this.#dial();
-      const reason = `node ${this.node} did not answer in ${REPEATED_AFTER_MS} ms`;
+      const reason = `node ${this.node} did not respond within ${REPEATED_AFTER_MS} ms`;
       this.#answer(null, new CremaError("CREMA_UNREACHABLE", reason, { retryable: true }));
     }
   }
@@ -156,7 +156,7 @@ export class PeerLink {
     if (state.type === "dialling") state.dial.cancel();
     if (state.type === "waiting") state.timer.cancel();
     if (state.type === "up") state.channel.close();
-    this.#answer(null, new CremaError("CREMA_UNREACHABLE", `node ${this.node} is no peer any more`));
+    this.#answer(null, new CremaError("CREMA_UNREACHABLE", `node ${this.node} is no longer a peer`));
   }
 
   #want(): void {
@@ -193,7 +193,7 @@ export class PeerLink {
       this.#retryLater(
         new CremaError(
           "CREMA_UNREACHABLE",
-          `the link to ${this.node} broke: ${error?.message ?? "goodbye"}`,
+          `the link to ${this.node} closed: ${error?.message ?? "closed by the peer"}`,
           {
             retryable: true,
             cause: error ?? undefined,

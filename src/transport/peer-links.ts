@@ -237,7 +237,7 @@ export class PeerLinks {
   whenUp(node: NodeId, waiter: LinkWaiter): void {
     const link = this.#peers.get(node);
     if (link !== undefined) link.whenUp(waiter);
-    else waiter(null, new CremaError("CREMA_UNREACHABLE", `node ${node} is no peer of this node`));
+    else waiter(null, new CremaError("CREMA_UNREACHABLE", `node ${node} is not a peer of this node`));
   }
 
   /** Dials on behalf of calls and bulk streams. */
@@ -317,13 +317,13 @@ export class PeerLinks {
 
   #objection(purpose: Purpose): Objection | null {
     if (purpose !== "link" && !this.#doors.has(purpose)) {
-      return { code: "CREMA_NOT_READY", message: `nobody serves connections for ${purpose} here yet` };
+      return { code: "CREMA_NOT_READY", message: `this node does not accept ${purpose} connections yet` };
     }
     const { incomingMax, clientsMax } = this.options;
     if (purpose === "client" && this.#clients >= clientsMax)
-      return { code: "CREMA_BUSY", message: `this node serves ${clientsMax} clients already` };
+      return { code: "CREMA_BUSY", message: `this node has reached its limit of ${clientsMax} clients` };
     if (this.connections < incomingMax) return null;
-    return { code: "CREMA_BUSY", message: `this node holds ${incomingMax} connections already` };
+    return { code: "CREMA_BUSY", message: `this node has reached its limit of ${incomingMax} connections` };
   }
 
   #admit(channel: Channel): void {
@@ -355,7 +355,7 @@ export class PeerLinks {
       this.#tellClosed(channel);
       if (current) this.#reportLost(channel, error);
     };
-    previous?.destroy(new Error("the peer dialled anew"));
+    previous?.destroy(new Error("the peer reconnected"));
     this.#peers.get(node)?.heard();
   }
 
@@ -413,9 +413,7 @@ export class PeerLinks {
 }
 
 function silent(node: NodeId, silentMs: number): CremaError {
-  return new CremaError(
-    "CREMA_UNREACHABLE",
-    `node ${node} gave no sign of life for ${Math.round(silentMs)} ms`,
-    { retryable: true },
-  );
+  return new CremaError("CREMA_UNREACHABLE", `node ${node} sent nothing for ${Math.round(silentMs)} ms`, {
+    retryable: true,
+  });
 }

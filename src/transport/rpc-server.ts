@@ -48,7 +48,7 @@ export class RpcServer {
     } else if (handler === undefined) {
       this.#refuse(channel, call, new CremaError("CREMA_PROTOCOL", `unknown method '${call.method}'`));
     } else if (this.#serving >= this.#servedMax) {
-      const message = `this node serves ${this.#servedMax} calls already`;
+      const message = `this node has reached its limit of ${this.#servedMax} concurrent calls`;
       this.#refuse(channel, call, new CremaError("CREMA_BUSY", message, { retryable: true }));
     } else {
       void this.#run(channel, call, handler);
@@ -84,7 +84,10 @@ export class RpcServer {
       this.#refuse(
         channel,
         call,
-        new CremaError("CREMA_INTERNAL", `the result of '${call.method}' cannot travel: ${error.message}`),
+        new CremaError(
+          "CREMA_INTERNAL",
+          `the result of '${call.method}' cannot be encoded: ${error.message}`,
+        ),
       );
       return;
     }

@@ -40,7 +40,7 @@ export interface AddressedResult {
 }
 
 const NO_NODE =
-  "something accepts connections there, but does not answer as a node. Is it a cluster port (--port, default 7946)?";
+  "the address accepts connections but does not respond as a Crema node. Is it a cluster port (--port, default 7946)?";
 
 /** One call that waits. */
 interface OpenCall {
@@ -162,7 +162,7 @@ export class Rpc {
     if (this.#closed) return Promise.reject(new CremaError("CREMA_CLOSED", "this node is closing"));
     if (options.signal?.aborted) return Promise.reject(aborted(method, false));
     if (this.#open.size >= this.#links.options.callsWaitingMax) {
-      const message = `${this.#open.size} calls of this node wait already`;
+      const message = `this node has reached its limit of ${this.#open.size} pending calls`;
       return Promise.reject(new CremaError("CREMA_BUSY", message, { retryable: true }));
     }
     return new Promise((resolve, reject) => {
@@ -183,7 +183,7 @@ export class Rpc {
     const onAbort = (): void => this.#fail(call, aborted(method, call.channel !== null));
     const timer = clock.setTimer(options.timeoutMs, () => {
       const hint = call.ownDial?.isUnanswered === true ? `: ${NO_NODE}` : "";
-      const message = `no answer to '${method}' within ${options.timeoutMs} ms${hint}`;
+      const message = `no response to '${method}' within ${options.timeoutMs} ms${hint}`;
       this.#fail(
         call,
         new CremaError("CREMA_TIMEOUT", message, { retryable: true, ambiguous: call.channel !== null }),
@@ -226,13 +226,13 @@ export class Rpc {
       return;
     }
     if (channel.terms.protocol < call.needs) {
-      const message = `node ${channel.remote.node} speaks up to cluster version ${channel.terms.protocol}, '${call.method}' needs ${call.needs}`;
+      const message = `node ${channel.remote.node} supports up to cluster version ${channel.terms.protocol}, but '${call.method}' needs ${call.needs}`;
       this.#fail(call, new CremaError("CREMA_PROTOCOL", message));
       return;
     }
     const writer = channel.beginFrame(FRAME_CALL, "ahead");
     if (writer === null) {
-      const message = `too much waits to be sent to node ${channel.remote.node}`;
+      const message = `the send queue to node ${channel.remote.node} is full`;
       this.#fail(call, new CremaError("CREMA_BUSY", message, { retryable: true }));
       return;
     }
@@ -266,7 +266,7 @@ export class Rpc {
 
   #lost(call: OpenCall, channel: Channel): void {
     if (this.#open.get(call.id) !== call) return;
-    const message = `the connection to node ${channel.remote.node} broke before '${call.method}' was answered`;
+    const message = `the connection to node ${channel.remote.node} was lost before '${call.method}' returned`;
     this.#fail(call, new CremaError("CREMA_UNREACHABLE", message, { retryable: true, ambiguous: true }));
   }
 

@@ -188,7 +188,7 @@ export class ByteReader {
   /** Refuses remaining bytes, because a message must be read to its end. */
   expectEnd(): void {
     if (this.#offset !== this.#end) {
-      throw new WireError(`${this.#end - this.#offset} bytes too many`, this.#offset);
+      throw new WireError(`${this.#end - this.#offset} trailing bytes`, this.#offset);
     }
   }
 
@@ -199,7 +199,8 @@ export class ByteReader {
 
   #take(count: number): number {
     const at = this.#offset;
-    if (count > this.#end - at) throw new WireError(`input ends, ${count} more bytes wanted`, at);
+    if (count > this.#end - at)
+      throw new WireError(`unexpected end of input: ${count} more bytes needed`, at);
     this.#offset = at + count;
     return at;
   }

@@ -38,7 +38,9 @@ export function passwordsIn(content: Uint8Array): readonly [string, ...string[]]
     return text;
   });
   if (first === undefined)
-    throw new TypeError("there is no password in it (blank lines and lines that begin with # do not count)");
+    throw new TypeError(
+      "the file contains no password (blank lines and lines that begin with # are ignored)",
+    );
   return [first, ...others];
 }
 

@@ -179,5 +179,5 @@ function readRelease(reader: ByteReader): string {
 }
 
 function readMagic(reader: ByteReader): void {
-  if (reader.u32() !== MAGIC) throw new WireError("not a crema node", 0);
+  if (reader.u32() !== MAGIC) throw new WireError("not a Crema node", 0);
 }

@@ -37,23 +37,23 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
  * checksum.
  */
 export function lz4Decompress(bytes: Uint8Array, decompressedBytesMax: number): Uint8Array {
-  if (bytes.length <= LENGTH_BYTES) throw new WireError("packed bytes end too early", bytes.length);
+  if (bytes.length <= LENGTH_BYTES) throw new WireError("truncated compressed data", bytes.length);
   const length = Buffer.from(bytes.buffer, bytes.byteOffset, LENGTH_BYTES).readUInt32LE();
   if (length > decompressedBytesMax) {
-    throw new WireError(`packed bytes announce ${length} where at most ${decompressedBytesMax} may come`, 0);
+    throw new WireError(`compressed data declares ${length} bytes, the limit is ${decompressedBytesMax}`, 0);
   }
   if (length > (bytes.length - LENGTH_BYTES) * RATIO_MAX) {
-    throw new WireError(`packed bytes announce ${length}, more than they can unfold to`, 0);
+    throw new WireError(`compressed data declares ${length} bytes, more than it can expand to`, 0);
   }
   const codec = lz4();
   let unpacked: Uint8Array;
   try {
     unpacked = codec.decompress(bytes);
   } catch (error) {
-    throw new WireError(`packed bytes do not unfold: ${reasonOf(error)}`, LENGTH_BYTES);
+    throw new WireError(`decompression failed: ${reasonOf(error)}`, LENGTH_BYTES);
   }
   if (unpacked.length !== length) {
-    throw new WireError(`packed bytes unfold to ${unpacked.length} where they announced ${length}`, 0);
+    throw new WireError(`decompressed to ${unpacked.length} bytes instead of the declared ${length}`, 0);
   }
   return unpacked;
 }

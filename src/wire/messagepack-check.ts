@@ -64,7 +64,7 @@ interface Head {
 
 function headAt(bytes: Uint8Array, at: number): Head {
   const code = bytes[at];
-  if (code === undefined) throw new WireError("input ends", at);
+  if (code === undefined) throw new WireError("unexpected end of input", at);
   if (code < 0x80 || code >= 0xe0) return leaf(1);
   if (code < 0x90) return { bytes: 1, elements: (code & 0x0f) * 2 };
   if (code < 0xa0) return { bytes: 1, elements: code & 0x0f };
@@ -140,7 +140,7 @@ function unsignedAt(bytes: Uint8Array, at: number, count: number): number {
   let value = 0;
   for (let index = at; index < at + count; index++) {
     const byte = bytes[index];
-    if (byte === undefined) throw new WireError("input ends", index);
+    if (byte === undefined) throw new WireError("unexpected end of input", index);
     value = value * 256 + byte;
   }
   return value;

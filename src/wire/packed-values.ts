@@ -33,7 +33,7 @@ export function isPacked(bytes: Uint8Array): boolean {
 export function unpackValue(bytes: Uint8Array): unknown {
   if (!isPacked(bytes)) return textOf(bytes);
   const kind = bytes[1];
-  if (kind !== PLAIN && kind !== TAGGED) throw new WireError(`packed in an unknown way (${kind})`, 1);
+  if (kind !== PLAIN && kind !== TAGGED) throw new WireError(`unknown packing format ${kind}`, 1);
   const value = decodeValue(bytes.subarray(HEADER_BYTES), VALUE_BYTES_MAX);
   return kind === PLAIN ? value : untagCollections(value);
 }
@@ -42,6 +42,6 @@ function textOf(bytes: Uint8Array): string {
   try {
     return utf8.decode(bytes);
   } catch {
-    throw new WireError("neither text nor a packed value", 0);
+    throw new WireError("neither a string nor a packed value", 0);
   }
 }

@@ -78,7 +78,7 @@ function decodeAt(reader: ByteReader, depth: number): Reply {
       return reader.latin1();
     case FAULT: {
       const code = ERROR_REPLY_CODES[reader.u8()];
-      if (code === undefined) throw new WireError("fault with unknown code", reader.offset - 1);
+      if (code === undefined) throw new WireError("error reply with unknown code", reader.offset - 1);
       return code === "refused" ? refusal(reader.latin1()) : FAULTS[code];
     }
     case LIST: {

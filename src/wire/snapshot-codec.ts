@@ -290,13 +290,13 @@ function decodeEntry(reader: ByteReader, tag: number): SnapshotEntry {
 function decodeMore(reader: ByteReader): SnapshotMore {
   const value = kindOfTag(reader.u8())?.read(reader);
   if (value === undefined || typeof value === "string") {
-    throw new WireError("more of what is no collection", reader.offset);
+    throw new WireError("continuation record for a value that is not a collection", reader.offset);
   }
   return { type: "more", value };
 }
 
 function readTime(reader: ByteReader): number {
   const time = reader.f64();
-  if (!Number.isFinite(time)) throw new WireError("a time that is not a number", reader.offset - 8);
+  if (!Number.isFinite(time)) throw new WireError("invalid timestamp", reader.offset - 8);
   return time;
 }

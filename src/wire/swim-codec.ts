@@ -51,7 +51,7 @@ const REASONS: readonly DeathReason[] = ["unreachable", "replaced"];
 /** The sender encrypts its gossip, and this node has no key or another one. */
 export class EncryptedGossipError extends WireError {
   constructor(offset: number) {
-    super("encrypted gossip, and no key to read it", offset);
+    super("encrypted gossip, but this node has no key", offset);
   }
 }
 
@@ -129,10 +129,10 @@ function writeHeader(writer: ByteWriter, header: Header): void {
 }
 
 function readHeader(reader: ByteReader): Header {
-  if (reader.u16() !== MAGIC) throw new WireError("not gossip of crema", reader.offset);
+  if (reader.u16() !== MAGIC) throw new WireError("not a Crema gossip packet", reader.offset);
   const version = reader.u8();
   if (version !== SWIM_WIRE_VERSION) {
-    throw new WireError(`gossip version ${version}, ${SWIM_WIRE_VERSION} wanted`, reader.offset);
+    throw new WireError(`gossip version ${version}, expected ${SWIM_WIRE_VERSION}`, reader.offset);
   }
   const flags = reader.u8();
   if ((flags & SWIM_FLAG_ENCRYPTED) !== 0) throw new EncryptedGossipError(reader.offset);

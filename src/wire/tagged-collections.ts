@@ -22,7 +22,7 @@ export function untagCollections(value: unknown): unknown {
   const pairs = listOf(content).map(pairOf);
   if (tag === MAP) return new Map(pairs);
   if (tag === OBJECT) return Object.fromEntries(pairs);
-  throw new WireError("an unknown kind of collection", 0);
+  throw new WireError("unknown collection kind", 0);
 }
 
 /** `value` itself if no field of it changes, such as a date, which has none. */
@@ -37,7 +37,7 @@ function withFields(
 
 function listOf(value: unknown): readonly unknown[] {
   if (Array.isArray(value)) return value;
-  throw new WireError("a collection without its items", 0);
+  throw new WireError("collection without items", 0);
 }
 
 function pairOf(value: unknown): readonly [string, unknown] {

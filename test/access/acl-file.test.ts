@@ -40,7 +40,7 @@ describe("parseAclFile", () => {
   it.each([
     ["USER ann", "line 1: should begin with the word user and a name"],
     ["user", "line 1: should begin with the word user and a name"],
-    ["\nuser ann\nuser ann on", "line 3: there is a user 'ann' above already"],
+    ["\nuser ann\nuser ann on", "line 3: duplicate user 'ann'"],
     ["user ann on +nosuch", "line 1: word 4 '+nosuch': Unknown command or category name in ACL"],
     ["user ann on (+get ~x)", "line 1: word 4 '(+get': Selectors are not supported"],
   ])("says what is wrong with %j", (text, error) => {

@@ -31,7 +31,7 @@ it("of two processes on copies of one disk the second is refused in clear words,
   await cluster.untilSettled();
 
   // The second time its disk remembers who it is not.
-  for (const manner of ["cannot go on", "cannot start"]) {
+  for (const manner of ["cannot continue", "cannot start"]) {
     const since = new Stopwatch();
     const copy = launch("copy");
     expect(await copy.exited).toEqual({ code: 1, signal: null });

@@ -36,7 +36,7 @@ test.each<[string, string | Uint8Array]>([
 });
 
 test("a file that is no text says so", () => {
-  expect(() => fromFile(Buffer.from('{ "name": "Zoë" }', "latin1"))).toThrow("save it with that encoding");
+  expect(() => fromFile(Buffer.from('{ "name": "Zoë" }', "latin1"))).toThrow("save it as UTF-8");
 });
 
 test.each([

@@ -76,9 +76,9 @@ describe("a node that does not know who asks", () => {
   it.each([
     [
       {},
-      /wants the password of user default\.\nGive it in CREMA_PASSWORD, or .*CREMA_PASSWORD_FILE, or .*CREMA_SECRET_FILE; --user or CREMA_USER/,
+      /requires the password of user default\.\nSet CREMA_PASSWORD or CREMA_PASSWORD_FILE, or .*CREMA_SECRET_FILE .* Use --user or CREMA_USER/,
     ],
-    [{ CREMA_USER: "ops" }, /wants the password of user ops\./],
+    [{ CREMA_USER: "ops" }, /requires the password of user ops\./],
     [
       { CREMA_USER: "ops", CREMA_PASSWORD: "word" },
       /does not know user ops with the password in CREMA_PASSWORD\./,
@@ -142,6 +142,9 @@ it("crema debug tells all members who asks, and which of them do not know it", a
   expect([...heard]).toEqual(["ops:word"]);
   expect(JSON.parse(output).nodes).toEqual([
     expect.objectContaining({ nodeId: NODE_A, missing: [] }),
-    expect.objectContaining({ nodeId: NODE_B, missing: [expect.stringContaining("does not know who asks")] }),
+    expect.objectContaining({
+      nodeId: NODE_B,
+      missing: [expect.stringContaining("rejected the credentials")],
+    }),
   ]);
 });

@@ -139,7 +139,7 @@ describe("crema debug", () => {
     expect(files["node-1-aaaa/log.txt"]).toBe(
       [
         "2026-12-24T06:00:02.000Z info  before",
-        "2026-12-24T06:00:03.000Z warn  the disk has 3 MB left: leaderships are handed over, and nothing is written here until there is space",
+        "2026-12-24T06:00:03.000Z warn  the disk has 3 MB left: transferring leadership; this node writes nothing until space is freed",
         "2026-12-24T06:00:05.000Z error after\n",
       ].join("\n"),
     );
@@ -171,10 +171,10 @@ describe("crema debug", () => {
     expect(code).toBe(0);
     const missing = {
       dead: `127.0.0.1:${dead} cannot be reached (ECONNREFUSED)`,
-      old: "its release (0.1.0) does not tell its log, events and options",
-      closed: "its HTTP port is closed, or not known",
-      stranger: `127.0.0.1:${stranger} answers as no crema node does`,
-      successor: `127.0.0.1:${successor} is the address of node ${NODE_A} now`,
+      old: "its release (0.1.0) does not report its log, events and options",
+      closed: "its HTTP port is disabled or unknown",
+      stranger: `127.0.0.1:${stranger} is not a Crema node`,
+      successor: `127.0.0.1:${successor} now belongs to node ${NODE_A}`,
     };
     const { nodes } = JSON.parse(output);
     expect(nodes).toEqual([
@@ -203,7 +203,7 @@ describe("crema debug", () => {
     });
     const { output } = await run([{ name: "odd", httpPort: port }], "--out", path);
     expect(output).toMatch(/^2 of 2 nodes answered/);
-    expect(output).toContain(`odd-bbbb: 127.0.0.1:${port}/debug answers as no crema node does`);
+    expect(output).toContain(`odd-bbbb: 127.0.0.1:${port}/debug is not a Crema node`);
   });
 
   it("gives a node up that says nothing", async () => {
@@ -216,12 +216,12 @@ describe("crema debug", () => {
     };
     const port = await door({ "/status": silent, "/debug": silent, "/metrics": silent });
     const { output } = await run([{ name: "silent", httpPort: port }], "--out", path);
-    expect(output).toContain(`warning: silent-bbbb: 127.0.0.1:${port} did not answer in time`);
+    expect(output).toContain(`warning: silent-bbbb: 127.0.0.1:${port} timed out`);
   });
 
   it("does not replace a file unless it is told to", async () => {
     writeFileSync(path, "older");
-    await expect(run([], "--out", path)).rejects.toThrow("exists already; --force replaces it");
+    await expect(run([], "--out", path)).rejects.toThrow("already exists; use --force to replace it");
     expect(readFileSync(path, "utf8")).toBe("older");
     await run([], "--out", path, "--force");
     expect(unpacked()["README.txt"]).toContain("complete");
@@ -231,7 +231,7 @@ describe("crema debug", () => {
     const { command, given } = await readCommandLine(["debug", "--out", path]);
     const cluster = new ClusterHttp(`127.0.0.1:${await deadDoor()}`);
     const context = { cluster, colours: PLAIN, stdout: process.stdout, stdin: process.stdin };
-    await expect(command.run(given, context)).rejects.toThrow("nobody answers at");
+    await expect(command.run(given, context)).rejects.toThrow("cannot connect to");
     expect([existsSync(path), readdirSync(folder)]).toEqual([false, []]);
   });
 

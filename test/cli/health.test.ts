@@ -95,11 +95,9 @@ describe("crema health", () => {
 
   it("fails when nobody answers, or not in time", async () => {
     answer = () => {};
-    await expect(run("--timeout", "100ms")).rejects.toThrow(
-      /not ready: 127\.0\.0\.1:\d+ did not answer in time/,
-    );
+    await expect(run("--timeout", "100ms")).rejects.toThrow(/not ready: 127\.0\.0\.1:\d+ timed out/);
     answer = (response) => response.destroy();
-    await expect(run()).rejects.toThrow(/not ready: nobody answers at/);
+    await expect(run()).rejects.toThrow(/not ready: cannot connect to/);
   });
 
   it("does not take the word of something that is not a node", async () => {

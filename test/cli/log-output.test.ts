@@ -35,7 +35,7 @@ describe.each(["json", "pretty"] as const)("a log in %s", (format) => {
     expect(lines[0]).toContain("first");
     expect(lines[1]).toHaveLength(20);
     expect(lines[2]).toContain("again");
-    expect(lines[3]).toContain("2 lines of this log are missing: ENOSPC: no space left on device");
+    expect(lines[3]).toContain("2 log lines were dropped: ENOSPC: no space left on device");
     expect(lines[4]).toContain("last");
   });
 

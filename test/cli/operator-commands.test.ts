@@ -144,7 +144,7 @@ describe("crema", () => {
       },
     });
     const watching = command.run(given, { ...contextOf(server), stdout: stdout as never });
-    await expect(watching).rejects.toThrow(/nobody answers/);
+    await expect(watching).rejects.toThrow(/cannot connect/);
     expect([...printed.matchAll(/map version (\d)/g)].map((match) => match[1])).toEqual(["1", "2"]);
   });
 
@@ -173,7 +173,7 @@ describe("crema", () => {
     answer = (_request, response) => void response.end(JSON.stringify(exampleRebalance()));
     expect(await run(["rebalance", "pause"])).toMatchObject({ code: 0, output: "OK\n" });
     expect(await run(["rebalance", "resume"])).toMatchObject({ code: 0, output: "OK\n" });
-    expect((await run(["rebalance", "status"])).output).toContain("rebalancing is on");
+    expect((await run(["rebalance", "status"])).output).toContain("rebalancing is enabled");
     expect(JSON.parse((await run(["rebalance", "status", "--json"])).output)).toEqual(exampleRebalance());
     expect(seen.map(({ line, body }) => `${line} ${body}`.trim())).toEqual([
       "POST /rebalance/pause {}",
@@ -201,14 +201,12 @@ describe("crema", () => {
       { line: "POST /admin/leave", body: `{"nodeId":"${NODE_B}"}` },
     ]);
     // Without the flag the same answer is the end.
-    await expect(run(["leave", "node-2"])).rejects.toThrow("no member is called");
+    await expect(run(["leave", "node-2"])).rejects.toThrow("no member matches");
     await expect(run(["leave", "node-1"])).rejects.toThrow("still draining [CREMA_TIMEOUT]");
   });
 
   it("does not take a node for gone whose drain is not over in time, or of which nobody else can tell", async () => {
-    await expect(run(["leave", "node-2", "--wait", "100ms"])).rejects.toThrow(
-      /is draining, and has not left yet/,
-    );
+    await expect(run(["leave", "node-2", "--wait", "100ms"])).rejects.toThrow(/is still draining/);
     // The asked one leaves; the other members have doors where nobody answers.
     const closed = createServer().listen(0, "127.0.0.1");
     await once(closed, "listening");
@@ -221,7 +219,7 @@ describe("crema", () => {
       if (request.method === "POST") response.writeHead(204).end();
       else response.end(JSON.stringify(exampleStatus({ members })));
     };
-    await expect(run(["leave", "--wait", "300ms"])).rejects.toThrow(/is draining, and has not left yet/);
+    await expect(run(["leave", "--wait", "300ms"])).rejects.toThrow(/is still draining/);
   });
 
   it("ends with 1 when a key is not there", async () => {
@@ -247,7 +245,7 @@ describe("crema", () => {
       "POST /admin/leave {}",
       ...Array.from({ length: 4 }, () => `POST /admin/leave {"nodeId":"${NODE_B}"}`),
     ]);
-    await expect(run(["leave", "zzzz"])).rejects.toThrow("no member is called 'zzzz'");
+    await expect(run(["leave", "zzzz"])).rejects.toThrow("no member matches 'zzzz'");
     await run(["join", "10.0.0.9"]);
     expect(seen.at(-1)?.body).toBe('{"seeds":["10.0.0.9:7946"]}');
     await expect(run(["join", "a:b:c"])).rejects.toThrow("'a:b:c' is not host:port");
@@ -300,18 +298,18 @@ describe("crema", () => {
       .status()
       .catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(CommandFailed);
-    expect(String(failure)).toContain(`nobody answers at http://127.0.0.1:${address.port} (ECONNREFUSED)`);
+    expect(String(failure)).toContain(`cannot connect to http://127.0.0.1:${address.port} (ECONNREFUSED)`);
     expect(String(failure)).toContain("--http host:port or CREMA_HTTP");
   });
 });
 
 describe("the command line of crema", () => {
   it.each([
-    [[], "which command?"],
+    [[], "missing command"],
     [["stats"], "unknown command 'stats'; did you mean status?"],
     [["status", "--jsn"], "unknown flag --jsn of 'status'; did you mean --json?"],
     [["status", "extra"], "unexpected argument 'extra' after status"],
-    [["rebalance"], "which command of rebalance: status or pause or resume?"],
+    [["rebalance"], "rebalance needs a subcommand: status or pause or resume?"],
     [["get"], "get needs <key>"],
     [["set", "--ttl", "1h"], "set needs <key> [value]"],
     [["get", "a", "b"], "unexpected argument 'b' after get"],
@@ -386,8 +384,8 @@ describe("recover", () => {
     expect(code).toBe(0);
     expect(output).toMatch(/system +aaaa bbbb +aaaa +aaaa +17/);
     expect(output).toMatch(/shard 3 +bbbb +- +aaaa +nothing left/);
-    expect(output).toContain("Of 1 shard no replica is left");
-    expect(output).toContain("Nothing was done.");
+    expect(output).toContain("No replica is left of 1 shard");
+    expect(output).toContain("Nothing was changed.");
     expect(seen.map(({ line }) => line).sort()).toEqual(["GET /admin/recover", "GET /status"]);
   });
 
@@ -395,13 +393,15 @@ describe("recover", () => {
     answerWith(plan);
     const { code, output } = await run(["recover", "--force"]);
     expect(code).toBe(0);
-    expect(output).toContain("Done: 2 groups go on.");
+    expect(output).toContain("Done: 2 groups recovered.");
     expect(seen.at(-1)).toEqual({ line: "POST /admin/recover", body: JSON.stringify({ lost: [NODE_B] }) });
   });
 
   it("says why it cannot be done yet", async () => {
-    answerWith({ ...plan, obstacle: "node x still hears of node y" });
-    expect((await run(["recover"])).output).toContain("It cannot be done now: node x still hears of node y.");
+    answerWith({ ...plan, obstacle: "node x still considers node y alive" });
+    expect((await run(["recover"])).output).toContain(
+      "Not possible now: node x still considers node y alive.",
+    );
   });
 
   it("orders nothing when there is nothing to recover, and prints JSON for programs", async () => {
@@ -429,7 +429,7 @@ describe("upgrade", () => {
     answerWith([]);
     expect(await run(["upgrade"])).toMatchObject({
       code: 0,
-      output: "The cluster is at version 2 now: every member needs release 0.2.0 or newer.\n",
+      output: "The cluster is now at version 2: every member needs release 0.2.0 or newer.\n",
     });
     expect(seen.map(({ line }) => line)).toEqual(["POST /admin/upgrade"]);
     answerWith([], 2);
@@ -440,10 +440,10 @@ describe("upgrade", () => {
     answerWith([]);
     const { code, output } = await run(["upgrade", "--dry-run"]);
     expect(code).toBe(0);
-    expect(output).toContain("'crema upgrade' takes the cluster from version 1 to 2");
+    expect(output).toContain("'crema upgrade' raises the cluster from version 1 to 2");
     const plan = answerWith([old, silent]);
     await expect(run(["upgrade", "--dry-run"])).rejects.toThrow(
-      /0\.2\.0 or newer first.*\n {2}b at 10\.0\.0\.2:7946 \(.+\) runs 0\.1\.0\n {2}10\.0\.0\.3:7946 \(.+\) is not heard of$/,
+      /0\.2\.0 or newer first.*\n {2}b at 10\.0\.0\.2:7946 \(.+\) runs 0\.1\.0\n {2}10\.0\.0\.3:7946 \(.+\) is unreachable$/,
     );
     const told = await run(["upgrade", "--dry-run", "--json"]);
     expect([told.code, JSON.parse(told.output)]).toEqual([1, plan]);

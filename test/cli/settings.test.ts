@@ -131,7 +131,7 @@ describe("crema-node settings", () => {
 
   it("take no secret on the command line, where everybody on the machine can read it", () => {
     expect(refusal("--password x")).toBe(
-      '--password would show it to everybody on this machine: set CREMA_PASSWORD, or "password" in the file of --config',
+      '--password would be visible to all users of this machine: set CREMA_PASSWORD, or "password" in the --config file',
     );
     expect(settings("", { CREMA_PASSWORD: "x" }).node.password).toBe("x");
     expect(settings(`--config ${configFile({ password: "y" })}`).node.password).toBe("y");
@@ -139,9 +139,7 @@ describe("crema-node settings", () => {
 
   it("close a door by name", () => {
     expect(settings("--no-resp --no-http").node).toMatchObject({ respPort: null, httpPort: null });
-    expect(refusal("--no-http --http-port 8000")).toBe(
-      "--no-http and --http-port 8000 contradict each other",
-    );
+    expect(refusal("--no-http --http-port 8000")).toBe("--no-http conflicts with --http-port 8000");
   });
 
   it.each([
@@ -151,7 +149,7 @@ describe("crema-node settings", () => {
     ["checkpoints-kept", "1"],
     ["min-free-disk", "0"],
   ] as const)("refuse --%s without --data-dir, wherever it was said", (flag, value) => {
-    const refused = `--${flag} needs --data-dir: without one this node keeps nothing on a disk`;
+    const refused = `--${flag} needs --data-dir: without it this node stores nothing on disk`;
     expect(refusal(`--${flag} ${value}`)).toBe(refused);
     expect(refusal("", { [environmentName(flag)]: value })).toBe(refused);
     expect(() => settings(`--${flag} ${value}`, { CREMA_DATA_DIR: "/var/lib/crema" })).not.toThrow();
@@ -195,7 +193,7 @@ describe("crema-node settings", () => {
     ["--eviction fifo", "--eviction: 'fifo' is not one of lru, lfu, none"],
     ["--bootstrap maybe", "--bootstrap: 'maybe' is not one of auto, never, force"],
     ["--log-format xml", "--log-format: 'xml' is not one of pretty, json"],
-    ["serve", "unexpected argument 'serve'; settings start with --"],
+    ["serve", "unexpected argument 'serve'; options start with --"],
     ["--host 10.0.0.1", /^--host 10\.0\.0\.1 is not a loopback address.* --secret-file.* --insecure/],
   ])("refuse %s by name", (line, message) => {
     const said = refusal(line);
@@ -214,14 +212,14 @@ describe("crema-node settings", () => {
   it.each([
     [{ respPort: 1 }, 'unknown field "respPort"; did you mean resp-port?'],
     [{ config: "x" }, 'unknown field "config"'],
-    [{ port: { a: 1 } }, '"port" must be a text or a number'],
-    [{ port: null }, '"port" must be a text or a number'],
+    [{ port: { a: 1 } }, '"port" must be a string or a number'],
+    [{ port: null }, '"port" must be a string or a number'],
     [{ insecure: "yes" }, '"insecure" must be true or false'],
-    [[], "must hold one JSON object with settings as fields"],
+    [[], "must contain one JSON object with settings as fields"],
     ["{ port: 1 }", "line 1, column 3: "],
     ['{ "port": 1, "port": 2 }', 'line 1, column 14: "port" is given twice'],
-    ["{ \u201cport\u201d: 1 }", 'texts stand between straight double quotes ("), not \u201c'],
-    ['{ "port": 1', "the file ends too early"],
+    ["{ \u201cport\u201d: 1 }", 'strings need straight double quotes ("), not \u201c'],
+    ['{ "port": 1', "unexpected end of file"],
     [{ "print-config": true }, 'unknown field "print-config"'],
   ])("refuse the file %j", (content, message) => {
     const path = configFile(content);

@@ -90,7 +90,7 @@ describe("a command that was given several nodes", () => {
     expect(seen).toEqual(["dying: GET /status", "living: GET /status"]);
     seen = [];
     await expect(new ClusterHttp([dying, living]).set("k", "v", null)).rejects.toThrow(
-      `http://${dying} hung up (ECONNRESET)\nIt may have done what it was told`,
+      `http://${dying} closed the connection (ECONNRESET)\nThe command may have taken effect`,
     );
     expect(seen).toEqual(["dying: PUT /kv/k"]);
   });
@@ -112,7 +112,7 @@ describe("a command that was given several nodes", () => {
       await listening((_request, response) => void response.writeHead(404).end()),
     ];
     await expect(new ClusterHttp([dead, other]).status()).rejects.toThrow(
-      `none of 2 nodes answers:\n  ${dead} cannot be reached (ECONNREFUSED)\n  ${other} answers as no crema node does (HTTP 404)`,
+      `none of 2 nodes responded:\n  ${dead} cannot be reached (ECONNREFUSED)\n  ${other} is not a Crema node (HTTP 404)`,
     );
   });
 });

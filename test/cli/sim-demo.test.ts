@@ -38,7 +38,7 @@ describe("crema sim demo", () => {
       "4. Heal",
       "5. Safety checks",
     ]);
-    expect(output).toMatch(/All 5 checks hold: a leader was lost, and no promise was broken\.\n$/);
+    expect(output).toMatch(/All 5 checks passed: a leader was lost, and no guarantee was violated\.\n$/);
     expect(output).not.toContain("\u001b");
     expect(Math.max(...output.split("\n").map(({ length }) => length))).toBeLessThanOrEqual(100);
     expect(output).not.toMatch(/\n\n\n/);
@@ -79,7 +79,7 @@ describe("the view of the demo", () => {
     expect(first).toEqual([
       "",
       "    0.000 s  before",
-      "  NODE  NETWORK  ROLE      TERM  LOG ENDS AT  COMMITTED  APPLIED  LEADER   COFFEE",
+      "  NODE  NETWORK  ROLE      TERM  LAST INDEX  COMMITTED  APPLIED  LEADER   COFFEE",
       "  m1    ok       follower     1            4          4        3  unknown  -",
     ]);
     const same = view.lines({ type: "nodes", atMs: 1, caption: "before", nodes: [node("m1", 1)] });

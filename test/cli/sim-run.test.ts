@@ -140,13 +140,13 @@ describe("the flags of crema sim run", () => {
   });
 
   it.each([
-    ["--seed 1 --seeds 2", "--seed runs one seed and --seeds many: give one of the two"],
-    ["--seed 1 --first 2", "--first belongs to --seeds"],
+    ["--seed 1 --seeds 2", "--seed and --seeds are mutually exclusive"],
+    ["--seed 1 --first 2", "--first applies to --seeds"],
     ["--trace", "--trace needs --seed"],
-    ["--seed 1 --trace --json", "--trace and --json exclude each other"],
+    ["--seed 1 --trace --json", "--trace and --json are mutually exclusive"],
     ["--seed -1", "--seed: '-1' is not an integer 0 .. 2^64-1"],
     ["--seed 18446744073709551616", "is not an integer 0 .. 2^64-1"],
-    ["--seeds 2 --first 18446744073709551615", "--first: only 1 seeds are left"],
+    ["--seeds 2 --first 18446744073709551615", "--first: only 1 seeds remain"],
     ["--seeds 0", "--seeds: '0' is not an integer 1 .. 1000000000"],
     ["--nodes 10", "--nodes: '10' is not an integer 1 .. 9"],
     ["--shards x", "--shards: 'x' is not an integer 1 .. 64"],
@@ -167,7 +167,7 @@ describe("the flags of crema sim run", () => {
 
 describe("a command of two words", () => {
   it.each([
-    [["sim"], "which command of sim: demo or run or scenario?"],
+    [["sim"], "sim needs a subcommand: demo or run or scenario?"],
     [["sim", "rn"], "unknown command 'sim rn'; did you mean sim run?"],
     [["simm"], "unknown command 'simm'; did you mean sim?"],
     [["run"], "unknown command 'run'"],
@@ -184,7 +184,7 @@ describe("crema sim run", () => {
     expect(code).toBe(0);
     expect(pool.asked.map(({ seed }) => seed)).toEqual([40n, 41n, 42n, 43n, 44n]);
     expect(output).toMatch(/^crema sim run: 5 seeds, 40 \.\. 44 {2}\(again: --seeds 5 --first 40\)\n/);
-    expect(output).toMatch(/\n5 seeds, no broken promise\n$/);
+    expect(output).toMatch(/\n5 seeds, all checks passed\n$/);
   });
 
   it("ends with 1 and a command for each failing seed", async () => {
@@ -193,9 +193,9 @@ describe("crema sim run", () => {
     );
     const { code, output } = await run("--seeds 4 --first 1 --jobs 1", pool);
     expect(code).toBe(1);
-    const verdict = output.slice(output.indexOf("4 seeds, 2 with a broken promise:"));
+    const verdict = output.slice(output.indexOf("4 seeds, 2 failed:"));
     expect(verdict.split("\n").map((line) => line.trim())).toEqual([
-      "4 seeds, 2 with a broken promise:",
+      "4 seeds, 2 failed:",
       "",
       "seed 2  log-matching: equal logs are equal",
       "npx crema sim run --seed 2 --trace",
@@ -214,7 +214,7 @@ describe("crema sim run", () => {
     expect(output).toMatch(/\ncode {10}(commit [0-9a-f]{40}|crema-node \d)/);
     expect(output).toMatch(/\ntrace hash {4}00c0ffee00c0ffee\n/);
     expect(output).toContain("\nlog-matching at 1234.5 ms: equal logs are equal\n\n  index 7\n");
-    expect(output).toContain("the last events of the nodes concerned\n    1234.5 ms  m1: leads\n");
+    expect(output).toContain("last events of the affected nodes\n    1234.5 ms  m1: leads\n");
     expect(output).toContain("npx crema sim run --seed 7 --trace");
   });
 
@@ -261,7 +261,7 @@ describe("crema sim run", () => {
     const pool = new FakePool((options) => (options.seed === 3n ? null : exampleReport(options, null)));
     const { code, output } = await run("--seeds 9 --first 1 --jobs 1", pool);
     expect(code).toBe(130);
-    expect(output).toMatch(/\nstopped after 2 of 9 seeds, no broken promise\nnot finished: 3\n$/);
+    expect(output).toMatch(/\nstopped after 2 of 9 seeds, all checks passed\nnot finished: 3\n$/);
   });
 
   it("runs real seeds on threads of its own, and equal ones alike", async () => {

@@ -76,7 +76,7 @@ describe("crema sim scenario", () => {
   it("ends with 1 and the command that shows it again when a promise is broken", async () => {
     const { code, output } = await typed(made(true), "voter-dies --seeds 2 --first 10");
     expect(code).toBe(1);
-    expect(output).toContain("1 with a broken promise");
+    expect(output).toContain("1 failed");
     expect(output).toContain("npx crema sim scenario voter-dies --seed 11 --trace");
   });
 
@@ -91,10 +91,10 @@ describe("crema sim scenario", () => {
   });
 
   it.each([
-    ["voter-dis", "there is no scenario 'voter-dis'; did you mean voter-dies?"],
-    ["--seed 1 --seeds 2", "--seed runs one seed; --seeds and --first run many: give one or the other"],
-    ["--seed 1 --trace", "--trace needs a scenario and --seed: it tells one history"],
-    ["voter-dies --trace", "--trace needs a scenario and --seed: it tells one history"],
+    ["voter-dis", "unknown scenario 'voter-dis'; did you mean voter-dies?"],
+    ["--seed 1 --seeds 2", "--seed cannot be combined with --seeds or --first"],
+    ["--seed 1 --trace", "--trace needs a scenario and --seed"],
+    ["voter-dies --trace", "--trace needs a scenario and --seed"],
     ["voter-dies --seeds 0", "--seeds: '0' is not an integer 1 .. 1000000000"],
   ])("refuses %s", async (line, message) => {
     await expect(typed(made(false), line)).rejects.toThrow(message);

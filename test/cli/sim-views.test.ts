@@ -81,7 +81,7 @@ describe("progress", () => {
       "30.0 s: 250 of 1,000 seeds, 2 FAILED, 1.2M events/s, 2.60 virtual hours (312x real time), about 1 min 30 s left",
     );
     const begun = { ...progress, done: 0, events: 0, virtualMs: 0 };
-    expect(progressText(begun)).toBe("30.0 s: 0 of 1,000 seeds, no failures, the first ones are running");
+    expect(progressText(begun)).toBe("30.0 s: 0 of 1,000 seeds, no failures, first seeds running");
   });
 });
 
@@ -100,7 +100,7 @@ describe("the summary", () => {
       "storage       1 seed on disks, 1 in memory",
       "wall time     30.0 s on 2 threads",
       "",
-      "2 seeds, no broken promise",
+      "2 seeds, all checks passed",
     ]);
   });
 
@@ -109,7 +109,7 @@ describe("the summary", () => {
     const reports = [6n, 4n].map((seed) => exampleReport({ ...given.options, seed }, {}));
     const lines = summaryLines(ended(given, reports), PLAIN);
     expect(lines.slice(lines.findIndex((line) => line.startsWith("stopped")))).toEqual([
-      "stopped after 2 of 4 seeds, 2 with a broken promise:",
+      "stopped after 2 of 4 seeds, 2 failed:",
       "not finished: 99",
       "",
       "  seed 4  election-safety: equal logs are equal",
@@ -150,12 +150,12 @@ describe("the report of one seed", () => {
     const options = resolveRunOptions({ seed: 9n });
     const before = exampleReport(options, {});
     expect(shrunkLines(before, before, PLAIN)).toEqual([
-      "nothing could be left out: every smaller run passes",
+      "cannot shrink further: every smaller run passes",
       "  npx crema sim run --seed 9 --trace",
     ]);
     const after = exampleReport({ ...options, nodes: 3, faults: ["loss"], swarm: false }, {});
     expect(shrunkLines(before, after, PLAIN)).toEqual([
-      "smaller, and still election-safety: equal logs are equal",
+      "shrunk, and still election-safety: equal logs are equal",
       "  3 machines, 16 shards x 3, 6 clients, 1 min 0 s of faults (1 kind), either storage",
       "  faults: loss",
       "  npx crema sim run --seed 9 --trace --nodes 3 --faults loss --no-swarm",

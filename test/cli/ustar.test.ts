@@ -74,12 +74,12 @@ describe("an archive", () => {
   });
 
   it.each([
-    ["too long for an archive", "n".repeat(101)],
-    ["too long for an archive", `${"f".repeat(156)}/${"n".repeat(100)}`],
-    ["too long for an archive", `/${"n".repeat(101)}`],
-    ["not the path of a file", ""],
-    ["not the path of a file", "folder/"],
-    ["not the path of a file", "a\0b"],
+    ["path too long for the archive", "n".repeat(101)],
+    ["path too long for the archive", `${"f".repeat(156)}/${"n".repeat(100)}`],
+    ["path too long for the archive", `/${"n".repeat(101)}`],
+    ["not a file path", ""],
+    ["not a file path", "folder/"],
+    ["not a file path", "a\0b"],
   ])("refuses what is %s: %j", (why, path) => {
     expect(() => archiveEntry({ path, contents: "1" }, 0)).toThrow(why);
   });

@@ -61,7 +61,7 @@ describe("crema status", () => {
     const lines = statusLines(status, PLAIN);
     expect(lines.join("\n")).toBe(
       [
-        "cluster 5f0c000000000000 at version 2   map version 9   as aaaa sees it",
+        "cluster 5f0c000000000000 at version 2   map version 9   as seen by aaaa",
         "1 of 3 members alive   3 of 4 shards led",
         "warning: aaaa at 127.0.0.1:7946 (node-1): 2 MiB are left",
         "warning: bbbb at 127.0.0.1:7947 (node-2) does not answer",
@@ -108,9 +108,9 @@ describe("crema rebalance status", () => {
   it("says so when nothing is to do", () => {
     expect(rebalanceLines(exampleRebalance(), PLAIN).join("\n")).toBe(
       [
-        "rebalancing is on, at most 16 shards at once",
+        "rebalancing is enabled, at most 16 shards at once",
         "shards: 4 settled, 0 moving",
-        "to go: nothing, all is where the plan has it",
+        "remaining: nothing, the cluster is balanced",
         "",
         "NODE  REPLICAS  PLANNED  LEADERS  PLANNED",
         "aaaa         4        4        2        2",
@@ -147,19 +147,19 @@ describe("crema rebalance status", () => {
     expect(rebalanceLines(status, PLAIN).join("\n")).toBe(
       [
         "rebalancing is paused",
-        "shards: 10 settled, 3 moving, 1 waiting for room, 1 held back by the pause, 1 stuck without a majority",
-        "to go: replicas 5, leaders 1",
+        "shards: 10 settled, 3 moving, 1 queued, 1 paused, 1 stuck without a majority",
+        "remaining: replicas 5, leaders 1",
         "",
         "NODE  REPLICAS  PLANNED  LEADERS  PLANNED",
         "",
         " SHARD  FROM  TO         LEADER  STATE",
         "system  aaaa  aaaa bbbb  aaaa    joint change",
-        "     0  aaaa  aaaa bbbb  aaaa    bbbb is 120 entries behind, cccc gets a snapshot",
-        "     1  aaaa  bbbb       aaaa    hands over to bbbb",
-        "     2  aaaa  aaaa bbbb  aaaa    waits for room",
+        "     0  aaaa  aaaa bbbb  aaaa    bbbb is 120 entries behind, cccc is receiving a snapshot",
+        "     1  aaaa  bbbb       aaaa    transferring leadership to bbbb",
+        "     2  aaaa  aaaa bbbb  aaaa    queued",
         "     3  aaaa  aaaa bbbb  -       no majority",
         "     4  aaaa  aaaa bbbb  aaaa    paused",
-        "     5  -     aaaa bbbb  -       not heard of",
+        "     5  -     aaaa bbbb  -       no report",
       ].join("\n"),
     );
   });
@@ -202,11 +202,11 @@ describe("crema local", () => {
         "node-1    ●  ○  ·  ○",
         "node-2    ○  ●  ·  ○",
         "node-3    ○  ◌  ●  ○",
-        "          ● leads   ○ votes   ◌ learns   · holds no copy",
+        "          ● leader   ○ voter   ◌ learner   · no replica",
       ].join("\n"),
     );
     expect(progressText(nodes, status)).toBe(
-      "3 of 3 nodes found each other, 3 of 4 leaders elected, 2 of 4 shards on 3 nodes",
+      "3 of 3 nodes joined, 3 of 4 leaders elected, 2 of 4 shards on 3 nodes",
     );
     expect(isComplete(nodes, status)).toBe(false);
     expect(isComplete(nodes, exampleStatus())).toBe(true);
@@ -217,7 +217,7 @@ describe("crema local", () => {
     expect(localLines(some, null, PLAIN)[2]).toBe(
       "node-2    -  -                   -     -      0      0  waiting",
     );
-    expect(progressText(some, null)).toBe("1 of 2 processes run, no member answers yet");
+    expect(progressText(some, null)).toBe("1 of 2 processes running, no member responding yet");
   });
 
   it("shows a process that is gone, and why", () => {
@@ -226,8 +226,8 @@ describe("crema local", () => {
     );
     const members = [exampleMember(0), exampleMember(1, { state: "dead" }), exampleMember(2)];
     const lines = localLines(gone, exampleStatus({ members }), PLAIN);
-    expect(lines[2]).toContain("gone (signal SIGKILL, dead to the others)");
-    expect(progressText(gone, null)).toBe("2 of 3 processes run, no member answers yet");
+    expect(lines[2]).toContain("exited (signal SIGKILL, seen as dead)");
+    expect(progressText(gone, null)).toBe("2 of 3 processes running, no member responding yet");
   });
 
   it("folds many shards into rows of 16 and says how many it hides", () => {
@@ -272,7 +272,7 @@ describe("an event as a line", () => {
     [
       { type: "cluster-conflict", address, clusterId: clusterId("5f0c000000000000") },
       "warn",
-      "10.0.0.5:7946 belongs to another cluster, 5f0c000000000000; the two do not merge: check --seed and --data-dir",
+      "10.0.0.5:7946 belongs to another cluster, 5f0c000000000000; clusters do not merge: check --seed and --data-dir",
     ],
     [
       { type: "shard-moved", shard: shardId(3), from: [NODE_A], to: [NODE_A, NODE_B] },
@@ -282,8 +282,8 @@ describe("an event as a line", () => {
     [
       { type: "cold-start", clusterId: clusterId("5f0c000000000000") },
       "warn",
-      "cluster 5f0c000000000000 is new and empty, although this node was given seeds: no older cluster was found behind them. " +
-        "If there was one, its data is gone (memory mode) or on disks that did not come back: stop these nodes and start those " +
+      "cluster 5f0c000000000000 is new and empty: none of this node's seeds belonged to an existing cluster. " +
+        "If one existed, its data is lost (memory mode) or on disks that are missing: stop these nodes and start the nodes " +
         "with the data first, or restore a backup",
     ],
     [{ type: "map-changed", version: 7 }, "debug", "cluster map is at version 7"],

@@ -22,6 +22,6 @@ test("a report arrives with every field it was sent with, and none too few is ta
   };
   const sent = encodeReport(report) as readonly unknown[];
   expect(decodeReport(sent)).toEqual(report);
-  expect(() => decodeReport(sent.slice(0, -1))).toThrow("thirteen fields");
-  expect(() => decodeReport([...sent.slice(0, -1), -1])).toThrow("no such number");
+  expect(() => decodeReport(sent.slice(0, -1))).toThrow("13 fields");
+  expect(() => decodeReport([...sent.slice(0, -1), -1])).toThrow("invalid number");
 });

@@ -91,7 +91,7 @@ describe("stopping a node", () => {
     }
     const missing = cluster.reports;
     missing.delete(group);
-    expect(unsafeToStop(cluster.map, missing, living(7), node(1))).toMatch(/not been heard of/);
+    expect(unsafeToStop(cluster.map, missing, living(7), node(1))).toMatch(/not reported its state/);
   });
 
   it("is not safe while another voter is away, and says whom it misses", () => {

@@ -49,7 +49,7 @@ describe("a checkpoint file", () => {
       expect(checkpointDamage(path), `cut at ${length}`).toContain(path);
     }
     writeFileSync(path, Buffer.concat([whole, Buffer.from([0])]));
-    expect(checkpointDamage(path)).toContain("goes on behind its end");
+    expect(checkpointDamage(path)).toContain("unexpected data after its end");
     expect(checkpointDamage(join(folder, "none"))).toContain("is missing");
   });
 

@@ -210,7 +210,7 @@ test("a fleet that stops as a whole does not spend its drain timeout on members 
   const delayed = (delayMs: number) => () =>
     new Promise<void>((resolve) => cluster.clock.setTimer(delayMs, resolve));
   await cluster.settle(Promise.all(members.map(({ node }, at) => node.stop(delayed(100 * at)))), 10_000);
-  expect(member(2).log.join()).toContain("no other member confirmed");
+  expect(member(2).log.join()).toContain("not confirmed by another member");
 });
 
 describe("settings", () => {

@@ -45,7 +45,7 @@ describe("the script", () => {
     const intoFolder = { CREMA_HTTP, BACKUP_FOLDER: folder, BACKUP_KEEP: "2" };
     const refused = await backUp(intoFolder);
     expect([refused.code, readdirSync(folder)]).toEqual([1, [...OLD, "before-the-move.crema"].sort()]);
-    expect(refused.errors).toContain("wants the password of user default");
+    expect(refused.errors).toContain("requires the password of user default");
 
     const { output: password } = await crema(node, "password", "--secret-file", secret.path);
     const CREMA_PASSWORD_FILE = join(await testFolder(), "client.password");
@@ -71,7 +71,7 @@ describe("the script", () => {
     const before = readdirSync(folder);
     const kept = await backUp({ CREMA_HTTP, BACKUP_FOLDER: folder, BACKUP_KEEP: "1" });
     expect([kept.code, readdirSync(folder)]).toEqual([1, before]);
-    expect(kept.errors).toContain("nobody answers");
+    expect(kept.errors).toContain("cannot connect");
 
     const store = await testFolder();
     // What has been read when the input ends would be an object in a bucket.

@@ -109,7 +109,7 @@ describe("the user data", () => {
         encoding: "utf8",
       },
     );
-    expect([status, stdout]).toEqual([2, expect.stringContaining("make one with 'crema secret'")]);
+    expect([status, stdout]).toEqual([2, expect.stringContaining("generate one with 'crema secret'")]);
   });
 
   it("has settings that crema-node takes, and founds nothing before several machines have met", () => {

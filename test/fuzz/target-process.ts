@@ -91,7 +91,7 @@ export class TargetProcess {
         settle(`${kind}: the process ended with ${signal ?? `code ${code}`}\n${this.#output}`);
       };
       const timer = setTimeout(() => {
-        settle(`hang: no answer within ${timeoutMs} ms`);
+        settle(`hang: no response within ${timeoutMs} ms`);
         this.kill();
       }, timeoutMs);
       child.on("message", onMessage).on("exit", onExit).on("close", onClose);

@@ -84,7 +84,7 @@ test("a reader that does not read is cut off, and the others are not", async () 
     }
     seen++;
   }
-  expect(fixture.warnings).toContain("an event stream that is not read is closed");
+  expect(fixture.warnings).toContain("closed an event stream whose client is not reading");
   expect(seen).toBeGreaterThan(1);
   fixture.admin.emit({ type: "leaving" });
   let last: Record<string, unknown> | undefined;

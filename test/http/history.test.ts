@@ -4,11 +4,11 @@
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { DiskUse } from "../../src/http/disk-use.ts";
 import { FleetHistory } from "../../src/http/fleet-history.ts";
 import { History } from "../../src/http/history.ts";
 import { quantile } from "../../src/http/history-steps.ts";
+import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { RespStats } from "../../src/server/resp-stats.ts";
 import { FakeAdmin } from "../server/fake-door.ts";
 
@@ -128,7 +128,7 @@ test("any machine is shown by itself, and one that does not answer is named", as
   expect((await own.fleet.answer(OTHER)).series.reads).toEqual([0, 100]);
   own.admin.figures.clear();
   expect((await own.fleet.answer("all")).silent).toEqual([OTHER]);
-  await expect(own.fleet.answer(OTHER)).rejects.toThrow("keeps no figures");
+  await expect(own.fleet.answer(OTHER)).rejects.toThrow("keeps no metrics history");
 });
 
 test("an alarm is raised by the machine whose figures are bad, until they have been good for long enough", async () => {

@@ -80,7 +80,7 @@ describe("the default user", () => {
     expect(fixture.door.asked).toEqual([]);
     expect(strangers).toEqual([
       expect.stringMatching(
-        /^(wrong password of user default|unknown user) in a request over HTTP from 127\.0\.0\.1:\d+$/,
+        /^(wrong password for user default|unknown user) in HTTP request from 127\.0\.0\.1:\d+$/,
       ),
     ]);
   });
@@ -108,7 +108,7 @@ describe("another user", () => {
         403,
         expect.objectContaining({
           code: "NOT_ALLOWED",
-          message: `user app may not do this: it takes the access rule ${rule}`,
+          message: `permission denied for user app: the ACL rule ${rule}`,
         }),
       ]);
     }
@@ -144,7 +144,7 @@ describe("whoever gives no password", () => {
     fixture.admin.notReady = "shard 3 has no leader";
     fixture.admin.unsafeToStop = "node 5f3a is down";
     fixture.admin.wrong = ["open UDP port 7946"];
-    const told = "the node tells why to users with the right crema|status";
+    const told = "the reason is shown only to users with the crema|status permission";
     expect((await ask("/healthz")).body).toBe('{"status":"ok"}');
     expect(await fixture.json("/readyz")).toEqual({ status: 503, body: { ready: false, reason: told } });
     expect(await fixture.json("/safe-to-stop")).toEqual({ status: 409, body: { safe: false, reason: told } });

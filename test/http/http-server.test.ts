@@ -120,7 +120,7 @@ test("a bug is logged and answered without its inside", async () => {
   const { status, body } = await fixture.json("/status");
   expect(status).toBe(500);
   expect(JSON.stringify(body)).not.toContain("secret");
-  expect(fixture.warnings).toContain("an HTTP request failed");
+  expect(fixture.warnings).toContain("HTTP request failed");
 });
 
 test("closing lets a running request finish", async () => {

@@ -23,7 +23,7 @@ it("works with the secret of the cluster only, and outlives the node that it was
   await expect(CremaClient.connect({ nodes, secret: newKey(), connectTimeoutMs: 500 })).rejects.toMatchObject(
     {
       code: "CREMA_UNREACHABLE",
-      message: expect.stringContaining("another secret"),
+      message: expect.stringContaining("different secret"),
     },
   );
 

@@ -50,7 +50,7 @@ it.skipIf(!HAS_CHROMIUM)(
     if (ada === undefined || bob === undefined || eve === undefined) throw new Error("three nodes run");
     const page = await opened(`http://${ada.ready.http}/`);
     await untilShown(page, "3 of 3 members alive · 16 of 16 shards led");
-    await untilShown(page, "Nothing is wrong.");
+    await untilShown(page, "No problems.");
 
     await page.evaluate("location.hash = '#load'");
     await waitUntil(
@@ -59,7 +59,7 @@ it.skipIf(!HAS_CHROMIUM)(
       async () => (await page.evaluate("document.querySelectorAll('.figures .link').length")) === 3 || null,
     );
     await page.click(".figures .link", "eve");
-    await untilShown(page, "The last hour of eve");
+    await untilShown(page, "Last hour: eve");
     await waitUntil(
       "the curves of eve are drawn",
       WAIT_MS,
@@ -70,12 +70,12 @@ it.skipIf(!HAS_CHROMIUM)(
 
     await page.click(".machine", "eve");
     await waitUntil("eve is shown closely", WAIT_MS, async () => {
-      await page.click("dialog button", "Drain it");
+      await page.click("dialog button", "Drain");
       return true;
     });
     await untilShown(page, "Drain eve?");
     expect(eve.exit).toBeNull();
-    await page.click("dialog button", "Drain it");
+    await page.click("dialog button", "Drain");
     await untilShown(page, "eve has left the cluster.");
     await untilShown(page, "2 of 2 members alive · 16 of 16 shards led");
     expect(await eve.exited).toMatchObject({ code: 0 });
@@ -125,6 +125,6 @@ it.runIf(process.env.CREMA_PICTURE)("is in the README as it is", async () => {
   const [ada] = await startNamed(new TestCluster(), "127.0.0.1");
   const page = await opened(`http://${ada?.ready.http}/`, { width: 1000, height: 620, isDark: false });
   await untilShown(page, "16 of 16 shards led");
-  await untilShown(page, "All is where the plan has it.");
+  await untilShown(page, "The cluster is balanced.");
   writeFileSync(process.env.CREMA_PICTURE ?? "", await page.screenshot(false));
 });

@@ -35,7 +35,7 @@ async function started(via: readonly string[] = []): Promise<NodeProcess> {
 it("clients that take every connection leave the store its files", async () => {
   const node = await started();
   expect(node.lines.join("\n")).toContain(
-    `this process may open ${FILES} files, so it takes 120 Redis clients`,
+    `the open file limit is ${FILES}, so this node accepts 120 Redis clients`,
   );
   const writer = redisAt(node);
   await writer.set("first", "1");

@@ -59,8 +59,8 @@ test("a keyspace on disk is written by Redis clients and HTTP, and is there afte
   );
   const again = `http://${fleet.node(0).ready.http}/eventual/flags/flag:a`;
   expect(await (await fetch(again)).text()).toBe("by HTTP");
-  expect(await run(fleet.node(0), "repair")).toBe("0 compared with 1 other members\n");
+  expect(await run(fleet.node(0), "repair")).toBe("0 synchronized with 1 other members\n");
   expect(await run(fleet.node(0), "drop", "flags")).toBe("0 OK\n");
-  expect(await run(fleet.node(0), "drop", "flags")).toBe("1 there is no keyspace flags\n");
+  expect(await run(fleet.node(0), "drop", "flags")).toBe("1 no such keyspace: flags\n");
   expect((await fetch(again)).status).toBe(404);
 });

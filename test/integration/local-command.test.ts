@@ -17,9 +17,7 @@ it("crema local shows three nodes find each other, serves, and leaves no process
     local.output().includes("Ctrl-C stops all nodes") ? true : null,
   );
   const output = local.output();
-  expect(output).toContain(
-    "3 of 3 nodes found each other, 16 of 16 leaders elected, 16 of 16 shards on 3 nodes",
-  );
+  expect(output).toContain("3 of 3 nodes joined, 16 of 16 leaders elected, 16 of 16 shards on 3 nodes");
   expect(output).toMatch(/redis-cli -p \d+ set user:1 Alice\n {2}redis-cli -p \d+ get user:1\n/);
   const http = /crema status --http (\S+)/.exec(output)?.[1] ?? "";
   const pids = childPids(output);

@@ -32,7 +32,7 @@ it("crema ends with 2 when it is not understood and with 1 when nobody answers",
   expect(run("crema", "status", "--http", "a:b:c")).toMatchObject({ status: 2 });
   const unanswered = run("crema", "status");
   expect(unanswered.status).toBe(1);
-  expect(unanswered.stderr).toMatch(/^crema: nobody answers at http:\/\/127\.0\.0\.1:1 /);
+  expect(unanswered.stderr).toMatch(/^crema: cannot connect to http:\/\/127\.0\.0\.1:1 /);
 });
 
 it("crema-node says in one JSON line that it is ready, and closes the doors it is told to", async () => {

@@ -3,11 +3,11 @@ import { spawn, spawnSync } from "node:child_process";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../../src/base/random.ts";
-import { crc64 } from "../../src/shard/rdb/crc64.ts";
 import { FEEDS_MAX } from "../../src/changes/redis-feed/feed-server.ts";
+import { crc64 } from "../../src/shard/rdb/crc64.ts";
 import { amount } from "../support/amount.ts";
-import { testFolder } from "./durability/backup-process.ts";
 import { DATABASES, drawCommands } from "./drawn-commands.ts";
+import { testFolder } from "./durability/backup-process.ts";
 import { freePorts, TestCluster } from "./harness.ts";
 import { RespClient } from "./resp-client.ts";
 import { TestReplica } from "./test-replica.ts";
@@ -289,7 +289,7 @@ it("a replica needs the right to read all keys, a connection of its own, and a f
   expect(await answers("REPLCONF speed high")).toMatch(/^-ERR Unrecognized REPLCONF option/);
   const replicas: TestReplica[] = [];
   while (replicas.length < FEEDS_MAX) replicas.push(await TestReplica.attached(port));
-  expect(await answers("SYNC")).toMatch(/^-BUSY node \w+ feeds 4 replicas already/);
+  expect(await answers("SYNC")).toMatch(/^-BUSY node \w+ already feeds 4 replicas/);
   replicas[0]?.socket.destroy();
   await waitUntil("it is gone", 5_000, async () =>
     (await client.info("replication")).includes("connected_slaves:3"),

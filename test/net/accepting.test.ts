@@ -42,7 +42,7 @@ it.each([
     expect(server.listening).toBe(false);
     await once(server, "listening");
   }
-  expect(log).toEqual([`port ${port} takes no new connections for now, and is tried again: accept EMFILE`]);
+  expect(log).toEqual([`port ${port} cannot accept connections; retrying: accept EMFILE`]);
   const after = connect(port, "127.0.0.1");
   await Promise.all([ask(before), ask(after)]);
   before.destroy();

@@ -1,9 +1,9 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { resolveNodeOptions } from "../../src/config/options.ts";
 import { CremaNode } from "../../src/index.ts";
 import { hostToAdvertise } from "../../src/net/advertised-host.ts";
 import type { Interfaces } from "../../src/net/own-interfaces.ts";
-import { resolveNodeOptions } from "../../src/config/options.ts";
 
 const LOOPBACK = addressed("127.0.0.1", "::1");
 
@@ -34,8 +34,8 @@ describe("what a node advertises", () => {
   });
 
   it.each([
-    ["0.0.0.0", { lo: LOOPBACK }, "no address that others can reach"],
-    ["0.0.0.0", { lo: LOOPBACK, eth0: addressed("2001:db8::5") }, "no address that others can reach"],
+    ["0.0.0.0", { lo: LOOPBACK }, "no externally reachable address"],
+    ["0.0.0.0", { lo: LOOPBACK, eth0: addressed("2001:db8::5") }, "no externally reachable address"],
     [
       "0.0.0.0",
       { eth0: addressed("10.0.0.5"), docker0: addressed("172.17.0.1") },
@@ -46,7 +46,7 @@ describe("what a node advertises", () => {
     (host, interfaces, reason) => {
       expect(() => hostToAdvertise(host, interfaces)).toThrow(
         `--host ${host} listens on all addresses of this machine, which has ${reason}: ` +
-          "say what others shall dial with --advertise",
+          "use --advertise to set the address",
       );
     },
   );
@@ -54,7 +54,9 @@ describe("what a node advertises", () => {
   it.each(["0.0.0.0", "0.0.0.0:7946", "[::]:7946"])(
     "is never %s, which leads everybody to himself",
     (advertise) => {
-      expect(() => resolveNodeOptions({ advertise })).toThrow("option advertise: nobody can dial");
+      expect(() => resolveNodeOptions({ advertise })).toThrow(
+        "option advertise: other nodes cannot connect to",
+      );
     },
   );
 

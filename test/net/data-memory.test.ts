@@ -36,5 +36,5 @@ it("a limit that was given is obeyed alone, and named when the heap cannot take 
   expect([unless(undefined), unless(0), unless(100 * MIB)]).toEqual([found, null, null]);
   expect(log).toEqual([]);
   expect(unless(101 * MIB)).toBe(null);
-  expect(log).toEqual([expect.stringContaining("limit is 101 MiB, but V8's heap takes about 100 MiB")]);
+  expect(log).toEqual([expect.stringContaining("limit is 101 MiB, but V8's heap holds only about 100 MiB")]);
 });

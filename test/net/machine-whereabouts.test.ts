@@ -33,7 +33,10 @@ it("whoever listens everywhere follows to the next address, and keeps it while i
   const { state, look } = machine("0.0.0.0", "10.0.0.5");
   expect(look()).toEqual({ host: "10.0.0.5", problem: null });
   state.addresses = [];
-  expect(look()).toEqual({ host: "10.0.0.5", problem: expect.stringContaining("no address that others") });
+  expect(look()).toEqual({
+    host: "10.0.0.5",
+    problem: expect.stringContaining("no externally reachable address"),
+  });
   state.addresses = ["10.0.0.9"];
   expect(look()).toEqual({ host: "10.0.0.9", problem: null });
   state.addresses = ["10.0.0.5", "10.0.0.9"];
@@ -52,7 +55,7 @@ it("whoever was told where to listen stays there, and says when the address is g
   const { state, look } = machine("10.0.0.5", "10.0.0.5");
   expect(look().problem).toBeNull();
   state.addresses = ["10.0.0.9"];
-  expect(look()).toEqual({ host: "10.0.0.5", problem: expect.stringContaining("has lost the address") });
+  expect(look()).toEqual({ host: "10.0.0.5", problem: expect.stringContaining("no longer has the address") });
   state.addresses = ["10.0.0.5"];
   expect(look().problem).toBeNull();
 });

@@ -4,8 +4,8 @@
 import { createServer } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import type { Address } from "../../src/base/address.ts";
-import { CremaNode } from "../../src/index.ts";
 import { resolveNodeOptions } from "../../src/config/options.ts";
+import { CremaNode } from "../../src/index.ts";
 
 async function started(): Promise<CremaNode> {
   const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, gossip: "local" });
@@ -47,8 +47,8 @@ it("whoever gives the HTTP or the Redis port is told that the cluster port is me
   const { httpAddress, respAddress } = await started();
   if (httpAddress === null || respAddress === null) throw new Error("both are open");
   const [http, redis] = await Promise.all([saidOf(httpAddress), saidOf(respAddress)]);
-  expect(http).toContain("an HTTP server answers there. Use the cluster port of the node (--port");
-  expect(redis).toContain("a Redis server answers there. Use the cluster port of the node (--port");
+  expect(http).toContain("an HTTP server is listening there. Use the node's cluster port (--port");
+  expect(redis).toContain("a Redis server is listening there. Use the node's cluster port (--port");
 });
 
 it("a server that says nothing may not be a node, and that is said", async () => {
@@ -58,6 +58,6 @@ it("a server that says nothing may not be a node, and that is said", async () =>
   const address = silent.address();
   if (address === null || typeof address === "string") throw new Error("it has a port");
   expect(await saidOf({ host: "127.0.0.1", port: address.port })).toContain(
-    "does not answer as a node. Is it a cluster port (--port",
+    "does not respond as a Crema node. Is it a cluster port (--port",
   );
 });

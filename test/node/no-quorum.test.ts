@@ -69,7 +69,7 @@ describe("a node that is left alone by a majority of the voters", () => {
       expect(tookMs).toBeLessThan(500);
     }
     expect(await cluster.settle(cache.get("key"))).toBe("value");
-    expect(survivor.node.notReadyReason()).toContain("a majority of the voters does not answer");
+    expect(survivor.node.notReadyReason()).toContain("a majority of the voters of");
 
     for (const machine of [2, 3]) await cluster.startDurable(machine, [1]);
     expect(await cluster.until(() => cluster.ready, 15_000)).toBe(true);

@@ -47,7 +47,7 @@ async function lose(
 ): Promise<RecoveryPlan> {
   for (const victim of victims) cluster.kill(victim, "power-lost");
   const early = await cluster.settle(survivor.node.control.recovery.plan());
-  expect(early.obstacle).toContain("still hears of");
+  expect(early.obstacle).toContain("still considers");
   const gone = (): boolean =>
     cluster.living.every(({ node }) =>
       victims.every(({ node: { nodeId } }) => node.gossip.member(nodeId)?.state === "dead"),

@@ -41,7 +41,7 @@ test("what a file says is taken when it changes, and kept while it says nothing 
   }
   expect(taken).toEqual([1, 2, 3]);
   expect(lines.filter((line) => line.startsWith("warn"))).toEqual([
-    "warn no number; what was read before still counts",
+    "warn no number; the previous contents remain in effect",
   ]);
   await expect(FollowedFiles.open([`${path}.gone`], take, () => {})).rejects.toThrow("ENOENT");
 });

@@ -16,14 +16,14 @@ test("an order is logged before it is carried out, with who gave it, and again w
   await expect(refused).rejects.toBe(refusal);
   expect(lines).toEqual([
     "info ordered by the program: pause rebalancing",
-    "info ordered over HTTP from 10.0.0.9:51234: let node 00000000000000aa leave the cluster",
-    "info not done, or not yet: let node 00000000000000aa leave the cluster: the cluster would lose 3 keys",
+    "info ordered over HTTP from 10.0.0.9:51234: remove node 00000000000000aa from the cluster",
+    "info admin command failed or is incomplete: remove node 00000000000000aa from the cluster: the cluster would lose 3 keys",
   ]);
 });
 
 test("the log says when a loss was accepted", () => {
-  expect(ORDERS.leave(NODE, true)).toMatch(/, whatever is lost by that$/);
+  expect(ORDERS.leave(NODE, true)).toMatch(/, accepting data loss$/);
   expect(ORDERS.join([{ host: "::1", port: 1 }], true)).toBe(
-    "join the cluster of [::1]:1, whatever is lost by that",
+    "join the cluster of [::1]:1, accepting data loss",
   );
 });

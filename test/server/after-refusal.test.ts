@@ -7,7 +7,7 @@ const use = useDoor();
 const NO_TRANSACTIONS =
   /^ERR unknown command 'MULTI': transactions need a cluster whose members all run 0\.2\.0/;
 const IN_TRANSACTION = /^ERR not executed: MULTI was refused/;
-const IN_DATABASE = /^ERR not executed: this connection asked for a database that it did not get/;
+const IN_DATABASE = /^ERR not executed: SELECT failed on this connection/;
 
 function text(reply: Value): string {
   return reply instanceof ErrorReply ? reply.text : JSON.stringify(reply);

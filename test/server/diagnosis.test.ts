@@ -85,7 +85,7 @@ describe("LATENCY", () => {
     expect(await fixture.ask("LATENCY", "GRAPH", "event-loop")).toMatch(
       /^event-loop - high 70 ms, low 70 ms/,
     );
-    expect(await fixture.ask("LATENCY", "DOCTOR")).toMatch(/event-loop: in 1 seconds, 70 ms on average/);
+    expect(await fixture.ask("LATENCY", "DOCTOR")).toMatch(/event-loop: 1 samples, average 70 ms/);
     expect(await fixture.ask("LATENCY", "RESET")).toBe(2);
     expect(await fixture.ask("LATENCY", "HISTORY", "event-loop")).toEqual([]);
   });

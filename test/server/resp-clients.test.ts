@@ -134,9 +134,7 @@ describe("ioredis", () => {
     const other = new Redis({ port: fixture.server.address.port, db: 16 });
     other.on("error", () => {});
     for (const asked of [other.get("k"), other.flushdb(), other.flushall(), other.dbsize()])
-      await expect(asked).rejects.toThrow(
-        /^ERR not executed: this connection asked for a database that it did not get/,
-      );
+      await expect(asked).rejects.toThrow(/^ERR not executed: SELECT failed on this connection/);
     other.disconnect();
     expect(await redis.get("k")).toBe("v");
   });

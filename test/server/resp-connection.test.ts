@@ -198,11 +198,9 @@ describe("a failure of the cluster", () => {
     door.read = () => {
       throw new TypeError("a bug");
     };
-    expect(await fixture.ask("GET", "k")).toEqual(
-      new ErrorReply("ERR internal error, see the log of the node"),
-    );
+    expect(await fixture.ask("GET", "k")).toEqual(new ErrorReply("ERR internal error; see the node's log"));
     expect(await fixture.ask("SET", "k", "v")).toEqual(OK);
-    expect(log).toContainEqual(expect.objectContaining({ level: "error", text: "a command failed" }));
+    expect(log).toContainEqual(expect.objectContaining({ level: "error", text: "command failed" }));
   });
 
   test("an answer of the wrong kind is logged and closes the connection it was for", async () => {
@@ -211,9 +209,7 @@ describe("a failure of the cluster", () => {
     const client = await fixture.connect();
     client.write(encodeRequest("GET", "k"));
     expect(await client.untilClosed()).toBe("");
-    expect(log).toContainEqual(
-      expect.objectContaining({ level: "error", text: "a reply could not be written" }),
-    );
+    expect(log).toContainEqual(expect.objectContaining({ level: "error", text: "failed to write a reply" }));
   });
 });
 
@@ -355,7 +351,7 @@ describe("backpressure", () => {
     await many.untilClosed();
     expect(fixture.server.stats.slowReaders).toBe(1);
     expect(fixture.log).toContainEqual(
-      expect.objectContaining({ level: "warn", text: "a client that does not read its answers is closed" }),
+      expect.objectContaining({ level: "warn", text: "closed a client that is not reading its replies" }),
     );
   });
 

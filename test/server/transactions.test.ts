@@ -117,10 +117,10 @@ describe("a command cannot wait for EXEC", () => {
     ["KEYS *", /^ERR this command looks at keys in several steps/],
     ["SCAN 0", /^ERR this command looks at keys in several steps/],
     ["RANDOMKEY", /^ERR this command looks at keys in several steps/],
-    [`DEL ${keys}`, /^ERR a command of a transaction takes up to 10000 keys/],
+    [`DEL ${keys}`, /^ERR a command in a transaction may have at most 10000 keys/],
     ["SELECT 16", /^ERR DB index is out of range/],
-    ["SUBSCRIBE c", /^ERR a transaction cannot begin to listen to messages/],
-    ["UNSUBSCRIBE a b", /^ERR a transaction ends to listen to one channel at a time/],
+    ["SUBSCRIBE c", /^ERR subscribing is not allowed inside a transaction/],
+    ["UNSUBSCRIBE a b", /^ERR inside a transaction, unsubscribe from one channel at a time/],
   ])("%.12s: it is refused, and EXEC carries out nothing", async (command, words) => {
     await use.ask("MULTI");
     await use.ask("SET k v");
@@ -150,14 +150,14 @@ describe("a command cannot wait for EXEC", () => {
     const many = ["DEL", ...Array.from({ length: 9_999 }, () => "k")];
     for (let n = 0; n < 10; n++) expect(await client.ask(...many)).toEqual(QUEUED);
     expect(await client.ask("PING")).toEqual(
-      refusal("ERR the commands of a transaction have up to 100000 arguments"),
+      refusal("ERR the commands of a transaction may have at most 100000 arguments in total"),
     );
     expect(await client.ask("EXEC")).toEqual(ABORTED);
     await client.ask("MULTI");
     const large = "x".repeat(16 * 1024 * 1024);
     expect(await client.ask("SET", "k", large)).toEqual(QUEUED);
     expect(await client.ask("SET", "k", large)).toEqual(
-      refusal("ERR the commands of a transaction have up to 25165824 bytes"),
+      refusal("ERR the commands of a transaction may have at most 25165824 bytes in total"),
     );
     expect(await client.ask("EXEC")).toEqual(ABORTED);
   });
@@ -227,7 +227,7 @@ describe("WATCH", () => {
     await client.ask("WATCH", ...Array.from({ length: 10_000 }, (_, at) => `k${at}`));
     expect(await client.ask("WATCH", "k1")).toEqual(OK);
     expect(await client.ask("WATCH", "one", "more")).toEqual(
-      refusal("ERR a connection watches up to 10000 keys"),
+      refusal("ERR a connection may watch at most 10000 keys"),
     );
   });
 });

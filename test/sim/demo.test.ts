@@ -128,14 +128,14 @@ describe("the safety checks", () => {
 
   it("see a write that is lost, and forgive one that nobody promised", () => {
     expect(broken(withThird({ answers: new Map([["coffee", null]]) }))).toEqual([
-      'no acknowledged write is lost: coffee should be "espresso", and m3 answers nothing',
+      'no acknowledged write is lost: coffee should be "espresso", but m3 returns nothing',
     ]);
     expect(broken(withThird({ answers: new Map([["coffee", "decaf"]]) }))).toEqual([]);
   });
 
   it("see a stale read and replicas that differ", () => {
     expect(broken({ promises: { ...facts().promises, staleReads: 1 } })).toEqual([
-      "no linearizable read was stale: 1 were answered, 1 with an old value",
+      "no linearizable read was stale: 1 completed, 1 stale",
     ]);
     expect(broken(withThird({ digest: "d2" }))).toEqual(["the replicas are equal: m1 d1, m2 d1, m3 d2"]);
   });

@@ -14,7 +14,7 @@ describe("member metadata", () => {
     expect(memberMetaBytes(fits)).toBe(512);
     expect(memberMetaProblem(fits)).toBeNull();
     expect(memberMetaProblem({ ...fits, zone: "y" })).toBe(
-      "metadata takes 513 bytes, 512 are allowed: shorten host, name or zone",
+      "metadata has 513 bytes, the limit is 512: shorten host, name or zone",
     );
   });
 
@@ -35,7 +35,7 @@ describe("member metadata", () => {
 
   it("that is refused keeps a member from starting, or from changing", () => {
     const start = { meta: META, options: resolveSwimOptions(), random: new Random(1, 2), nowMs: 0 };
-    expect(() => new Swim({ ...start, meta: { ...META, name: "x".repeat(500) } })).toThrow(/metadata takes/);
+    expect(() => new Swim({ ...start, meta: { ...META, name: "x".repeat(500) } })).toThrow(/metadata has/);
     const swim = new Swim(start);
     expect(() => swim.updateMeta(0, { ...META, weight: -1 })).toThrow(RangeError);
     expect(() => swim.updateMeta(0, metaOf(new Random(5, 5)))).toThrow(/keeps its id/);

@@ -132,9 +132,9 @@ describe("a bulk stream whose connections break", () => {
     s.b.bulk.onIncoming = () => new SlowSink(s.b, 0, 0);
     const other = c.bulk.send(s.b.id, s.b.address, null, { next: () => null });
     expect(await s.world.settled(other, 1_000)).toBe("done");
-    expect(s.sink.outcome).toEqual(["abort: a suspended bulk stream made room"]);
+    expect(s.sink.outcome).toEqual(["abort: the suspended bulk stream was dropped for a new one"]);
     s.world.network.heal();
-    await expect(s.world.settled(s.sent, 5_000)).rejects.toThrow("does not know this bulk stream any more");
+    await expect(s.world.settled(s.sent, 5_000)).rejects.toThrow("no longer knows this bulk stream");
   });
 });
 

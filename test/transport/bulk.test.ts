@@ -257,7 +257,7 @@ describe("a bulk stream that fails", () => {
       await world.clock.runFor(29_900);
       expect((victim === "sender" ? b : a).bulk.suspended).toBe(1);
       await world.clock.runFor(200);
-      if (victim === "sender") expect(sink.outcome).toContain("broke for good");
+      if (victim === "sender") expect(sink.outcome).toContain("failed permanently");
       else await expect(sent).rejects.toMatchObject({ code: "CREMA_UNREACHABLE", retryable: true });
     }
   });
@@ -271,7 +271,7 @@ describe("a bulk stream that fails", () => {
     expect([a.bulk.sending, b.bulk.receiving]).toEqual([1, 1]);
     await world.clock.runFor(35_500);
     await expect(sent).rejects.toMatchObject({ code: "CREMA_UNREACHABLE", retryable: true });
-    expect(sink.outcome).toMatch(/^aborted: the bulk stream from \d+ broke for good$/);
+    expect(sink.outcome).toMatch(/^aborted: the bulk stream from \d+ failed permanently$/);
     expect([a.bulk.sending, b.bulk.receiving]).toEqual([0, 0]);
   });
 

@@ -112,7 +112,7 @@ describe("what the accepting end makes of a hello", () => {
         code: "CREMA_PROTOCOL",
         message:
           "this cluster is at version 3, and all its members need release 0.3.0 or newer: " +
-          "10.0.0.2:7946 speaks up to version 1 (release 0.1.0)",
+          "10.0.0.2:7946 supports up to version 1 (release 0.1.0)",
       });
   });
 
@@ -277,7 +277,7 @@ describe("handshakes on the network", () => {
     await world.clock.runFor(4_990);
     expect(failure).toBe("");
     await world.clock.runFor(50);
-    expect(failure).toContain("no answer to the handshake");
+    expect(failure).toContain("the handshake timed out");
     expect(a.links.counters.handshakesTimedOut).toBe(1);
   });
 });

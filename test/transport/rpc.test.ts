@@ -77,7 +77,7 @@ describe("a call to a node", () => {
     await fails("bug").toMatchObject({ code: "CREMA_INTERNAL", message: "oops" });
     await fails("unsendable").toMatchObject({
       code: "CREMA_INTERNAL",
-      message: expect.stringContaining("cannot travel"),
+      message: expect.stringContaining("cannot be encoded"),
     });
     await fails("nowhere").toMatchObject({
       code: "CREMA_PROTOCOL",
@@ -188,8 +188,8 @@ describe("a call to a node", () => {
     expect(outcomes.map((each) => (each instanceof Error ? each.message : each))).toEqual([
       "done",
       "done",
-      "this node serves 2 calls already",
-      "3 calls of this node wait already",
+      "this node has reached its limit of 2 concurrent calls",
+      "limit of 3 pending calls",
     ]);
     for (let turn = 0; turn < 5; turn++) {
       expect(await world.settled(a.calls.call(b.id, "held", null, IN_A_SECOND))).toBe("done");

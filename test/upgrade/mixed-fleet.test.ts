@@ -61,7 +61,7 @@ it("replicas of 0.2.0 and of this release apply one log to the same values", asy
   await cluster.add({ seed, ...FLAGS });
   await cluster.untilSettled();
   expect((await member.status()).clusterVersion).toBe(2);
-  expect((await crema(member, "upgrade")).errors).toContain("has to run release 0.3.0 or newer first");
+  expect((await crema(member, "upgrade")).errors).toContain("must run release 0.3.0 or newer first");
   const clients = await Promise.all([member, old].map(({ respPort }) => RespClient.open(respPort)));
   for (const client of clients)
     for (const write of WRITES) expect(await client.send(...write), write[0]).not.toBeInstanceOf(RespError);

@@ -137,7 +137,7 @@ it.for(inShortRun("0.1.0"))(
     expect(await releasesAt(fleet.node(0))).toEqual([release, release, NEW]);
     const early = await crema(fleet.node(0), "upgrade");
     expect(early.code).toBe(1);
-    expect(early.errors).toContain(`has to run release ${NEW} or newer first`);
+    expect(early.errors).toContain(`must run release ${NEW} or newer first`);
     await roll(fleet, clients, undefined);
     expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
     await clients.goOn();

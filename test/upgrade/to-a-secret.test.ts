@@ -49,7 +49,7 @@ it("three machines without a secret get one, and then another, under load", asyn
 
   const seed = fleet.node(0).ready.cluster;
   const late = fleet.cluster.launch({ seed, "secret-file": new SecretFile(first).path });
-  await untilSays(late, "it has another secret than this node, or none");
+  await untilSays(late, "it has a different secret or none");
   const former = fleet.cluster.launch({ seed }, [], [], old);
   await untilSays(former, "this cluster has a secret");
   for (const stranger of [late, former]) {

@@ -44,7 +44,7 @@ describe("lz4", () => {
     expect(() => lz4Decompress(packed, TEXT.length - 1)).toThrow(/at most/);
     const boast = Uint8Array.from(packed);
     boast.set([0xff, 0xff, 0xff, 0x7f]);
-    expect(() => lz4Decompress(boast, 2 ** 31)).toThrow(/more than they can unfold to/);
+    expect(() => lz4Decompress(boast, 2 ** 31)).toThrow(/more than it can expand to/);
   });
 
   it("refuses every cut", () => {

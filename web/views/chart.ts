@@ -41,7 +41,7 @@ export function chart({ title, unit, curves, stepMs, top }: ChartParts): Element
       "figcaption",
       {},
       html("strong", {}, title),
-      html("span", {}, measured.length === 0 ? "nothing measured" : `highest ${unit(highest)}`),
+      html("span", {}, measured.length === 0 ? "no data" : `max ${unit(highest)}`),
     ),
     svg(
       "svg",

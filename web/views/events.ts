@@ -12,7 +12,7 @@ export function eventList({ events, status }: Picture): Content {
     { key: "events", "aria-labelledby": "events" },
     html("h2", { id: "events" }, "Events"),
     events.length === 0
-      ? html("p", { class: "quiet" }, "Nothing has happened since this page was opened.")
+      ? html("p", { class: "quiet" }, "No events since this page was opened.")
       : html(
           "ol",
           { class: "events scrolls", tabindex: 0, role: "region", "aria-label": "Events" },

@@ -30,7 +30,7 @@ export function keyView({ match, keys, key, keysRefused, isSearching }: Picture)
     keysRefused !== null && html("p", { class: "notice bad", role: "alert" }, keysRefused),
     key !== null && shownValue(key),
     keys !== null && [
-      keys.keys.length === 0 && keys.cursor === null && html("p", {}, "There is no such key."),
+      keys.keys.length === 0 && keys.cursor === null && html("p", {}, "No such key."),
       keys.keys.length > 0 && listed(keys.keys),
       html(
         "p",

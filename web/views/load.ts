@@ -28,11 +28,11 @@ const CHARTS: readonly ChartPlan[] = [
     ],
   },
   {
-    title: "Time of Redis commands",
+    title: "Redis command latency",
     unit: milliseconds,
     curves: [
-      ["latencyP99Ms", "99 of 100"],
-      ["latencyMedianMs", "half of them"],
+      ["latencyP99Ms", "p99"],
+      ["latencyMedianMs", "median"],
     ],
   },
   {
@@ -43,7 +43,7 @@ const CHARTS: readonly ChartPlan[] = [
       ["dataBytes", "data"],
     ],
   },
-  { title: "Reads that found their key", unit: share, curves: [["hitRatio", "found"]], top: 1 },
+  { title: "Hit rate", unit: share, curves: [["hitRatio", "found"]], top: 1 },
   { title: "Evicted keys per second", unit: plain, curves: [["evictions", "evicted"]] },
   {
     title: "Failed requests per second",
@@ -56,11 +56,11 @@ const CHARTS: readonly ChartPlan[] = [
   {
     title: "Disk in use",
     unit: share,
-    curves: [["diskUsedShare", "of the fullest"]],
+    curves: [["diskUsedShare", "fullest node"]],
     top: 1,
   },
-  { title: "Written to disk per second", unit: bytes, curves: [["diskBytes", "written"]] },
-  { title: "Time of a write to disk", unit: milliseconds, curves: [["diskSyncMs", "on average"]] },
+  { title: "Disk writes per second", unit: bytes, curves: [["diskBytes", "written"]] },
+  { title: "Disk write latency", unit: milliseconds, curves: [["diskSyncMs", "average"]] },
 ];
 /** Without a data directory there is nothing to show. */
 const OF_DISKS: readonly string[] = [
@@ -72,7 +72,7 @@ const OF_DISKS: readonly string[] = [
 export function loadView(picture: Picture): Content {
   const { fleet, loadOf, load, status } = picture;
   if (fleet === null || status === null)
-    return html("p", { key: "load" }, "The machines have not told their figures yet.");
+    return html("p", { key: "load" }, "No metrics have been reported yet.");
   const shown = loadOf === null ? fleet : load;
   const names = namesIn(status);
   const hasDisks = fleet.series.diskUsedShare.some((used) => used !== null);
@@ -80,7 +80,7 @@ export function loadView(picture: Picture): Content {
     html(
       "section",
       { key: "load", "aria-labelledby": "load" },
-      html("h2", { id: "load" }, `The last hour of ${loadOf === null ? "all machines" : names.of(loadOf)}`),
+      html("h2", { id: "load" }, `Last hour: ${loadOf === null ? "all machines" : names.of(loadOf)}`),
       html(
         "p",
         { class: "actions" },
@@ -94,10 +94,10 @@ export function loadView(picture: Picture): Content {
           ),
         ),
         fleet.silent.length > 0 &&
-          html("span", { class: "quiet" }, `Without figures: ${fleet.silent.map(names.of).join(", ")}`),
+          html("span", { class: "quiet" }, `No metrics from: ${fleet.silent.map(names.of).join(", ")}`),
       ),
       shown === null
-        ? html("p", {}, "It has not told its figures yet.")
+        ? html("p", {}, "This machine has not reported metrics yet.")
         : html(
             "div",
             { class: "charts" },
@@ -126,10 +126,10 @@ function machineLoads({ machines }: HistoryAnswer, nameOf: (nodeId: string) => s
   return html(
     "section",
     { key: "machine-loads", class: "figures", "aria-labelledby": "machine-loads" },
-    html("h2", { id: "machine-loads" }, "Each machine in the last ten seconds"),
+    html("h2", { id: "machine-loads" }, "Load per machine, last ten seconds"),
     table(
-      "The busiest first",
-      ["Machine", "Requests/s", "99 of 100 within", "Memory", "Limit used", "Found"],
+      "Busiest first",
+      ["Machine", "Requests/s", "p99 latency", "Memory", "Limit used", "Found"],
       machines.map(({ nodeId, requests, latencyP99Ms, processBytes, usedShare, hitRatio }) => [
         html("button", { class: "link", onclick: () => showLoadOf(nodeId) }, nameOf(nodeId)),
         plain(requests),
@@ -146,14 +146,14 @@ function slowest({ commands, slow }: HistoryAnswer, nameOf: (nodeId: string) => 
   return html(
     "section",
     { key: "slowest", class: "figures", "aria-labelledby": "slowest" },
-    html("h2", { id: "slowest" }, "The slowest commands"),
+    html("h2", { id: "slowest" }, "Slowest commands"),
     table(
-      "On average since the machines were started",
+      "Average since the machines started",
       ["Command", "Mean", "Calls"],
       commands.map(({ command, meanMs, calls }) => [command, milliseconds(meanMs), plain(calls)]),
     ),
     table(
-      "Among the latest slow requests",
+      "From recent slow requests",
       ["Command", "Took", "At", "Machine", "Client"],
       slow.map(({ command, tookMs, time, nodeId, address }) => [
         command,

@@ -43,7 +43,7 @@ export function machines({ status, member }: Picture): Content {
       html("span", { class: "swatch", "aria-hidden": "true" }),
       html("strong", {}, nameOf(each) ?? labels.of(each.nodeId)),
       html("span", { class: "state" }, memberState(each)),
-      html("span", { class: "facts" }, `leads ${leads} · holds ${holds}`),
+      html("span", { class: "facts" }, `leaders ${leads} · replicas ${holds}`),
       html("span", { class: "facts" }, `${labels.of(each.nodeId)} · ${each.release ?? "release unknown"}`),
     );
   };
@@ -84,7 +84,7 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
     ["Zone", found.zone === "" ? "none" : found.zone],
     ["Cluster address", found.address],
     ["Redis port", found.respPort === 0 ? "closed" : found.respPort],
-    ["Shards", `leads ${leads}, holds ${holds}`],
+    ["Shards", `${leads} as leader, ${holds} replicas`],
   ];
   const close = () => change({ member: null });
   const showLoad = () => {
@@ -110,10 +110,10 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
           html(
             "a",
             { class: "button", href: `http://${httpAddress(found.address, found.httpPort)}/` },
-            "Open its page",
+            "Open dashboard",
           ),
         found.state === "alive" &&
-          html("a", { class: "button", href: "#load", onclick: showLoad }, "Its load"),
+          html("a", { class: "button", href: "#load", onclick: showLoad }, "Show load"),
         found.state !== "left" &&
           found.state !== "draining" &&
           html(
@@ -128,7 +128,7 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
 }
 
 function drainWord({ state }: MemberStatus): string {
-  return state === "dead" ? "Remove it" : "Drain it";
+  return state === "dead" ? "Remove" : "Drain";
 }
 
 function askToDrain(member: MemberStatus, name: string, leads: number, holds: number): void {
@@ -138,13 +138,13 @@ function askToDrain(member: MemberStatus, name: string, leads: number, holds: nu
     question: {
       title: isDead ? `Remove ${name}?` : `Drain ${name}?`,
       text: isDead
-        ? "The cluster stops waiting for this machine. If it comes back, it joins as a new one."
-        : `It hands over ${leads} leaderships and ${holds} replicas, then leaves the cluster for good and its process ends.`,
+        ? "The cluster stops waiting for this machine. If it returns, it joins as a new node."
+        : `The node transfers ${leads} leaderships and ${holds} replicas, then leaves the cluster permanently and exits.`,
       yes: drainWord(member),
       order: async () => {
         // The page's own node answers before it has gone.
         await node.order("/admin/leave", member.self ? {} : { nodeId: member.nodeId });
-        return member.self ? `${name} leaves the cluster.` : `${name} has left the cluster.`;
+        return member.self ? `${name} is leaving the cluster.` : `${name} has left the cluster.`;
       },
     },
   });

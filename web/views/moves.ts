@@ -25,15 +25,15 @@ export function rebalancing({ rebalance }: Picture): Content {
     html(
       "p",
       {},
-      `${paused ? "It is paused" : "It is on"}: ${counts(shards)}. `,
+      `${paused ? "Paused" : "Enabled"}: ${counts(shards)}. `,
       replicasToMove + leadersToMove === 0
-        ? "All is where the plan has it."
-        : `To go: ${replicasToMove} replicas, ${leadersToMove} leaders.`,
+        ? "The cluster is balanced."
+        : `Remaining: ${replicasToMove} replicas, ${leadersToMove} leaders.`,
     ),
     html("progress", {
       max: Math.max(1, total),
       value: shards.settled,
-      "aria-label": "Shards in their place",
+      "aria-label": "Settled shards",
     }),
     moves.length > 0 &&
       html(
@@ -82,8 +82,8 @@ function counts({ settled, moving, waiting, paused, stuck }: RebalanceStatus["sh
   return [
     `${settled} shards settled`,
     `${moving} moving`,
-    ...(waiting > 0 ? [`${waiting} waiting for room`] : []),
-    ...(paused > 0 ? [`${paused} held back by the pause`] : []),
+    ...(waiting > 0 ? [`${waiting} queued`] : []),
+    ...(paused > 0 ? [`${paused} paused`] : []),
     ...(stuck > 0 ? [`${stuck} stuck without a majority`] : []),
   ].join(", ");
 }
@@ -93,12 +93,12 @@ function askToSwitch(isPaused: boolean): void {
     question: {
       title: isPaused ? "Resume rebalancing?" : "Pause rebalancing?",
       text: isPaused
-        ? "Replicas move again until each machine carries its share."
-        : "No more replicas move for the sake of balance. What has begun is finished, and what died is replaced all the same.",
+        ? "Replicas move again until the load is balanced."
+        : "No new balancing moves start. Moves in progress finish, and replicas of dead nodes are still replaced.",
       yes: isPaused ? "Resume" : "Pause",
       order: async () => {
         await node.order(isPaused ? "/rebalance/resume" : "/rebalance/pause", {});
-        return isPaused ? "Rebalancing goes on." : "Rebalancing is paused.";
+        return isPaused ? "Rebalancing has resumed." : "Rebalancing is paused.";
       },
     },
   });

@@ -31,7 +31,7 @@ function headline({ status, isLost }: Picture): Content {
   if (status === null) return html("h1", {}, "Crema");
   const alive = status.members.filter(({ state }) => state === "alive").length;
   const led = status.shards.filter(({ leader }) => leader !== null).length;
-  const asked = isLost ? "as it was" : `as ${labelsIn(status).of(status.nodeId)} sees it`;
+  const asked = isLost ? "last known state" : `as seen by ${labelsIn(status).of(status.nodeId)}`;
   return [
     html("h1", {}, "Crema ", html("small", {}, `cluster ${status.clusterId ?? "none yet"}`)),
     html(
@@ -57,20 +57,20 @@ function notices({ isLost, refused, before, notice }: Picture): Content {
       html(
         "p",
         { key: "lost", class: "notice bad" },
-        `The node at ${location.host} does not answer. This page shows what it knew, and looks for another node that your browser can reach.`,
+        `The node at ${location.host} is not responding. This page shows the last known state while it looks for another reachable node.`,
       ),
     refused !== null &&
       html(
         "p",
         { key: "refused", class: "notice bad" },
-        `The node at ${location.host} does not tell its status: ${refused}`,
+        `The node at ${location.host} refused the status request: ${refused}`,
       ),
     before !== null &&
       html(
         "p",
         { key: "before", class: "notice" },
-        `The node at ${before} was lost. This is another one of the same cluster. `,
-        html("button", { onclick: () => change({ before: null }) }, "All right"),
+        `Lost the connection to the node at ${before}. This page is now served by another node of the same cluster. `,
+        html("button", { onclick: () => change({ before: null }) }, "Healthy"),
       ),
     notice !== null &&
       html(
@@ -78,7 +78,7 @@ function notices({ isLost, refused, before, notice }: Picture): Content {
         { key: "notice", class: notice.isFailure ? "notice bad" : "notice" },
         notice.text,
         " ",
-        html("button", { onclick: () => change({ notice: null }) }, "All right"),
+        html("button", { onclick: () => change({ notice: null }) }, "Healthy"),
       ),
   );
 }

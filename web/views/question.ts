@@ -8,7 +8,7 @@ import { lookSoon } from "../watching.ts";
 export function questionDialog({ title, text, yes, order }: Question): readonly ElementData[] {
   const close = () => change({ question: null });
   const agree = () => {
-    change({ question: null, notice: { text: `${title.replace("?", "")}: ordered.`, isFailure: false } });
+    change({ question: null, notice: { text: `${title.replace("?", "")}: requested.`, isFailure: false } });
     lookSoon();
     order().then(
       (done) => change({ notice: { text: String(done), isFailure: false } }),

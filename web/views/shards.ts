@@ -64,9 +64,9 @@ export function shards({ status, shard: chosen, pointedAt }: Picture): Content {
       "p",
       { class: "legend" },
       [
-        ["", "as it should be"],
-        ["moving", "replicas move"],
-        ["few", "too few copies"],
+        ["", "healthy"],
+        ["moving", "moving"],
+        ["few", "under-replicated"],
         ["leaderless", "no leader"],
       ].map(([mark, meaning]) => [
         html("span", { class: `cell ${mark}`, "aria-hidden": "true" }),
@@ -88,9 +88,9 @@ function isAside({ voters, learners }: ShardStatus, pointedAt: string | null): b
 function inWords(shard: ShardStatus, status: ClusterStatus): string {
   const name = namesIn(status).of;
   const led = shard.leader === null ? "has no leader" : `is led by ${name(shard.leader)}`;
-  const learning = shard.learners.length === 0 ? "" : `, filling ${shard.learners.map(name).join(", ")}`;
+  const learning = shard.learners.length === 0 ? "" : `, learners ${shard.learners.map(name).join(", ")}`;
   const state = groupState(shard, status.members);
-  return `Shard ${shard.shard} ${led} in term ${shard.term}; copies on ${shard.voters.map(name).join(", ")}${learning}: ${state}`;
+  return `Shard ${shard.shard} ${led} in term ${shard.term}; replicas on ${shard.voters.map(name).join(", ")}${learning}: ${state}`;
 }
 
 /** The class of a cell. */

@@ -15,12 +15,12 @@ const NAMED_MAX = 5;
 export function troubles({ status, fleet, view }: Picture): Content {
   if (status === null) return null;
   const found = [...troublesIn(status), ...alarmsOf(fleet, namesIn(status).of)];
-  if (found.length === 0) return html("p", { key: "troubles", class: "fine" }, "Nothing is wrong.");
+  if (found.length === 0) return html("p", { key: "troubles", class: "fine" }, "No problems.");
   const hidden = found.length - LISTED_MAX;
   return html(
     "details",
     { key: `troubles of ${view}`, class: "troubles", open: view === "cluster" },
-    html("summary", {}, html("h2", {}, `What is wrong: ${found.length}`)),
+    html("summary", {}, html("h2", {}, `Problems: ${found.length}`)),
     html("ul", {}, found.slice(0, LISTED_MAX).map(line), hidden > 0 && html("li", {}, `and ${hidden} more`)),
   );
 }

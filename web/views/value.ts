@@ -36,13 +36,13 @@ export function shownValue(value: KeyValue): Content {
     html(
       "p",
       { class: "quiet" },
-      `${type}, ${amountOf(value)}, ${ttlMs === null ? "stays" : `${duration(ttlMs)} to live`}`,
+      `${type}, ${amountOf(value)}, ${ttlMs === null ? "stays" : `expires in ${duration(ttlMs)}`}`,
     ),
     text !== null && html("pre", { tabindex: 0 }, inLines(text)),
     kind !== undefined &&
       members.length > 0 &&
       table(`The first ${kind.called[1]}`, kind.titles, members.map(kind.row)),
-    isShortened && html("p", { class: "quiet" }, "There is more than is shown."),
+    isShortened && html("p", { class: "quiet" }, "The value is truncated."),
     html("p", { class: "actions" }, html("button", { onclick: () => change({ key: null }) }, "Close")),
   );
 }

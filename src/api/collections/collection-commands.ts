@@ -65,7 +65,9 @@ export class CollectionCommands {
         const ambiguous = !waiting.leave();
         const outcome = ambiguous ? "is put back if this process keeps running" : "is put back";
         sink.fail(
-          new CremaError("CREMA_ABORTED", `aborted while waiting: what was taken ${outcome}`, { ambiguous }),
+          new CremaError("CREMA_ABORTED", `aborted while waiting: any element that was taken ${outcome}`, {
+            ambiguous,
+          }),
         );
       };
       // Before anybody else can abort: an answer that was given is not put back any more.

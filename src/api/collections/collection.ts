@@ -2,12 +2,13 @@
  * The collection at one key, as a program uses it: what hashes, lists, sets and streams have in common. Redis clients see the same values, where
  * they are text.
  */
-import type { CacheValue } from "../cache-values.ts";
+
 import { type CallOptions, checkOptions } from "../../contracts/call-options.ts";
-import type { Reply } from "./collection-commands.ts";
 import { bytesFromBinary, textFromBinary } from "../../wire/binary-text.ts";
+import type { CacheValue } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { type CodecChoice, ValueCodec } from "../value-codec.ts";
+import type { Reply } from "./collection-commands.ts";
 
 /** Options of a hash, list, set, sorted set or stream. */
 export interface CollectionOptions<Value> {
@@ -92,7 +93,7 @@ export class Collection<Value> {
 
 /** `reply` as the list that the command promises. */
 export function listOf(reply: Reply | undefined): readonly Reply[] {
-  if (!Array.isArray(reply)) throw new TypeError(`a list was expected, not ${typeof reply}`);
+  if (!Array.isArray(reply)) throw new TypeError(`expected a list, got ${typeof reply}`);
   return reply as readonly Reply[];
 }
 

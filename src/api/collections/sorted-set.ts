@@ -1,8 +1,8 @@
 /** Values in the order of their scores at one key, each of them once. */
 import type { CallOptions } from "../../contracts/call-options.ts";
-import type { Reply } from "./collection-commands.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, pairsOf, type TakeOptions } from "./collection.ts";
+import type { Reply } from "./collection-commands.ts";
 
 /** A member of a sorted set, with its score. */
 export interface Scored<Value> {
@@ -136,7 +136,7 @@ export class SortedSet<Value> {
 
 function scoreText(score: number): string {
   if (typeof score !== "number" || Number.isNaN(score))
-    throw new TypeError(`a score is a number, not ${score}`);
+    throw new TypeError(`a score must be a number, got ${score}`);
   return Number.isFinite(score) ? String(score) : score > 0 ? "+inf" : "-inf";
 }
 

@@ -65,7 +65,11 @@ export class ComputedCall<Value> {
       };
       const onAbort = (): void => fail(gaveUp(what));
       const onTimeout = (): void =>
-        fail(new CremaError("CREMA_TIMEOUT", `waited ${timeoutMs} ms for ${what}`, { retryable: true }));
+        fail(
+          new CremaError("CREMA_TIMEOUT", `timed out after ${timeoutMs} ms waiting for ${what}`, {
+            retryable: true,
+          }),
+        );
       const timer =
         timeoutMs === undefined ? null : this.requests.source.clock.setTimer(timeoutMs, onTimeout);
       signal?.addEventListener("abort", onAbort);
@@ -75,5 +79,5 @@ export class ComputedCall<Value> {
 }
 
 export function gaveUp(what: string): CremaError {
-  return new CremaError("CREMA_ABORTED", `gave up waiting for ${what}`);
+  return new CremaError("CREMA_ABORTED", `aborted while waiting for ${what}`);
 }

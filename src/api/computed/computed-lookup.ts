@@ -83,7 +83,7 @@ function within<Result>(clock: Clock, timeoutMs: number | undefined, read: Promi
   if (timeoutMs === undefined) return read;
   return new Promise((resolve, reject) => {
     const timer = clock.setTimer(timeoutMs, () =>
-      reject(new CremaError("CREMA_TIMEOUT", `no answer within ${timeoutMs} ms`, { retryable: true })),
+      reject(new CremaError("CREMA_TIMEOUT", `no reply within ${timeoutMs} ms`, { retryable: true })),
     );
     read.finally(() => timer.cancel()).then(resolve, reject);
   });

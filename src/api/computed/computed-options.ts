@@ -121,14 +121,14 @@ export function termsOf(options: GetOrSetOptions): Terms {
   if (!(jitter >= 0 && jitter <= 1)) throw new RangeError(`jitter must be 0 .. 1, got ${jitter}`);
   checkTags(tags);
   if (ttlMs === undefined && (staleMs > 0 || earlyMs > 0 || jitter > 0))
-    throw new TypeError("staleMs, earlyMs and jitter need ttlMs: else nothing gets stale");
+    throw new TypeError("staleMs, earlyMs and jitter need ttlMs");
   if (ttlMs !== undefined && earlyMs >= ttlMs)
     throw new RangeError(`earlyMs must be below ttlMs, got ${earlyMs}`);
   const { signal, timeoutMs, consistency = "linearizable", onUnreachable, onRefreshError } = options;
   if (timeoutMs !== undefined && !(timeoutMs > 0))
     throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
   if (consistency !== "linearizable" && consistency !== "local")
-    throw new TypeError(`consistency is 'linearizable' or 'local', not '${consistency}'`);
+    throw new TypeError(`consistency must be 'linearizable' or 'local', got '${consistency}'`);
   return {
     ttlMs,
     staleMs,
@@ -149,7 +149,7 @@ export function termsOf(options: GetOrSetOptions): Terms {
 /** Throws `TypeError` unless `tags` is an array of names. */
 export function checkTags(tags: readonly string[]): void {
   if (!Array.isArray(tags) || !tags.every((tag) => typeof tag === "string" && tag !== ""))
-    throw new TypeError("tags are a list of names");
+    throw new TypeError("tags must be an array of strings");
 }
 
 function unreachableAfterMsOf(options: GetOrSetOptions): number | undefined {

@@ -117,7 +117,7 @@ export class Election {
         const depose = (): void => {
           for (const end of ends) end.removeEventListener("abort", depose);
           this.#term = null;
-          over.abort(new CremaError("CREMA_ABORTED", `the term as leader of '${this.name}' is over`));
+          over.abort(new CremaError("CREMA_ABORTED", `leadership of '${this.name}' has ended`));
           this.#tell("deposed", leadership);
           resolve();
         };

@@ -208,7 +208,7 @@ export class LockTicket implements Grant, TicketListener {
 
   #errorOf(fault: ErrorReply): CremaError {
     if (fault.code !== "shard-full") return faultError(fault);
-    const message = `shard ${this.#shard} has no room for more locks and waiters`;
+    const message = `shard ${this.#shard} has reached its limit of locks and waiters`;
     return new CremaError("CREMA_CAPACITY", message, { retryable: true, retryAfterMs: 1_000 });
   }
 }

@@ -123,7 +123,7 @@ export class LockWait implements LockUse {
       return;
     }
     this.#timer = this.#source.clock.setTimer(FIRST_ANSWER_MS - timeoutMs, () => {
-      const message = `the request for the lock '${this.#name}' was not answered in time`;
+      const message = `the request for the lock '${this.#name}' timed out`;
       void this.end(new CremaError("CREMA_TIMEOUT", message, { retryable: true }));
     });
   }
@@ -136,12 +136,12 @@ export class LockWait implements LockUse {
   }
 
   #aborted(): CremaError {
-    return new CremaError("CREMA_ABORTED", `gave up waiting for the lock '${this.#name}'`);
+    return new CremaError("CREMA_ABORTED", `aborted while waiting for the lock '${this.#name}'`);
   }
 }
 
 export function takenError(name: string): CremaError {
-  return new CremaError("CREMA_TIMEOUT", `the lock '${name}' is held by somebody else`, { retryable: true });
+  return new CremaError("CREMA_TIMEOUT", `the lock '${name}' is held by another owner`, { retryable: true });
 }
 
 /** `error`, for a call whose request may still be queued or granted. */

@@ -6,12 +6,12 @@ import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { KEY_BYTES_MAX, LOCK_PERMITS_MAX } from "../../base/limits.ts";
-import { lockName, semaphoreName } from "../../shard/locks/key-leases.ts";
-import { SHARED } from "../../shard/locks/lock-records.ts";
-import { checkedTtl } from "../cache-values.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
 import type { LockUse } from "../../routing/locks/process-locks.ts";
+import { lockName, semaphoreName } from "../../shard/locks/key-leases.ts";
+import { SHARED } from "../../shard/locks/lock-records.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
+import { checkedTtl } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { takeKeyLock } from "./key-lock.ts";
 import { LockTicket } from "./lock-ticket.ts";
@@ -140,7 +140,7 @@ export class Lock {
     if (releasing === null) {
       this.#renewal.end();
       this.#releasing = Promise.resolve(false);
-      const message = `the lock '${this.name}' is lost${cause === undefined ? "" : `: ${cause.message}`}`;
+      const message = `the lock '${this.name}' was lost${cause === undefined ? "" : `: ${cause.message}`}`;
       this.#lost.abort(new CremaError("CREMA_ABORTED", message, { cause }));
       // A late renewal may have extended the lease.
       if (releases) releasing = this.#grant.release();

@@ -50,7 +50,7 @@ export class FeedServer {
 
   /** Bytes for `keys` and `effects`; null for the others, and when all keys were told. */
   async answer(question: FeedQuestion): Promise<Uint8Array | null> {
-    if (question.type === "end") return this.#end(question.feed, "its reader has gone");
+    if (question.type === "end") return this.#end(question.feed, "the feed's reader disconnected");
     if (question.type === "begin") return this.#begin(question);
     const feed = this.#find(question.feed);
     if (question.type === "effects") return bytesFromBinary(await feed.nextEffects());
@@ -88,7 +88,7 @@ export class FeedServer {
 
   #open(name: string): ServedFeed {
     if (this.#feeds.size >= FEEDS_MAX)
-      throw new CremaError("CREMA_BUSY", `node ${this.#node.nodeId} feeds ${FEEDS_MAX} replicas already`, {
+      throw new CremaError("CREMA_BUSY", `node ${this.#node.nodeId} already feeds ${FEEDS_MAX} replicas`, {
         retryable: true,
       });
     const feed = new ServedFeed(this.#node.clock);
@@ -122,7 +122,7 @@ export class FeedServer {
     this.#sweepTimer ??= clock.setTimer(KEEP_EVERY_MS, () => {
       this.#sweepTimer = null;
       for (const [name, { askedAtMs }] of this.#feeds)
-        if (clock.nowMs() - askedAtMs > SILENT_MS_MAX) this.#end(name, "its reader is silent");
+        if (clock.nowMs() - askedAtMs > SILENT_MS_MAX) this.#end(name, "the feed's reader timed out");
       if (this.#feeds.size > 0) this.#sweepLater();
     });
   }
@@ -135,6 +135,6 @@ export function readQuestion(params: unknown): FeedQuestion {
     type === "begin"
       ? Number.isSafeInteger(shard)
       : ["keys", "effects", "keep", "end"].includes(String(type));
-  if (!isKnown || typeof feed !== "string") throw new WireError("no question about a feed", 0);
+  if (!isKnown || typeof feed !== "string") throw new WireError("malformed feed request", 0);
   return params as FeedQuestion;
 }

@@ -41,6 +41,6 @@ export class Feeds {
     if (feeder === this.#node.nodeId) return this.#server.answer(question);
     const answer = await this.#calls.call(feeder, METHOD_FEED, question, CALL);
     if (answer === null || answer instanceof Uint8Array) return answer;
-    throw new WireError("a feed consists of bytes", 0);
+    throw new WireError("malformed feed data: expected bytes", 0);
   }
 }

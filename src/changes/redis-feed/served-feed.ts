@@ -106,7 +106,7 @@ export class ServedFeed implements EffectListener {
     const nowMs = this.#clock.nowMs();
     for (const followed of this.#followed) {
       if (followed.hasLeader()) followed.ledAtMs = nowMs;
-      if (!followed.isHeld()) this.lost(`shard ${followed.shard} has moved, or was filled anew`);
+      if (!followed.isHeld()) this.lost(`shard ${followed.shard} has moved or was restored from a snapshot`);
       else if (nowMs - followed.ledAtMs > LEADERLESS_MS_MAX)
         this.lost(`shard ${followed.shard} has no leader`);
     }
@@ -117,7 +117,7 @@ export class ServedFeed implements EffectListener {
     if (this.#failure !== null) return;
     this.#backlog.add(effects);
     if (this.#backlog.bytes > BACKLOG_BYTES_MAX)
-      this.lost(`more than ${BACKLOG_BYTES_MAX} bytes of changes waited`);
+      this.lost(`the change backlog exceeded ${BACKLOG_BYTES_MAX} bytes`);
     else this.#answer();
   }
 

@@ -71,7 +71,7 @@ export function decodeFoundingMessage(data: unknown): FoundingMessage {
     case "decided":
       return { type, from: sender, value: readValue(first) };
     default:
-      throw new WireError("unknown founding question", 0);
+      throw new WireError("unknown founding request", 0);
   }
 }
 
@@ -117,7 +117,7 @@ export function decodeFoundingAnswer(data: unknown): FoundingAnswer {
     case "refused":
       return { type, from: responder, reason: readReason(first), promised: optional(second, readBallot) };
     default:
-      throw new WireError("unknown founding answer", 0);
+      throw new WireError("unknown founding response", 0);
   }
 }
 
@@ -191,10 +191,10 @@ function readValue(data: unknown): FoundingValue {
     5,
     7,
   );
-  if (keyHash !== undefined && keyHash !== "crc16") throw new WireError("an unknown key hash", 0);
+  if (keyHash !== undefined && keyHash !== "crc16") throw new WireError("unknown key hash", 0);
   const identities = tuple(voters, 1, SEEDS_MAX).map(readIdentity);
   if (new Set(identities.map((voter) => voter.nodeId)).size !== identities.length) {
-    throw new WireError("a founding voter twice", 0);
+    throw new WireError("duplicate founding voter", 0);
   }
   return {
     clusterId: readClusterId(id),
@@ -215,7 +215,7 @@ function writeIdentity(identity: MemberIdentity): unknown[] {
 function readIdentity(data: unknown): MemberIdentity {
   const [id, boot, host, port, name, zone, weight, respPort, httpPort] = tuple(data, 9, 9);
   if (typeof weight !== "number" || !(weight > 0 && weight < Number.POSITIVE_INFINITY)) {
-    throw new WireError("weight not > 0", 0);
+    throw new WireError("weight must be > 0", 0);
   }
   const address: Address = { host: text(host), port: integer(port, 1, 65_535) };
   return {
@@ -258,7 +258,8 @@ function hex64(data: unknown): string {
 }
 
 function text(data: unknown): string {
-  if (typeof data !== "string" || data.length > TEXT_CHARS_MAX) throw new WireError("not a short text", 0);
+  if (typeof data !== "string" || data.length > TEXT_CHARS_MAX)
+    throw new WireError("expected a short string", 0);
   return data;
 }
 

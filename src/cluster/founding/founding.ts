@@ -268,7 +268,7 @@ export class Founding {
     this.#announced = null;
     const pauseMs = Math.min(JOIN_PAUSE_MAX_MS, JOIN_PAUSE_MIN_MS * 2 ** Math.min(this.#joinsTried - 1, 10));
     this.#joinAtMs = nowMs + Math.ceil(pauseMs * (0.75 + this.#random.nextFloat() / 2));
-    this.#reports.waiting(`a cluster is known but would not admit this node yet: ${reason}`);
+    this.#reports.waiting(`a cluster was found but has not admitted this node yet: ${reason}`);
     this.advance(nowMs);
   }
 

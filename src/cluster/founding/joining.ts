@@ -149,7 +149,7 @@ export class Joining {
   }
 
   start(): void {
-    this.#waitingFor = "this node listens whether a cluster looks for a member at its address";
+    this.#waitingFor = "this node is checking whether an existing cluster expects a member at its address";
     this.#founding = this.#newFounding();
     this.#resolveForEver();
     this.#drive();
@@ -183,7 +183,7 @@ export class Joining {
   #answer(message: FoundingMessage, speaks: number): unknown {
     const { control, clock } = this.#parts;
     if (this.#founding === null || this.#closed)
-      throw new CremaError("CREMA_NOT_READY", "this node is starting, or closed", { retryable: true });
+      throw new CremaError("CREMA_NOT_READY", "this node is starting or closed", { retryable: true });
     const answer = this.#founding.handle(message, control.clusterId, clock.nowMs(), speaks);
     this.#drive();
     const encoded = encodeFoundingAnswer(answer);
@@ -284,7 +284,7 @@ export class Joining {
           try {
             founding.onAnswer(id, decodeFoundingAnswer(value), self, clock.nowMs(), speaks);
           } catch (error) {
-            founding.onFailure(id, `it answered nonsense: ${String(error)}`, clock.nowMs());
+            founding.onFailure(id, `malformed response: ${String(error)}`, clock.nowMs());
           }
           this.#drive();
         },
@@ -306,8 +306,8 @@ export class Joining {
     const name = this.#seeds.find(({ host }) => !isIpAddress(host) && host !== "localhost");
     if (alone && bootstrap === "auto" && name !== undefined) {
       const message =
-        `${formatAddress(name)} leads to this node alone: if it is the name of several nodes, each of them may now have ` +
-        "founded a cluster of its own; give all of them their number with --bootstrap-expect";
+        `${formatAddress(name)} resolves only to this node: if several nodes share this name, each may ` +
+        "have founded its own cluster; set --bootstrap-expect to the number of nodes on all of them";
       this.#parts.onReport({ type: "log", level: "warn", message });
     }
     this.#parts.control.found(value);

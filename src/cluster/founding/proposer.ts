@@ -96,11 +96,11 @@ export class FoundingProposer {
   obstacle(nowMs: number): string | null {
     const { seeds, probes, options, acceptor } = this.#parts;
     if (this.#deadValue !== null) return this.#deadValue;
-    if (!seeds.isResolved) return "the names of the seeds have not been looked up yet";
+    if (!seeds.isResolved) return "the seed names have not been resolved yet";
     const founders = this.#founders(nowMs);
     const mismatch = this.mismatches(nowMs)[0];
     if (mismatch !== undefined)
-      return `seed lists differ from that of ${formatAddress(mismatch.identity.address)}`;
+      return `this node's seed list differs from that of ${formatAddress(mismatch.identity.address)}`;
     // What may be decided already is finished by any majority; only something new waits for all that are expected.
     const wanted = acceptor.state.accepted === null ? this.#wanted : this.#quorum;
     if (founders.length < wanted) {
@@ -108,7 +108,7 @@ export class FoundingProposer {
     }
     const silent = seeds.unanswered((text) => probes.processAt(text, nowMs));
     if (!this.#silentLongEnough(silent, nowMs)) {
-      return `${silent.join(", ")} may still answer: waiting ${options.foundingDelayMs} ms before founding without`;
+      return `no response from ${silent.join(", ")} yet: waiting up to ${options.foundingDelayMs} ms before founding the cluster`;
     }
     return null;
   }
@@ -270,8 +270,8 @@ export class FoundingProposer {
     if (bound.voters.length - gone.length > bound.voters.length / 2) return bound;
     this.#lose(nowMs);
     this.#deadValue =
-      `the founding of cluster ${bound.clusterId} was begun by nodes of which a majority has restarted since ` +
-      `(${gone.map(({ address }) => formatAddress(address)).join(", ")}): restart the other nodes of the seed list too`;
+      `a majority of the nodes that started founding cluster ${bound.clusterId} have restarted (${gone.map(({ address }) => formatAddress(address)).join(", ")}): ` +
+      "restart the other nodes in the seed list too";
     return null;
   }
 

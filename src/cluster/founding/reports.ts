@@ -39,7 +39,7 @@ export class FoundingReports {
         level: "info",
         code: "seed-reachable",
         seed,
-        message: `seed ${text} answers`,
+        message: `seed ${text} is reachable`,
       });
     }
   }
@@ -49,8 +49,8 @@ export class FoundingReports {
     if (this.#owner === clusterId) return;
     this.#owner = clusterId;
     const message =
-      `cluster ${clusterId} expects a member at this address, as ${formatAddress(from)} says: this node joins it and founds ` +
-      "none of its own (--bootstrap force founds all the same)";
+      `cluster ${clusterId} expects a member at this address, according to ${formatAddress(from)}: ` +
+      "joining it instead of founding a new cluster (use --bootstrap force to override)";
     this.#emit({ type: "report", level: "info", message });
   }
 
@@ -77,12 +77,12 @@ export class FoundingReports {
     if (text === this.#mismatch) return;
     this.#mismatch = text;
     if (text === "") {
-      this.#emit({ type: "report", level: "info", message: "all seeds have the same seed list now" });
+      this.#emit({ type: "report", level: "info", message: "all seeds now have the same seed list" });
       return;
     }
     const message =
-      `CREMA_SEED_MISMATCH: nothing is founded while seed lists differ: this node has [${own.join(", ")}], ${text}. ` +
-      "Give every founding node the same list";
+      "CREMA_SEED_MISMATCH: cannot found a cluster while seed lists differ: this node " +
+      `has [${own.join(", ")}], ${text}. Give every founding node the same list`;
     this.#emit({ type: "report", level: "warn", code: "seed-mismatch", message });
   }
 }

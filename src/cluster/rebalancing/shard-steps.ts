@@ -31,15 +31,15 @@ export function nextShardStep(situation: ShardSituation): ShardStep {
   const { self, configuration, wanted, transferee } = situation;
   const standing = new ShardStanding(situation);
   if (isJoint(configuration)) {
-    if (configuration.autoLeave) return wait("the joint configuration is being left");
+    if (configuration.autoLeave) return wait("leaving the joint configuration");
     if (!standing.hasLiveMajority(configuration.voters))
       return wait("the incoming voters lack a live majority");
     if (!standing.hasLiveMajority(configuration.votersOutgoing))
       return wait("the outgoing voters lack a live majority");
     return { type: "propose", change: { type: "leave-joint" } };
   }
-  if (!configuration.voters.includes(self)) return wait("this leader steps down");
-  if (transferee !== null) return wait(`leadership goes to ${transferee}`);
+  if (!configuration.voters.includes(self)) return wait("this leader is stepping down");
+  if (transferee !== null) return wait(`transferring leadership to ${transferee}`);
   if (!standing.hasLiveMajority(configuration.voters)) return wait("the voters lack a live majority");
   if (wanted.length === 0) return NONE;
 
@@ -130,19 +130,19 @@ function leaderStep(situation: ShardSituation, standing: ShardStanding): ShardSt
   const preferred = wanted[0];
   if (preferred !== undefined && preferred !== self && configuration.voters.includes(preferred)) {
     if (standing.canLead(preferred)) return { type: "transfer", to: preferred };
-    if (standing.mayRecover(preferred)) return wait(`${preferred} is not fit to lead yet`);
+    if (standing.mayRecover(preferred)) return wait(`${preferred} is not ready to lead yet`);
   }
   if (standing.isRetiring(self) && configuration.voters.length > 1)
-    return wait("no successor is fit to lead yet");
+    return wait("no successor is ready to lead yet");
   const isInPlace = (node: NodeId) =>
     configuration.voters.includes(node) || (isPair(wanted) && standing.isReady(node));
   const absent = wanted.find((node) => !isInPlace(node) && standing.mayRecover(node));
   if (absent !== undefined)
-    return wait(`${absent} ${standing.isLive(absent) ? "is catching up" : "does not answer"}`);
+    return wait(`${absent} ${standing.isLive(absent) ? "is catching up" : "is not responding"}`);
   const held = configuration.voters.find((node) => !wanted.includes(node));
   const silent = wanted.find((node) => standing.mayRecover(node) && !standing.isLive(node));
   if (held !== undefined && silent !== undefined)
-    return wait(`${held} cannot go while ${silent} does not answer`);
+    return wait(`${held} cannot be removed while ${silent} is not responding`);
   return NONE;
 }
 

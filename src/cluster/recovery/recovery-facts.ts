@@ -45,7 +45,7 @@ export function encodeFacts({ mapVersion, hears, replicas }: RecoveryFacts): unk
 export function decodeFacts(value: unknown): RecoveryFacts {
   const [mapVersion, hears, rows] = tuple(value, 3);
   if (!Array.isArray(rows) || rows.length > SHARDS_MAX + 1)
-    throw new WireError("recovery facts hold no such list of replicas", 0);
+    throw new WireError("malformed recovery report: invalid replica list", 0);
   return { mapVersion: natural(mapVersion), hears: nodes(hears), replicas: rows.map(decodeReplica) };
 }
 
@@ -63,19 +63,19 @@ function decodeReplica(row: unknown): ReplicaFacts {
 
 function tuple(value: unknown, length: number): readonly unknown[] {
   if (Array.isArray(value) && value.length === length) return value;
-  throw new WireError(`recovery facts hold no list of ${length}`, 0);
+  throw new WireError(`malformed recovery report: expected a list of ${length}`, 0);
 }
 
 function natural(value: unknown, most = Number.MAX_SAFE_INTEGER): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0 && value <= most) return value;
-  throw new WireError("recovery facts hold no such number", 0);
+  throw new WireError("malformed recovery report: invalid number", 0);
 }
 
 function nodes(value: unknown): readonly NodeId[] {
   if (!Array.isArray(value) || value.length > MEMBERS_MAX)
-    throw new WireError("recovery facts hold no such list of nodes", 0);
+    throw new WireError("malformed recovery report: invalid node list", 0);
   return value.map((each) => {
     if (typeof each === "string" && isHex64(each)) return nodeId(each);
-    throw new WireError("recovery facts hold no such node id", 0);
+    throw new WireError("malformed recovery report: invalid node id", 0);
   });
 }

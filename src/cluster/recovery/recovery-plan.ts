@@ -139,7 +139,7 @@ function obstacleTo(lost: readonly NodeId[], answers: ReadonlyMap<NodeId, Recove
   for (const [node, { hears }] of answers) {
     const heard = lost.find((each) => hears.includes(each));
     if (heard !== undefined)
-      return `node ${node} still hears of node ${heard}, which did not answer: wait until gossip has given it up, or bring it back`;
+      return `node ${node} still considers node ${heard} alive, although it did not respond: wait until it is declared dead, or bring it back`;
   }
   return null;
 }

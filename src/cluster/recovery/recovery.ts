@@ -65,7 +65,7 @@ export class Recovery {
     parts.calls.handle(METHOD_FORCE, (params) => {
       const [group, lastIndex, lastTerm] = Array.isArray(params) ? params : [];
       if (!isNatural(group) || group > SHARDS_MAX || !isNatural(lastIndex) || !isNatural(lastTerm))
-        throw new WireError("an order to force a group names it and the end of its log", 0);
+        throw new WireError("malformed recovery request: expected a group and its last log entry", 0);
       this.#forceHere({ group: groupId(group), lastIndex, lastTerm });
       return null;
     });
@@ -82,7 +82,7 @@ export class Recovery {
    * Any other error: it was begun; run it again.
    */
   async run(lost: readonly NodeId[]): Promise<RecoveryPlan> {
-    if (this.#running) throw refused("a recovery is under way on this node");
+    if (this.#running) throw refused("a recovery is already in progress on this node");
     this.#running = true;
     try {
       return await this.#run(lost);
@@ -95,10 +95,10 @@ export class Recovery {
     const { map, answers, plan } = await this.#survey();
     if (plan.obstacle !== null) throw refused(plan.obstacle);
     if (!sameSet(lost, plan.lost))
-      throw refused(`the members that do not answer are ${listText(plan.lost)}, not ${listText(lost)}`);
+      throw refused(`the unreachable members are ${listText(plan.lost)}, not ${listText(lost)}`);
     if (plan.steps.length === 0) return plan;
     const { log, system } = this.#parts;
-    log(`recovery: ${plan.steps.length} groups are forced, and ${listText(lost)} removed`);
+    log(`recovery: forcing ${plan.steps.length} groups and removing ${listText(lost)}`);
     const [first, ...others] = plan.steps;
     const shards = first?.group === SYSTEM_GROUP ? others : plan.steps;
     if (first?.group === SYSTEM_GROUP) await this.#force(first);
@@ -119,12 +119,12 @@ export class Recovery {
   async #survey(): Promise<Survey> {
     const map = this.#parts.map();
     if (map === null)
-      throw new CremaError("CREMA_NOT_READY", "this node knows no cluster map", { retryable: true });
+      throw new CremaError("CREMA_NOT_READY", "this node has no cluster map yet", { retryable: true });
     const answers = await this.#ask(map);
     const newest = Math.max(...[...answers.values()].map(({ mapVersion }) => mapVersion));
     if (newest > map.version)
       throw refused(
-        `this node knows version ${map.version} of the cluster map, another one ${newest}: try again`,
+        `this node has version ${map.version} of the cluster map, but another node has ${newest}; try again`,
       );
     return { map, answers, plan: planRecovery(map, answers) };
   }
@@ -177,10 +177,10 @@ export class Recovery {
         ? status === undefined || status.configuration.voters.length === 0
         : status?.lastIndex === lastIndex && status.lastTerm === lastTerm;
     if (!isAsPlanned || !force(group))
-      throw new CremaError("CREMA_BUSY", `group ${group} is not as it was when the recovery was planned`, {
+      throw new CremaError("CREMA_BUSY", `group ${group} has changed since the recovery was planned`, {
         retryable: true,
       });
-    log(`recovery: ${nameOf(group)} goes on with this replica alone, from ${lastTerm}/${lastIndex}`);
+    log(`recovery: ${nameOf(group)} continues with only this replica, from ${lastTerm}/${lastIndex}`);
   }
 
   /** Until every group of `steps` is led, and says so. */

@@ -59,13 +59,13 @@ export function faultText({ code, text }: ErrorReply): string {
       return "OOM command not allowed: the shard of this key holds as many keys as it can";
     case "session-expired":
     case "session-overrun":
-      return "BUSY the session of this node was refused and nothing was written, retry";
+      return "BUSY this node's session was rejected and nothing was written, retry";
     case "transaction-ended":
-      return "BUSY the transaction took too long and was given up: nothing was changed, retry";
+      return "BUSY the transaction timed out and was aborted: nothing was changed, retry";
     case "queue-full":
-      return "BUSY too much waits for a transaction that holds this key: nothing was changed, retry";
+      return "BUSY too many requests are waiting for a transaction that locks this key: nothing was changed, retry";
     case "already-acknowledged":
-      return "ERR the answer to this write is not kept any more";
+      return "ERR the reply to this write is no longer available";
     default:
       return unreachable(code);
   }

@@ -10,9 +10,9 @@
  */
 import type { GroupId, LogIndex } from "../../base/ids.ts";
 import type { LateResult } from "../../base/late-result.ts";
-import { WHOLE_ENTRY } from "../../shard/entry-steps.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import type { Raft } from "../../raft/raft.ts";
+import { WHOLE_ENTRY } from "../../shard/entry-steps.ts";
 import type { MachineRecovery, StateMachine } from "../state-machine.ts";
 import type { ApplyJournal } from "./apply-journal.ts";
 import { isSkipRecord, NO_COMMANDS, type SkipRecord, skipRecordIn } from "./skip-record.ts";
@@ -141,7 +141,7 @@ export class EntryGuard<Result> {
   replay(machine: StateMachine<Result>, { index, data }: DataEntry, obeyed: Set<number>): void {
     const records = this.#recordsFor(index);
     if (sourceAmong(records) !== undefined) throw new Error(`the state after entry ${index} was salvaged`);
-    if (isSkipRecord(data) && !obeyed.delete(index)) throw new Error(`skip record ${index} was not obeyed`);
+    if (isSkipRecord(data) && !obeyed.delete(index)) throw new Error(`skip record ${index} was not applied`);
     if (records.length === 0 || machine.recovery === undefined)
       machine.apply(index, isSkipRecord(data) ? NO_COMMANDS : data);
     else machine.recovery.applyGuarded(index, dataAfter(records, data), (step) => !skipsStep(records, step));
@@ -189,7 +189,7 @@ export class EntryGuard<Result> {
     if (skips === 0 && isSkipRecord(entry.data)) return this.#passRecord(entry, recovery);
     const death = journal?.deathsIn(group).find((each) => each.index === index && each.skips === skips);
     if (death !== undefined && death.count >= FAILURES_MAX) {
-      const reason = "the process ended repeatedly while it applied the entry";
+      const reason = "the process crashed repeatedly while applying the entry";
       const step = stepToSkip(records, death.step);
       return this.#stop({ kind: "failed", entry, step, failures: death.count, skips, reason }, null);
     }

@@ -84,5 +84,6 @@ function* replay(
     bytes = 0;
     yield;
   }
-  if (reached !== raft.applied) throw new Error(`the stored log reaches ${reached}, not ${raft.applied}`);
+  if (reached !== raft.applied)
+    throw new Error(`the stored log ends at ${reached}, before the applied index ${raft.applied}`);
 }

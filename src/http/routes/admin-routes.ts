@@ -66,7 +66,7 @@ export function order(path: string, carryOut: (given: Order, by: string) => Prom
 function orderIn({ body }: HttpRequest): Order {
   const parsed = parseJson(body.length === 0 ? "{}" : body.toString("utf8"));
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) {
-    throw badRequest("the body is a JSON object");
+    throw badRequest("the body must be a JSON object");
   }
   return parsed as Order;
 }
@@ -81,7 +81,8 @@ function parseJson(text: string): unknown {
 
 /** Named one by one: whoever orders it has read the plan. */
 function lostIn({ lost }: Order): readonly NodeId[] {
-  if (!Array.isArray(lost)) throw badRequest("lost is the list of node ids that GET /admin/recover told");
+  if (!Array.isArray(lost))
+    throw badRequest("lost must be the list of node ids returned by GET /admin/recover");
   return lost.map((node: unknown) => {
     if (typeof node === "string" && isHex64(node)) return nodeId(node);
     throw badRequest(`not a node id: ${JSON.stringify(node)}`);
@@ -91,7 +92,7 @@ function lostIn({ lost }: Order): readonly NodeId[] {
 function skipIn({ shard, index, step }: Order): SkipOrder {
   if (isInteger(shard) && shard >= 0 && shard < SHARDS_MAX && isInteger(index) && isInteger(step))
     return { shard: shardId(shard), index, step };
-  throw badRequest("shard, index and step are the integers that GET /admin/skip returned");
+  throw badRequest("shard, index and step must be the integers returned by GET /admin/skip");
 }
 
 function isInteger(value: unknown): value is number {
@@ -100,7 +101,7 @@ function isInteger(value: unknown): value is number {
 
 function seedsIn({ seeds }: Order): readonly Address[] {
   if (!Array.isArray(seeds) || seeds.length === 0 || seeds.length > SEEDS_MAX) {
-    throw badRequest(`seeds is a list of 1 .. ${SEEDS_MAX} addresses, such as ["10.0.0.5:7946"]`);
+    throw badRequest(`seeds must be a list of 1 .. ${SEEDS_MAX} addresses, such as ["10.0.0.5:7946"]`);
   }
   return seeds.map((seed: unknown) => {
     const address = typeof seed === "string" ? parseAddress(seed) : null;
@@ -111,13 +112,13 @@ function seedsIn({ seeds }: Order): readonly Address[] {
 
 function isForced({ force = false }: Order): boolean {
   if (typeof force === "boolean") return force;
-  throw badRequest("force is true or false: whether to accept what is lost");
+  throw badRequest("force must be true or false");
 }
 
 function nodeIn({ nodeId: wanted }: Order): NodeId | null {
   if (wanted === undefined || wanted === null) return null;
   if (typeof wanted === "string" && isHex64(wanted)) return nodeId(wanted);
-  throw badRequest("nodeId is 16 hexadecimal digits, or absent for this node");
+  throw badRequest("nodeId must be 16 hexadecimal digits, or omitted for this node");
 }
 
 /**
@@ -167,7 +168,7 @@ export function eventRoutes({ events }: HttpServices): readonly Route[] {
       streams: true,
       run({ response, caller }) {
         if (events.size >= EVENT_STREAMS_MAX) {
-          const message = `${EVENT_STREAMS_MAX} event streams are open already`;
+          const message = `too many open event streams (limit ${EVENT_STREAMS_MAX})`;
           throw new HttpFailure(503, "TOO_MANY_STREAMS", message);
         }
         events.add(response, () => caller.mayKnow);

@@ -78,7 +78,7 @@ async function streamShard({ door, admin, logger }: HttpServices, request: HttpR
   } catch (error) {
     // Until the first byte is sent the answer can still be a failure with a status.
     if (!sink.begun) throw error;
-    logger.warn({ error, requestId: request.id }, `the backup of shard ${shard} broke off`);
+    logger.warn({ error, requestId: request.id }, `the backup of shard ${shard} was interrupted`);
     sink.end(encodeBackupFailed(failureOf(error)));
     return null;
   }
@@ -97,18 +97,16 @@ function restoringSome(services: HttpServices): Route["run"] {
     const entries = sources === null ? checked(() => decodeBackupEntries(block)) : [];
     if (sources !== null && !door.allows(SINCE.functions))
       throw badRequest(
-        `libraries of functions need a cluster whose members all run ${firstRelease(SINCE.functions)}`,
+        `function libraries need a cluster whose members all run ${firstRelease(SINCE.functions)}`,
       );
     if (!door.allows(SINCE.collections) && entries.some(({ value }) => typeof value !== "string"))
-      throw badRequest(
-        `hashes and their like need a cluster whose members all run ${firstRelease(SINCE.collections)}`,
-      );
+      throw badRequest(`collections need a cluster whose members all run ${firstRelease(SINCE.collections)}`);
     if (!door.allows(SINCE.databases) && entries.some(({ key }) => databaseOf(key) !== 0))
       throw badRequest(
         `databases other than 0 need a cluster whose members all run ${firstRelease(SINCE.databases)}`,
       );
     if (restoring >= RESTORE_BLOCKS_MAX) {
-      const message = `${restoring} blocks are being put back by this node already`;
+      const message = `this node is already restoring ${restoring} blocks`;
       throw new CremaError("CREMA_BUSY", message, { retryable: true, retryAfterMs: 1_000 });
     }
     restoring++;
@@ -144,7 +142,7 @@ async function raiseCounters(
 
 function naturalOf(name: string, text: string): number {
   if (/^[0-9]+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
-  throw badRequest(`${name} is an integer >= 0`);
+  throw badRequest(`${name} must be an integer >= 0`);
 }
 
 /** Keys, and bytes of keys and values, of the whole cluster; linearizable per shard. */
@@ -165,7 +163,7 @@ function shardOf(request: HttpRequest, shards: ShardMap): ShardId {
   const text = request.parameter;
   const shard = Number(text);
   if (/^[0-9]+$/.test(text) && shards.has(shard)) return shard;
-  throw badRequest(`a shard of this cluster is 0 .. ${shards.count - 1}, not ${text}`);
+  throw badRequest(`shard must be 0 .. ${shards.count - 1}, got ${text}`);
 }
 
 /**
@@ -175,13 +173,13 @@ function shardOf(request: HttpRequest, shards: ShardMap): ShardId {
 function checkCluster(request: HttpRequest, clusterId: ClusterId | null): void {
   const cluster = request.query("cluster");
   if (cluster === undefined || cluster === clusterId) return;
-  const message = `the restore began in cluster ${cluster}, and this node belongs to ${clusterId ?? "none"}`;
+  const message = `the restore started in cluster ${cluster}, but this node belongs to ${clusterId ?? "none"}`;
   throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
 }
 
 function putBackOptions(request: HttpRequest, { requestTimeoutMs }: HttpServices): PutBackOptions {
   const existing = request.query("existing") ?? "skip";
-  if (existing !== "skip" && existing !== "overwrite") throw badRequest("existing is skip or overwrite");
+  if (existing !== "skip" && existing !== "overwrite") throw badRequest("existing must be skip or overwrite");
   const elapsedMs = naturalOf("elapsedMs", request.query("elapsedMs") ?? "0");
   return { existing, elapsedMs, requestTimeoutMs, deadlineMs: performance.now() + BLOCK_TIMEOUT_MS };
 }
@@ -189,7 +187,7 @@ function putBackOptions(request: HttpRequest, { requestTimeoutMs }: HttpServices
 function blockIn(body: Buffer): BackupBlock {
   const frame = checked(() => decodeBackupFrame(body));
   if (frame.type === "block") return frame;
-  throw badRequest("the body is a block of a backup");
+  throw badRequest("the body must be a backup block");
 }
 
 function checked<Result>(decode: () => Result): Result {
@@ -197,7 +195,7 @@ function checked<Result>(decode: () => Result): Result {
     return decode();
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
-    throw badRequest(`the block of the backup is damaged: ${error.message}`);
+    throw badRequest(`the backup block is damaged: ${error.message}`);
   }
 }
 

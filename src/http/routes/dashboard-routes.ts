@@ -105,5 +105,5 @@ export function contentPolicy(members: readonly MemberStatus[]): string {
 }
 
 function noSuchPart(): HttpFailure {
-  return new HttpFailure(404, "NOT_FOUND", "the dashboard has no such part");
+  return new HttpFailure(404, "NOT_FOUND", "no such dashboard file");
 }

@@ -81,12 +81,12 @@ function placeIn({ parameter }: HttpRequest): readonly [keyspace: string, key: s
   const at = parameter.indexOf("/");
   if (at > 0 && at < parameter.length - 1)
     return [binaryFromText(parameter.slice(0, at)), binaryFromText(parameter.slice(at + 1))];
-  throw badRequest("the path is /eventual/<keyspace>/<key>");
+  throw badRequest("the path must be /eventual/<keyspace>/<key>");
 }
 
 function ttlOf(request: HttpRequest): number {
   const wanted = request.query("ttlMs");
   if (wanted === undefined) return 0;
   if (/^[0-9]{1,15}$/.test(wanted)) return Number(wanted);
-  throw badRequest(`ttlMs is an integer >= 1, not ${wanted}`);
+  throw badRequest(`ttlMs must be an integer >= 1, got ${wanted}`);
 }

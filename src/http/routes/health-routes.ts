@@ -7,7 +7,7 @@ import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
 
 /** Told to those who may not know why. */
-const UNTOLD = "the node tells why to users with the right crema|status";
+const UNTOLD = "the reason is shown only to users with the crema|status permission";
 
 export function healthRoutes({ admin, metrics }: HttpServices): readonly Route[] {
   return [

@@ -130,7 +130,7 @@ class KeyBrowser {
 
 function cursorIn(text: string): [shard: number, position: number] {
   const [, shard, position] = /^(\d{1,9})\.(\d{1,15})$/.exec(text) ?? [];
-  if (shard === undefined) throw badRequest("cursor is what the answer before said");
+  if (shard === undefined) throw badRequest("cursor must be the value from the previous response");
   return [Number(shard), Number(position)];
 }
 

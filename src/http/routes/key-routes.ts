@@ -52,7 +52,7 @@ class Values {
     const found = await this.#read(key, { type: "get-versioned", key }, consistencyOf(request));
     if (found === null) throw conditions.allow(null) ? keyNotFound() : preconditionFailed();
     const [value, version, remainingMs] = replyArray(found);
-    if (value === null) throw new CremaError("CREMA_WRONG_TYPE", "the key has no string but a collection");
+    if (value === null) throw new CremaError("CREMA_WRONG_TYPE", "the key holds a collection, not a string");
     const headers = {
       ...versionHeaders(Number(version)),
       ...(Number(remainingMs) >= 0 ? { [TTL_HEADER]: String(remainingMs) } : {}),
@@ -65,7 +65,7 @@ class Values {
   async put(request: HttpRequest): Promise<HttpAnswer> {
     const key = keyOf(request);
     if (request.headers["content-range"] !== undefined)
-      throw badRequest("a part cannot be stored: send the whole value, without Content-Range");
+      throw badRequest("partial writes are not supported: send the whole value without Content-Range");
     const ttlMs = ttlOf(request);
     const value = request.body.toString("latin1");
     const conditions = new KeyConditions(request.headers);
@@ -80,7 +80,7 @@ class Values {
         return stored(expected !== "absent", await this.#write(key, { ...set, condition: "always" }));
       if (conditions.simple !== null) throw preconditionFailed();
       if (performance.now() > deadlineMs)
-        throw new HttpFailure(409, "CONFLICT", "others change this key all the time: try again");
+        throw new HttpFailure(409, "CONFLICT", "the key keeps being modified concurrently; try again");
     }
   }
 
@@ -144,14 +144,14 @@ function versionHeaders(version: number): Readonly<Record<string, string>> {
 function keyOf(request: HttpRequest): string {
   const key = binaryFromText(request.parameter);
   if (key.length >= 1 && key.length <= KEY_BYTES_MAX) return key;
-  throw badRequest(`a key has 1 .. ${KEY_BYTES_MAX} bytes, this one has ${key.length}`);
+  throw badRequest(`a key must have 1 .. ${KEY_BYTES_MAX} bytes, got ${key.length}`);
 }
 
 function consistencyOf(request: HttpRequest): Consistency {
   const wanted = request.query("consistency");
   if (wanted === undefined) return "linearizable";
   if (wanted === "local" || wanted === "linearizable") return wanted;
-  throw badRequest(`consistency is local or linearizable, not ${wanted}`);
+  throw badRequest(`consistency must be local or linearizable, got ${wanted}`);
 }
 
 function ttlOf(request: HttpRequest): number {
@@ -159,7 +159,7 @@ function ttlOf(request: HttpRequest): number {
   if (wanted === undefined) return NO_TTL;
   const ttlMs = Number(wanted);
   if (/^[0-9]+$/.test(wanted) && Number.isSafeInteger(ttlMs) && ttlMs >= 1) return ttlMs;
-  throw badRequest(`ttlMs is an integer >= 1, not ${wanted}`);
+  throw badRequest(`ttlMs must be an integer >= 1, got ${wanted}`);
 }
 
 function keyNotFound(): HttpFailure {

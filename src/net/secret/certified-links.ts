@@ -42,7 +42,7 @@ export class CertifiedLinks implements SecureLinks {
       socket,
       keyId,
       isProven: () => showedCertificate(socket) && this.allows(keyId),
-      mistrust: "its certificate does not count here, or that of this node does not there",
+      mistrust: "its certificate is not trusted here, or it does not trust this node's certificate",
     };
   }
 
@@ -58,7 +58,7 @@ export class CertifiedLinks implements SecureLinks {
       else socket.destroy();
     });
     plain.once("close", () => {
-      if (!isReady) failed("it has no certificate that counts here");
+      if (!isReady) failed("it has no trusted certificate");
     });
     server.emit("connection", plain);
   }

@@ -44,6 +44,7 @@ export class ClusterSecret {
 /** Keys by their first digits: they lead back to nothing. */
 function describe({ current, keys, opensPlain }: KeyRing): string {
   const names = keys.map(({ id }) => id.slice(0, 4)).join(", ");
-  const sends = current === null ? "nothing is encrypted" : `key ${current.id.slice(0, 4)} encrypts`;
-  return `${sends}; accepted: ${names}${opensPlain ? ", and what is not encrypted" : ""}`;
+  const sends =
+    current === null ? "traffic is not encrypted" : `encrypting with key ${current.id.slice(0, 4)}`;
+  return `${sends}; accepted: ${names}${opensPlain ? ", and unencrypted traffic" : ""}`;
 }

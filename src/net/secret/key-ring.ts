@@ -47,8 +47,8 @@ export class KeyRing {
       return word === PLAIN ? null : readKey(word, number);
     });
     if (keys.every((key) => key === null))
-      throw new TypeError("a secret has at least one key: make one with 'crema secret'");
-    if (keys.length > KEYS_MAX) throw new TypeError(`a secret has at most ${KEYS_MAX} keys`);
+      throw new TypeError("a secret needs at least one key: generate one with 'crema secret'");
+    if (keys.length > KEYS_MAX) throw new TypeError(`a secret may have at most ${KEYS_MAX} keys`);
     return new KeyRing(keys);
   }
 
@@ -62,7 +62,7 @@ function readKey(word: string, line: number): ClusterKey {
   const form = HEX.test(word) ? "hex" : BASE64.test(word) ? "base64" : null;
   const bytes = Buffer.from(word, form ?? "hex");
   if (form === null || bytes.length !== KEY_BYTES)
-    throw new TypeError(`line ${line} of the secret is no key: make one with 'crema secret'`);
+    throw new TypeError(`line ${line} of the secret is not a valid key: generate one with 'crema secret'`);
   const derive = (purpose: string, length: number): Buffer =>
     Buffer.from(hkdfSync("sha256", bytes, "", `crema ${purpose}`, length));
   return Object.freeze({

@@ -44,7 +44,7 @@ export class KeyedLinks implements SecureLinks {
       socket,
       keyId: key.id,
       isProven: () => isOffered && usedPreSharedKey(socket) && this.allows(key.id),
-      mistrust: "it has another secret than this node, or none",
+      mistrust: "it has a different secret or none",
     };
   }
 
@@ -63,7 +63,7 @@ export class KeyedLinks implements SecureLinks {
     const socket = new TLSSocket(plain, options);
     let isSettled = false;
     const refuse = (): void => {
-      if (!isSettled) failed("it has another secret");
+      if (!isSettled) failed("it has a different secret");
       isSettled = true;
     };
     socket.on("error", refuse);

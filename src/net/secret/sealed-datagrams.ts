@@ -37,11 +37,11 @@ export class SealedDatagrams implements Datagrams {
     const { ring, strangers } = this.#secret;
     if (!isSealed(bytes)) {
       if (ring.opensPlain) this.onMessage(from, bytes);
-      else strangers.refused(from.host, "its gossip is not encrypted: it needs the secret of this cluster");
+      else strangers.refused(from.host, "its gossip is not encrypted: it needs the cluster secret");
       return;
     }
     const opened = open(bytes, ring);
-    if (opened === null) strangers.refused(from.host, "its gossip has another secret");
+    if (opened === null) strangers.refused(from.host, "its gossip uses a different secret");
     else if (this.#seen.take(nonceOf(bytes))) this.onMessage(from, opened);
   }
 }

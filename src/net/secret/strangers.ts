@@ -23,7 +23,7 @@ export class Strangers {
       this.#untold++;
       return;
     }
-    const others = this.#untold === 0 ? "" : `; ${this.#untold} more were refused since the last such line`;
+    const others = this.#untold === 0 ? "" : `; ${this.#untold} more were refused since the last message`;
     this.#toldAtMs = nowMs;
     this.#untold = 0;
     this.#log(`refused ${host}: ${why}${others}`);

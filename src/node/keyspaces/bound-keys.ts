@@ -23,7 +23,7 @@ import type { KeyspaceApi, Wait } from "./keyspace-api.ts";
 import { allWrites } from "./write-outcome.ts";
 
 const REFUSED = refusal(
-  "ERR keys of an eventual keyspace take only GET, SET with EX or PX, DEL, EXISTS, MGET and MSET",
+  "ERR keys of an eventual keyspace support only GET, SET with EX or PX, DEL, EXISTS, MGET and MSET",
 );
 
 /** `prefix=keyspace` as an option says it. */
@@ -149,7 +149,7 @@ function isBound({ shard }: { readonly shard: ShardId }): boolean {
 function notAtOneMoment(): CremaError {
   return new CremaError(
     "CREMA_PROTOCOL",
-    "keys of an eventual keyspace take no part in transactions, nor in commands with keys of others",
+    "keys of an eventual keyspace cannot be used in transactions, or in one command with keys of other keyspaces",
   );
 }
 

@@ -46,7 +46,7 @@ export class EventualKeyspace {
   readonly #door: KeyspaceApi;
 
   constructor(name: string, door: KeyspaceApi) {
-    if (typeof name !== "string") throw new TypeError("a keyspace is named by a string");
+    if (typeof name !== "string") throw new TypeError("a keyspace name must be a string");
     this.name = name;
     this.#binaryName = checkedKey(name);
     this.#door = door;

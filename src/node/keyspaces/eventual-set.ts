@@ -49,7 +49,7 @@ function binaryMembers(members: string | readonly string[]): readonly string[] {
   return (typeof members === "string" ? [members] : members).map((member) => {
     const binary = binaryFromText(member);
     if (binary.length > KEY_BYTES_MAX)
-      throw new RangeError(`a member has at most ${KEY_BYTES_MAX} bytes, this one has ${binary.length}`);
+      throw new RangeError(`a member may have at most ${KEY_BYTES_MAX} bytes, got ${binary.length}`);
     return binary;
   });
 }

@@ -85,18 +85,18 @@ export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
     const [stream, keyspace, prefix] = Array.isArray(params) ? (params as readonly unknown[]) : [];
     if (typeof stream === "number") return streams.next(stream, WATCH_WAIT_MS);
     if (typeof keyspace !== "string" || typeof prefix !== "string")
-      throw new CremaError("CREMA_PROTOCOL", "this is no watch of a keyspace");
+      throw new CremaError("CREMA_PROTOCOL", "not a keyspace watch");
     return streams.begin(door.watch(keyspace, prefix, null), WATCH_WAIT_MS);
   });
   calls.handle(METHOD_KEYSPACES, async (params, _from, timeoutMs, speaks): Promise<KeyspaceAnswer> => {
     const [name, ...given] = Array.isArray(params) ? (params as readonly unknown[]) : [];
     if (typeof name !== "string" || !Object.hasOwn(METHODS, name))
-      throw new CremaError("CREMA_PROTOCOL", `unknown question about keyspaces: ${String(name)}`);
+      throw new CremaError("CREMA_PROTOCOL", `unknown keyspace request: ${String(name)}`);
     const method = name as Method;
     const isLegacy = speaks < SINCE.eventualConfirmations;
     // A client of release 0.2.0 has repeated such a write elsewhere. Applied now, it would get a later stamp than what followed it.
     if (isLegacy && node.eventual.stalls.hasStalled(timeoutMs) && METHODS[method].effect === "each-time")
-      throw new CremaError("CREMA_BUSY", "this node stood still for longer than the call's timeout", {
+      throw new CremaError("CREMA_BUSY", "this node was paused for longer than the call's timeout", {
         retryable: true,
       });
     const answer = await answerOf(door, method, given);

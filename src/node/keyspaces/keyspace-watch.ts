@@ -72,7 +72,7 @@ export class KeyspaceWatch implements AsyncIterableIterator<BinaryChange, undefi
     this.#waiting = null;
     if (waiting !== null) waiting.resolve({ done: false, value: change });
     else if (!this.#unread.push(change)) {
-      this.#error = new CremaError("CREMA_WATCH_LAGGED", `${UNREAD_MAX} changes were not read`, {
+      this.#error = new CremaError("CREMA_WATCH_LAGGED", `the watcher is ${UNREAD_MAX} changes behind`, {
         retryable: true,
       });
       this.#unread.clear();

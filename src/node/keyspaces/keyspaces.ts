@@ -41,7 +41,7 @@ export class Keyspaces {
 }
 
 function binaryName(name: string): string {
-  if (typeof name !== "string") throw new TypeError("a keyspace is named by a string");
+  if (typeof name !== "string") throw new TypeError("a keyspace name must be a string");
   const binary = binaryFromText(name);
   const error = keyError(binary);
   if (error !== null) throw error;

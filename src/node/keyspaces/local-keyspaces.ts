@@ -318,6 +318,7 @@ function checkRoom({ eventual, capacity }: EventualSource, id: string, key: stri
   if (replica.bytes + growth <= EVENTUAL_BYTES_MAX && capacity.hasMemoryFor(growth)) return;
   throw new CremaError(
     "CREMA_CAPACITY",
-    `this node has no room for more in eventual keyspaces: they hold ${replica.bytes} bytes, and may hold ${EVENTUAL_BYTES_MAX} if its process has the memory`,
+    `eventual keyspaces on this node are full: they hold ${replica.bytes} bytes; the ` +
+      `limit is ${EVENTUAL_BYTES_MAX}, or less if the process is short of memory`,
   );
 }

@@ -112,12 +112,12 @@ export class Departure {
       if (loss === null || acceptsLoss(this.#patience)) {
         node.log(
           "warn",
-          "leaving with replicas that the cluster still counts on: nobody took them over in time",
+          "leaving with replicas that the cluster still needs: no other node took them over in time",
         );
         return;
       }
       const held = lossText(loss);
-      node.log("warn", `the node stays until others hold what it holds: the cluster would lose ${held}`);
+      node.log("warn", `waiting for other nodes to take over before leaving: the cluster would lose ${held}`);
       this.#deadlineMs = node.clock.nowMs() + LOOKS_AGAIN_MS;
     }
   }
@@ -133,7 +133,7 @@ export class Departure {
       } catch (error) {
         if (!(error instanceof CremaError)) throw error;
         if (!isSaid)
-          node.log("warn", `the cluster could not be told that this node leaves: ${error.message}`);
+          node.log("warn", `failed to notify the cluster that this node is leaving: ${error.message}`);
         isSaid = true;
         await until(() => this.#isFree(), ARRIVES_WITHIN_MS);
         continue;

@@ -1,8 +1,8 @@
 /** The last step of an orderly leave or stop for eventual keyspaces: refuse further writes, then copy what would be lost to members that stay. */
 import type { NodeId } from "../../base/ids.ts";
+import type { Member } from "../../contracts/member.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import type { FarewellTerms } from "../../eventual/farewell.ts";
-import type { Member } from "../../contracts/member.ts";
 import { otherMembers } from "./whole-stop.ts";
 
 /** Time for the hand-over even if the drain has used up the budget. */
@@ -23,7 +23,7 @@ export async function handOverEventual(
   if (!isConfirmed && otherMembers(node).length > 0)
     node.log(
       "warn",
-      "no other member confirmed some records of eventual keyspaces; copies that only this node holds end with it",
+      "some records of eventual keyspaces were not confirmed by another member; those held only by this node will be lost",
     );
 }
 

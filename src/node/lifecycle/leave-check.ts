@@ -6,9 +6,9 @@ import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "
 import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
 import { type Loss, type LossSituation, lossByGoing, lossByLeaving, lossText } from "../../cluster/loss.ts";
+import type { Member } from "../../contracts/member.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { wayBack } from "../status/loss-advice.ts";
-import type { Member } from "../../contracts/member.ts";
 import { isWholeStop } from "./whole-stop.ts";
 
 /**
@@ -28,11 +28,11 @@ export async function refuseLoss(node: Member, target: NodeId): Promise<void> {
     heirs.length > 0 ||
     [...loss.halted, ...loss.lastCopies].some((group) => quorumLoss(node, group) !== null);
   const wayOut = isStuck
-    ? `Machines that are needed do not answer: ${wayBack(node)}`
-    : "Start another machine first, which takes over";
+    ? `Required machines are unreachable: ${wayBack(node)}`
+    : "Start another machine first to take over";
   throw new CremaError(
     "CREMA_LEAVE_REFUSED",
-    `node ${target} stays: the cluster would lose ${lossText(loss)}. ${wayOut}. Force accepts the loss`,
+    `node ${target} cannot leave: the cluster would lose ${lossText(loss)}. ${wayOut}. Use force to accept the loss`,
     { retryable: true },
   );
 }

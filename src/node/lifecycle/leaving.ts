@@ -84,7 +84,7 @@ export class Leaving {
     await calls
       .call(target, METHOD_ACCEPT_LOSS, null, { timeoutMs: ACCEPT_LOSS_TIMEOUT_MS })
       .catch((error: unknown) => {
-        node.log("warn", `node ${target} was not told that it may go whatever is lost: ${String(error)}`);
+        node.log("warn", `failed to send forced leave to node ${target}: ${String(error)}`);
       });
   }
 

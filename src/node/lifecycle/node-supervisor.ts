@@ -55,7 +55,7 @@ export class NodeSupervisor {
     // From here on it takes no write: what was empty stays empty.
     const closed = old.close();
     const where = members.map(formatAddress).join(", ");
-    this.#support.log("warn", `${why}: it joins the cluster of ${where} under a new id`);
+    this.#support.log("warn", `${why}: joining the cluster of ${where} under a new id`);
     this.#support.ending(old);
     this.#change = closed
       .then(() => this.#begin(old, members))

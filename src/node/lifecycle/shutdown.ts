@@ -115,7 +115,7 @@ export class Endings {
     const node = this.#parts.current();
     this.#mayLose("in-hope");
     await this.stop().catch((error: unknown) =>
-      node.log("warn", `could not stop in order: ${String(error)}`),
+      node.log("warn", `graceful shutdown failed: ${String(error)}`),
     );
     await this.terminate();
   }

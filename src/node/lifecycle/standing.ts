@@ -34,15 +34,15 @@ export class NodeStanding {
     this.diskFull = reason;
     this.takesRemovals = takesWrites;
     this.#stand();
-    if (reason === null) this.#emit({ type: "disk-recovered", reason: "the disk has space again" });
+    if (reason === null) this.#emit({ type: "disk-recovered", reason: "the disk has free space again" });
     else if (!wasFull) this.#emit({ type: "disk-full", reason });
   }
 
   stallChanged(stalled: boolean): void {
     this.diskStalled = stalled;
     this.#stand();
-    if (stalled) this.#emit({ type: "disk-stalled", reason: "the disk confirms no writes" });
-    else this.#emit({ type: "disk-recovered", reason: "the disk confirms writes again" });
+    if (stalled) this.#emit({ type: "disk-stalled", reason: "disk writes are stalled" });
+    else this.#emit({ type: "disk-recovered", reason: "disk writes have resumed" });
   }
 
   #stand(): void {

@@ -35,31 +35,31 @@ export function describeEvent(event: NodeEvent): string {
       return `founded cluster ${event.clusterId}`;
     case "cold-start":
       return (
-        `cluster ${event.clusterId} is new and empty, although this node was given seeds: no older cluster was found behind them. ` +
-        "If there was one, its data is gone (memory mode) or on disks that did not come back: stop these nodes and start those with " +
-        "the data first, or restore a backup"
+        `cluster ${event.clusterId} is new and empty: none of this node's seeds belonged to an ` +
+        "existing cluster. If one existed, its data is lost (memory mode) or on disks that are " +
+        "missing: stop these nodes and start the nodes with the data first, or restore a backup"
       );
     case "joined":
       return `joined cluster ${event.clusterId}`;
     case "seed-unreachable":
-      return `${event.reason}; still trying`;
+      return `${event.reason}; retrying`;
     case "seed-reachable":
-      return `seed ${formatAddress(event.seed)} answers`;
+      return `seed ${formatAddress(event.seed)} is reachable`;
     case "address-changed":
-      return `this machine has moved from ${formatAddress(event.previous)} to ${formatAddress(event.address)}; the others are told`;
+      return `this node's address changed from ${formatAddress(event.previous)} to ${formatAddress(event.address)}; notifying the other members`;
     case "port-blocked":
     case "port-open":
       return event.reason;
     case "cluster-conflict":
-      return `${formatAddress(event.address)} belongs to another cluster, ${event.clusterId}; the two do not merge: check --seed and --data-dir`;
+      return `${formatAddress(event.address)} belongs to another cluster, ${event.clusterId}; clusters do not merge: check --seed and --data-dir`;
     case "disk-full":
-      return `${event.reason}: leaderships are handed over, and nothing is written here until there is space`;
+      return `${event.reason}: transferring leadership; this node writes nothing until space is freed`;
     case "disk-stalled":
-      return `${event.reason}: leaderships are handed over until it does`;
+      return `${event.reason}: transferring leadership until the disk recovers`;
     case "disk-recovered":
       return event.reason;
     case "store-damaged":
-      return `${groupText(event.group)} was damaged on this disk and is filled again by its leader: ${event.reason}`;
+      return `${groupText(event.group)} is damaged on this disk and will be restored from its leader: ${event.reason}`;
     case "shard-quarantined":
       return (
         `shard ${event.shard} is quarantined on this node at log entry ${event.index}: ${event.reason}. ` +
@@ -69,26 +69,23 @@ export function describeEvent(event: NodeEvent): string {
       return `shard ${event.shard} is no longer quarantined on this node at log entry ${event.index}`;
     case "checkpoint-taken": {
       const { index, bytes, durationMs } = event;
-      return `${groupText(event.group)} has a checkpoint at index ${index}: ${bytes} bytes in ${Math.round(durationMs)} ms`;
+      return `checkpoint of ${groupText(event.group)} written at index ${index}: ${bytes} bytes in ${Math.round(durationMs)} ms`;
     }
     case "capacity-near": {
       const percent = Math.round(event.usedShare * 100);
-      return (
-        `holds ${percent} % of what it can: ${event.entries} keys, ${event.bytes} accounted bytes; ` +
-        "writes that add something will be refused when it is full"
-      );
+      return `at ${percent} % of capacity: ${event.entries} keys, ${event.bytes} accounted bytes; writes that add data will be refused at the limit`;
     }
     case "capacity-reached":
-      return `holds as much as it may: ${event.entries} keys, ${event.bytes} accounted bytes`;
+      return `capacity limit reached: ${event.entries} keys, ${event.bytes} accounted bytes`;
     case "capacity-left":
-      return `is well within its limits again: ${event.entries} keys, ${event.bytes} accounted bytes`;
+      return `back below the capacity limit: ${event.entries} keys, ${event.bytes} accounted bytes`;
     case "outage":
     case "outage-over":
       return describeOutage(event);
     case "leaving":
       return "leaving the cluster";
     case "stopping":
-      return "stopping; it stays a member of the cluster";
+      return "stopping; this node remains a cluster member";
     case "ready":
       return "ready to serve";
     case "not-ready":
@@ -100,7 +97,7 @@ export function describeEvent(event: NodeEvent): string {
 }
 
 function stoppedText({ handedOver }: { readonly handedOver?: true }): string {
-  return handedOver === undefined ? "" : ", or was stopped: it had handed over what it led";
+  return handedOver === undefined ? "" : ", or was stopped after transferring leadership";
 }
 
 /** Group 0 owns the cluster map; group s + 1 is shard s. */

@@ -31,13 +31,13 @@ export class LongTurnLog {
   }
 
   #write(longest: LongTurn, others: number): void {
-    this.#parts.write(`${this.#describe(longest)}${others === 0 ? "" : `; ${others} more turns took long`}`);
+    this.#parts.write(`${this.#describe(longest)}${others === 0 ? "" : `; ${others} more long turns`}`);
   }
 
   #describe({ beganMs, tookMs, work, times, workMs }: LongTurn): string {
     const garbageMs = this.#parts.garbageMs(beganMs, beganMs + tookMs);
     const garbage = garbageMs < 1 ? "" : `, ${garbageMs.toFixed(0)} ms for garbage collection`;
-    const most = `${workMs.toFixed(0)} ms of it for ${times === 1 ? "" : `${times} x `}${work}`;
-    return `requests waited ${tookMs.toFixed(0)} ms for one turn of the event loop: ${most}${garbage}`;
+    const most = `${workMs.toFixed(0)} ms in ${times === 1 ? "" : `${times} x `}${work}`;
+    return `event loop blocked for ${tookMs.toFixed(0)} ms: ${most}${garbage}`;
   }
 }

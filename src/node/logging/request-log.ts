@@ -71,7 +71,7 @@ export class RequestLog implements RequestNotes {
   }
 
   notLetIn(describe: () => string): void {
-    this.#strangers.note(() => `not let in: ${describe()}`);
+    this.#strangers.note(() => `authentication failed: ${describe()}`);
   }
 
   /** Whatever was not told yet is told now. Idempotent. */

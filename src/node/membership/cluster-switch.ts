@@ -32,16 +32,17 @@ export async function refuseGivingUp(
   const own = `this node belongs to cluster ${node.clusterId}`;
   if (node.control.map?.members.length !== 1)
     throw refused(
-      `${own}, which has other members: clusters never merge. Let it leave, and start it again with the other cluster's --seed`,
+      `${own}, which has other members, and clusters never merge. Make it leave, then restart it with the other cluster's --seed`,
     );
   const loss = await lossNow(node);
-  const lost = loss === null ? "" : ` It holds ${lossText(loss)}: save that with 'crema backup'.`;
-  if (!force) throw refused(`${own}, which is not empty: clusters never merge.${lost} Force gives it up`);
+  const lost = loss === null ? "" : ` It holds ${lossText(loss)}: save the data with 'crema backup'.`;
+  if (!force)
+    throw refused(`${own}, which is not empty, and clusters never merge.${lost} Use force to discard it`);
   const found = await Promise.all(members.map((address) => node.neighbours.isForeign(address)));
   if (!found.includes(true))
     throw new CremaError(
       "CREMA_UNREACHABLE",
-      `no member of another cluster answers at ${members.map(formatAddress).join(", ")}: nothing was given up`,
+      `no member of another cluster responded at ${members.map(formatAddress).join(", ")}; nothing was discarded`,
       { retryable: true },
     );
 }

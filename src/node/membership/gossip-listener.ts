@@ -62,7 +62,7 @@ export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event:
       const where = event.addresses.map(formatAddress).join(" and at ");
       node.log(
         "warn",
-        `node ${event.id} is heard of at ${where}: it has moved, or two processes hold its id`,
+        `node ${event.id} is reported at ${where}: its address changed, or two processes use its id`,
       );
       return;
     }
@@ -117,6 +117,6 @@ function hearHint(
     if (hint !== null) node.leaders.learn(hint.group, hint.leader, hint.term);
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
-    node.log("debug", `a gossiped hint was unreadable: ${error.message}`);
+    node.log("debug", `ignored a malformed gossip hint: ${error.message}`);
   }
 }

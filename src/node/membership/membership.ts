@@ -187,7 +187,7 @@ export class Membership {
     if (listed?.state === "draining" && listed.boot === node.boot && !node.leavesForGood) node.onDrainAsked();
     if (previous === null) {
       if (node.options.keyHash === "crc16" && map.keyHash !== "crc16")
-        node.log("warn", "--key-hash crc16 changes nothing: the cluster was founded with xxhash64");
+        node.log("warn", "--key-hash crc16 has no effect: the cluster was founded with xxhash64");
       for (const group of shardsOf(map).groups) node.router.routeChanged(group);
     }
   }
@@ -197,7 +197,7 @@ export class Membership {
     const { node } = this.#parts;
     if (this.removed || node.closed) return;
     this.removed = true;
-    node.log("warn", "the cluster gave this node up for dead and removed it");
+    node.log("warn", "the cluster declared this node dead and removed it");
     node.sweep.outages.outcast();
     node.onRemoved(members);
   }
@@ -221,7 +221,7 @@ export class Membership {
   #displaced(by: string): void {
     const { node } = this.#parts;
     if (node.closed) return;
-    const reason = `${by}: what is stored here is a copy of its disk, or an old state of it`;
+    const reason = `${by}: this data directory is a copy or an old state of that node's disk`;
     node.log("error", reason);
     void node.close();
     node.onDisplaced(reason);

@@ -173,22 +173,26 @@ export class OtherClusters {
     const { clusterId, durable } = this.#node;
     if (this.#owner !== null) {
       const { clusterId: theirs, from } = this.#owner;
-      const found = `this node founded cluster ${clusterId} while cluster ${theirs}, which had a member at its address, lived on (${formatAddress(from)} looks for it)`;
-      return `${found}. It answers nobody, and keeps what it holds: ${wayOut(theirs, durable)}`;
+      const found =
+        `this node founded cluster ${clusterId} while cluster ${theirs}, which had a member at ` +
+        `this address, still exists (${formatAddress(from)} is trying to reach that member)`;
+      return `${found}. The node refuses requests and keeps its data: ${wayOut(theirs, durable)}`;
     }
     if (this.#hasCompany) return null;
     if (this.#atSeed !== null) {
       const { clusterId: theirs, from, dialled } = this.#atSeed;
-      const found = `this node's data belongs to cluster ${clusterId}, of which nobody else answers, and its seed ${formatAddress(dialled ?? from)} to cluster ${theirs}`;
-      return `${found}. It answers nobody, and keeps what it holds: start it with the --seed of its own cluster, or ${wayOut(theirs, durable)}`;
+      const found =
+        `this node's data belongs to cluster ${clusterId}, whose other members are unreachable, ` +
+        `but its seed ${formatAddress(dialled ?? from)} belongs to cluster ${theirs}`;
+      return `${found}. The node refuses requests and keeps its data: start it with the --seed of its own cluster, or ${wayOut(theirs, durable)}`;
     }
     if (this.#returns && !this.#listening.isOver)
-      return "this node listens whether its address or its seeds belong to another cluster by now";
+      return "this node is checking whether its address or its seeds now belong to another cluster";
     return null;
   }
 }
 
 function wayOut(clusterId: ClusterId, durable: boolean): string {
-  const start = durable ? "start it with an empty --data-dir" : "start it again";
-  return `save that with 'crema backup' if it is of worth, then ${start}, and it joins cluster ${clusterId}`;
+  const start = durable ? "start it with an empty --data-dir" : "restart it";
+  return `save the data with 'crema backup' if you need it, then ${start} to join cluster ${clusterId}`;
 }

@@ -58,10 +58,10 @@ export class OwnAddress {
     const { host, problem: reason } = whereabouts.look();
     const previous = this.#address;
     const problem =
-      reason === null ? null : `nobody reaches this node at ${formatAddress(previous)}: ${reason}`;
+      reason === null ? null : `this node is unreachable at ${formatAddress(previous)}: ${reason}`;
     if (problem !== this.#problem) {
       if (problem !== null) log("warn", problem);
-      else if (host === previous.host) log("info", `this machine has its address ${host} again`);
+      else if (host === previous.host) log("info", `address ${host} is available on this machine again`);
       this.#problem = problem;
     }
     if (host === previous.host) return;

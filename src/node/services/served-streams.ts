@@ -37,9 +37,13 @@ export class ServedStreams {
 
   begin(values: AsyncIterable<unknown>, waitMs: number | null = null): Promise<StreamItems> {
     if (this.#streams.size >= STREAMS_MAX)
-      throw new CremaError("CREMA_BUSY", `this node has ${STREAMS_MAX} streams of services open`, {
-        retryable: true,
-      });
+      throw new CremaError(
+        "CREMA_BUSY",
+        `this node has reached its limit of ${STREAMS_MAX} open service streams`,
+        {
+          retryable: true,
+        },
+      );
     const id = ++this.#lastId;
     this.#streams.set(id, {
       iterator: values[Symbol.asyncIterator](),

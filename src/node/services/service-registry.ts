@@ -35,9 +35,9 @@ export class ServiceRegistry {
 
   /** Serves `name` until the function that is answered is called. Throws `TypeError` when it is served already. */
   serve(name: string, handlers: ServiceHandlers): () => void {
-    if (this.#services.has(name)) throw new TypeError(`this node serves '${name}' already`);
+    if (this.#services.has(name)) throw new TypeError(`this node already serves '${name}'`);
     for (const [method, handler] of Object.entries(handlers))
-      if (typeof handler !== "function") throw new TypeError(`'${method}' of '${name}' is no function`);
+      if (typeof handler !== "function") throw new TypeError(`'${method}' of '${name}' is not a function`);
     this.#services.set(name, handlers);
     return () => {
       if (this.#services.get(name) === handlers) this.#services.delete(name);
@@ -47,9 +47,13 @@ export class ServiceRegistry {
   /** Rejects with CREMA_PROTOCOL for what is not served, CREMA_BUSY. What the function throws is an answer. */
   async answer(request: ServiceRequest, from: NodeId, timeoutMs: number): Promise<ServiceAnswer> {
     if (this.#serving >= SERVED_MAX)
-      throw new CremaError("CREMA_BUSY", `this node serves ${SERVED_MAX} calls of services already`, {
-        retryable: true,
-      });
+      throw new CremaError(
+        "CREMA_BUSY",
+        `this node has reached its limit of ${SERVED_MAX} concurrent service calls`,
+        {
+          retryable: true,
+        },
+      );
     this.#serving++;
     try {
       return await this.#answer(request, { from, headers: request.headers, timeoutMs });

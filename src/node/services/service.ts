@@ -66,7 +66,7 @@ export class Service<Handlers extends ServiceHandlers> {
     const member = await memberOf(source, target, options);
     const { value, items } = await this.#ask(source, member, method, given, null, options);
     if (items === undefined) return value as ResultOfCall<Handlers, Method>;
-    throw new TypeError(`'${method}' of '${this.name}' answers many values: read them with stream()`);
+    throw new TypeError(`'${method}' of '${this.name}' returns a stream: use stream()`);
   }
 
   /** Calls a function on every live member, including this one. Resolves when each has responded or failed. */
@@ -103,12 +103,12 @@ export class Service<Handlers extends ServiceHandlers> {
       const { items }: ServiceAnswer = await this.#ask(source, member, method, given, stream, options).catch(
         (error: unknown) => {
           throw hasBegun && error instanceof CremaError
-            ? mayHaveChanged(error, "the function has begun")
+            ? mayHaveChanged(error, "the function has already started")
             : error;
         },
       );
       if (items === undefined)
-        throw new TypeError(`'${method}' of '${this.name}' answers one value: ask for it with call()`);
+        throw new TypeError(`'${method}' of '${this.name}' returns a single value: use call()`);
       for (const item of items.values) yield item as ItemOf<Handlers, Method>;
       if (items.isOver) return;
       stream = items.stream;
@@ -175,7 +175,9 @@ function inTime<Answer>(
   return new Promise((resolve, reject) => {
     const fail = (code: "CREMA_TIMEOUT" | "CREMA_ABORTED", message: string): void =>
       reject(new CremaError(code, message, { ambiguous: true, retryable: code === "CREMA_TIMEOUT" }));
-    const timer = clock.setTimer(timeoutMs, () => fail("CREMA_TIMEOUT", `no answer within ${timeoutMs} ms`));
+    const timer = clock.setTimer(timeoutMs, () =>
+      fail("CREMA_TIMEOUT", `no response within ${timeoutMs} ms`),
+    );
     const onAbort = (): void => fail("CREMA_ABORTED", "the call was aborted by its caller");
     signal?.addEventListener("abort", onAbort);
     if (signal?.aborted === true) onAbort();
@@ -196,7 +198,7 @@ async function memberOf(
   await source.waitFor(() => source.leaderOf(group) !== null, timeoutMs);
   const leader = source.leaderOf(group);
   if (leader !== null) return leader;
-  throw new CremaError("CREMA_NO_LEADER", "nobody leads the shard of this key now", { retryable: true });
+  throw new CremaError("CREMA_NO_LEADER", "the shard of this key has no leader", { retryable: true });
 }
 
 /** Throws CREMA_PROTOCOL for what is no request. */
@@ -204,5 +206,5 @@ function requestOf(params: unknown): ServiceRequest {
   const { service, method, given, headers, stream } = (params ?? {}) as Partial<ServiceRequest>;
   if (typeof service === "string" && typeof method === "string" && typeof headers === "object")
     return { service, method, given, headers, stream: typeof stream === "number" ? stream : null };
-  throw new CremaError("CREMA_PROTOCOL", "this is no call of a service");
+  throw new CremaError("CREMA_PROTOCOL", "malformed service call");
 }

@@ -5,6 +5,6 @@
 /** How a majority comes back, in a few words. `durable`: the members have disks. */
 export function wayBack({ durable }: { readonly durable: boolean }): string {
   return durable
-    ? "start or reconnect their machines, or 'crema recover' if they are lost for good"
-    : "reconnect them if they still run, or 'crema recover' if they have ended: what they held in memory is lost";
+    ? "start or reconnect their machines, or run 'crema recover' if they are permanently lost"
+    : "reconnect them if they are still running, or run 'crema recover' if they have exited: their in-memory data is lost";
 }

@@ -28,7 +28,7 @@ const REASON_CHARACTERS_MAX = 1_000;
 /** Of a member that does not say why it should not lead, or runs a program that cannot. */
 const UNSAID: MemberTrouble = Object.freeze({
   kind: "hands-over",
-  reason: "it hands over what it leads: its disk is full or stalls, or it is about to stop",
+  reason: "the node is transferring leadership: its disk is full or stalled, or it is about to stop",
 });
 
 /** Why `node` cannot serve, whatever the others do; null when it can. */
@@ -40,13 +40,13 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
   if (node.storeFailure !== null)
     return trouble(
       "store-failed",
-      `the store takes no more (${node.storeFailure.message}): restart the node when it can write again`,
+      `log store failed (${node.storeFailure.message}); writes are refused until restart`,
     );
   const { diskFull, takesRemovals } = node.standing;
   if (diskFull !== null)
     return trouble(
       "disk-full",
-      `${diskFull}: read-only${takesRemovals ? ", but for removals," : ""} until there is space`,
+      `${diskFull}: read-only${takesRemovals ? ", except for deletions," : ""} until space is freed`,
     );
   if (node.control.map === null) return trouble("waiting", node.waitingFor);
   if (node.otherClusters.refusal !== null) return trouble("barred", node.otherClusters.refusal);
@@ -77,7 +77,7 @@ export class MemberTroubles {
     if (hindrance !== null || !this.#node.standing.diskStalled) return hindrance;
     return trouble(
       "disk-stalled",
-      "writes wait for the disk for a second or more: it follows, and leads nothing",
+      "disk writes are stalled for a second or more: the node leads no shards until they resume",
     );
   }
 

@@ -14,7 +14,8 @@ export function describeOutage(event: Extract<NodeEvent, { type: "outage" | "out
     const isOne = event.shards.length + (event.system ? 1 : 0) === 1;
     return (
       `${groups} ${isOne ? "has a leader" : "have leaders"} again after ${lastedText(event.lastedMs)}; ` +
-      `${event.requestsFailed === 1 ? "1 request" : `${event.requestsFailed} requests`} through this node failed meanwhile`
+      `${event.requestsFailed === 1 ? "1 request" : `${event.requestsFailed} requests`} ` +
+      "through this node failed during the outage"
     );
   }
   const effects = [
@@ -24,7 +25,9 @@ export function describeOutage(event: Extract<NodeEvent, { type: "outage" | "out
   const missing = event.missing.slice(0, NAMED_MAX).map(memberText).join(", ");
   const others = event.missing.length > NAMED_MAX ? ` and ${event.missing.length - NAMED_MAX} others` : "";
   const cause =
-    missing === "" ? "Enough of their voters answer" : `They lack a majority without ${missing}${others}`;
+    missing === ""
+      ? "A majority of their voters is reachable"
+      : `They lack a majority without ${missing}${others}`;
   return `no leader since ${timeText(event.sinceWallMs)} for ${groups}: ${effects.join(", and ")}. ${cause}: ${event.advice}`;
 }
 

@@ -103,7 +103,7 @@ export class OutageWatch {
       advice:
         missing.length > 0
           ? wayBack(this.#node)
-          : "look at the logs of their voters, and at the network between them",
+          : "check the logs of their voters and the network between them",
     };
   }
 

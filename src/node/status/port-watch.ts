@@ -103,7 +103,7 @@ export class PortWatch {
     if (members.length === 0) {
       this.#noticed.delete(protocol);
       if (!this.#said.delete(protocol)) return;
-      const what = protocol === "udp" ? "datagrams (UDP) pass" : "connections (TCP) come about";
+      const what = protocol === "udp" ? "UDP works" : "TCP works";
       this.#parts.emit({
         type: "port-open",
         protocol,
@@ -128,16 +128,13 @@ export class PortWatch {
       addresses.length > NAMED_MAX ? `${named} and ${addresses.length - NAMED_MAX} others` : named;
     const there = [...new Set(addresses.map(({ port }) => port))].join(", ");
     if (protocol === "tcp")
-      return `no connection (TCP) to ${others} comes about, though datagrams arrive from there: open TCP port ${there} there`;
-    const late = "until then failures are noticed late";
+      return `TCP connections to ${others} fail, although UDP works: open TCP port ${there} there`;
+    const late = "until then failure detection is slow";
     const isHeardSince = (id: NodeId): boolean =>
       (gossip.heardFromAtMs(id) ?? 0) > (this.#doubts.get(id)?.sinceMs ?? Number.POSITIVE_INFINITY);
     if (members.every(isHeardSince))
-      return `datagrams (UDP) of this node do not reach ${others}: open UDP port ${there} there; ${late}`;
-    return (
-      `datagrams (UDP) do not pass between this node and ${others}: open UDP port ${own().port} here and ${there} there, ` +
-      `for both directions; ${late}`
-    );
+      return `UDP packets from this node do not reach ${others}: open UDP port ${there} there; ${late}`;
+    return `UDP is blocked between this node and ${others}: open UDP port ${own().port} here and ${there} there, in both directions; ${late}`;
   }
 
   #isHeard(id: NodeId): boolean {

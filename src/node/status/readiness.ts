@@ -69,5 +69,5 @@ function reasonOfShards(node: ServingMember, shards: ShardSet): string | null {
   const reason = `no leader known for ${without} of ${shards.count} shards`;
   return lost === 0
     ? reason
-    : `${reason}; of ${lost} a majority of the voters does not answer: ${wayBack(node)}`;
+    : `${reason}; a majority of the voters of ${lost} is unreachable: ${wayBack(node)}`;
 }

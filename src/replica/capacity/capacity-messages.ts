@@ -77,5 +77,5 @@ function keyOf(value: unknown): string {
 }
 
 function malformed(): CremaError {
-  return new CremaError("CREMA_PROTOCOL", "a message about room is malformed");
+  return new CremaError("CREMA_PROTOCOL", "malformed capacity message");
 }

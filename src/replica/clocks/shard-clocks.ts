@@ -157,7 +157,7 @@ export class ShardClocks {
     const shard = shardOfGroup(lead.group.id);
     this.#node.log(
       "info",
-      `clock of shard ${shard} advanced by ${(byMs / 1_000).toFixed(1)} s that passed without a leader`,
+      `clock of shard ${shard} advanced by ${(byMs / 1_000).toFixed(1)} s to cover the time without a leader`,
     );
   }
 

@@ -165,7 +165,7 @@ export class HaltedReplica {
     if (speaks === undefined || speaks >= SINCE.skippedEntries) return;
     if (peers.some(([peer, { applied, halt }]) => applied === 0 || (halt !== null && peer < node.nodeId)))
       return;
-    node.log("warn", `shard ${this.#shard}: this replica is emptied, and its leader fills it again`);
+    node.log("warn", `shard ${this.#shard}: discarding this replica; it will be restored from the leader`);
     node.groups.remove(this.group.id);
   }
 }

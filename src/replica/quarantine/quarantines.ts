@@ -67,7 +67,7 @@ export class Quarantines {
       const [shard, index, step, source] = Array.isArray(params) ? params : [];
       const isSource = source === null || (typeof source === "string" && isHex64(source));
       if (!Number.isSafeInteger(index) || !Number.isSafeInteger(step) || !isSource)
-        throw new WireError("an order to skip names an index, a step and a source", 0);
+        throw new WireError("malformed skip request: expected an index, a step and a source", 0);
       this.#propose(shardIn(shard), { index, step, source: source === null ? null : nodeId(source) });
       return null;
     });
@@ -96,7 +96,7 @@ export class Quarantines {
         node.calls
           .call(from, METHOD_COPY, shard, CALL)
           .catch((failure: unknown) =>
-            node.log("debug", `no copy of shard ${shard} from ${from}: ${String(failure)}`),
+            node.log("debug", `failed to copy shard ${shard} from ${from}: ${String(failure)}`),
           );
       },
       onOver: () => this.#halted.delete(group),
@@ -157,14 +157,14 @@ export class Quarantines {
     const { groups, version, log } = this.#node;
     const group = groups.get(groupOfShard(shard));
     if (!version.allows(SINCE.skippedEntries))
-      throw refused("the leader of the shard has not learnt of 'crema upgrade' yet");
+      throw refused("the shard's leader has not seen 'crema upgrade' yet");
     if (group?.isLeader !== true || group.guard.halt?.entry.index !== skip.index)
       throw refused(`shard ${shard} has changed since the plan was made; try again`);
     const isSame = ({ index, step, source }: Skip) =>
       index === skip.index && step === skip.step && source === skip.source;
     if (group.guard.recordsAhead().some(isSame)) return;
     if (group.raft.propose([encodeSkip(skip)]).type !== "proposed")
-      throw refused(`the leader of shard ${shard} takes no entries now; try again`);
+      throw refused(`the leader of shard ${shard} is not accepting entries; try again`);
     groups.markDirty(group.id);
     log("warn", `shard ${shard}: proposed to skip step ${skip.step} of log entry ${skip.index}`);
   }

@@ -80,7 +80,7 @@ export function membersOf({ raft }: RaftGroup<unknown>): readonly NodeId[] {
 /** Checks the fields that decisions rest on. Throws `WireError`. */
 export function readHealth(value: unknown): readonly ReplicaHealth[] {
   if (Array.isArray(value) && value.every(isHealth)) return value;
-  throw new WireError("not a list of replica health reports", 0);
+  throw new WireError("malformed replica health reports", 0);
 }
 
 function isHealth(value: Partial<ReplicaHealth> | null): value is ReplicaHealth {

@@ -1,8 +1,8 @@
 /** Decides from the reports of a shard's replicas what `crema recover` would skip. Pure. */
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { STEPS_PER_COMMAND, WHOLE_ENTRY } from "../../shard/entry-steps.ts";
 import type { SkipPlan } from "../../contracts/quarantine.ts";
+import { STEPS_PER_COMMAND, WHOLE_ENTRY } from "../../shard/entry-steps.ts";
 import type { HaltReport, ReplicaHealth } from "./replica-health.ts";
 
 export interface PlannedSkip {
@@ -37,9 +37,9 @@ export function planSkip(
   );
   const obstacle = (): string | null => {
     if (passed !== undefined)
-      return `node ${passed.node} has applied the entry, so the other replicas copy its state by themselves`;
+      return `node ${passed.node} has applied the entry, so the other replicas copy its state automatically`;
     if (here.some((replica) => !replica.halt.isQuarantined))
-      return "a replica is still restoring its state or trying the entry again; try again in a moment";
+      return "a replica is still restoring its state or retrying the entry; try again shortly";
     if (leader === null)
       return "the shard needs a leader that has reached the entry, and a majority of its voters";
     if (basis === undefined)

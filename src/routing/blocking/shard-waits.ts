@@ -162,7 +162,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
 
   /** Fails everybody who waits, for the reason that is given. The shard may have taken something for them that nobody fetches any more. */
   close({ code, message }: CremaError): void {
-    const error = new CremaError(code, `${message}; the call may or may not have been carried out`, {
+    const error = new CremaError(code, `${message}; the call may or may not have been applied`, {
       ambiguous: true,
     });
     this.#timer?.cancel();

@@ -94,5 +94,8 @@ export class CrossShardRead {
 
 /** Whatever became of the transaction, it has changed nothing. */
 function unanswered(cause: CremaError): CremaError {
-  return new CremaError(cause.code, "the keys were in use all the time", { retryable: true, cause });
+  return new CremaError(cause.code, "the keys were modified or locked during every attempt", {
+    retryable: true,
+    cause,
+  });
 }

@@ -284,23 +284,23 @@ const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
 /** Whatever became of a part that was to be prepared: nothing has committed, so nothing has changed. */
 function unchanged(error: CremaError): CremaError {
   if (!error.ambiguous) return error;
-  return new CremaError(error.code, "the transaction was not decided in time; nothing was changed", {
+  return new CremaError(error.code, "the transaction timed out before it was decided; nothing was changed", {
     retryable: true,
   });
 }
 
 function inUse(): CremaError {
-  return new CremaError("CREMA_BUSY", "the transaction waited too long for its keys; nothing was changed", {
-    retryable: true,
-  });
+  return new CremaError(
+    "CREMA_BUSY",
+    "the transaction timed out waiting for key locks; nothing was changed",
+    {
+      retryable: true,
+    },
+  );
 }
 
 function repliesLost(): CremaError {
-  return new CremaError(
-    "CREMA_TIMEOUT",
-    "the transaction is carried out, but not all of its answers arrived",
-    {
-      ambiguous: true,
-    },
-  );
+  return new CremaError("CREMA_TIMEOUT", "the transaction was committed, but some of its replies were lost", {
+    ambiguous: true,
+  });
 }

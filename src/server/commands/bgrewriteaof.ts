@@ -17,6 +17,6 @@ export const BGREWRITEAOF = defineCommand<Request>({
   run(request) {
     if (request.client.services.admin.takeCheckpoints())
       request.answer(statusForm, "Background append only file rewriting started");
-    else request.refuse("ERR this node has no disk to write to");
+    else request.refuse("ERR this node has no data directory");
   },
 });

@@ -128,13 +128,13 @@ function drawGraph(request: Request): void {
 
 function report(latency: LatencyEvents): string {
   if (latency.thresholdMs === Number.POSITIVE_INFINITY) {
-    return "Nothing is watched. Say from how many milliseconds on: CONFIG SET latency-monitor-threshold 100\n";
+    return "Latency monitoring is disabled. Enable it with a threshold in milliseconds: CONFIG SET latency-monitor-threshold 100\n";
   }
   const lines = latency.names.map((event) => {
     const samples = latency.history(event);
     const average = Math.round(samples.reduce((sum, { ms }) => sum + ms, 0) / samples.length);
-    return `${event}: in ${samples.length} seconds, ${average} ms on average, ${latency.highestMs(event)} ms at most\n`;
+    return `${event}: ${samples.length} samples, average ${average} ms, maximum ${latency.highestMs(event)} ms\n`;
   });
-  if (lines.length === 0) return `Nothing took ${latency.thresholdMs} ms since the last reset.\n`;
-  return `${lines.join("")}SLOWLOG GET tells which requests were slow, and the log of the node what long turns were spent on.\n`;
+  if (lines.length === 0) return `No event reached ${latency.thresholdMs} ms since the last reset.\n`;
+  return `${lines.join("")}SLOWLOG GET lists slow requests. The node's log names the work in long event loop turns.\n`;
 }

@@ -51,7 +51,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
     arity: 2,
     usage: "PURGE",
     summary: "Not needed: Node.js gives memory back by itself.",
-    run: (request) => request.refuse("ERR not supported: Node.js gives memory back by itself"),
+    run: (request) => request.refuse("ERR not supported: Node.js releases memory automatically"),
   },
   stats: {
     arity: 2,
@@ -117,8 +117,8 @@ function report({ admin, settings }: RespServices): string {
   const { used_heap_size: used, heap_size_limit: limit } = v8.getHeapStatistics();
   const limited = Number(settings.get("maxmemory"));
   const dataset = admin.metrics().gauges.cache_accounted_bytes ?? 0;
-  const room = limited === 0 ? "" : `Keys take ${percent(dataset, limited)} of --max-memory. `;
-  return `${room}The process uses ${percent(used, limit)} of the heap that it may have.\n`;
+  const room = limited === 0 ? "" : `Keys use ${percent(dataset, limited)} of --max-memory. `;
+  return `${room}The process uses ${percent(used, limit)} of its heap limit.\n`;
 }
 
 function percent(part: number, whole: number): string {

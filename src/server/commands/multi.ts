@@ -7,9 +7,9 @@ import type { Request } from "../request.ts";
 import { Execution } from "../transactions/execution.ts";
 import { Transaction } from "../transactions/transaction.ts";
 
-const REFUSED = `${needsRelease("unknown command 'MULTI': transactions need", SINCE.transactions)}. What follows is refused up to EXEC or DISCARD`;
+const REFUSED = `${needsRelease("unknown command 'MULTI': transactions need", SINCE.transactions)}. Further commands are refused until EXEC or DISCARD`;
 const AFTER_REFUSAL =
-  "ERR not executed: MULTI was refused on this connection, and this belongs to its transaction. EXEC, DISCARD or RESET ends it";
+  "ERR not executed: MULTI was refused on this connection. Send EXEC, DISCARD or RESET to end the transaction";
 
 export const MULTI = defineCommand<Request>({
   name: "multi",

@@ -69,7 +69,7 @@ function comingSpec(name: string, kind: TopicKind, summary: string): ServerComma
     keys: NO_KEYS,
     arity: -2,
     // It is answered when the whole cluster knows, which EXEC does not wait for.
-    refusedInMulti: () => "ERR a transaction cannot begin to listen to messages",
+    refusedInMulti: () => "ERR subscribing is not allowed inside a transaction",
     channels: { last: -1, arePatterns: kind === "pattern" },
     syntax: `${noun} [${noun} ...]`,
     summary,
@@ -87,7 +87,7 @@ function goingSpec(name: string, kind: TopicKind, summary: string): ServerComman
     arity: -1,
     // Each name has an answer of its own, and there is room for one.
     refusedInMulti: (args) =>
-      args.length === 2 ? null : `ERR a transaction ends to listen to one ${noun} at a time`,
+      args.length === 2 ? null : `ERR inside a transaction, unsubscribe from one ${noun} at a time`,
     syntax: `[${noun} [${noun} ...]]`,
     summary,
     run: (request) => go(request, kind),

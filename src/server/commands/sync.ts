@@ -55,7 +55,7 @@ function takeWish(wishes: ReplicaWishes, option: string, value: string): string 
       return null;
     }
     case "ip-address":
-      if (!HOST.test(value)) return "ERR REPLCONF ip-address is no name of a host";
+      if (!HOST.test(value)) return "ERR REPLCONF ip-address is not a valid host name";
       wishes.host = value;
       return null;
     case "rdb-only":
@@ -63,7 +63,7 @@ function takeWish(wishes: ReplicaWishes, option: string, value: string): string 
       wishes.wantsFileOnly = value === "1";
       return null;
     case "rdb-filter-only":
-      if (value !== "") return "ERR Unsupported rdb-filter-only option: only the empty one is";
+      if (value !== "") return "ERR Unsupported rdb-filter-only option: only the empty filter is supported";
       wishes.wantsNoKeys = true;
       return null;
     default:
@@ -97,11 +97,11 @@ function refusalOf({ client }: Request): string | null {
   const { user, connection, replica } = client;
   if (!user.mayReadAll) {
     client.noteDenial({ reason: "key", object: "*", username: user.name });
-    return "NOPERM No permissions to access a key: a replica reads all of them";
+    return "NOPERM No permissions to access a key: a replica needs read access to all keys";
   }
-  if (replica !== null) return "ERR this client is a replica already";
+  if (replica !== null) return "ERR this client is already a replica";
   if (client.subscriber !== null || client.tracking !== null || client.services.monitors.has(client))
-    return "ERR SYNC and PSYNC are invalid for a client that is sent anything else";
+    return "ERR SYNC and PSYNC are invalid for a client that receives other messages";
   return connection.outputBytes > 0 ? "ERR SYNC and PSYNC are invalid with pending output" : null;
 }
 

@@ -47,7 +47,7 @@ async function answerWhenKnown(request: Request): Promise<void> {
     request.fail(
       error instanceof CremaError
         ? error
-        : new CremaError("CREMA_INTERNAL", "the cluster's status is not known", { cause: error }),
+        : new CremaError("CREMA_INTERNAL", "the cluster status is unknown", { cause: error }),
     );
   }
 }

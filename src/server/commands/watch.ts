@@ -33,7 +33,7 @@ export const WATCH = defineCommand<Request>({
       return;
     }
     if (watched.size + added.size > KEYS_AT_ONCE_MAX) {
-      request.refuse(`ERR a connection watches up to ${KEYS_AT_ONCE_MAX} keys`);
+      request.refuse(`ERR a connection may watch at most ${KEYS_AT_ONCE_MAX} keys`);
       return;
     }
     // While its version is not known, a key counts as changed: the client may send on without looking at a failure.

@@ -139,7 +139,7 @@ export class RedisReplica {
   #accept(head: string): void {
     const { connection, request, logger } = this.#parts;
     this.state = "file";
-    logger.info({ address: connection.remoteAddress }, "a replica of Redis gets all keys");
+    logger.info({ address: connection.remoteAddress }, "starting a full sync of a Redis replica");
     // No two of them get the same stream, so none can go on where another one stopped.
     connection.write(request.isPartial ? `+FULLRESYNC ${randomName()} 0\r\n${head}` : head);
     request.accept();
@@ -164,7 +164,7 @@ export class RedisReplica {
     const { connection, request, settings } = this.#parts;
     const isAwaited = this.state === "file" || (this.state === "online" && request.isPartial);
     if (isAwaited && performance.now() - this.heardAtMs > SILENT_MS_MAX) {
-      this.#fail(new Error(`it has been silent for ${SILENT_MS_MAX / 1_000} s`));
+      this.#fail(new Error(`the replica sent nothing for ${SILENT_MS_MAX / 1_000} s`));
     } else if (this.state === "online" && ++this.#looksSincePing >= settings.pingSeconds) {
       this.#looksSincePing = 0;
       connection.write(PING);
@@ -178,7 +178,7 @@ export class RedisReplica {
     this.close();
     logger.warn(
       { address: connection.remoteAddress, reason: error.message },
-      "a replica of Redis has to begin anew",
+      "a Redis replica must resynchronize",
     );
     if (state !== "asked") connection.destroy();
     else request.refuse(error instanceof CremaError ? failureText(error) : `ERR ${error.message}`);

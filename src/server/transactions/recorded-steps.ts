@@ -63,7 +63,12 @@ export class RecordedSteps implements ShardApi {
 
   #note(step: TransactionStep, sink: ReplySink): void {
     if (this.#isAnswered) {
-      sink.fail(new CremaError("CREMA_INTERNAL", "a command of a transaction asks when all is decided"));
+      sink.fail(
+        new CremaError(
+          "CREMA_INTERNAL",
+          "a transaction command sent a request after the transaction was decided",
+        ),
+      );
       return;
     }
     this.steps.push(step);

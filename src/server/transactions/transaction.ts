@@ -78,11 +78,11 @@ export class Transaction {
 
   #limitOf({ spec, args }: Request): string | null {
     if (spec.firstKey > 0 && args.length > KEYS_AT_ONCE_MAX && keysOf(spec, args).count > KEYS_AT_ONCE_MAX)
-      return `ERR a command of a transaction takes up to ${KEYS_AT_ONCE_MAX} keys`;
+      return `ERR a command in a transaction may have at most ${KEYS_AT_ONCE_MAX} keys`;
     if (this.#arguments > ARGUMENTS_MAX)
-      return `ERR the commands of a transaction have up to ${ARGUMENTS_MAX} arguments`;
+      return `ERR the commands of a transaction may have at most ${ARGUMENTS_MAX} arguments in total`;
     if (this.#bytes > COMMAND_BYTES_MAX)
-      return `ERR the commands of a transaction have up to ${COMMAND_BYTES_MAX} bytes`;
+      return `ERR the commands of a transaction may have at most ${COMMAND_BYTES_MAX} bytes in total`;
     return null;
   }
 }

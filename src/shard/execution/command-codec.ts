@@ -41,7 +41,7 @@ export function readCall(reader: FieldReader): CallArguments & { readonly type: 
 function readPacking(reader: FieldReader): Pick<CallArguments, "packedBytesMax" | "compressDepth"> {
   const packedBytesMax = reader.varint();
   const compressDepth = reader.varint();
-  if (compressDepth > LIST_DEPTH_MAX) reader.fail(`a list with ${compressDepth} plain pages at each end`);
+  if (compressDepth > LIST_DEPTH_MAX) reader.fail(`invalid list compression depth ${compressDepth}`);
   return {
     ...(packedBytesMax === 0 ? {} : { packedBytesMax }),
     ...(compressDepth === 0 ? {} : { compressDepth }),

@@ -140,7 +140,7 @@ export const sweepLocksOp: LogOpSpec<SweepLocksOp> = {
   read(reader) {
     const names = readKeys(reader);
     const absent = readList(reader, NONCE_BYTES, () => reader.bootNonce());
-    if (Math.max(names.length, absent.length) > SWEEP_ITEMS_MAX) reader.fail("a sweep of too many locks");
+    if (Math.max(names.length, absent.length) > SWEEP_ITEMS_MAX) reader.fail("too many locks in one sweep");
     return { type: "sweep-locks", names, absent };
   },
   notifies: NO_EVENTS,

@@ -1,6 +1,14 @@
 /** The contents of a lock table as data, for snapshots and digests. They exist only from `SINCE.lockTable` on. */
+
+import {
+  choiceAt,
+  type FieldReader,
+  type FieldWriter,
+  readKey,
+  readList,
+  writeKey,
+} from "../../base/field-codec.ts";
 import type { BootNonce } from "../../base/ids.ts";
-import { choiceAt, type FieldReader, type FieldWriter, readKey, readList, writeKey } from "../../base/field-codec.ts";
 
 /** The `permits` of a read lock: any number of readers, and no writer. */
 export const SHARED = 0;
@@ -78,5 +86,5 @@ function readTicket(reader: FieldReader): TicketRecord {
     token: reader.varint(),
     atMs: reader.f64(),
   };
-  return Number.isFinite(ticket.atMs) ? ticket : reader.fail("the time of a lock is not a number");
+  return Number.isFinite(ticket.atMs) ? ticket : reader.fail("invalid lock timestamp");
 }

@@ -52,7 +52,7 @@ export const restoreOp: LogOpSpec<RestoreOp> = withMoment<RestoreOp>(RESTORE_WIT
     const key = readKey(reader);
     const kind = kindOfTag(reader.u8());
     const value = reader.reading(() => kind?.read(reader));
-    if (value === undefined || typeof value === "string") return reader.fail("a collection of unknown kind");
+    if (value === undefined || typeof value === "string") return reader.fail("unknown collection kind");
     return {
       type: "restore",
       key,

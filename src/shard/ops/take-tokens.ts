@@ -51,9 +51,9 @@ export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
   },
   read(reader) {
     const key = readKey(reader);
-    const way = WAYS[reader.u8()] ?? reader.fail("unknown kind of limit");
+    const way = WAYS[reader.u8()] ?? reader.fail("unknown rate limit kind");
     const [count, limit, periodMs] = [reader.varint(), reader.varint(), reader.varint()];
-    if (limit === 0 || periodMs === 0) reader.fail("a limit of nothing");
+    if (limit === 0 || periodMs === 0) reader.fail("empty rate limit");
     return { type: "take-tokens", key, way, count, limit, periodMs, burst: reader.varint() };
   },
   carry: ({ key }, payload) => payload.key(key),

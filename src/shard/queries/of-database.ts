@@ -37,7 +37,7 @@ export const ofDatabaseQuery: QuerySpec<OfDatabaseQuery> = {
     const database = readDatabase(reader);
     const tag = reader.u8();
     const spec = [countQuery, scanQuery, randomKeyQuery].find((each) => each.tag === tag);
-    const query = spec?.read(reader) ?? reader.fail(`a database is asked with tag ${tag}`);
+    const query = spec?.read(reader) ?? reader.fail(`database query with unexpected tag ${tag}`);
     return { type: "of-database", database, query };
   },
   carry: () => {},

@@ -59,7 +59,7 @@ export interface ScriptRunner<Shard> {
 }
 
 function missing(): never {
-  throw new InvariantError("invariant broken: whoever applies scripts has a runner");
+  throw new InvariantError("invariant broken: a shard that applies scripts has a script runner");
 }
 
 /** For a machine that never gets a script. */

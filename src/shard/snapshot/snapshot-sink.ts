@@ -67,7 +67,7 @@ export class ShardSnapshotSink {
   /** Takes the next chunk. Throws `CREMA_PROTOCOL` if it does not follow the previous one. */
   write(chunk: SnapshotChunk): void {
     if (chunk.sequence !== this.#chunks) {
-      throw damaged(`chunk ${chunk.sequence} came where ${this.#chunks} was due`);
+      throw damaged(`expected chunk ${this.#chunks}, got chunk ${chunk.sequence}`);
     }
     this.#chunks++;
     for (const record of chunk.records) this.#take(record);
@@ -76,7 +76,7 @@ export class ShardSnapshotSink {
   /** Replaces the shard's whole state. Throws `CREMA_PROTOCOL` when the snapshot is not complete. */
   finish(): void {
     const header = this.#header;
-    if (header === null || !this.#ended) throw damaged("it ends too early");
+    if (header === null || !this.#ended) throw damaged("it is truncated");
     const shard = this.#shard;
     shard.keyspace = this.#keyspace;
     shard.sessions = this.#sessions;
@@ -123,7 +123,7 @@ export class ShardSnapshotSink {
         this.#underWay.push(record);
         return;
       case "wait":
-        if (this.#keyspace.size > 0) throw damaged("who waits follows an entry");
+        if (this.#keyspace.size > 0) throw damaged("a blocked client follows an entry");
         this.#waits.push(record);
         return;
       case "tokens":
@@ -146,7 +146,7 @@ export class ShardSnapshotSink {
 
   #takeLibrary({ source }: SnapshotLibrary): void {
     const library = this.#shard.runner.readLibrary(source);
-    if (library instanceof ErrorReply) throw damaged(`a library of functions is none: ${library.text}`);
+    if (library instanceof ErrorReply) throw damaged(`invalid function library: ${library.text}`);
     this.#libraries.push(library);
   }
 
@@ -181,7 +181,7 @@ export class ShardSnapshotSink {
     if (createdRevision <= this.#lastCreated || createdRevision > (this.#header?.revision ?? 0)) {
       throw damaged(`the key created at revision ${createdRevision} is out of order`);
     }
-    if (this.#keyspace.entries.has(key)) throw damaged("a key comes twice");
+    if (this.#keyspace.entries.has(key)) throw damaged("duplicate key");
     this.#lastCreated = createdRevision;
     const entry = this.#keyspace.insert(
       key,
@@ -217,8 +217,7 @@ export class ShardSnapshotSink {
     this.#checkLast();
     if (record.sessions !== this.#sessions.size || record.entries !== this.#keyspace.size) {
       throw damaged(
-        `it announces ${record.sessions} sessions and ${record.entries} keys, ` +
-          `and holds ${this.#sessions.size} and ${this.#keyspace.size}`,
+        `it declares ${record.sessions} sessions and ${record.entries} keys, but contains ${this.#sessions.size} and ${this.#keyspace.size}`,
       );
     }
     this.#ended = true;

@@ -205,7 +205,7 @@ export const askOp: StagedLogOpSpec<AskOp> = {
   },
   read: (reader) => ({
     type: "ask",
-    query: readStep(reader).query ?? reader.fail("a command where a query was due"),
+    query: readStep(reader).query ?? reader.fail("expected a query, got a command"),
   }),
   carry: ({ query }, payload, commands) => querySpec(query).carry(query, payload, commands),
   growth: neverGrows,

@@ -81,7 +81,7 @@ export class Clients {
   async readLocal(via: FleetLife, key: string): Promise<void> {
     const value = await via.node.cache.get(key);
     const isLatest = value === (this.#acknowledged.get(key) ?? null);
-    const answer = isLatest ? quoted(value) : `${quoted(value)}: an old value, as a local read may be`;
+    const answer = isLatest ? quoted(value) : `${quoted(value)}: stale, which a local read allows`;
     this.#answered(`local read of ${key} at ${via.name}`, answer, isLatest ? "ok" : "old");
   }
 

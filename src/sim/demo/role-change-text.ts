@@ -7,17 +7,17 @@ import type { RoleChange } from "./witness.ts";
 export function roleChangeText({ life: { name }, from, to, term, termBefore }: RoleChange): string | null {
   switch (to) {
     case "pre-candidate":
-      return `${name} misses a leader and asks the others whether they would vote for it`;
+      return `${name} times out waiting for a leader and starts a pre-vote`;
     case "candidate":
-      return `${name} asks for votes in term ${term}`;
+      return `${name} requests votes in term ${term}`;
     case "leader":
       return `${name} has the votes of a majority and leads term ${term}`;
     case "follower":
       if (term > termBefore) {
-        return `${name} hears of term ${term} and ${from === "leader" ? "stops leading" : "gives up its candidacy"}`;
+        return `${name} sees term ${term} and ${from === "leader" ? "steps down" : "gives up its candidacy"}`;
       }
       return from === "leader"
-        ? `${name} has heard of no majority for too long and stops leading`
+        ? `${name} has lost contact with the majority and steps down`
         : `${name} gives up its candidacy`;
   }
 }

@@ -41,7 +41,7 @@ function oneLeaderPerTerm({ ledTerms }: StoryFacts): Check {
   const split = ledTerms.find(({ leaders }) => leaders.length !== 1);
   const evidence =
     split === undefined
-      ? `${ledTerms.length} terms in 2 groups: the shard's and the cluster map's`
+      ? `${ledTerms.length} terms in 2 groups: the shard and the system group`
       : `term ${split.term} of group ${split.group} was led by ${split.leaders.join(" and ")}`;
   return check(split === undefined && ledTerms.length > 0, "every term had one leader", evidence);
 }
@@ -76,7 +76,7 @@ function nothingLost({ nodes, promises }: StoryFacts): Check {
       const found = answers.get(key) ?? null;
       if (found === value || isAmong(found, unanswered.get(key))) continue;
       const answer = found === null ? "nothing" : `"${found}"`;
-      return check(false, claim, `${key} should be "${value}", and ${name} answers ${answer}`);
+      return check(false, claim, `${key} should be "${value}", but ${name} returns ${answer}`);
     }
   }
   const evidence = `${writesAcknowledged} writes to ${acknowledged.size} keys, read back through every node`;
@@ -85,7 +85,7 @@ function nothingLost({ nodes, promises }: StoryFacts): Check {
 
 function nothingStale({ promises }: StoryFacts): Check {
   const { readsAnswered, staleReads } = promises;
-  const evidence = `${readsAnswered} were answered, ${staleReads} with an old value`;
+  const evidence = `${readsAnswered} completed, ${staleReads} stale`;
   return check(staleReads === 0 && readsAnswered > 0, "no linearizable read was stale", evidence);
 }
 
@@ -93,7 +93,7 @@ function equalReplicas({ nodes }: StoryFacts): Check {
   const digests = new Set(nodes.map(({ digest }) => digest));
   const evidence =
     digests.size === 1
-      ? `${nodes.length} copies, fingerprint ${[...digests].join()}`
+      ? `${nodes.length} replicas, digest ${[...digests].join()}`
       : nodes.map(({ name, digest }) => `${name} ${digest}`).join(", ");
   return check(digests.size === 1, "the replicas are equal", evidence);
 }

@@ -38,8 +38,8 @@ export async function* tellDemo(seed: bigint): AsyncGenerator<StoryStep> {
     yield* telling.judgement();
   } catch (error) {
     if (!(error instanceof StoryBroken)) throw error;
-    yield { type: "check", holds: false, claim: "the story goes on", evidence: error.message };
-    yield telling.verdict(false, "Something that must happen did not.");
+    yield { type: "check", holds: false, claim: "the demo completes", evidence: error.message };
+    yield telling.verdict(false, "An expected event did not occur.");
   }
 }
 
@@ -65,10 +65,10 @@ class Telling {
     const demo = this.#demo;
     yield section(
       "Election",
-      "Three machines start at the same moment, and each is given the addresses of all three. They find each other and " +
-        "found one cluster, whose data (one shard) each of them keeps a copy of. One copy has to lead: it alone decides " +
-        "the order of writes. A node that hears of no leader for a while asks for votes; two of three make it the " +
-        "leader of a new term.",
+      "Three machines start at the same time, each with the addresses of all three. They discover " +
+        "each other and found one cluster with one shard, and each holds a replica of it. One " +
+        "replica is the leader, which decides the order of writes. A node that has no leader for " +
+        "a while requests votes; two votes of three make it the leader of a new term.",
     );
     demo.start();
     this.#event("m1, m2 and m3 start");
@@ -76,7 +76,7 @@ class Telling {
     await this.#until(founded, "three machines found a cluster");
     this.#event("the three have found each other and founded one cluster");
     yield* this.#told();
-    yield this.#nodes("before: nobody leads");
+    yield this.#nodes("before: no leader");
     await this.#until(() => demo.settled, "a leader is elected");
     yield* this.#told();
     yield this.#nodes("after: one leads, two follow");
@@ -86,9 +86,9 @@ class Telling {
     const demo = this.#demo;
     yield section(
       "Replication",
-      "A client may ask any node. A write is passed on to the leader, which appends it to its log and sends it to the " +
-        "others. Once two of three have it, it is committed: no single machine can take it away any more, and only then " +
-        "does the client hear OK.",
+      "A client may connect to any node. A write is forwarded to the leader, which appends " +
+        "it to its log and replicates it. Once two of three nodes have it, it is committed " +
+        "and survives the loss of any one machine. Only then does the client get OK.",
     );
     yield this.#nodes("before");
     const leader = this.#leader();
@@ -110,9 +110,9 @@ class Telling {
     const [one, other] = this.#followers(old);
     yield section(
       "Partition the leader",
-      `The cable of the leader's machine (${old.name}) is cut: nothing gets in or out. It cannot know that, and for a ` +
-        "moment it goes on leading. But whatever it decides needs a second node, so it can promise nothing. The two " +
-        "others are a majority: they miss its heartbeats, elect one of themselves in a later term and go on.",
+      `The leader (${old.name}) is cut off from the network. It cannot detect that at once, so it briefly ` +
+        "remains leader, but it cannot commit anything without a second node. The other two are a majority: " +
+        "when the heartbeats stop, they elect a new leader in a later term and continue.",
     );
     yield this.#nodes("before");
     demo.cutOff(old);
@@ -126,9 +126,7 @@ class Telling {
     );
     await demo.fleet.clock.runFor(50);
     yield* this.#told();
-    yield this.#nodes(
-      `a moment later: ${old.name} has an entry more in its log, and nobody to share it with`,
-    );
+    yield this.#nodes(`a moment later: ${old.name} has one more log entry, which it cannot replicate`);
     await this.#until(() => demo.leader !== null && demo.leader !== old, "the majority elects a new leader");
     const via = this.#leader() === one ? other : one;
     await this.#settle(this.#clients.write(via, STORY_KEY, LATER_VALUE));
@@ -138,9 +136,7 @@ class Telling {
     yield* this.#told();
     yield {
       type: "remark",
-      text:
-        `No answer is better than a wrong one: nothing was promised about the write at ${old.name}, and the ` +
-        "linearizable read there was refused. A local read may be stale by contract, and this one is.",
+      text: `The write at ${old.name} was never acknowledged, and the linearizable read there was refused. A local read is allowed to be stale, and this one is.`,
     };
     yield this.#nodes("after: the majority has moved on");
     return old;
@@ -150,14 +146,13 @@ class Telling {
     const demo = this.#demo;
     yield section(
       "Heal",
-      `The cable is mended. ${old.name} hears of the later term and follows the new leader, which replaces the entry ` +
-        "that was never committed and sends what was missed.",
+      `The partition heals. ${old.name} sees the later term and follows the new leader, which overwrites the uncommitted entry and sends the missing ones.`,
     );
     yield this.#nodes("before");
     demo.heal();
     this.#event(`${old.name} is connected again`);
     await this.#until(() => demo.settled, "the old leader catches up");
-    this.#event(`${old.name} follows ${this.#leader().name} and holds the same log as everybody`);
+    this.#event(`${old.name} follows ${this.#leader().name} and has the same log as the others`);
     await this.#settle(this.#clients.read(old, STORY_KEY));
     const doubtful = await this.#settle(this.#clients.read(old, OTHER_KEY));
     await this.#until(() => demo.settled, "all nodes agree");
@@ -170,7 +165,7 @@ class Telling {
   async *judgement(): AsyncGenerator<StoryStep> {
     yield section(
       "Safety checks",
-      "The nodes were watched from outside all the time. Now what they did and promised is compared with what is there.",
+      "The simulator recorded everything the nodes did and acknowledged. It now checks that record against their final state.",
     );
     const nodes = await this.#facts();
     this.#happened = [];
@@ -182,8 +177,11 @@ class Telling {
     yield* checks;
     const failed = checks.filter(({ holds }) => !holds).length;
     yield failed === 0
-      ? this.verdict(true, `All ${checks.length} checks hold: a leader was lost, and no promise was broken.`)
-      : this.verdict(false, `${failed} of ${checks.length} checks do not hold.`);
+      ? this.verdict(
+          true,
+          `All ${checks.length} checks passed: a leader was lost, and no guarantee was violated.`,
+        )
+      : this.verdict(false, `${failed} of ${checks.length} checks failed.`);
   }
 
   verdict(holds: boolean, text: string): StoryStep {
@@ -212,7 +210,7 @@ class Telling {
 
   #leader(): FleetLife {
     const { leader } = this.#demo;
-    if (leader === null) throw new StoryBroken("nobody leads");
+    if (leader === null) throw new StoryBroken("no leader");
     return leader;
   }
 
@@ -228,7 +226,8 @@ class Telling {
   }
 
   async #settle<T>(work: Promise<T>): Promise<T> {
-    if (!(await this.#demo.fleet.settle(work, PATIENCE_MS))) throw new StoryBroken("a request never ended");
+    if (!(await this.#demo.fleet.settle(work, PATIENCE_MS)))
+      throw new StoryBroken("a request never completed");
     return work;
   }
 
@@ -256,7 +255,7 @@ function section(title: SectionTitle, text: string): StoryStep {
 function doubtfulText(value: string | null): string {
   const fate =
     value === DOUBTFUL_VALUE
-      ? "was passed on to the new leader, once the cable carried it"
-      : "went with the entry that was replaced";
-  return `The write of ${OTHER_KEY} that had no answer ${fate}. Its client was told that either may happen.`;
+      ? "was forwarded to the new leader after the partition healed"
+      : "was discarded with the overwritten entry";
+  return `The unacknowledged write of ${OTHER_KEY} ${fate}. Its client was told that the outcome is ambiguous.`;
 }

@@ -20,13 +20,13 @@ const AFTERWARDS_MS = 5_000;
 
 export const bulkReaders: Scenario = bulkClients(
   "bulk-readers",
-  "many clients read values of 1 MiB through one machine on slow ways",
+  "many clients read 1 MiB values through one node over slow links",
   (life, key) => life.node.cache.consistentGet(key, { timeoutMs: TIMEOUT_MS }),
 );
 
 export const bulkWriters: Scenario = bulkClients(
   "bulk-writers",
-  "many clients write values of 1 MiB through one machine on slow ways",
+  "many clients write 1 MiB values through one node over slow links",
   (life, key, value) => life.node.cache.put(key, value, { timeoutMs: TIMEOUT_MS }),
 );
 
@@ -35,7 +35,7 @@ type Ask = (life: FleetLife, key: string, value: string) => Promise<unknown>;
 function bulkClients(name: string, meaning: string, ask: Ask): Scenario {
   return {
     name,
-    meaning: `${meaning}: no leader is lost, all are answered or told to come back`,
+    meaning: `${meaning}: no leader is lost, and every request gets a reply or a retryable error`,
     storage: "memory",
     shards: [8],
     async run(world) {
@@ -59,7 +59,7 @@ function bulkClients(name: string, meaning: string, ask: Ask): Scenario {
       });
       const tookMs = await world.settled(
         Promise.all(clients),
-        "every client is told something",
+        "every client gets a response",
         2 * TIMEOUT_MS,
       );
       await world.pass(AFTERWARDS_MS);
@@ -69,15 +69,15 @@ function bulkClients(name: string, meaning: string, ask: Ask): Scenario {
       );
       const lost = linksLost(world) - lostBefore;
       world.demand(lost === 0, "large values break no link", () => `${lost} links broke`);
-      world.demandNothingRefused(beganMs, "clients with small questions are answered meanwhile");
+      world.demandNothingRefused(beganMs, "small requests are still served");
       world.demand(
         tally.answered > 0,
         "large values pass",
         () => `${tally.refused} were refused, none answered`,
       );
-      world.measure("all told (ms)", tookMs);
+      world.measure("all responses (ms)", tookMs);
       world.measure("answered", tally.answered);
-      world.measure("told to come back", tally.refused);
+      world.measure("retryable errors", tally.refused);
     },
   };
 }
@@ -96,7 +96,7 @@ function count(world: ScenarioWorld, tally: { answered: number; refused: number 
   }
   tally.refused++;
   const isTold = error instanceof CremaError && (error.retryable || error.ambiguous);
-  world.demand(isTold, "whoever is not answered may ask again", () => String(error));
+  world.demand(isTold, "every refusal is retryable", () => String(error));
 }
 
 function linksLost({ fleet }: ScenarioWorld): number {

@@ -25,8 +25,7 @@ interface Increment {
 
 export const clientOutlivesCluster: Scenario = {
   name: "client-outlives-cluster",
-  meaning:
-    "an in-memory cluster is founded anew under a busy client: the client rejoins and carries nothing over",
+  meaning: "an in-memory cluster is replaced under a busy client: the client rejoins and keeps no old state",
   storage: "memory",
   oneCluster: false,
   async run(world) {
@@ -52,7 +51,7 @@ export const clientOutlivesCluster: Scenario = {
     await world.whole("the machines found a new cluster", 60_000);
     const missing = (): string | null => (events.length > 0 ? null : "no event");
     world.measure(
-      "rejoined after the cluster is whole (ms)",
+      "rejoined after the cluster is healthy (ms)",
       await world.until("the client rejoins", REJOIN_LIMIT_MS, missing),
     );
     await world.pass(1_000);

@@ -12,7 +12,7 @@ const AFTERWARDS_MS = 10_000;
 export const clonedDisk: Scenario = {
   name: "cloned-disk",
   meaning:
-    "a machine starts on a copy of a living member's disk: it is refused and told so, and the member stays",
+    "a node starts on a copy of a live member's disk: it is refused with a reason, and the member stays",
   storage: "disk",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -26,18 +26,18 @@ export const clonedDisk: Scenario = {
     await world.pass(world.drawMs(2_000));
     const copy = fleet.boot(machine, world.livingSeeds());
     world.demand(copy.node.nodeId === nodeId, "a copy is the same node");
-    const refusedMs = await world.until("the copy has ended", REFUSED_LIMIT_MS, () =>
-      machine.life === null ? null : "it runs",
+    const refusedMs = await world.until("the copy has exited", REFUSED_LIMIT_MS, () =>
+      machine.life === null ? null : "it is running",
     );
     world.measure("refused (ms)", refusedMs);
-    world.demand(world.heard.hasLogged(/held by two live processes/), "it says why");
+    world.demand(world.heard.hasLogged(/held by two live processes/), "the reason is logged");
     await world.pass(AFTERWARDS_MS);
     const denied = fleet.lives.filter(({ node: { control } }) =>
       control.map === null ? true : findMember(control.map, nodeId)?.boot !== boot,
     );
-    world.demand(denied.length === 0, "the member is the one it was", () =>
+    world.demand(denied.length === 0, "the member is unchanged", () =>
       denied.map(({ name }) => name).join(" "),
     );
-    await world.whole("a fleet is whole when the copy has gone", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after the copy exits", WHOLE_LIMIT_MS);
   },
 };

@@ -34,7 +34,7 @@ interface Written {
 export const downtime: Scenario = {
   name: "downtime",
   meaning:
-    "leaders die, a majority is lost, the whole fleet stops while one wall clock jumps: TTLs follow real time",
+    "leaders die, a majority is lost, and all nodes stop while one wall clock jumps: TTLs follow real time",
   storage: "disk",
   clockDriftMax: CLOCK_DRIFT_MAX,
   async run(world) {
@@ -80,7 +80,7 @@ async function loseIdleLeader(world: ScenarioWorld, written: Written): Promise<v
   fleet.kill(victim, world.drawManner());
   await world.pass(4_000);
   fleet.boot(victim.host, world.livingSeeds());
-  await world.whole("a fleet is whole after a restart", WHOLE_LIMIT_MS);
+  await world.whole("the cluster is healthy after a restart", WHOLE_LIMIT_MS);
   await demandRemaining(world, written, "after a change of leaders");
 }
 
@@ -106,7 +106,7 @@ async function stopAndStart(world: ScenarioWorld, expired: Written): Promise<voi
       expired,
       "during a restart",
     );
-  await world.whole("a fleet is whole after its downtime", WHOLE_LIMIT_MS);
+  await world.whole("the cluster is healthy after its downtime", WHOLE_LIMIT_MS);
 }
 
 function demandHidden(
@@ -146,7 +146,7 @@ async function demandRemaining(
   const leastMs = sentMs + ttlMs - world.nowMs - driftMs;
   const mostMs = answeredMs + ttlMs - askedMs + driftMs;
   for (const [at, found] of (await reads).entries()) {
-    if (found instanceof CremaError) world.fail("a whole fleet answers", found.message);
+    if (found instanceof CremaError) world.fail("a healthy cluster responds", found.message);
     const remainingMs = found === null ? Math.min(0, mostMs) : (found.ttlMs ?? Number.POSITIVE_INFINITY);
     const details = (): string =>
       `${keys[at]} has ${remainingMs} ms left instead of ${leastMs.toFixed(0)} to ${mostMs.toFixed(0)}`;

@@ -16,7 +16,7 @@ const FLEETS = [3, 4, 5] as const;
 export const emptySeed: Scenario = {
   name: "empty-seed",
   meaning:
-    "an empty machine takes a seed's address while the cluster lives, perhaps cut off at first: it joins, never founds",
+    "an empty node takes a seed's address in a live cluster, possibly partitioned: it joins and never founds",
   storage: "either",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -34,7 +34,11 @@ export const emptySeed: Scenario = {
     const successor = fleet.boot(victim.host, seeds);
     if (isCutOff) {
       await world.pass(world.drawMs(CUT_MS_MAX));
-      world.demand(successor.node.clusterId === null, "who is cut off founds nothing", () => successor.name);
+      world.demand(
+        successor.node.clusterId === null,
+        "a partitioned node founds no cluster",
+        () => successor.name,
+      );
       fleet.network.heal();
       world.say("healed");
     }
@@ -49,6 +53,6 @@ export const emptySeed: Scenario = {
     world.measure(isCutOff ? "joined, after the healing (ms)" : "joined (ms)", joinedMs);
     for (const { node, name } of fleet.lives)
       world.demand(node.clusterId === clusterId, "there is one cluster", () => name);
-    await world.whole("a fleet with a seed that was replaced is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after a seed is replaced", WHOLE_LIMIT_MS);
   },
 };

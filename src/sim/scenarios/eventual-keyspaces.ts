@@ -43,7 +43,7 @@ const DISK_TROUBLE_MS = { typical: 3_000, longest: 10_000 };
 export const eventualKeyspaces: Scenario = {
   name: "eventual-keyspaces",
   meaning:
-    "eventual keyspaces under faults, changing settings and slow disks: confirmed writes stay, refused ones change nothing",
+    "eventual keyspaces under faults, reconfiguration and slow disks: confirmed writes persist, refused ones change nothing",
   storage: "either",
   shards: [1],
   async run(world) {
@@ -60,7 +60,7 @@ export const eventualKeyspaces: Scenario = {
     // A node that had to leave without reaching anybody says so, and may take the only copy with it.
     let isAbandoned = false;
     fleet.onLog = (message) => {
-      isAbandoned ||= message.includes("no other member confirmed");
+      isAbandoned ||= message.includes("not confirmed by another member");
     };
     const crashes = world.durable && random.nextBelow(2) === 0;
     const programs = programsFault(workload, {
@@ -87,7 +87,7 @@ export const eventualKeyspaces: Scenario = {
     await world.pass(STORM_MS);
     for (const storm of storms) storm.end();
     await world.pass(CALLS_END_MS);
-    await world.whole("after the storm the fleet becomes whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after the faults", WHOLE_LIMIT_MS);
     const found = await agreedContents(world);
     for (const name of KEYSPACES) {
       const books = workload.books[name];
@@ -188,9 +188,9 @@ async function agreedContents(world: ScenarioWorld): Promise<Readonly<Record<Key
       return { name, found: { disk, memory, cycled } };
     }),
   );
-  await world.settled(reads, "a whole fleet can read its keyspaces", READ_LIMIT_MS);
+  await world.settled(reads, "a healthy cluster can read its keyspaces", READ_LIMIT_MS);
   const [first, ...others] = await reads;
-  if (first === undefined) return world.fail("a whole fleet has members", "");
+  if (first === undefined) return world.fail("a healthy cluster has members", "");
   for (const other of others)
     for (const name of KEYSPACES) {
       const difference = differenceOf(first.found[name], other.found[name]);

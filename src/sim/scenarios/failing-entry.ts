@@ -19,7 +19,7 @@ const RESTART_MS = 500;
 export const failingEntry: Scenario = {
   name: "failing-entry",
   meaning:
-    "a command throws or kills on every replica: its shard is quarantined, the others serve, and it is skipped",
+    "a command throws or crashes on every replica: its shard is quarantined, others serve, and it is skipped",
   storage: "disk",
   shards: [4],
   async run(world) {
@@ -50,7 +50,7 @@ export const failingEntry: Scenario = {
     if (away === null) supervisor.restart(world.pick(fleet.lives));
     else supervisor.boot(away.host);
     await world.pass(RESTART_MS);
-    world.measure("whole (ms)", await world.whole("after the skip the fleet is whole", WHOLE_LIMIT_MS));
+    world.measure("healthy (ms)", await world.whole("the cluster is healthy after the skip", WHOLE_LIMIT_MS));
     await world.pass(world.drawMs(3_000));
   },
 };
@@ -126,7 +126,7 @@ async function expectRefusal(world: ScenarioWorld, shard: ShardId): Promise<void
 /** An operator runs `crema recover --force` on any machine, again and again, until the shard has a leader that serves. */
 async function skip(world: ScenarioWorld, shard: ShardId): Promise<void> {
   const { fleet } = world;
-  let outcome = "nobody was asked";
+  let outcome = "no node was queried";
   const order = async ({ node }: FleetLife): Promise<void> => {
     const [plan] = await node.quarantines.plan();
     if (plan === undefined) return;

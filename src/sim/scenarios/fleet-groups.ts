@@ -52,7 +52,7 @@ export class FleetGroups {
   /** The first of `groups` that nobody of `among` leads, for people; null when all are led. */
   leaderless(groups: readonly GroupId[], among: readonly FleetLife[] = this.#fleet.lives): string | null {
     const without = groups.filter((group) => this.leaderOf(group, among) === null);
-    return without.length === 0 ? null : `nobody leads group ${without.join(", ")}`;
+    return without.length === 0 ? null : `no leader for group ${without.join(", ")}`;
   }
 
   /** Some replica of `group` counts on its host to tell it that its leader is gone. */

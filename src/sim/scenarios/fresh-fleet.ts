@@ -24,7 +24,8 @@ const RESTART_RATE = 0.4;
 
 export const freshFleet: Scenario = {
   name: "fresh-fleet",
-  meaning: "1, 3, 5 or 9 machines that know only seeds start in any order, some twice: one cluster, soon",
+  meaning:
+    "1, 3, 5 or 9 nodes that know only seeds start in any order, some twice: they quickly form one cluster",
   storage: "either",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -48,7 +49,7 @@ export const freshFleet: Scenario = {
     });
     const clusters = new Set(world.heard.since(0, "founded").map(({ event }) => event.clusterId));
     world.demand(clusters.size === 1, "one cluster is founded", () => [...clusters].join(" "));
-    await world.whole("a fresh fleet becomes whole", WHOLE_LIMIT_MS);
+    await world.whole("a new cluster becomes healthy", WHOLE_LIMIT_MS);
     await world.pass(world.drawMs(5_000));
   },
 };
@@ -85,9 +86,9 @@ class Arrivals {
     if (isMember) this.#arrived.add(life);
     if (this.#enoughSinceMs === null) return;
     const tookMs = nowMs - Math.max(startedAtMs, this.#enoughSinceMs);
-    if (isMember) this.#world.measure("a member, after its start and that of enough seeds (ms)", tookMs);
+    if (isMember) this.#world.measure("joined, after the node and enough seeds started (ms)", tookMs);
     if (tookMs <= JOINED_LIMIT_MS) return;
-    const promise = `a machine is a member ${JOINED_LIMIT_MS / 1_000} s after its start and that of enough seeds`;
+    const promise = `a node joins within ${JOINED_LIMIT_MS / 1_000} s after it and enough seeds have started`;
     this.#world.judge.fail("scenario", promise, life.node.waitingFor, [life.name]);
   }
 }

@@ -15,7 +15,7 @@ const GRACE_LIMIT_MS = 20_000;
 export const lastMachines: Scenario = {
   name: "last-machines",
   meaning:
-    "one of three dies, and the others are stopped: the last has everything, and so has who comes then",
+    "one of three nodes dies and the others are stopped in turn: the last node and its successors keep all data",
   storage: "memory",
   async run(world) {
     const { fleet, workload } = world;
@@ -27,14 +27,14 @@ export const lastMachines: Scenario = {
     const second = world.pick(fleet.lives);
     const stopMs = await world.settled(
       world.leave(second),
-      "the second machine stops in order",
+      "the second node stops gracefully",
       STOP_LIMIT_MS,
     );
     world.measure("the second has stopped (ms)", stopMs);
-    await world.until("the last decides alone", 0, () => world.view.leaderless(world.view.groups));
+    await world.until("the last node is the only voter", 0, () => world.view.leaderless(world.view.groups));
     const [last] = fleet.lives;
     if (last === undefined) return world.fail("one machine is left", "none is");
-    await world.until("the death is believed", GRACE_LIMIT_MS, () => {
+    await world.until("the node is declared dead", GRACE_LIMIT_MS, () => {
       const alive = last.node.control.map?.members.filter(({ state }) => state === "alive") ?? [];
       return alive.length === 1 ? null : `${alive.length} members`;
     });
@@ -47,7 +47,7 @@ export const lastMachines: Scenario = {
       "the last has stopped (ms)",
       await world.settled(stopped, "the last machine stops", STOP_LIMIT_MS),
     );
-    world.demandNothingRefused(stoppedAtMs, "clients notice nothing of the last machine that is replaced");
+    world.demandNothingRefused(stoppedAtMs, "replacing the last node fails no request");
     await world.until("the new machine has everything", 0, () => world.view.leaderless(world.view.groups));
     fleet.boot(fleet.addMachine(), [newcomer.address]);
     await world.whole("two new machines have taken over", WHOLE_LIMIT_MS);

@@ -27,7 +27,7 @@ interface Cut {
 export const lopsidedPartitions: Scenario = {
   name: "lopsided-partitions",
   meaning:
-    "ways cut in one direction, a single broken link, a bridge: a connected majority always has a leader",
+    "one-way partitions, a single broken link, a bridge node: a connected majority always has a leader",
   storage: "either",
   async run(world) {
     const { fleet, workload } = world;
@@ -53,8 +53,8 @@ export const lopsidedPartitions: Scenario = {
     const healedAtMs = world.nowMs;
     fleet.network.heal();
     world.say("healed");
-    await world.whole("a healed fleet is whole", WHOLE_LIMIT_MS);
-    world.measure("whole, after the healing (ms)", world.nowMs - healedAtMs);
+    await world.whole("the cluster is healthy after healing", WHOLE_LIMIT_MS);
+    world.measure("healthy, after healing (ms)", world.nowMs - healedAtMs);
   },
 };
 
@@ -118,7 +118,7 @@ function isBetween({ from, to }: Cut, one: FleetLife, other: FleetLife): boolean
 function oneIsNotHeard(world: ScenarioWorld) {
   const [one, others] = drawOne(world);
   return {
-    what: `${one.name} is not heard`,
+    what: `${one.name} cannot send`,
     cuts: others.map((to): Cut => ({ from: one, to, oneWay: true })),
   };
 }
@@ -126,7 +126,7 @@ function oneIsNotHeard(world: ScenarioWorld) {
 function oneDoesNotHear(world: ScenarioWorld) {
   const [one, others] = drawOne(world);
   return {
-    what: `${one.name} does not hear`,
+    what: `${one.name} cannot receive`,
     cuts: others.map((from): Cut => ({ from, to: one, oneWay: true })),
   };
 }
@@ -134,7 +134,7 @@ function oneDoesNotHear(world: ScenarioWorld) {
 function oneLinkIsBroken(world: ScenarioWorld) {
   const [from, [to]] = drawOne(world);
   const oneWay = world.random.nextBelow(2) === 0;
-  const what = `${from.name} ${oneWay ? "is not heard by" : "is cut off from"} ${to?.name}`;
+  const what = `${from.name} ${oneWay ? "cannot send to" : "is cut off from"} ${to?.name}`;
   return { what, cuts: to === undefined ? [] : [{ from, to, oneWay }] };
 }
 
@@ -149,6 +149,6 @@ function aBridgeIsLeft(world: ScenarioWorld) {
 
 function drawOne(world: ScenarioWorld): readonly [FleetLife, readonly FleetLife[]] {
   const [one, ...others] = world.random.shuffle([...world.fleet.lives]);
-  if (one === undefined) throw new Error("nobody runs");
+  if (one === undefined) throw new Error("no node is running");
   return [one, others];
 }

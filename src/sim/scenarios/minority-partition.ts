@@ -24,7 +24,7 @@ const WHOLE_LIMIT_MS = 60_000;
 export const minorityPartition: Scenario = {
   name: "minority-partition",
   meaning:
-    "a few machines are cut off: their leaders step down, nothing is served there, and healing deposes nobody",
+    "a minority is partitioned: its leaders step down, it serves nothing, and healing deposes no leader",
   storage: "either",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -61,7 +61,7 @@ export const minorityPartition: Scenario = {
     const majorityTerms = new Map(there.map((group) => [group, termAmong(world, group, majority)]));
     for (const group of there) {
       const [everywhere, beyond] = [terms.get(group) ?? 0, majorityTerms.get(group) ?? 0];
-      world.demand(everywhere <= beyond, "who is cut off raises no term", () => {
+      world.demand(everywhere <= beyond, "a partitioned node does not raise its term", () => {
         return `group ${group}: term ${everywhere}, ${beyond} where the majority is`;
       });
     }
@@ -74,8 +74,8 @@ export const minorityPartition: Scenario = {
     await world.pass(CALM_MS);
     nobodyDeposed(world, healedAtMs, terms, leaders);
     world.measure(
-      "whole, after the healing (ms)",
-      CALM_MS + (await world.whole("a healed fleet is whole", WHOLE_LIMIT_MS)),
+      "healthy, after healing (ms)",
+      CALM_MS + (await world.whole("the cluster is healthy after healing", WHOLE_LIMIT_MS)),
     );
     nobodyDeposed(world, healedAtMs, terms, leaders);
   },
@@ -96,11 +96,11 @@ function nobodyDeposed(
     const led = changes.filter((event) => event.group === group).map(({ leader }) => leader);
     world.demand(
       accused.has(leaders.get(group)) || led.some((leader) => accused.has(leader)),
-      "healing deposes nobody who was not accused",
+      "healing deposes only suspected leaders",
       () => `group ${group}`,
     );
   }
-  world.measure("groups that elected after the healing, their leader accused", elections.size);
+  world.measure("elections after healing, with a suspected leader", elections.size);
 }
 
 /** `idle`: whether those that sleep are waited for, too. */
@@ -148,7 +148,7 @@ async function nothingServed(
         }
         world.judge.fail(
           "scenario",
-          "who is cut off answers no linearizable read",
+          "a partitioned node serves no linearizable read",
           `group ${group} at ${name}`,
           [name],
         );

@@ -18,8 +18,7 @@ const RESOLVER_DOWN_MS = 40_000;
 
 export const movingMachines: Scenario = {
   name: "moving-machines",
-  meaning:
-    "machines get other addresses while they run, one or all at once: all find each other and serve on",
+  meaning: "addresses of running nodes change, one or all at once: the nodes reconnect and keep serving",
   storage: "either",
   addresses: "change",
   async run(world) {
@@ -31,15 +30,15 @@ export const movingMachines: Scenario = {
     const movedAtMs = world.nowMs;
     fleet.move(one.host);
     world.measure("one moved, known to all (ms)", await untilKnown(world, ONE_KNOWN_LIMIT_MS));
-    world.demandNothingRefused(movedAtMs, "a machine that moves costs no request");
-    await world.whole("a fleet of which one machine has moved is whole", WHOLE_LIMIT_MS);
+    world.demandNothingRefused(movedAtMs, "an address change fails no request");
+    await world.whole("the cluster is healthy after one address change", WHOLE_LIMIT_MS);
     const machines = fleet.lives.map(({ host }) => host);
     for (const machine of machines) fleet.move(machine);
     world.measure("all moved, known to all (ms)", await untilKnown(world, ALL_KNOWN_LIMIT_MS));
-    await world.whole("a fleet that has moved is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after all addresses change", WHOLE_LIMIT_MS);
     fleet.exchangeAddresses(machines);
     world.measure("addresses exchanged, known to all (ms)", await untilKnown(world, ALL_KNOWN_LIMIT_MS));
-    await world.whole("a fleet that has exchanged its addresses is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after addresses are swapped", WHOLE_LIMIT_MS);
   },
 };
 
@@ -61,7 +60,7 @@ function untilKnown(world: ScenarioWorld, limitMs: number): Promise<number> {
 
 export const resolverDown: Scenario = {
   name: "resolver-down",
-  meaning: "no name can be looked up for 40 s, and members advertise names: nobody is taken for dead",
+  meaning: "DNS fails for 40 s while members advertise host names: no member is declared dead",
   storage: "either",
   addresses: "names",
   async run(world) {
@@ -75,9 +74,9 @@ export const resolverDown: Scenario = {
     await world.pass(RESOLVER_DOWN_MS);
     const suspected = heard.since(failedAtMs, "member-suspected").length;
     world.measure("suspicions without a resolver", suspected);
-    world.demand(suspected === 0, "who is healthy is not suspected because a resolver fails");
+    world.demand(suspected === 0, "a resolver failure makes no healthy member suspect");
     fleet.resolverFails = false;
     await world.pass(world.drawMs(15_000));
-    world.demandNothingRefused(failedAtMs, "a resolver that fails costs no request");
+    world.demandNothingRefused(failedAtMs, "a resolver failure fails no request");
   },
 };

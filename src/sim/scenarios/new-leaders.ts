@@ -41,14 +41,14 @@ export async function newLeaders(world: ScenarioWorld, promise: string, wanted: 
       const tookMs = world.nowMs - beganMs;
       const term = world.view.replica(leader, group)?.raft.term ?? 0;
       const splits = Math.max(0, term - (terms.get(group) ?? term) - 1);
-      if (splits > 0) world.measure("rounds of votes that elected nobody", splits);
+      if (splits > 0) world.measure("split votes", splits);
       world.demand(
         tookMs <= limitMs + roundsMs(splits),
-        `${promise} within ${limitMs / 1_000} s, and a second or two more for each round that elects nobody`,
-        () => `group ${group}: ${tookMs.toFixed(0)} ms, ${splits} such rounds`,
+        `${promise} within ${limitMs / 1_000} s, plus a second or two for each split vote`,
+        () => `group ${group}: ${tookMs.toFixed(0)} ms, ${splits} split votes`,
       );
     }
-    return waiting.size === 0 ? null : `nobody leads group ${[...waiting].join(", ")}`;
+    return waiting.size === 0 ? null : `no leader for group ${[...waiting].join(", ")}`;
   });
 }
 

@@ -15,7 +15,7 @@ const CALM_MS = 5_000;
 export const removedReturns: Scenario = {
   name: "removed-returns",
   meaning:
-    "a member is removed and comes back with its old disk: told so, it joins under a new id; no term is disturbed",
+    "a removed member returns with its old disk: it rejoins under a new id without disturbing any term",
   storage: "disk",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -31,13 +31,13 @@ export const removedReturns: Scenario = {
       const { map } = spare.node.control;
       return map === null || findMember(map, nodeId) !== null ? "the map still lists it" : null;
     });
-    await world.whole("a fleet without its dead member is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy without its dead member", WHOLE_LIMIT_MS);
     await world.pass(world.drawMs(CALM_MS));
     const terms = world.view.terms();
     const beganMs = world.nowMs;
     if (random.nextBelow(2) === 0) fleet.readdress(victim.host);
     fleet.boot(victim.host, world.livingSeeds());
-    const joinedMs = await world.until("who was removed joins again", REJOINED_LIMIT_MS, () => {
+    const joinedMs = await world.until("a removed node rejoins", REJOINED_LIMIT_MS, () => {
       const { life } = victim.host;
       if (life === null) return "it does not run";
       return life.node.nodeId !== nodeId && life.node.control.isListed ? null : life.node.waitingFor;
@@ -45,10 +45,10 @@ export const removedReturns: Scenario = {
     world.measure("a member again, under a new id (ms)", joinedMs);
     await world.pass(CALM_MS);
     const elections = world.electionsSince(beganMs, terms);
-    world.demand(elections.size === 0, "who was removed disturbs no term", () =>
+    world.demand(elections.size === 0, "a removed node disturbs no term", () =>
       JSON.stringify([...elections]),
     );
-    await world.whole("a fleet that took it back is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after the rejoin", WHOLE_LIMIT_MS);
   },
 };
 
@@ -72,18 +72,18 @@ export const addressChange: Scenario = {
     await world.pass(world.drawMs(4_000));
     fleet.readdress(victim.host);
     const { address, node } = fleet.boot(victim.host, world.livingSeeds());
-    world.demand(node.nodeId === nodeId, "with a disk a node is who it was");
-    const acceptedMs = await world.until("everybody knows the new address", ACCEPTED_LIMIT_MS, () => {
+    world.demand(node.nodeId === nodeId, "a node with a disk keeps its id");
+    const acceptedMs = await world.until("all members know the new address", ACCEPTED_LIMIT_MS, () => {
       const behind = fleet.lives.find(({ node: { control } }) => {
         const member = control.map === null ? null : findMember(control.map, nodeId);
         return member === null || formatAddress(member.address) !== formatAddress(address);
       });
       return behind === undefined ? null : `${behind.name} does not`;
     });
-    world.measure("everybody knows (ms)", acceptedMs);
+    world.measure("known to all (ms)", acceptedMs);
     world.measure(
-      "whole again (ms)",
-      await world.whole("a fleet with a moved member is whole", WHOLE_LIMIT_MS),
+      "healthy again (ms)",
+      await world.whole("the cluster is healthy after an address change", WHOLE_LIMIT_MS),
     );
     for (const { event, life } of world.heard.since(stoppedAtMs, "configuration-changed")) {
       world.demand(

@@ -20,7 +20,7 @@ const SYNC_MS_MAX = 200;
 export const powerCut: Scenario = {
   name: "power-cut",
   meaning:
-    "all machines lose their power at once: what was synced is there, with every --fsync, and serves soon",
+    "all machines lose power at once: synced writes survive with every --fsync, and service resumes quickly",
   storage: "disk",
   fsync: ["always", "interval:200", "interval:1000", "never"],
   async run(world) {
@@ -33,7 +33,7 @@ export const powerCut: Scenario = {
     const cutAtMs = world.nowMs;
     let refilled = 0;
     fleet.onLog = (message) => {
-      if (message.includes("is filled again here")) refilled++;
+      if (message.includes("this replica will be restored from its leader")) refilled++;
     };
     diary.stop();
     const spared = random.nextBelow(2) === 0 ? null : world.pick(fleet.lives);
@@ -47,9 +47,9 @@ export const powerCut: Scenario = {
     for (const machine of random.shuffle(fleet.machines.filter(({ life }) => life === null)))
       world.later(world.drawMs(STARTS_WITHIN_MS), () => void fleet.boot(machine, seeds));
     await world.pass((spared === null ? 1 : 2) * STARTS_WITHIN_MS);
-    const healedMs = await world.whole("a fleet that lost its power heals alone", HEALED_LIMIT_MS);
-    world.measure("whole, after the last start (ms)", healedMs);
-    world.measure("replicas that had more than their group, and were filled again", refilled);
+    const healedMs = await world.whole("the cluster recovers from a power loss unaided", HEALED_LIMIT_MS);
+    world.measure("healthy, after the last start (ms)", healedMs);
+    world.measure("replicas ahead of their group that were restored", refilled);
     for (const { node, name } of fleet.lives)
       world.demand(node.clusterId === clusterId, "it is the same cluster", () => name);
     const unsyncedMs = { always: 0, interval: 0, never: SYSTEM_SYNCS_MS }[fsync.type];
@@ -62,8 +62,7 @@ export const powerCut: Scenario = {
 
 export const onePowerCut: Scenario = {
   name: "one-power-cut",
-  meaning:
-    "one machine after the other loses its power and comes back, while the others live: nothing shows, with every --fsync",
+  meaning: "machines lose power and return one at a time: no write is lost, with every --fsync",
   storage: "disk",
   fsync: ["always", "interval:1000", "never"],
   async run(world) {
@@ -77,8 +76,8 @@ export const onePowerCut: Scenario = {
       // Some are back before the others have missed them.
       await world.pass(world.drawMs(world.pick([10, 1_000, 5_000])));
       fleet.boot(victim.host, world.livingSeeds());
-      const wholeMs = await world.whole("a fleet with one machine back is whole", HEALED_LIMIT_MS);
-      world.measure("whole again (ms)", wholeMs);
+      const wholeMs = await world.whole("the cluster is healthy after a machine returns", HEALED_LIMIT_MS);
+      world.measure("healthy again (ms)", wholeMs);
     }
   },
 };
@@ -113,11 +112,11 @@ class Diary {
       const least = written.filter(({ atMs }) => atMs <= untilMs).at(-1)?.value ?? 0;
       const details = (): string =>
         `${key} is ${found}; ${least} was acknowledged before ${untilMs.toFixed(0)} ms`;
-      world.demand(found >= least, "what was acknowledged before the last sync is there", details);
-      world.demand(found <= (this.#asked.get(key) ?? 0), "nothing is there that nobody wrote", details);
+      world.demand(found >= least, "writes acknowledged before the last sync survive", details);
+      world.demand(found <= (this.#asked.get(key) ?? 0), "only written values exist", details);
       newest = Math.max(newest, (written.at(-1)?.value ?? 0) - found);
     }
-    world.measure("acknowledged writes of a key that are gone", newest);
+    world.measure("acknowledged writes lost per key", newest);
   }
 
   async #write(key: string): Promise<void> {

@@ -20,7 +20,7 @@ const SETTLED_LIMIT_MS = 30_000;
 export const rebalancing: Scenario = {
   name: "rebalancing",
   meaning:
-    "machines of all weights and zones come and go: shares are even, zones are spread, few shards move at once",
+    "nodes of mixed weights and zones join and leave: load is even, zones are spread, few shards move at once",
   storage: "either",
   shards: [32, 48],
   async run(world) {
@@ -50,8 +50,8 @@ export const rebalancing: Scenario = {
       26_000,
     );
     await evenlySpread(world, weighted, zoned, "gone");
-    world.demandNothingRefused(beganMs, "clients notice nothing of shards that move");
-    world.measure("shards on their way at once", moves.most);
+    world.demandNothingRefused(beganMs, "shard moves fail no request");
+    world.measure("concurrent shard moves", moves.most);
   },
 };
 
@@ -94,7 +94,7 @@ async function evenlySpread(
   zoned: boolean,
   what: string,
 ): Promise<void> {
-  const wholeMs = await world.whole("a fleet that changed is whole", WHOLE_LIMIT_MS);
+  const wholeMs = await world.whole("the cluster is healthy after membership changes", WHOLE_LIMIT_MS);
   const evenMs = await world.until("every machine holds and leads its share", SETTLED_LIMIT_MS, () =>
     weighted ? zonesMissing(world, zoned) : (unevenness(world, zoned) ?? zonesMissing(world, zoned)),
   );

@@ -27,7 +27,7 @@ const STOPPED_FLEETS = [3, 4, 5] as const;
 export const rollingReplacement: Scenario = {
   name: "rolling-replacement",
   meaning:
-    "every machine is told to leave as soon as its successor is a member: gone in 25 s, no request refused",
+    "each node leaves as soon as its successor has joined: it is gone in 25 s, and no request is refused",
   storage: "either",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -53,18 +53,17 @@ export const rollingReplacement: Scenario = {
       world.demand(tookMs <= BUDGET_MS, "a leave stays within its budget", () => `${tookMs.toFixed(0)} ms`);
     }
     await world.pass(1_000);
-    world.demandNothingRefused(beganMs, "clients notice nothing of machines that leave");
+    world.demandNothingRefused(beganMs, "leaving nodes fail no request");
     world.measure(
-      "whole after the last leave (ms)",
-      await world.whole("a replaced fleet is whole", WHOLE_LIMIT_MS),
+      "healthy after the last leave (ms)",
+      await world.whole("the cluster is healthy after all nodes are replaced", WHOLE_LIMIT_MS),
     );
   },
 };
 
 export const safeToStop: Scenario = {
   name: "safe-to-stop",
-  meaning:
-    "every machine is killed at the very moment it says that this is safe: no group loses its majority",
+  meaning: "each node is killed as soon as it reports that it is safe to stop: no group loses its majority",
   storage: "either",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -78,7 +77,7 @@ export const safeToStop: Scenario = {
         const [voting, living] = majorityOf(world, group);
         world.demand(
           living * 2 > voting,
-          "no group loses its majority when a machine is stopped that may be",
+          "no group loses its majority when a safe-to-stop node is stopped",
           () => `group ${group}: ${living} of ${voting} voters live without ${old.name}`,
         );
       }
@@ -92,7 +91,7 @@ export const safeToStop: Scenario = {
       // With a disk the same node, else a new one in its place.
       fleet.boot(old.host, world.livingSeeds());
     }
-    await world.whole("a fleet whose machines were all stopped once is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after a rolling restart", WHOLE_LIMIT_MS);
   },
 };
 
@@ -118,7 +117,7 @@ async function untilSafe(world: ScenarioWorld, life: FleetLife): Promise<number>
     const answer = life.node.view.unsafeToStopReason().then((given) => {
       reason = given;
     });
-    await world.settled(answer, "the question whether a stop is safe is answered", SAFE_LIMIT_MS);
+    await world.settled(answer, "the safe-to-stop check returns", SAFE_LIMIT_MS);
     if (reason === null) return world.nowMs - beganMs;
     world.demand(
       world.nowMs - beganMs < SAFE_LIMIT_MS,

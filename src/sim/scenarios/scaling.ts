@@ -26,7 +26,7 @@ const ASK_TIMEOUT_MS = 5_000;
 export const scaleOutAndIn: Scenario = {
   name: "scale-out-and-in",
   meaning:
-    "three machines become nine, then six leave at once: gone in 25 s, no request refused, the factor intact",
+    "three nodes grow to nine, then six leave at once: gone in 25 s, no request refused, fully replicated",
   storage: "either",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -36,7 +36,7 @@ export const scaleOutAndIn: Scenario = {
     for (let count = SMALL; count < LARGE; count++)
       world.later(world.drawMs(STARTS_WITHIN_MS), () => void world.bootNew());
     await world.pass(STARTS_WITHIN_MS);
-    await world.whole("a fleet that has grown is whole", GROWN_LIMIT_MS);
+    await world.whole("the cluster is healthy after growing", GROWN_LIMIT_MS);
     world.measure("grown to nine, after the first start (ms)", world.nowMs - grownFromMs);
     await world.pass(world.drawMs(3_000));
     const leaving = random.shuffle([...fleet.lives]).slice(0, LARGE - SMALL);
@@ -46,16 +46,19 @@ export const scaleOutAndIn: Scenario = {
       world.measure("a leave among six (ms)", tookMs);
       world.demand(tookMs <= BUDGET_MS, "a leave stays within its budget", () => `${tookMs.toFixed(0)} ms`);
     }
-    world.measure("whole after six leaves (ms)", await world.whole("the factor is intact", GROWN_LIMIT_MS));
+    world.measure(
+      "healthy after six leaves (ms)",
+      await world.whole("the replication factor is intact", GROWN_LIMIT_MS),
+    );
     await world.pass(1_000);
-    world.demandNothingRefused(grownFromMs, "clients notice nothing of machines that come and leave");
+    world.demandNothingRefused(grownFromMs, "joining and leaving nodes fail no request");
   },
 };
 
 export const loseSixOfNine: Scenario = {
   name: "lose-six-of-nine",
   meaning:
-    "six of nine machines lose their power at once: errors, no shrinking, and all is back when they are",
+    "six of nine machines lose power at once: requests fail, voters are kept, and all data returns with them",
   storage: "disk",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -78,8 +81,8 @@ export const loseSixOfNine: Scenario = {
     for (const { host } of lost)
       world.later(world.drawMs(STARTS_WITHIN_MS), () => void fleet.boot(host, world.livingSeeds()));
     await world.pass(STARTS_WITHIN_MS);
-    await world.whole("groups go on when their machines are back", RECOVERED_LIMIT_MS);
-    world.measure("whole, after the first machine was back (ms)", world.nowMs - backFromMs);
+    await world.whole("groups resume when their machines are back", RECOVERED_LIMIT_MS);
+    world.measure("healthy, after the first machine was back (ms)", world.nowMs - backFromMs);
   },
 };
 

@@ -28,7 +28,7 @@ export async function runScenario(
   hooks: ScenarioHooks = {},
 ): Promise<ScenarioReport> {
   const scenario = SCENARIOS.find(({ name }) => name === options.scenario);
-  if (scenario === undefined) throw new RangeError(`there is no scenario '${options.scenario}'`);
+  if (scenario === undefined) throw new RangeError(`unknown scenario '${options.scenario}'`);
   const world = new ScenarioWorld(scenario, options.seed, keyHash, hooks.onLine ?? null);
   try {
     await scenario.run(world);
@@ -59,10 +59,10 @@ async function judgeAtEnd(scenario: Scenario, world: ScenarioWorld): Promise<voi
   const { fleet, judge, workload } = world;
   workload.stop();
   const missing = await becomesWhole(fleet);
-  if (missing !== null) world.fail("in the end a fleet is whole", missing);
+  if (missing !== null) world.fail("the cluster is healthy at the end", missing);
   await fleet.clock.runUntil(() => workload.idle || judge.failure !== null, CLIENTS_LIMIT_MS);
   const wrong = await servesEverywhere(fleet);
-  if (wrong !== null) world.fail("a whole fleet answers every shard through every node", wrong);
+  if (wrong !== null) world.fail("a healthy cluster serves every shard through every node", wrong);
   judge.compareAtEnd();
   if (judge.failure !== null) return;
   workload.history.onUnanswered = () => {};

@@ -185,7 +185,7 @@ export class ScenarioWorld {
       done = true;
     };
     work.then(mark, mark);
-    return this.until(promise, limitMs, () => (done ? null : "it goes on"));
+    return this.until(promise, limitMs, () => (done ? null : "still running"));
   }
 
   /** `count` machines that start within three seconds, each knowing up to three of them; resolves when they are whole. */
@@ -196,7 +196,7 @@ export class ScenarioWorld {
       this.later(this.drawMs(STARTS_WITHIN_MS), () => this.fleet.boot(machine, seeds, options(machine)));
     }
     await this.pass(STARTS_WITHIN_MS);
-    await this.whole("machines that start together become one whole fleet", FOUNDING_LIMIT_MS);
+    await this.whole("nodes that start together form one healthy cluster", FOUNDING_LIMIT_MS);
   }
 
   /** Some of those that run now, as an operator would write them on a command line. */

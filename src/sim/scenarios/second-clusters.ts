@@ -28,7 +28,7 @@ async function foundAlone(world: ScenarioWorld): Promise<FleetLife> {
   if (first === undefined) throw new Error("no machine");
   const founder = fleet.boot(first, []);
   for (const machine of others) fleet.boot(machine, [first.name]);
-  await world.whole("a founder and those that join it are whole", WHOLE_LIMIT_MS);
+  await world.whole("a founder and the nodes that join it are healthy", WHOLE_LIMIT_MS);
   return founder;
 }
 
@@ -41,7 +41,7 @@ function watchStrays({ fleet, judge }: ScenarioWorld): void {
 export const founderReturns: Scenario = {
   name: "founder-returns",
   meaning:
-    "the first machine dies and is started again without a seed, perhaps cut off: clients are answered from one cluster",
+    "the founder dies and restarts without a seed, possibly partitioned: only one cluster serves clients",
   storage: "memory",
   oneCluster: false,
   async run(world) {
@@ -59,13 +59,13 @@ export const founderReturns: Scenario = {
     const again = fleet.boot(founder.host, []);
     if (isCutOff) {
       await world.pass(1_500 + world.drawMs(CUT_MS_MAX));
-      world.demand(fleet.isStray(again), "who is cut off founds anew");
+      world.demand(fleet.isStray(again), "a partitioned founder founds a new cluster");
       fleet.network.heal();
       const givesWay = (): boolean => founder.host.life !== again || again.node.otherClusters.givesWay;
-      const refusedMs = await world.until("it gives way", REFUSES_LIMIT_MS, () =>
+      const refusedMs = await world.until("it stops serving", REFUSES_LIMIT_MS, () =>
         givesWay() ? null : "it serves",
       );
-      world.measure("answers nobody, after the healing (ms)", refusedMs);
+      world.measure("stopped serving, after healing (ms)", refusedMs);
       await world.pass(world.drawMs(REFUSES_LIMIT_MS));
       if (founder.host.life === again) {
         fleet.kill(again, "killed");
@@ -81,13 +81,13 @@ export const founderReturns: Scenario = {
     world.measure(isCutOff ? "joined, when started again (ms)" : "joined (ms)", joinedMs);
     for (const { node, name } of fleet.lives)
       world.demand(node.clusterId === clusterId, "there is one cluster", () => name);
-    await world.whole("a fleet whose founder came back is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after its founder returns", WHOLE_LIMIT_MS);
   },
 };
 
 export const foreignDisk: Scenario = {
   name: "foreign-disk",
-  meaning: "a machine is started with the disk of another cluster: it answers nobody, and no log fills",
+  meaning: "a node starts with the disk of another cluster: it refuses requests and does not flood any log",
   storage: "disk",
   oneCluster: false,
   async run(world) {
@@ -105,10 +105,10 @@ export const foreignDisk: Scenario = {
     watchStrays(world);
     const again = fleet.boot(machine, [founder.host.name]);
     world.demand(again.node.nodeId === before.node.nodeId, "it has its old disk");
-    const refusedMs = await world.until("it gives way", REFUSES_LIMIT_MS, () =>
+    const refusedMs = await world.until("it stops serving", REFUSES_LIMIT_MS, () =>
       again.node.otherClusters.givesWay ? null : "it serves",
     );
-    world.measure("answers nobody (ms)", refusedMs);
+    world.measure("stopped serving (ms)", refusedMs);
     let conflicts = 0;
     const members = fleet.members;
     for (const { node } of members)
@@ -122,8 +122,8 @@ export const foreignDisk: Scenario = {
     }
     world.demand(
       conflicts <= members.length * LINES_EACH_MAX,
-      "no log fills",
-      () => `${conflicts} conflicts were told`,
+      "no log is flooded",
+      () => `${conflicts} conflicts were logged`,
     );
     fleet.kill(again, "killed");
     fleet.replaceDisk(machine);

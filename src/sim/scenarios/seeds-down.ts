@@ -22,7 +22,7 @@ const PORT = 7_946;
 export const seedsDown: Scenario = {
   name: "seeds-down",
   meaning:
-    "all seeds go: the cluster stays, newcomers wait for ever and found nothing, until a name leads to a member",
+    "all seeds disappear: the cluster keeps running, and new nodes wait until a seed name resolves to a member",
   storage: "either",
   shards: [4],
   async run(world) {
@@ -37,12 +37,12 @@ export const seedsDown: Scenario = {
     for (const machine of fleet.machines)
       world.later(world.drawMs(3_000), () => void fleet.boot(machine, names));
     await world.pass(3_000);
-    await world.whole("a fleet that knows names becomes whole", WHOLE_LIMIT_MS);
+    await world.whole("a cluster with seed names becomes healthy", WHOLE_LIMIT_MS);
     const clusterId = fleet.lives[0]?.node.clusterId;
     workload.start();
     for (const { life } of seeds) {
       if (life !== null) world.lose(life);
-      await world.whole("a fleet without its seeds is whole", WHOLE_LIMIT_MS);
+      await world.whole("the cluster is healthy without its seeds", WHOLE_LIMIT_MS);
     }
     const quietFromMs = world.nowMs;
     const lookUps = new Map(world.lookUps);
@@ -53,15 +53,19 @@ export const seedsDown: Scenario = {
     const waitMs = random.nextBetween(WAIT_MS.min, WAIT_MS.max);
     await world.pass(waitMs);
     for (const { name, node } of newcomers) {
-      world.demand(node.clusterId === null, "who finds no cluster belongs to none", () => name);
-      world.demand(node.notReadyReason() !== null, "who waits for a cluster is not ready", () => name);
+      world.demand(node.clusterId === null, "a node that finds no cluster founds none", () => name);
+      world.demand(
+        node.notReadyReason() !== null,
+        "a node that waits for a cluster is not ready",
+        () => name,
+      );
     }
     for (const { host } of names) {
       const asked = (world.lookUps.get(host) ?? 0) - (lookUps.get(host) ?? 0);
       const least = Math.floor(waitMs / LOOK_UP_MS - 1) * newcomers.length;
-      world.demand(asked >= least, "names are looked up again and again", () => `${host}: ${asked} times`);
+      world.demand(asked >= least, "seed names are resolved repeatedly", () => `${host}: ${asked} times`);
     }
-    world.demandNothingRefused(quietFromMs, "a cluster does not miss its seeds");
+    world.demandNothingRefused(quietFromMs, "a cluster keeps working without its seeds");
     const back = await seedReturns(world, names, seeds);
     const joinedMs = await world.until("newcomers join when a seed is back", JOINED_LIMIT_MS, () => {
       const waiting = newcomers.find(({ node }) => !node.control.isListed);
@@ -70,7 +74,7 @@ export const seedsDown: Scenario = {
     world.measure(`joined, after ${back} (ms)`, joinedMs);
     for (const { node, name } of fleet.lives)
       world.demand(node.clusterId === clusterId, "there is one cluster", () => name);
-    await world.whole("a fleet that newcomers joined is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy after new nodes join", WHOLE_LIMIT_MS);
   },
 };
 
@@ -90,9 +94,9 @@ async function restartWithoutSeeds(
     RETURNED_LIMIT_MS,
     () => {
       const { life } = victim.host;
-      if (life === null) return "it has ended";
+      if (life === null) return "it has exited";
       const reason = life.node.notReadyReason();
-      return life.node.nodeId === nodeId ? reason : "it has come back as somebody else";
+      return life.node.nodeId === nodeId ? reason : "it returned with a new id";
     },
   );
   world.measure("ready again without seeds (ms)", tookMs);
@@ -110,7 +114,7 @@ async function seedReturns(
   const dice = random.nextBelow(world.durable ? 3 : 2);
   if (dice === 0) {
     world.names.set(host, [world.pick(fleet.members).address]);
-    return "a name led to another member";
+    return "a name resolved to another member";
   }
   if (dice === 1 || seed === undefined) {
     const successor = world.bootNew();

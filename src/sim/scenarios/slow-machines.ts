@@ -25,7 +25,7 @@ const SLOW_SYNC_MS = { min: 20, max: 300 };
 export const pausedProcess: Scenario = {
   name: "paused-process",
   meaning:
-    "a process stands still for 1 to 20 s: others lead meanwhile, and nobody who runs is taken for dead",
+    "a process pauses for 1 to 20 s: other nodes take over leadership, and no running node is declared dead",
   storage: "either",
   async run(world) {
     const { fleet, workload } = world;
@@ -41,7 +41,7 @@ export const pausedProcess: Scenario = {
     fleet.pause(victim, durationMs);
     const others = fleet.lives.filter((life) => life !== victim);
     // One that goes on before anybody minds may well lead as before.
-    const electedMs = await newLeaders(world, "groups led by one that stands still get other leaders", {
+    const electedMs = await newLeaders(world, "groups with a paused leader elect a new one", {
       groups: led,
       terms,
       limitMs: LEADERS_LIMIT_MS,
@@ -52,8 +52,10 @@ export const pausedProcess: Scenario = {
     await world.pass(Math.max(0, pausedAtMs + durationMs - world.nowMs) + AFTERWARDS_MS);
     onlyThatOneDied(world, pausedAtMs, [victim]);
     world.measure(
-      world.heard.diedSince(pausedAtMs).has(nodeId) ? "whole, after it was given up (ms)" : "whole (ms)",
-      AFTERWARDS_MS + (await world.whole("a fleet is whole after a pause", WHOLE_LIMIT_MS)),
+      world.heard.diedSince(pausedAtMs).has(nodeId)
+        ? "healthy, after it was declared dead (ms)"
+        : "healthy (ms)",
+      AFTERWARDS_MS + (await world.whole("the cluster is healthy after a pause", WHOLE_LIMIT_MS)),
     );
     onlyThatOneDied(world, pausedAtMs, [victim]);
   },
@@ -62,7 +64,7 @@ export const pausedProcess: Scenario = {
 export const slowDisk: Scenario = {
   name: "slow-disk",
   meaning:
-    "a disk stalls for 1 to 20 s, or syncs slowly: nobody is taken for dead, others lead, every request is answered",
+    "a disk stalls for 1 to 20 s or syncs slowly: no node is declared dead, others lead, every request is served",
   storage: "disk",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -86,7 +88,7 @@ export const slowDisk: Scenario = {
     const others = fleet.lives.filter((life) => life !== victim);
     const isOver = (): boolean => world.nowMs >= beganMs + durationMs;
     if (stalls) {
-      const electedMs = await newLeaders(world, "groups led by one whose disk stalls get other leaders", {
+      const electedMs = await newLeaders(world, "groups whose leader's disk stalls elect a new one", {
         groups: led,
         terms,
         limitMs: LEADERS_STALLED_LIMIT_MS,
@@ -99,10 +101,10 @@ export const slowDisk: Scenario = {
     disk?.recover();
     await world.pass(AFTERWARDS_MS);
     onlyThatOneDied(world, beganMs, []);
-    world.demandNothingRefused(beganMs, "a slow disk costs no request");
+    world.demandNothingRefused(beganMs, "a slow disk fails no request");
     world.measure(
-      "whole (ms)",
-      AFTERWARDS_MS + (await world.whole("a fleet is whole when its disks are", WHOLE_LIMIT_MS)),
+      "healthy (ms)",
+      AFTERWARDS_MS + (await world.whole("the cluster is healthy when its disks recover", WHOLE_LIMIT_MS)),
     );
   },
 };
@@ -111,8 +113,8 @@ function onlyThatOneDied(world: ScenarioWorld, sinceMs: number, allowed: readonl
   for (const { event, life, atMs } of world.heard.since(sinceMs, "member-died")) {
     world.demand(
       allowed.some(({ node }) => node.nodeId === event.nodeId),
-      "nobody who runs is taken for dead",
-      () => `${life.name} takes node ${event.nodeId} for dead at ${atMs.toFixed(0)} ms`,
+      "no running node is declared dead",
+      () => `${life.name} declares node ${event.nodeId} dead at ${atMs.toFixed(0)} ms`,
     );
   }
 }

@@ -24,7 +24,7 @@ const ENDING_FLEETS = [4, 5, 6] as const;
 export const twoMachines: Scenario = {
   name: "two-machines",
   meaning:
-    "of two machines the standby dies and returns, then either is stopped in order: the other serves on",
+    "two nodes: the standby dies and returns, then either stops gracefully while the other keeps serving",
   storage: "either",
   async run(world) {
     const { fleet, workload } = world;
@@ -43,9 +43,9 @@ export const twoMachines: Scenario = {
     await world.pass(world.drawMs(DOWN_MS_MAX));
     const diedAtMs = world.nowMs;
     fleet.boot(standby.host, [deciding.address]);
-    const backMs = await world.whole("a standby that comes back is let in", BACK_LIMIT_MS);
+    const backMs = await world.whole("a returning standby is admitted", BACK_LIMIT_MS);
     world.measure("a standby is back (ms)", backMs);
-    world.demandNothingRefused(diedAtMs, "the return of a standby costs no request");
+    world.demandNothingRefused(diedAtMs, "the return of a standby fails no request");
     for (const life of world.random.shuffle([...fleet.lives])) await stopInOrder(world, life);
   },
 };
@@ -53,7 +53,7 @@ export const twoMachines: Scenario = {
 export const orderlyEnds: Scenario = {
   name: "orderly-ends",
   meaning:
-    "programs close their nodes two at a time, in memory: no shard loses its majority, no request is refused",
+    "programs close their in-memory nodes two at a time: no shard loses its majority, no request is refused",
   storage: "memory",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -74,7 +74,7 @@ export const orderlyEnds: Scenario = {
         world.view.leaderless(world.view.groups),
       );
       world.measure("a group without a leader afterwards (ms)", withoutMs);
-      world.demandNothingRefused(beganMs, "clients notice nothing of programs that end in order");
+      world.demandNothingRefused(beganMs, "programs that exit gracefully fail no request");
       await world.pass(world.drawMs(2_000));
     }
   },
@@ -95,11 +95,11 @@ async function foundPair(world: ScenarioWorld): Promise<void> {
 
 function decider(world: ScenarioWorld): FleetLife {
   const life = world.view.leaderOf(SYSTEM_GROUP);
-  if (life === null) world.fail("somebody decides for the cluster map", "nobody leads the system group");
+  if (life === null) world.fail("the system group has a leader", "the system group has no leader");
   for (const group of world.view.groups)
     world.demand(
       world.view.leaderOf(group) === life,
-      "of two machines one decides everything",
+      "one of two nodes leads every group",
       () => `group ${group} is led by ${world.view.leaderOf(group)?.name}`,
     );
   return life;
@@ -109,11 +109,7 @@ function decider(world: ScenarioWorld): FleetLife {
 async function writeEverywhere(world: ScenarioWorld, life: FleetLife): Promise<number> {
   const groups = world.view.groups.filter((group) => group !== SYSTEM_GROUP);
   const writes = groups.map((group) => life.node.cache.put(world.view.keyOf(group), "written"));
-  return world.settled(
-    Promise.all(writes),
-    "the machine that decides answers without its standby",
-    PAUSE_LIMIT_MS,
-  );
+  return world.settled(Promise.all(writes), "the leading node serves without its standby", PAUSE_LIMIT_MS);
 }
 
 async function stopInOrder(world: ScenarioWorld, life: FleetLife): Promise<void> {
@@ -123,12 +119,12 @@ async function stopInOrder(world: ScenarioWorld, life: FleetLife): Promise<void>
   const beganMs = world.nowMs;
   const stopped = world.durable ? world.stop(life) : world.leave(life);
   world.measure(
-    "stopped in order (ms)",
-    await world.settled(stopped, "a machine stops in order", STOP_LIMIT_MS),
+    "stopped gracefully (ms)",
+    await world.settled(stopped, "a node stops gracefully", STOP_LIMIT_MS),
   );
   world.measure("longest write after a stop (ms)", await writeEverywhere(world, other));
-  world.demandNothingRefused(beganMs, "clients notice nothing of a machine that stops in order");
+  world.demandNothingRefused(beganMs, "a graceful stop fails no request");
   await world.pass(world.drawMs(5_000));
   world.fleet.boot(world.durable ? life.host : world.fleet.addMachine(), [other.address]);
-  await world.whole("two machines are whole again", BACK_LIMIT_MS);
+  await world.whole("both nodes are healthy again", BACK_LIMIT_MS);
 }

@@ -20,7 +20,7 @@ const WHOLE_LIMIT_MS = 60_000;
 export const twoReleases: Scenario = {
   name: "two-releases",
   meaning:
-    "machines change between two releases while an upgrade is ordered again and again: nobody is told what it cannot read",
+    "nodes switch between two releases during repeated upgrade attempts: no node receives what it cannot decode",
   storage: "disk",
   async run(world) {
     const { fleet, workload, random } = world;
@@ -44,12 +44,17 @@ export const twoReleases: Scenario = {
       await restart(world, machine, SPOKEN_VERSIONS);
       await world.pass(world.drawMs(PAUSE_MS));
     }
-    const tookMs = await world.until("all new, the fleet is upgraded", RAISED_LIMIT_MS, () =>
-      orders.done ? null : orders.refusal,
+    const tookMs = await world.until(
+      "the cluster is upgraded once all nodes run the new release",
+      RAISED_LIMIT_MS,
+      () => (orders.done ? null : orders.refusal),
     );
     world.measure("upgraded (ms)", tookMs);
     await refuseStranger(world, old);
-    world.measure("whole (ms)", await world.whole("an upgraded fleet is whole", WHOLE_LIMIT_MS));
+    world.measure(
+      "healthy (ms)",
+      await world.whole("the cluster is healthy after the upgrade", WHOLE_LIMIT_MS),
+    );
   },
 };
 
@@ -57,7 +62,7 @@ export const twoReleases: Scenario = {
 class Orders {
   readonly #world: ScenarioWorld;
   done = false;
-  refusal = "nobody has been asked";
+  refusal = "no upgrade was requested";
 
   constructor(world: ScenarioWorld) {
     this.#world = world;
@@ -99,7 +104,7 @@ async function refuseStranger(world: ScenarioWorld, speaks: VersionRange): Promi
   await world.pass(STRANGER_MS);
   world.demand(
     stranger.node.clusterId === null && stranger.node.waitingFor.includes("need release"),
-    "an old program is told which release it needs",
+    "an old release reports which release is required",
     () => `${stranger.node.clusterId}: ${stranger.node.waitingFor}`,
   );
   world.lose(stranger);

@@ -21,7 +21,7 @@ const FLEETS = [3, 4, 5, 6] as const;
 export const voterDies: Scenario = {
   name: "voter-dies",
   meaning:
-    "a machine dies and a new one comes: other leaders at once, the factor back by one exchange of voters",
+    "a node dies and a new one joins: new leaders are elected at once, and one voter swap restores replication",
   storage: "either",
   async run(world) {
     const { fleet, workload } = world;
@@ -56,13 +56,13 @@ export const voterDies: Scenario = {
       world.measure(`new leaders of idle groups, ${manner} (ms)`, world.nowMs - diedAtMs);
     await world.pass(Math.max(0, diedAtMs + comesAfterMs + 1 - world.nowMs));
     await world.whole(
-      "the factor is restored after a death",
+      "the replication factor is restored after a death",
       Math.max(0, diedAtMs + FACTOR_LIMIT_MS - world.nowMs),
     );
     world.measure("factor restored (ms)", world.nowMs - diedAtMs);
     exchangedOnly(world, diedAtMs);
     for (const { event } of world.heard.since(diedAtMs, "member-died"))
-      world.demand(event.nodeId === victimId, "nobody else is taken for dead", () => `node ${event.nodeId}`);
+      world.demand(event.nodeId === victimId, "no other node is declared dead", () => `node ${event.nodeId}`);
     await world.pass(world.drawMs(3_000));
   },
 };

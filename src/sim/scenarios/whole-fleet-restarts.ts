@@ -20,7 +20,7 @@ const LOST_KEY = "lost";
 
 export const wholeFleetMoves: Scenario = {
   name: "whole-fleet-moves",
-  meaning: "all machines stop and come back with their disks at other addresses: the same cluster, soon",
+  meaning: "all nodes restart with their disks at new addresses: the same cluster resumes quickly",
   storage: "disk",
   async run(world) {
     const names = await namedFleet(world);
@@ -30,11 +30,11 @@ export const wholeFleetMoves: Scenario = {
     const clusterId = fleet.lives[0]?.node.clusterId;
     const ids = new Set(fleet.lives.map(({ node }) => node.nodeId));
     await moveAll(world, names);
-    const healedMs = await world.whole("a fleet that moved heals alone", HEALED_LIMIT_MS);
-    world.measure("whole, after the last start (ms)", healedMs);
+    const healedMs = await world.whole("the cluster recovers unaided at new addresses", HEALED_LIMIT_MS);
+    world.measure("healthy, after the last start (ms)", healedMs);
     for (const { node, name } of fleet.lives) {
       world.demand(node.clusterId === clusterId, "it is the same cluster", () => name);
-      world.demand(ids.has(node.nodeId), "with a disk a node is who it was", () => name);
+      world.demand(ids.has(node.nodeId), "a node with a disk keeps its id", () => name);
     }
     await world.pass(world.drawMs(3_000));
   },
@@ -42,7 +42,7 @@ export const wholeFleetMoves: Scenario = {
 
 export const wholeFleetForgets: Scenario = {
   name: "whole-fleet-forgets",
-  meaning: "all machines stop and come back without disks at other addresses: one new, empty cluster",
+  meaning: "all nodes restart without disks at new addresses: they form one new, empty cluster",
   storage: "memory",
   oneCluster: false,
   async run(world) {
@@ -52,8 +52,8 @@ export const wholeFleetForgets: Scenario = {
     const written = world.pick(fleet.lives).node.cache.put(LOST_KEY, "before");
     await world.settled(written, "a write is answered", 10_000);
     await moveAll(world, names);
-    const foundedMs = await world.whole("machines that forgot everything found a cluster", FOUNDED_LIMIT_MS);
-    world.measure("whole, after the last start (ms)", foundedMs);
+    const foundedMs = await world.whole("nodes without data found a cluster", FOUNDED_LIMIT_MS);
+    world.measure("healthy, after the last start (ms)", foundedMs);
     const clusters = new Set(fleet.lives.map(({ node }) => node.clusterId));
     world.demand(clusters.size === 1 && !clusters.has(clusterId), "it is one cluster, and a new one", () =>
       [...clusters].join(" "),
@@ -63,7 +63,7 @@ export const wholeFleetForgets: Scenario = {
     world.demand((await found) === null, "the new cluster is empty");
     world.demand(
       [...clusters].every((each) => each !== null && world.heard.hasHeardOfColdStart(each)),
-      "a cluster that starts cold says so",
+      "a cold start is reported",
     );
     // Only now: what clients had been told before is lost, as memory mode says.
     workload.start();
@@ -83,7 +83,7 @@ async function namedFleet(world: ScenarioWorld): Promise<readonly Address[]> {
   for (const machine of fleet.machines)
     world.later(world.drawMs(3_000), () => void fleet.boot(machine, names));
   await world.pass(3_000);
-  await world.whole("a fleet that knows names becomes whole", 60_000);
+  await world.whole("a cluster with seed names becomes healthy", 60_000);
   return names;
 }
 

@@ -24,7 +24,7 @@ const WHOLE_LIMIT_MS = 60_000;
 export const wrongClocks: Scenario = {
   name: "wrong-clocks",
   meaning:
-    "wall clocks are off and jump by up to an hour, leaders change: keys go in time, and nobody stands for election",
+    "wall clocks are wrong and jump by up to an hour while leaders change: keys expire on time, no extra elections",
   storage: "either",
   clockDriftMax: CLOCK_DRIFT_MAX,
   async run(world) {
@@ -41,10 +41,12 @@ export const wrongClocks: Scenario = {
       world.later(world.drawMs(STORM_MS), () => jumpClock(world));
     await world.pass(STORM_MS);
     const elections = world.electionsSince(stormAtMs, terms);
-    world.demand(elections.size === 0, "no clock makes anybody stand", () => JSON.stringify([...elections]));
+    world.demand(elections.size === 0, "a clock jump causes no election", () =>
+      JSON.stringify([...elections]),
+    );
     world.measure("elections while clocks jumped", elections.size);
     await keysGoInTime(world);
-    await world.whole("a fleet with wrong clocks is whole", WHOLE_LIMIT_MS);
+    await world.whole("the cluster is healthy with wrong clocks", WHOLE_LIMIT_MS);
   },
 };
 
@@ -81,16 +83,12 @@ async function keysGoInTime(world: ScenarioWorld): Promise<void> {
   fleet.boot(victim.host, world.livingSeeds());
   jumpClock(world);
   const stillThere = await readAll(world, keys, beganMs + ttlMs * (1 - CLOCK_DRIFT_MAX));
-  world.demand(stillThere, "a key lives as long as it was told to", () => `${ttlMs} ms`);
+  world.demand(stillThere, "a key lives for its TTL", () => `${ttlMs} ms`);
   await world.pass(Math.max(0, writtenMs + ttlMs + LATE_MS - world.nowMs));
   const read = Promise.all(keys.map((key) => world.reader().node.cache.consistentGet(key)));
   await world.settled(read, "reads are answered", 6_000);
   const left = (await read).filter((value) => value !== null).length;
-  world.demand(
-    left === 0,
-    "a key is gone when its time is over, whoever leads",
-    () => `${left} of ${KEYS} are there`,
-  );
+  world.demand(left === 0, "a key expires on time under any leader", () => `${left} of ${KEYS} are there`);
 }
 
 /** Whether every key was seen, of those that were read before `untilMs`: later nothing is promised. */

@@ -249,7 +249,7 @@ export class OrderedTable {
       if (!reader.bool()) names = Array.from({ length: reader.count(1) }, () => reader.latin1());
       const page = { first, count: 0, names, texts: readPacked(reader) };
       const count = countMembers(page);
-      if (count < 1) reader.fail("a damaged page of a collection");
+      if (count < 1) reader.fail("damaged collection page");
       table.addPage({ ...page, count });
     }
     return table;

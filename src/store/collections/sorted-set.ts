@@ -5,8 +5,9 @@
  * Replicas need equal tables, but not equal orders: an order follows from the table, and is made of it where nobody told it. To
  * tell it costs bytes and spares a replica nearly all its work, so snapshots do, and backups do not.
  */
-import { type FieldReader, type FieldWriter, readValue, writeValue } from "../../base/field-codec.ts";
+
 import { scoreDigits } from "../../base/double-text.ts";
+import { type FieldReader, type FieldWriter, readValue, writeValue } from "../../base/field-codec.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { MemberOrder } from "./member-order.ts";
@@ -347,16 +348,16 @@ export class SortedSet {
       const table = TextTable.read(reader, SCORES);
       const scores: string[] = [];
       table.collect(scores, "values");
-      if (!scores.every(isScoreText)) reader.fail("a member of a sorted set without a score");
+      if (!scores.every(isScoreText)) reader.fail("sorted set member without a score");
       const set = new SortedSet(table.seed);
       return told === TABLE ? set.#withTable(table) : set.#withScores(table);
     }
-    if (told !== SMALL) reader.fail("a sorted set of an unknown kind");
+    if (told !== SMALL) reader.fail("unknown sorted set format");
     const set = new SortedSet(reader.varint());
     for (let left = reader.count(2); left > 0; left--) {
       const name = readValue(reader);
       const score = readValue(reader);
-      if (!isScoreText(score) || !set.#set(name, score)) reader.fail("a damaged sorted set");
+      if (!isScoreText(score) || !set.#set(name, score)) reader.fail("damaged sorted set");
     }
     return set;
   }
@@ -467,7 +468,7 @@ export class SortedSet {
     for (let left = reader.count(2); left > 0; left--) {
       const leaf = readPacked(reader);
       const count = countTexts(leaf) / 2;
-      if (count < 1 || !Number.isInteger(count)) reader.fail("a damaged order of a sorted set");
+      if (count < 1 || !Number.isInteger(count)) reader.fail("damaged sorted set index");
       set.#append(leaf, count, packedBytes(leaf));
     }
     return set;

@@ -7,8 +7,8 @@
  * changes, and snapshots carry the pages as they are.
  */
 
-import type { Random } from "../../base/random.ts";
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import type { Random } from "../../base/random.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { BlockList } from "./block-list.ts";
@@ -271,7 +271,7 @@ export class TablePages {
     for (let left = reader.count(2); left > 0; left--) {
       const page = readPacked(reader);
       const texts = countTexts(page);
-      if (texts < 0 || texts % shape.width !== 0) reader.fail("a damaged page of a collection");
+      if (texts < 0 || texts % shape.width !== 0) reader.fail("damaged collection page");
       table.#add(page, texts);
     }
     return table;

@@ -184,7 +184,7 @@ export class TextList {
   /** Reads a list, or a part of one, that {@link TextList.write} wrote. */
   static read(reader: FieldReader): TextList {
     const form = reader.varint();
-    if (form > 2 * LIST_DEPTH_MAX + 1) reader.fail("a list of an unknown form");
+    if (form > 2 * LIST_DEPTH_MAX + 1) reader.fail("unknown list format");
     const list = TextList.#of(TextPages.read(reader), form);
     if (list.depth > 0) list.#close(list.#open());
     return list;

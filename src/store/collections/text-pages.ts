@@ -294,7 +294,7 @@ export class TextPages {
     const list = new TextPages();
     for (let left = reader.count(2); left > 0; left--) {
       const page = readPacked(reader);
-      if (countTexts(page) < 1) reader.fail("a damaged page of a list");
+      if (countTexts(page) < 1) reader.fail("damaged list page");
       list.#addPlain(page);
     }
     return list;

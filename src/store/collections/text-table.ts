@@ -199,7 +199,7 @@ export class TextTable {
     const page: PackedTexts = readPacked(reader);
     table.#smallSize = countTexts(page) / shape.width;
     if (typeof page !== "string" || !Number.isInteger(table.#smallSize))
-      return reader.fail("a small collection that is none");
+      return reader.fail("damaged small collection");
     table.#members = page;
     return table;
   }

@@ -21,10 +21,10 @@ import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/li
 import { kindOf, kindOfTag, plainBytesOf, type StoredValue } from "../../store/value-table.ts";
 import { ByteReader } from "../byte-reader.ts";
 import { ByteWriter } from "../byte-writer.ts";
-import { readCremaError, writeCremaError } from "../rpc-codec.ts";
 import { crc32c } from "../crc32c.ts";
 import { readShardId } from "../id-codec.ts";
 import { lz4Compress, lz4Decompress } from "../lz4.ts";
+import { readCremaError, writeCremaError } from "../rpc-codec.ts";
 import { WireError } from "../wire-error.ts";
 
 /** First bytes of every file. */
@@ -202,7 +202,7 @@ export function decodeBackupHeader(bytes: Uint8Array): BackupHeader {
 export function backupFrameBytes(bytes: Uint8Array, offset: number): number | null {
   if (bytes.length - offset < TYPE_AND_LENGTH_BYTES) return null;
   const length = new ByteReader(bytes, offset + 1).u32();
-  if (length > PAYLOAD_BYTES_MAX) throw new WireError(`a part of ${length} bytes`, offset);
+  if (length > PAYLOAD_BYTES_MAX) throw new WireError(`invalid frame length ${length}`, offset);
   return length + FRAME_OVERHEAD_BYTES;
 }
 
@@ -257,12 +257,11 @@ export function encodeBackupFailed(error: CremaError): Uint8Array {
 
 /** Decodes one whole frame. Throws `WireError` if it is damaged. A block's `packed` is a view on `bytes`. */
 export function decodeBackupFrame(bytes: Uint8Array): BackupFrame {
-  if (bytes.length < FRAME_OVERHEAD_BYTES)
-    throw new WireError("a part of a backup ends too early", bytes.length);
+  if (bytes.length < FRAME_OVERHEAD_BYTES) throw new WireError("truncated backup frame", bytes.length);
   checkCrc(bytes);
   const reader = new ByteReader(bytes, 0, bytes.length - CRC_BYTES);
   const type = reader.u8();
-  if (reader.u32() !== reader.remaining) throw new WireError("the length of a part of a backup is wrong", 1);
+  if (reader.u32() !== reader.remaining) throw new WireError("wrong backup frame length", 1);
   const decoded = decodePayload(type, reader);
   reader.expectEnd();
   return decoded;
@@ -304,7 +303,7 @@ function decodePayload(type: number, reader: ByteReader): BackupFrame {
     case FAILED:
       return { type: "failed", error: readCremaError(reader) };
     default:
-      throw new WireError(`part of a backup of unknown kind ${type}`, 0);
+      throw new WireError(`unknown backup frame type ${type}`, 0);
   }
 }
 
@@ -383,23 +382,23 @@ export class BackupEntriesWriter {
 function readEntry(reader: ByteReader): BackupEntry {
   const kind = reader.u8();
   if (kind < STRING || kind > STRING_ELSEWHERE_EXPIRING) {
-    throw new WireError(`a value of unknown kind ${kind}`, reader.offset - 1);
+    throw new WireError(`unknown value kind ${kind}`, reader.offset - 1);
   }
   const isString = kind !== COLLECTION && kind !== COLLECTION_EXPIRING;
   const key = reader.latin1(KEY_BYTES_MAX);
-  if (key === "") throw new WireError("an empty key", reader.offset);
+  if (key === "") throw new WireError("empty key", reader.offset);
   const from = isString ? 0 : reader.varint();
   const value = isString ? reader.latin1(VALUE_BYTES_MAX) : readCollection(reader);
   const expires = kind !== STRING && kind !== COLLECTION && kind !== STRING_ELSEWHERE;
   const remainingMs = expires ? reader.varint() : null;
-  if (remainingMs === 0) throw new WireError("a time to live that has passed", reader.offset);
+  if (remainingMs === 0) throw new WireError("TTL is not positive", reader.offset);
   return from === 0 ? { key, value, remainingMs } : { key, value, from, remainingMs };
 }
 
 function readCollection(reader: ByteReader): StoredValue {
   const value = kindOfTag(reader.u8())?.read(reader);
   if (value === undefined || typeof value === "string") {
-    throw new WireError("a collection of unknown kind", reader.offset);
+    throw new WireError("unknown collection kind", reader.offset);
   }
   return value;
 }
@@ -422,6 +421,6 @@ function checkCrc(bytes: Uint8Array): void {
 
 function readTime(reader: ByteReader): number {
   const time = reader.f64();
-  if (!Number.isFinite(time)) throw new WireError("a time that is not a number", reader.offset - 8);
+  if (!Number.isFinite(time)) throw new WireError("invalid timestamp", reader.offset - 8);
   return time;
 }

@@ -5,6 +5,7 @@
 import { Buffer } from "node:buffer";
 import { unreachable } from "../../base/assert.ts";
 import { SHARDS_MAX, type ShardId } from "../../base/ids.ts";
+import { WireError } from "../wire-error.ts";
 import {
   BACKUP_FORMAT,
   BACKUP_MAGIC,
@@ -21,7 +22,6 @@ import {
   HEADER_START_BYTES,
 } from "./backup-codec.ts";
 import { decodeBackupLibraries } from "./backup-libraries.ts";
-import { WireError } from "../wire-error.ts";
 
 const BUFFER_BYTES_INITIAL = 64 * 1024;
 
@@ -121,14 +121,14 @@ export class BackupReader {
     if (this.#ended && this.#start === this.#end) return;
     if (this.#isFile && this.#header === null)
       this.#refuseStranger(this.#buffer.subarray(this.#start, this.#end));
-    throw this.#damage("it ends too early");
+    throw this.#damage("unexpected end of file");
   }
 
   #nextPart(): BackupPart | null {
     const unread = this.#buffer.subarray(this.#start, this.#end);
     if (this.#isFile && this.#header === null) return this.#nextHeader(unread);
     if (unread.length === 0) return null;
-    if (this.#ended) throw this.#damage("more bytes follow its end");
+    if (this.#ended) throw this.#damage("unexpected data after the end");
     const length = this.#checked(() => backupFrameBytes(unread, 0));
     if (length === null || unread.length < length) return null;
     const bytes = Buffer.from(unread.subarray(0, length));
@@ -145,12 +145,12 @@ export class BackupReader {
     const bytes = Buffer.from(unread.subarray(0, length));
     const format = this.#checked(() => checkedBackupFormat(bytes));
     if (format !== BACKUP_FORMAT) {
-      const message = `it has format ${format}, and this version of crema reads formats up to ${ENCRYPTED_BACKUP_FORMAT}`;
+      const message = `it has format ${format}, and this version of Crema reads formats up to ${ENCRYPTED_BACKUP_FORMAT}`;
       throw new BackupFault("newer-format", message, BACKUP_MAGIC.length, null);
     }
     const header = this.#checked(() => decodeBackupHeader(bytes));
     if (header.shardCount < 1 || header.shardCount > SHARDS_MAX) {
-      throw this.#damage(`it speaks of ${header.shardCount} shards`);
+      throw this.#damage(`invalid shard count ${header.shardCount}`);
     }
     this.#header = header;
     return this.#taken(null, bytes);
@@ -161,7 +161,7 @@ export class BackupReader {
     const begins = Math.min(unread.length, BACKUP_MAGIC.length);
     if (begins > 0 && unread.subarray(0, begins).equals(BACKUP_MAGIC.subarray(0, begins))) return;
     if (begins === 0 && this.#offset === 0 && unread.length === 0) return;
-    throw new BackupFault("not-a-backup", "it does not begin as a backup does", 0, null);
+    throw new BackupFault("not-a-backup", "the backup header is missing", 0, null);
   }
 
   /** Whether `frame` belongs here. */
@@ -169,7 +169,7 @@ export class BackupReader {
     switch (frame.type) {
       case "begin":
         if (this.#open !== null || frame.shard !== this.#nextShard || this.#nextShard >= this.#shardCount) {
-          throw this.#damage(`shard ${frame.shard} begins where ${this.#expectation} was due`);
+          throw this.#damage(`expected ${this.#expectation}, found the start of shard ${frame.shard}`);
         }
         if (this.#header !== null && frame.clusterId !== this.#header.clusterId) {
           throw this.#damage(`shard ${frame.shard} comes from cluster ${frame.clusterId}`);
@@ -180,7 +180,7 @@ export class BackupReader {
       case "block":
         if (frame.shard !== this.#open || frame.sequence !== this.#section.blocks) {
           throw this.#damage(
-            `block ${frame.sequence} of shard ${frame.shard} where ${this.#expectation} was due`,
+            `expected ${this.#expectation}, found block ${frame.sequence} of shard ${frame.shard}`,
           );
         }
         this.#section.blocks++;
@@ -200,14 +200,14 @@ export class BackupReader {
         const { shards, entries, bytes } = frame;
         const complete = this.#isFile && this.#open === null && shards === this.#nextShard;
         if (!complete || shards !== this.#shardCount)
-          throw this.#damage(`it ends where ${this.#expectation} was due`);
+          throw this.#damage(`expected ${this.#expectation}, found the end of the backup`);
         if (entries !== this.#total.entries || bytes !== this.#total.bytes)
-          throw this.#damage("its totals are wrong");
+          throw this.#damage("the totals do not match the contents");
         this.#ended = true;
         return;
       }
       case "failed":
-        if (this.#isFile) throw this.#damage("it holds the failure of a stream");
+        if (this.#isFile) throw this.#damage("it contains a stream error");
         throw frame.error;
       default:
         unreachable(frame);
@@ -219,7 +219,7 @@ export class BackupReader {
     const counted = end.blocks === blocks && end.entries === entries && (!this.#deep || end.bytes === bytes);
     if (shard !== this.#open || !counted) {
       throw this.#damage(
-        `shard ${shard} ends with ${end.blocks} blocks of ${end.entries} keys, not as it was counted`,
+        `the trailer of shard ${shard} lists ${end.blocks} blocks and ${end.entries} keys, which does not match its contents`,
       );
     }
     this.#open = null;

@@ -215,7 +215,7 @@ export function decodeStoreRecord(bytes: Uint8Array, checksum: Checksum = crc32)
     at += length;
   }
   reader.expectEnd();
-  if (at < bytes.length) throw new WireError(`${bytes.length - at} bytes too many`, at);
+  if (at < bytes.length) throw new WireError(`${bytes.length - at} trailing bytes`, at);
   return { sequence, sections };
 }
 
@@ -347,7 +347,7 @@ function readChange(reader: ByteReader, header: SectionHeader): StoreChange {
         header.base === null ? null : { ...header.base, configuration: decodeConfiguration(reader) };
       const machine = base === null ? null : readMachine(reader);
       if (header.entries * ENTRY_BYTES_MIN > reader.remaining)
-        throw new WireError(`${header.entries} entries are too many`, reader.offset);
+        throw new WireError(`too many entries: ${header.entries}`, reader.offset);
       const entries: Entry[] = [];
       let previousTerm = 0;
       for (let item = 0; item < header.entries; item++) {

@@ -10,6 +10,7 @@ import type { Entry } from "../../raft/entry.ts";
 import type { SnapshotMetadata } from "../../raft/messages.ts";
 import type { HardState } from "../../raft/ready.ts";
 import { startingVote, type Tombstone } from "../../raft/tombstone.ts";
+import { WireError } from "../wire-error.ts";
 import { type CheckpointAt, endOfLog, type IndexedGroup, StoreIndex } from "./store-index.ts";
 import {
   decodeStoreRecord,
@@ -19,7 +20,6 @@ import {
   type StoredMachine,
   type StoreRecord,
 } from "./store-record.ts";
-import { WireError } from "../wire-error.ts";
 
 export interface ReplayedGroup {
   readonly group: GroupId;
@@ -97,7 +97,7 @@ export class StoreReplay {
     const record = this.#decode(bytes, due);
     if (due !== null && record.sequence !== due) {
       if (due > this.#synced.to) return false;
-      throw damaged(`record ${due} is missing: the next one there is ${record.sequence}`);
+      throw damaged(`record ${due} is missing: the next record is ${record.sequence}`);
     }
     this.#records.set(record.sequence, record);
     this.index.note(record.sequence, bytes.length, record.sections);
@@ -109,7 +109,7 @@ export class StoreReplay {
     const { to } = this.#synced;
     const { lastSequence } = this.index;
     if (to !== EVERY_RECORD && lastSequence < to)
-      throw damaged(`record ${lastSequence + 1} is missing, and all up to ${to} were synced`);
+      throw damaged(`record ${lastSequence + 1} is missing, although all records up to ${to} were synced`);
   }
 
   /** `check` is called for the checkpoints that would be used. Throws CREMA_STORE_DAMAGED. */
@@ -150,11 +150,11 @@ export class StoreReplay {
     if (at === 0) {
       // Records are dropped from the front only once the node's own data is further behind.
       if (this.index.firstSequence === 1) return null;
-      throw damaged("what the node remembers of itself is missing");
+      throw damaged("the node's metadata is missing");
     }
     const section = this.#section(at, ({ header }) => header.type === "node");
     const change = section.damaged ? null : section.read();
-    if (change?.type !== "node") throw damaged(`record ${at}: what the node remembers of itself`);
+    if (change?.type !== "node") throw damaged(`record ${at}: the node's metadata`);
     return change;
   }
 
@@ -177,7 +177,7 @@ export class StoreReplay {
       const replayed = { group, base, machine, hardState: indexed.hardState, entries };
       return { replayed, fallback: wrong.length === 0 ? null : wrong.join("; ") };
     }
-    return wrong.length === 0 ? "the record with which it began is missing" : wrong.join("; ");
+    return wrong.length === 0 ? "its first record is missing" : wrong.join("; ");
   }
 
   #checkpoints(): Replayed["checkpoints"] {
@@ -205,7 +205,7 @@ export class StoreReplay {
     if (section.damaged) return `${where} is damaged`;
     const change = section.read();
     if ((change.type !== "group" && change.type !== "checkpoint") || change.base === null)
-      return `${where} is no checkpoint`;
+      return `${where} is not a checkpoint`;
     const reason = check(change.machine);
     return reason === null ? { base: change.base, machine: change.machine } : `${where}: ${reason}`;
   }

@@ -16,7 +16,11 @@ import { readCommandLine } from "../../../cli/operator/command-line.ts";
 import { PLAIN } from "../../../cli/terminal/colours.ts";
 import { UsageError } from "../../../cli/usage-error.ts";
 import { CremaError } from "../../../src/base/errors.ts";
-import { decodeBackupFrame, encodeBackupFailed, encodeBackupHeader } from "../../../src/wire/backup/backup-codec.ts";
+import {
+  decodeBackupFrame,
+  encodeBackupFailed,
+  encodeBackupHeader,
+} from "../../../src/wire/backup/backup-codec.ts";
 import { crc32c } from "../../../src/wire/crc32c.ts";
 import {
   CLUSTER,
@@ -180,7 +184,7 @@ describe("crema backup", () => {
     odd.set("GET /backup/shards/2", [answer]);
     const { code, output } = await backup();
     expect(code).toBe(0);
-    expect(output).toMatch(/^shard 2 is read again: .+\n3 shards, 4 keys \(35 B\)/);
+    expect(output).toMatch(/^retrying shard 2: .+\n3 shards, 4 keys \(35 B\)/);
     expect((await run(["backup", "verify", path])).code).toBe(0);
     expect(await readFile(path)).toHaveLength(Buffer.concat(fileParts(SHARDS)).length);
   });
@@ -191,7 +195,9 @@ describe("crema backup", () => {
         response.end(Buffer.concat(sectionParts(1, [], Date.now(), OTHER_CLUSTER)));
       },
     ]);
-    await expect(backup()).rejects.toThrow(/^the backup began in cluster .+c1, and .+ belongs to .+c2 now$/);
+    await expect(backup()).rejects.toThrow(
+      /^the backup started in cluster .+c1, but .+ now belongs to .+c2$/,
+    );
     expect(await readdir(folder)).toEqual([]);
   });
 
@@ -205,7 +211,7 @@ describe("crema backup", () => {
 
   it("touches no file that is there, unless it is told to", async () => {
     await writeFile(path, "something");
-    await expect(backup()).rejects.toThrow("exists already; --force replaces it");
+    await expect(backup()).rejects.toThrow("already exists; use --force to replace it");
     expect(seen).toEqual([]);
     expect(await readFile(path, "utf8")).toBe("something");
     expect((await backup("--force")).code).toBe(0);
@@ -218,14 +224,14 @@ describe("crema backup", () => {
     ]);
     await expect(backup()).rejects.toThrow("does not belong to a cluster yet");
     odd.set("GET /backup", [(_request, response) => response.destroy()]);
-    await expect(backup()).rejects.toThrow(/^nobody answers at http:/);
+    await expect(backup()).rejects.toThrow(/^cannot connect to http:/);
   });
 
   it.each([
     [["backup"], "backup needs --out file"],
     [["backup", "check", "a"], "unexpected argument 'check' after backup"],
     [["backup", "verify"], "backup verify needs a file"],
-    [["backup", "verify", "a", "--force"], "takes neither --out nor --force"],
+    [["backup", "verify", "a", "--force"], "does not accept --out or --force"],
     [["restore"], "restore needs --in file"],
     [["restore", "--in", "a", "--existing", "skip"], "--existing needs --merge"],
     [["restore", "--in", "a", "--merge", "--existing", "keep"], "neither skip nor overwrite"],
@@ -269,7 +275,9 @@ describe("crema restore", () => {
   it("writes nothing into a cluster that holds keys, unless it is told to", async () => {
     await giveFile();
     keysHeld = 5;
-    await expect(restore()).rejects.toThrow("the cluster holds 5 keys already. Nothing was written; --merge");
+    await expect(restore()).rejects.toThrow(
+      "the cluster already holds 5 keys. Nothing was written; use --merge",
+    );
     expect(posts()).toEqual([]);
     await restore("--merge");
     await restore("--merge", "--existing", "overwrite");
@@ -291,7 +299,7 @@ describe("crema restore", () => {
       (_request, response) => response.end(JSON.stringify({ written: 0, skipped: 1, expired: 1 })),
     ]);
     const { output } = await restore();
-    expect(output).toContain("restored 2 keys (1 were there already, 1 had expired meanwhile)");
+    expect(output).toContain("restored 2 keys (1 already existed, 1 had expired)");
     odd.set("POST /backup/entries", []);
     expect(JSON.parse((await restore("--json")).output)).toMatchObject({
       written: 4,
@@ -332,7 +340,7 @@ describe("crema restore", () => {
     expect(String(failure)).toMatch(
       /the cluster is full: no room \[CLUSTER_FULL\]\nstopped after \d of 4 keys/,
     );
-    expect(String(failure)).toContain("with --merge to go on");
+    expect(String(failure)).toContain("with --merge to continue");
   });
 
   it.each<[string, (file: Buffer) => Buffer, RegExp]>([
@@ -344,7 +352,7 @@ describe("crema restore", () => {
     ["is damaged in its first block", (file) => flipped(file, 70), /is damaged at byte \d+, in shard 0: /],
     ["was cut", (file) => file.subarray(0, -1), /is damaged at byte \d+: it ends too early/],
     ["is empty", () => Buffer.alloc(0), /is damaged at byte 0: it ends too early/],
-    ["is something else", () => Buffer.from("PNG and so on"), /is not a backup of crema/],
+    ["is something else", () => Buffer.from("PNG and so on"), /is not a Crema backup/],
     ["comes from a later version", newerFormat, /was written by a newer version of crema: it has format 9/],
   ])("writes nothing of a file that %s", async (_, damage, message) => {
     await writeFile(path, damage(await giveFile()));

@@ -60,12 +60,12 @@ test("without a commit nothing is left behind, nor is what was there touched", a
 test("a file that is there is replaced only by force, also one that appears meanwhile", async () => {
   await writeFile(path, "older");
   await expect(BackupFileWriter.open(path, false)).rejects.toThrow(
-    `${path} exists already; --force replaces it`,
+    `${path} already exists; use --force to replace it`,
   );
   await rm(path);
   const late = await BackupFileWriter.open(path, false);
   await writeFile(path, "meanwhile");
-  await expect(late.commit()).rejects.toThrow("exists already");
+  await expect(late.commit()).rejects.toThrow("already exists");
   await late.close();
   expect(await readFile(path, "utf8")).toBe("meanwhile");
   const forced = await BackupFileWriter.open(path, true);

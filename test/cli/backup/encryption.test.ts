@@ -204,6 +204,6 @@ describe("an encrypted backup", () => {
     expect(decrypted(await encrypted([content], both))).toEqual({ content, error: null });
     const { error } = decrypted(old);
     expect(error).toBeInstanceOf(CommandFailed);
-    expect(String(error)).toContain("a.crema was encrypted with another key than those in backup.key");
+    expect(String(error)).toContain("a.crema was encrypted with a key that is not in backup.key");
   });
 });

@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import { CLUSTER_VERSION_MAX } from "../../../src/base/cluster-version.ts";
 import { bootNonce, clusterId } from "../../../src/base/ids.ts";
 import { Random } from "../../../src/base/random.ts";
-import { Founding, type FoundingAnswer, type FoundingValue } from "../../../src/cluster/founding/founding.ts";
 import { FoundingBallot } from "../../../src/cluster/founding/ballot.ts";
+import { Founding, type FoundingAnswer, type FoundingValue } from "../../../src/cluster/founding/founding.ts";
 import { identityOf } from "../example-map.ts";
 import { addressOf, FoundingWorld, type Process } from "../founding-world.ts";
 
@@ -271,7 +271,7 @@ describe("a proposer that dies half-way", () => {
     world.runFor(30_000);
     expect(world.founded.size).toBe(0);
     const told = world.living.flatMap((process) => reportsOf(process, "waiting"));
-    expect(told.some((message) => message.includes("has restarted since"))).toBe(true);
+    expect(told.some((message) => message.includes("have restarted"))).toBe(true);
     const slot = holder?.slot ?? 0;
     world.crash(slot);
     world.start(slot);

@@ -1,7 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { groupId, type NodeId, SYSTEM_GROUP, shardId } from "../../../src/base/ids.ts";
 import type { ClusterMap } from "../../../src/cluster/cluster-map.ts";
-import { decodeFacts, encodeFacts, type RecoveryFacts } from "../../../src/cluster/recovery/recovery-facts.ts";
+import {
+  decodeFacts,
+  encodeFacts,
+  type RecoveryFacts,
+} from "../../../src/cluster/recovery/recovery-facts.ts";
 import { planRecovery, removalOf } from "../../../src/cluster/recovery/recovery-plan.ts";
 import { WireError } from "../../../src/wire/wire-error.ts";
 import { idOf, mapOf } from "../example-map.ts";
@@ -103,7 +107,7 @@ describe("a plan of recovery", () => {
 
   it("waits while anybody hears of one that did not answer", () => {
     const answers = answersOf([3, facts({ 0: [1, 5] }, [1, 2, 3], { hears: [2, 3] })]);
-    expect(planRecovery(map, answers).obstacle).toContain(`still hears of node ${idOf(2)}`);
+    expect(planRecovery(map, answers).obstacle).toContain(`still considers node ${idOf(2)}`);
   });
 });
 

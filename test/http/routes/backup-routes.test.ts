@@ -72,7 +72,7 @@ test("a backup that fails in the middle ends with the failure, and the log tells
   expect(() => [...reader.push(bytes)]).toThrow(
     expect.objectContaining({ code: "CREMA_UNREACHABLE", retryable: true }),
   );
-  expect(fixture.warnings).toEqual(["the backup of shard 1 broke off"]);
+  expect(fixture.warnings).toEqual(["the backup of shard 1 was interrupted"]);
 });
 
 test.each(["4", "-1", "x", "1.5", "4096", ""])("there is no shard '%s'", async (shard) => {

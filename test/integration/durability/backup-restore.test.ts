@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { Random } from "../../../src/base/random.ts";
+import { leaderCounts, TestCluster } from "../harness.ts";
+import { waitUntil } from "../wait-until.ts";
 import {
   crema,
   entriesOf,
@@ -16,8 +18,6 @@ import {
   storeAll,
   testFolder,
 } from "./backup-process.ts";
-import { leaderCounts, TestCluster } from "../harness.ts";
-import { waitUntil } from "../wait-until.ts";
 
 const HOUR_MS = 3_600_000;
 const random = new Random(20, 26);
@@ -89,12 +89,12 @@ it("a backup taken while clients write holds all they were told is stored, and f
   const refused = await crema(target, "restore", "--in", path);
   expect(refused).toMatchObject({
     code: 1,
-    errors: expect.stringContaining("the cluster holds 2,501 keys already"),
+    errors: expect.stringContaining("the cluster already holds 2,501 keys"),
   });
   await client.del("live:0");
   await client.set("live:1", "newer");
   const merged = await crema(target, "restore", "--in", path, "--merge");
-  expect(merged.output).toMatch(/^restored 1 key \(2,500 were there already\), in /m);
+  expect(merged.output).toMatch(/^restored 1 key \(2,500 already existed\), in /m);
   expect(await client.get("live:1")).toBe("newer");
   const overwritten = await crema(
     target,
@@ -148,7 +148,7 @@ it("nothing is written to a cluster from a file that is not in order, and the ex
   expect((await crema(node, "backup", "--out", path)).code).toBe(0);
   expect(await crema(node, "backup", "--out", path)).toMatchObject({
     code: 1,
-    errors: `crema: ${path} exists already; --force replaces it\n`,
+    errors: `crema: ${path} already exists; use --force to replace it\n`,
   });
   await redis.flushall();
 
@@ -162,7 +162,7 @@ it("nothing is written to a cluster from a file that is not in order, and the ex
     expect(errors).toMatch(/^crema: .+bad\.crema is damaged at byte \d+/);
   }
   await writeFile(bad, "not a backup at all");
-  expect((await crema(node, "restore", "--in", bad)).errors).toContain("bad.crema is not a backup of crema");
+  expect((await crema(node, "restore", "--in", bad)).errors).toContain("bad.crema is not a Crema backup");
   expect((await crema(node, "restore", "--in", join(folder, "none"))).errors).toContain("no such file");
   expect((await crema(node, "restore")).code).toBe(2);
   expect(await redis.dbsize()).toBe(0);

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { buffer, text } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { ROOT } from "../../architecture/imports.ts";
-import { crema, entriesOf, readAll, redisAt, type Stored, storeAll, testFolder } from "./backup-process.ts";
 import { TestCluster } from "../harness.ts";
+import { crema, entriesOf, readAll, redisAt, type Stored, storeAll, testFolder } from "./backup-process.ts";
 
 const KEYS = 3_000;
 const keys: Stored = new Map(
@@ -111,10 +111,10 @@ it("a device stays a device, a pipe a pipe, and a link a link", async () => {
   expect((await entriesOf(file)).size).toBe(KEYS);
   expect(await crema(node, "backup", "--out", link)).toMatchObject({
     code: 1,
-    errors: expect.stringContaining("exists already; --force replaces it"),
+    errors: expect.stringContaining("already exists; use --force to replace it"),
   });
   expect(await crema(node, "backup", "--out", folder, "--force")).toMatchObject({
     code: 1,
-    errors: expect.stringContaining("is a folder"),
+    errors: expect.stringContaining("is a directory"),
   });
 });

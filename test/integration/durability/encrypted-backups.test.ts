@@ -8,6 +8,8 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { ROOT } from "../../architecture/imports.ts";
+import { TestCluster } from "../harness.ts";
+import type { NodeProcess } from "../node-process.ts";
 import {
   type CommandEnd,
   crema,
@@ -19,8 +21,6 @@ import {
   storeAll,
   testFolder,
 } from "./backup-process.ts";
-import { TestCluster } from "../harness.ts";
-import type { NodeProcess } from "../node-process.ts";
 
 const MARK = "nobody else reads this";
 const stored: Stored = new Map(
@@ -76,10 +76,10 @@ it("a backup with a key file is read by nobody without it, and restored with it"
   expect(file).not.toContain("key:1");
 
   expect(await crema(to, "restore", "--in", path)).toEqual(
-    failure(/^crema: .*monday\.crema is encrypted: name the file with its key by --key-file\n$/),
+    failure(/^crema: .*monday\.crema is encrypted: specify its key with --key-file\n$/),
   );
   expect(await crema(to, "restore", "--in", path, "--key-file", other)).toEqual(
-    failure(/monday\.crema was encrypted with another key than those in .*other\.key\n$/),
+    failure(/monday\.crema was encrypted with a key that is not in .*other\.key\n$/),
   );
   const cut = join(folder, "cut.crema");
   writeFileSync(cut, readFileSync(path).subarray(0, -100));
@@ -111,7 +111,7 @@ it("an encrypted backup goes through pipes, and is not restored without its key"
   };
   const refused = await through("");
   expect(refused.code).toBe(1);
-  expect(refused.errors).toContain("crema: - is encrypted: name the file with its key by --key-file\n");
+  expect(refused.errors).toContain("crema: - is encrypted: specify its key with --key-file\n");
   expect(await redisAt(to).dbsize()).toBe(0);
   const { code, output, errors } = await through(`--key-file "${key}"`);
   expect(code, errors).toBe(0);
@@ -126,7 +126,7 @@ it("a key file that cannot keep a secret is refused or warned about, and so is a
   const secret = readFileSync(key, "utf8");
   writeFileSync(key, `${secret}plain\n`);
   expect(await crema(from, "backup", "--out", path, "--key-file", key)).toEqual(
-    failure(/^crema: the key file .*backup\.key says 'plain': it can only have keys\n$/),
+    failure(/^crema: the key file .*backup\.key contains 'plain'; only keys are allowed\n$/),
   );
   expect(await crema(from, "backup", "--out", path, "--key-file", join(folder, "none.key"))).toEqual(
     failure(/^crema: the key file .*none\.key cannot be used: ENOENT/),
@@ -135,7 +135,7 @@ it("a key file that cannot keep a secret is refused or warned about, and so is a
 
   writeFileSync(key, secret);
   expect(await crema(to, "restore", "--in", path, "--key-file", key)).toEqual(
-    failure(/open\.crema is not encrypted, so it may come from somebody without the key/),
+    failure(/open\.crema is not encrypted, so its origin cannot be verified/),
   );
   expect(await redisAt(to).dbsize()).toBe(0);
   chmodSync(key, 0o644);
@@ -144,6 +144,6 @@ it("a key file that cannot keep a secret is refused or warned about, and so is a
   ).toMatchObject({
     code: 0,
     output: expect.stringMatching(/, encrypted\n$/),
-    errors: `crema: others than its owner may read or change ${key}: chmod 600\n`,
+    errors: `crema: ${key} is readable or writable by other users: run chmod 600\n`,
   });
 });

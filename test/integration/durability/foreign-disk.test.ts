@@ -3,18 +3,18 @@
  */
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { crema, entriesOf, testFolder } from "./backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { RespClient, RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
+import { crema, entriesOf, testFolder } from "./backup-process.ts";
 
 /** Long enough for every interval at which nodes dial, ask or look up. */
 const QUIET_MS = 12_000;
 
 /** What matters of a log; that this machine is busy does not. */
 const told = ({ lines }: NodeProcess): string[] =>
-  lines.filter((line) => !line.includes('"level":"debug"') && !line.includes("turn of the event loop"));
+  lines.filter((line) => !line.includes('"level":"debug"') && !line.includes("event loop blocked"));
 
 it("a node with the disk of another cluster answers nobody, says so once, and gives its data to a backup", async () => {
   const folder = await testFolder();

@@ -41,10 +41,10 @@ it("crema recover tells the price, and with --force the survivors go on with wha
   const outage = await untilSaid(survivor, "outage");
   expect(outage).toMatch(/^no leader since .* for shards? \d/);
   for (const victim of victims) expect(outage).toContain(`${victim.ready.nodeId} at ${victim.ready.cluster}`);
-  expect(outage).toContain("'crema recover' if they have ended");
+  expect(outage).toContain("'crema recover' if they have exited");
   const dry = await crema(survivor, "recover");
   expect(dry).toMatchObject({ code: 0 });
-  expect(dry.output).toContain("What it costs:");
+  expect(dry.output).toContain("Consequences:");
 
   const done = await crema(survivor, "recover", "--force");
   expect(done).toMatchObject({ code: 0 });

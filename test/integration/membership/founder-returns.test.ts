@@ -57,7 +57,7 @@ it("a node is made to join by command only while it is alone and was never writt
       (error: unknown) => error,
     );
     expect(refused).toBeInstanceOf(CremaError);
-    const message = expect.stringMatching(/last copy of shard \d+ \(\d+ bytes\): save that/);
+    const message = expect.stringMatching(/last copy of shard \d+ \(\d+ bytes\): save the data/);
     expect(refused).toMatchObject({ code: "CREMA_CLUSTER_MISMATCH", message });
     const [free] = await freePorts(1);
     const nobody = third.join([`127.0.0.1:${free}`], 1_000, { force: true });

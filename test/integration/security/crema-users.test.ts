@@ -31,19 +31,15 @@ test("users of the crema program do what their rules say, and nobody else does a
 
   expect(await as(null, "health")).toBe("0 ready\n");
   expect(await as(null, "get", "app:1")).toMatch(
-    /^1 crema: \S+ wants the password of user default\.\nGive it in /,
+    /^1 crema: \S+ requires the password of user default\.\nGive it in /,
   );
   expect(await as("app", "set", "app:1", "Alice")).toBe("0 OK\n");
   expect(await as("app", "get", "app:1")).toBe("0 Alice\n");
-  expect(await as("app", "get", "other")).toContain(
-    "user app may not do this: it takes the access rule ~other",
-  );
+  expect(await as("app", "get", "other")).toContain("permission denied for user app: the ACL rule ~other");
   expect(await as("watcher", "status")).toMatch(/^0 cluster /);
   expect(await as("watcher", "debug", "--out", path("a.tgz"))).toMatch(/^0 1 of 1 node answered: [^\n]*\n$/);
-  expect(await as("watcher", "rebalance", "pause")).toContain("takes the access rule +crema|manage");
-  expect(await as("watcher", "backup", "--out", path("b.crema"))).toContain(
-    "takes the access rule +crema|backup",
-  );
+  expect(await as("watcher", "rebalance", "pause")).toContain("the ACL rule +crema|manage");
+  expect(await as("watcher", "backup", "--out", path("b.crema"))).toContain("the ACL rule +crema|backup");
   expect(await as("keeper", "backup", "--out", path("b.crema"))).toMatch(/^0 2 shards, 1 key /);
   expect(statSync(path("b.crema")).mode & 0o777).toBe(0o600);
 
@@ -53,6 +49,6 @@ test("users of the crema program do what their rules say, and nobody else does a
   const wrong = await cremaWith({ ...general, CREMA_USER: "app" }, node, "status");
   expect(wrong.errors).toContain(`does not know user app with the password in ${path("password")}`);
   expect(node.lines.join("\n")).toContain(
-    "not let in: wrong password of user app in a request over HTTP from 127.0.0.1:",
+    "authentication failed: wrong password for user app in HTTP request from 127.0.0.1:",
   );
 });

@@ -85,7 +85,9 @@ test("who does not encrypt is cut off, and the log says so; the node stops in or
   plain.resume();
   await closed;
   await waitUntil("the log tells", 10_000, () =>
-    node.lines.some((line) => line.includes("not let in: no encryption with a Redis client at 127.0.0.1:"))
+    node.lines.some((line) =>
+      line.includes("authentication failed: TLS handshake with the Redis client at 127.0.0.1:"),
+    )
       ? true
       : null,
   );

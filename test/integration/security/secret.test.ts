@@ -78,10 +78,10 @@ it("refuse who has another secret or none, and say so on both sides", async () =
   const before = await cluster.status();
   const outside = new TestCluster();
   const wrong = outside.launch({ seed: first.ready.cluster, "secret-file": theirs.path });
-  await says(wrong, "it has another secret than this node, or none");
+  await says(wrong, "it has a different secret or none");
   await says(first, "refused 127.0.0.1");
   const none = outside.launch({ seed: first.ready.cluster });
-  await says(none, "this cluster has a secret: start the node with the same one (--secret-file)");
+  await says(none, "this cluster requires a secret: start the node with the same one (--secret-file)");
   expect((await cluster.status()).members).toHaveLength(before.members.length);
   expect([wrong.isReady, none.isReady]).toEqual([false, false]);
 });
@@ -110,6 +110,6 @@ it("ask clients for the password that comes with the secret", async () => {
 it("end a node with the code for wrong settings when they are no secret", async () => {
   const node = new TestCluster().launch({ "secret-file": new SecretFile("hunter2").path });
   expect(await node.exited).toMatchObject({ code: 2 });
-  expect(node.lines.join()).toMatch(/cluster\.key: line 1 of the secret is no key/);
+  expect(node.lines.join()).toMatch(/cluster\.key: line 1 of the secret is not a valid key/);
   expect(node.lines.join()).not.toContain("hunter2");
 });

@@ -58,7 +58,7 @@ test("ioredis and node-redis come in with the password, and not without", async 
   });
   guesser.on("error", () => undefined);
   await expect(guesser.connect()).rejects.toThrow("WRONGPASS");
-  expect(node.lines.join("\n")).toContain("not let in: wrong password of user default in ");
+  expect(node.lines.join("\n")).toContain("authentication failed: wrong password for user default in ");
   node.authorization = `Bearer ${PASSWORD}`;
   expect(await node.httpText("/metrics")).toMatch(/^crema_resp_authentications_failed_total 1$/m);
 });
@@ -129,7 +129,7 @@ test("users come from a file, are changed by it, and saved to it", async () => {
 test.each([
   ["acl-file", "user app on +nosuch\n", /line 1: word 4 '\+nosuch': Unknown command/],
   ["acl-file", null, /no such file or directory/],
-  ["password-file", "\n", /there is no password in it/],
+  ["password-file", "\n", /the file contains no password/],
 ])("a node that cannot use its --%s says why, and ends: %j", async (flag, text, reason) => {
   const path = text === null ? join(await testFolder(), "none") : await privateFile("file", text);
   const node = new NodeProcess("node", { [flag]: path });

@@ -91,7 +91,7 @@ describe("gossip under a secret", () => {
     for (const each of [...theirs.cable.sent, plain, plain, new Uint8Array(), randomBytes(40)])
       ours.cable.onMessage(HERE, each);
     expect(ours.heard).toEqual([]);
-    expect(ours.log).toEqual(["refused 10.0.0.2: its gossip has another secret"]);
+    expect(ours.log).toEqual(["refused 10.0.0.2: its gossip uses a different secret"]);
   });
 
   it("is heard in the clear for as long as the secret allows it", () => {

@@ -74,13 +74,13 @@ describe("a link under a secret", () => {
 
   it("is refused for want of the secret, and both sides say so", async () => {
     const [ours, theirs] = [await member(newKey()), await member(newKey())];
-    await expect(dial(theirs, ours)).rejects.toThrow("another secret than this node, or none");
-    expect(ours.log).toEqual(["refused 127.0.0.1: it has another secret"]);
+    await expect(dial(theirs, ours)).rejects.toThrow("a different secret or none");
+    expect(ours.log).toEqual(["refused 127.0.0.1: it has a different secret"]);
   });
 
   it("is refused by who has no secret, and both sides say so", async () => {
     const [ours, open] = [await member(newKey()), await member(null)];
-    await expect(dial(ours, open)).rejects.toThrow("another secret than this node, or none");
+    await expect(dial(ours, open)).rejects.toThrow("a different secret or none");
     expect(open.log).toEqual([expect.stringContaining("this node has none (--secret-file)")]);
   });
 
@@ -90,7 +90,7 @@ describe("a link under a secret", () => {
     near.write(Buffer.from("\0\0\0\x01a"));
     await received(far, 5);
     expect(far.isStranger).toBe(true);
-    expect(ours.log).toEqual([expect.stringContaining("needs the secret")]);
+    expect(ours.log).toEqual([expect.stringContaining("needs the cluster secret")]);
   });
 
   it("ends when its key is no longer accepted, and begins again with the next one", async () => {
@@ -103,7 +103,7 @@ describe("a link under a secret", () => {
     expect(await end).toBe(null);
     await dial(one, other);
     one.change(old);
-    await expect(dial(one, other)).rejects.toThrow("another secret");
+    await expect(dial(one, other)).rejects.toThrow("different secret");
   });
 
   it("does not wait for ever for somebody who says nothing, or half a greeting", async () => {

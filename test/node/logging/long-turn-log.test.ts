@@ -19,9 +19,7 @@ test("a long turn is logged with what it was spent on", () => {
   const { lines, note, pass } = opened();
   note("command keys", 73);
   pass(100);
-  expect(lines).toEqual([
-    "requests waited 73 ms for one turn of the event loop: 72 ms of it for command keys",
-  ]);
+  expect(lines).toEqual(["event loop blocked for 73 ms: 72 ms in command keys"]);
 });
 
 test("how much of it was garbage collection is said, and how many equal requests took it", () => {
@@ -29,7 +27,7 @@ test("how much of it was garbage collection is said, and how many equal requests
   note("command get", 61, 17);
   pass(100);
   expect(lines).toEqual([
-    "requests waited 61 ms for one turn of the event loop: 60 ms of it for 17 x command get, 40 ms for garbage collection",
+    "event loop blocked for 61 ms: 60 ms in 17 x command get, 40 ms for garbage collection",
   ]);
 });
 
@@ -41,9 +39,7 @@ test("there is a line every ten seconds at most, about the longest, with the num
   pass(9_900);
   expect(lines).toHaveLength(1);
   pass(100);
-  expect(lines.slice(1)).toEqual([
-    "requests waited 200 ms for one turn of the event loop: 199 ms of it for GET /200; 2 more turns took long",
-  ]);
+  expect(lines.slice(1)).toEqual(["event loop blocked for 200 ms: 199 ms in GET /200; 2 more long turns"]);
   pass(60_000);
   expect(lines).toHaveLength(2);
 });

@@ -89,7 +89,7 @@ test("nothing is left out when the node ends", () => {
 test("of those who were not let in the first five have a line, and the others are counted", () => {
   const { lines, log, pass } = opened();
   for (let n = 1; n <= 8; n++) log.notLetIn(() => `stranger ${n}`);
-  expect(lines).toEqual([1, 2, 3, 4, 5].map((n) => `not let in: stranger ${n}`));
+  expect(lines).toEqual([1, 2, 3, 4, 5].map((n) => `authentication failed: stranger ${n}`));
   pass(10_000);
   expect(lines.slice(5)).toEqual(["3 more clients were refused in the last 10 s"]);
 });

@@ -92,7 +92,7 @@ describe("a founder that is started again without a seed", () => {
     for (const { node } of again) {
       expect(node.clusterId).toBeNull();
       expect(node.notReadyReason()).toMatch(
-        /a cluster is known but would not admit this node yet|joining through/,
+        /a cluster was found but has not admitted this node yet|joining through/,
       );
     }
     expect(second.node.clusterId).toBe(clusterId);

@@ -154,7 +154,7 @@ describe("a node that starts with the disk of another cluster", () => {
       expect(await refusal(cluster, again.node.cache.get("key"))).toMatchObject({ code: "CREMA_NOT_READY" });
     }
     expect(again.node.notReadyReason()).toMatch(
-      /belongs to cluster .*, of which nobody else answers, and its seed/,
+      /belongs to cluster .*, whose other members are unreachable, but its seed/,
     );
     const saidByThen = again.log.length;
     await cluster.run(LONG_MS);

@@ -31,7 +31,7 @@ test("UDP that is blocked for one machine is said once by each, and again when i
   await cluster.run(60_000);
   expect(heard(a)).toEqual([
     expect.stringMatching(
-      /^port-blocked udp: datagrams \(UDP\) do not pass between this node and 10\.0\.0\.[23]:7946, 10\.0\.0\.[23]:7946: open UDP port 7946 here and 7946 there/,
+      /^port-blocked udp: UDP is blocked between this node and 10\.0\.0\.[23]:7946, 10\.0\.0\.[23]:7946: open UDP port 7946 here and 7946 there/,
     ),
   ]);
   for (const other of [b, c])
@@ -48,8 +48,8 @@ test("datagrams that pass one way only are told with their direction", async () 
   const { cluster, a, b, c, heard } = await fleet(2);
   for (const other of [b, c]) cluster.network.muteDatagrams(a.address, other.address, true);
   await cluster.run(60_000);
-  expect(heard(a)).toEqual([expect.stringContaining("datagrams (UDP) of this node do not reach")]);
-  expect(heard(b)).toEqual([expect.stringContaining("do not pass between this node and 10.0.0.1:7946")]);
+  expect(heard(a)).toEqual([expect.stringContaining("UDP packets from this node do not reach")]);
+  expect(heard(b)).toEqual([expect.stringContaining("UDP is blocked between this node and 10.0.0.1:7946")]);
 });
 
 test("TCP that is blocked while datagrams pass is said, too", async () => {

@@ -59,5 +59,5 @@ test("DEBUG QUICKLIST-PACKED-THRESHOLD is accepted and has no effect", async () 
 test("BGREWRITEAOF is an order to a node with a disk", async () => {
   expect(await use.ask("BGREWRITEAOF")).toEqual(new Status("Background append only file rewriting started"));
   use.admin.hasDisk = false;
-  expect(await use.ask("BGREWRITEAOF")).toEqual(refusal("ERR this node has no disk to write to"));
+  expect(await use.ask("BGREWRITEAOF")).toEqual(refusal("ERR this node has no data directory"));
 });

@@ -106,7 +106,7 @@ describe("reading a backup", () => {
         parts.splice(1, 1, sectionParts(0, [], CREATED_AT_MS, OTHER_CLUSTER)[0] as Uint8Array),
     ],
     [
-      "holds the failure of a stream",
+      "contains a stream error",
       (parts: Uint8Array[]) => parts.splice(2, 0, encodeBackupFailed(new CremaError("CREMA_TIMEOUT", "t"))),
     ],
   ])("refuses a file that %s, though every part is in order", (_, damage) => {

@@ -42,7 +42,7 @@ export const demoCommand: OperatorCommand = {
     }
     const view = new DemoView(colours, Math.min(WIDTH_MAX, stdout.columns ?? WIDTH_MAX));
     const title = `crema sim demo --seed ${seed}`;
-    const subtitle = "three nodes and one shard in virtual time, running the same code as crema-node";
+    const subtitle = "three nodes and one shard in virtual time, with the code of crema-node";
     stdout.write(`${colours.bold(title)}  ${colours.dim(subtitle)}\n`);
     const { tellDemo } = await import("../../src/sim/demo/tell-demo.ts");
     let holds = false;

@@ -57,7 +57,7 @@ export const NODE_OPTIONS = Object.freeze({
   bootstrap: choice(["auto", "never", "force"], {
     flag: "bootstrap",
     group: "finding",
-    meaning: "auto: found when seeds agree; never: only join; force: found now",
+    meaning: "auto: found if seeds agree; never: only join; force: found now",
   }),
   /** Number of seeds that must respond before a cluster is founded; 0 = a majority of the seed list. */
   bootstrapExpect: integer(0, [0, 1_000], {
@@ -94,7 +94,7 @@ export const NODE_OPTIONS = Object.freeze({
   advertise: address({
     flag: "advertise",
     group: "listening",
-    meaning: "address that other nodes connect to",
+    meaning: "address for other nodes",
     placeholder: "host[:port]",
     defaultText: "the bound address; for 0.0.0.0 the only one",
   }),
@@ -118,7 +118,7 @@ export const NODE_OPTIONS = Object.freeze({
   httpNames: names({
     flag: "http-name",
     group: "listening",
-    meaning: "extra host names accepted over HTTP, such as a proxy's; * = any",
+    meaning: "extra HTTP host names, such as a proxy's; * = any",
     placeholder: "name",
     defaultText: "the node's own",
   }),
@@ -315,7 +315,7 @@ export const NODE_OPTIONS = Object.freeze({
   checkpointIntervalMs: duration(300_000, [1_000, 7 * DAY_MS], {
     flag: "checkpoint-interval",
     group: "disk",
-    meaning: "checkpoint a shard when its last checkpoint is this old",
+    meaning: "checkpoint a shard when its last one is this old",
   }),
   /** Checkpoints kept per shard. The log is kept from the oldest of them. */
   checkpointsKept: integer(2, [1, 10], {
@@ -327,7 +327,7 @@ export const NODE_OPTIONS = Object.freeze({
   minFreeDiskBytes: bytes(64 * MIB, [0, Number.MAX_SAFE_INTEGER], {
     flag: "min-free-disk",
     group: "disk",
-    meaning: "below this free space, transfer leadership and refuse writes",
+    meaning: "become read-only below this much free disk space",
   }),
 
   /**
@@ -338,7 +338,7 @@ export const NODE_OPTIONS = Object.freeze({
   maxMemoryBytes: bytes(0, [MEMORY_BYTES_MIN, Number.MAX_SAFE_INTEGER], {
     flag: "max-memory",
     group: "holding",
-    meaning: "memory limit for all replicas on this node; 0 = no limit",
+    meaning: "limit for all local replicas; 0 = none",
     defaultText: "available memory, no eviction",
     zeroIsNone: true,
   }),
@@ -384,7 +384,7 @@ export const NODE_OPTIONS = Object.freeze({
   pipelineOrder: choice(["shard", "strict"], {
     flag: "pipeline-order",
     group: "process",
-    meaning: "order of pipelined Redis commands: per shard, or strictly serial",
+    meaning: "order of Redis pipelines: per shard, or strictly serial",
   }),
   /** Event loop turns longer than this are counted and logged with the work they ran, in milliseconds; 0 = never. */
   longTurnMs: duration(50, [1, HOUR_MS], {

@@ -33,7 +33,7 @@ export function withoutSecrets(
 ): object {
   const entries = Object.entries(options).map(([name, value]) => {
     const isShown = name in table && table[name]?.isSecret !== true;
-    return [name, isShown || value === "" ? value : "redacted"] as const;
+    return [name, isShown || value === "" ? value : "left out"] as const;
   });
   return Object.fromEntries(entries);
 }

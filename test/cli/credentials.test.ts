@@ -81,7 +81,7 @@ describe("a node that does not know who asks", () => {
     [{ CREMA_USER: "ops" }, /requires the password of user ops\./],
     [
       { CREMA_USER: "ops", CREMA_PASSWORD: "word" },
-      /does not know user ops with the password in CREMA_PASSWORD\./,
+      /rejected user ops with the password in CREMA_PASSWORD\./,
     ],
   ])("with %j", async (environment, message) => {
     const cluster = new ClusterHttp(

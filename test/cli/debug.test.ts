@@ -121,7 +121,7 @@ describe("crema debug", () => {
     const { code, output } = await run([], "--out", path);
     expect([code, output]).toEqual([
       0,
-      expect.stringMatching(/^1 of 1 node answered: .+monday\.tgz has \S+ k?B\n$/),
+      expect.stringMatching(/^1 of 1 node responded: wrote \S+ k?B to .+monday\.tgz\n$/),
     ]);
     expect(readdirSync(folder)).toEqual(["monday.tgz"]);
     const files = unpacked();
@@ -202,7 +202,7 @@ describe("crema debug", () => {
       "/metrics": METRICS,
     });
     const { output } = await run([{ name: "odd", httpPort: port }], "--out", path);
-    expect(output).toMatch(/^2 of 2 nodes answered/);
+    expect(output).toMatch(/^2 of 2 nodes responded/);
     expect(output).toContain(`odd-bbbb: 127.0.0.1:${port}/debug is not a Crema node`);
   });
 

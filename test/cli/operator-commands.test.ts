@@ -104,7 +104,7 @@ describe("crema", () => {
     expect(output).toContain("warning: bbbb at 127.0.0.1:7947 (node-2): it waits\n");
     expect(seen).toHaveLength(2);
     expect((await run(["status"])).code).toBe(0);
-    expect((await run(["members"])).output).toContain("disk stalls");
+    expect((await run(["members"])).output).toContain("disk stalled");
   });
 
   it("says what it has done as JSON, too", async () => {
@@ -267,7 +267,7 @@ describe("crema", () => {
       response.write('{"type":"ready"}\n');
       setImmediate(() => response.destroy());
     };
-    await expect(run(["events"])).rejects.toThrow(/^127\.0\.0\.1:\d+ hung up$/);
+    await expect(run(["events"])).rejects.toThrow(/^127\.0\.0\.1:\d+ closed the connection$/);
   });
 
   it("repeats what the node says when it refuses, and whether a write may have happened", async () => {
@@ -309,7 +309,7 @@ describe("the command line of crema", () => {
     [["stats"], "unknown command 'stats'; did you mean status?"],
     [["status", "--jsn"], "unknown flag --jsn of 'status'; did you mean --json?"],
     [["status", "extra"], "unexpected argument 'extra' after status"],
-    [["rebalance"], "rebalance needs a subcommand: status or pause or resume?"],
+    [["rebalance"], "rebalance needs a subcommand: status or pause or resume"],
     [["get"], "get needs <key>"],
     [["set", "--ttl", "1h"], "set needs <key> [value]"],
     [["get", "a", "b"], "unexpected argument 'b' after get"],
@@ -383,7 +383,7 @@ describe("recover", () => {
     const { code, output } = await run(["recover"]);
     expect(code).toBe(0);
     expect(output).toMatch(/system +aaaa bbbb +aaaa +aaaa +17/);
-    expect(output).toMatch(/shard 3 +bbbb +- +aaaa +nothing left/);
+    expect(output).toMatch(/shard 3 +bbbb +- +aaaa +no replica/);
     expect(output).toContain("No replica is left of 1 shard");
     expect(output).toContain("Nothing was changed.");
     expect(seen.map(({ line }) => line).sort()).toEqual(["GET /admin/recover", "GET /status"]);
@@ -433,7 +433,7 @@ describe("upgrade", () => {
     });
     expect(seen.map(({ line }) => line)).toEqual(["POST /admin/upgrade"]);
     answerWith([], 2);
-    expect((await run(["upgrade"])).output).toContain("at version 2 already");
+    expect((await run(["upgrade"])).output).toContain("already at version 2");
   });
 
   it("with --dry-run changes nothing, and names who stands in the way", async () => {

@@ -80,7 +80,7 @@ describe("the view of the demo", () => {
       "",
       "    0.000 s  before",
       "  NODE  NETWORK  ROLE      TERM  LAST INDEX  COMMITTED  APPLIED  LEADER   COFFEE",
-      "  m1    ok       follower     1            4          4        3  unknown  -",
+      "  m1    ok       follower     1           4          4        3  unknown  -",
     ]);
     const same = view.lines({ type: "nodes", atMs: 1, caption: "before", nodes: [node("m1", 1)] });
     expect(same).toEqual(["", "    0.001 s  before: as above"]);

@@ -167,7 +167,7 @@ describe("the flags of crema sim run", () => {
 
 describe("a command of two words", () => {
   it.each([
-    [["sim"], "sim needs a subcommand: demo or run or scenario?"],
+    [["sim"], "sim needs a subcommand: demo or run or scenario"],
     [["sim", "rn"], "unknown command 'sim rn'; did you mean sim run?"],
     [["simm"], "unknown command 'simm'; did you mean sim?"],
     [["run"], "unknown command 'run'"],
@@ -183,7 +183,7 @@ describe("crema sim run", () => {
     const { code, output } = await run("--seeds 5 --first 40 --jobs 2", pool);
     expect(code).toBe(0);
     expect(pool.asked.map(({ seed }) => seed)).toEqual([40n, 41n, 42n, 43n, 44n]);
-    expect(output).toMatch(/^crema sim run: 5 seeds, 40 \.\. 44 {2}\(again: --seeds 5 --first 40\)\n/);
+    expect(output).toMatch(/^crema sim run: 5 seeds, 40 \.\. 44 {2}\(to repeat: --seeds 5 --first 40\)\n/);
     expect(output).toMatch(/\n5 seeds, all checks passed\n$/);
   });
 

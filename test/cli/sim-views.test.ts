@@ -58,7 +58,7 @@ describe("progress", () => {
 
   it("begins with what is run, and how to run it again", () => {
     expect(headingLines(plan({ seeds: "1000", first: "7" }), PLAIN)).toEqual([
-      "crema sim run: 1,000 seeds, 7 .. 1006  (again: --seeds 1000 --first 7)",
+      "crema sim run: 1,000 seeds, 7 .. 1006  (to repeat: --seeds 1000 --first 7)",
       `5 machines, 16 shards x 3, 6 clients, 1 min 0 s of faults (${FAULT_KINDS.length} kinds, some per seed), either storage`,
     ]);
     expect(headingLines(plan({ seed: "7", nodes: "1", faults: "none", storage: "disk" }), PLAIN)).toEqual([

@@ -23,7 +23,7 @@ it("lists the commands of the entry, marks the skipped one, and names what is lo
   const text = skipLines(PLAN, PLAIN).join("\n");
   expect(text).toContain("Shard 3 is quarantined at log entry 812: RangeError");
   expect(text).toMatch(/1 +set +"a" +apply\n *2 +sunionstore .* and 28 more +skip\nand 23 more commands/);
-  expect(text).toMatch(/are removed: "b"\n.*00000000000000a1/);
+  expect(text).toMatch(/are deleted: "b"\n.*00000000000000a1/);
   expect(text).not.toContain("\u001b");
 });
 

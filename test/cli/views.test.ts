@@ -64,7 +64,7 @@ describe("crema status", () => {
         "cluster 5f0c000000000000 at version 2   map version 9   as seen by aaaa",
         "1 of 3 members alive   3 of 4 shards led",
         "warning: aaaa at 127.0.0.1:7946 (node-1): 2 MiB are left",
-        "warning: bbbb at 127.0.0.1:7947 (node-2) does not answer",
+        "warning: bbbb at 127.0.0.1:7947 (node-2) is not responding",
         "warning: cccc at 127.0.0.1:7948 is dead",
         "warning: 1 of 4 shards: no quorum",
         "",
@@ -153,7 +153,7 @@ describe("crema rebalance status", () => {
         "NODE  REPLICAS  PLANNED  LEADERS  PLANNED",
         "",
         " SHARD  FROM  TO         LEADER  STATE",
-        "system  aaaa  aaaa bbbb  aaaa    joint change",
+        "system  aaaa  aaaa bbbb  aaaa    joint configuration",
         "     0  aaaa  aaaa bbbb  aaaa    bbbb is 120 entries behind, cccc is receiving a snapshot",
         "     1  aaaa  bbbb       aaaa    transferring leadership to bbbb",
         "     2  aaaa  aaaa bbbb  aaaa    queued",
@@ -267,7 +267,7 @@ describe("an event as a line", () => {
     [
       { type: "seed-unreachable", seed: address, reason: "seed 10.0.0.5:7946 cannot be reached: refused" },
       "debug",
-      "seed 10.0.0.5:7946 cannot be reached: refused; still trying",
+      "seed 10.0.0.5:7946 cannot be reached: refused; retrying",
     ],
     [
       { type: "cluster-conflict", address, clusterId: clusterId("5f0c000000000000") },

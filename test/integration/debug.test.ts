@@ -61,7 +61,7 @@ test("the archive tells of slow and failed requests, and has no key, value, name
   const file = join(folder, "trouble.tgz");
   const { code, output, errors } = await crema(node, "debug", "--out", file);
   expect([code, errors]).toEqual([0, ""]);
-  expect(output).toMatch(/^1 of 2 nodes answered: /);
+  expect(output).toMatch(/^1 of 2 nodes responded: /);
   execFileSync("tar", ["-xzf", file, "-C", folder]);
   const files = readdirSync(join(folder, "trouble"), { recursive: true, encoding: "utf8" })
     .map((path) => join(folder, "trouble", path))

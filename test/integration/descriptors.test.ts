@@ -66,5 +66,5 @@ it("a store that finds no descriptor goes on when there are some again", async (
   for (const [at, answer] of answers.entries())
     if (answer === "OK") expect(await writer.strlen(`key:${at}`)).toBe(VALUE_BYTES);
   expect(node.exit).toBe(null);
-  expect(node.lines.join("\n")).not.toContain("takes no more");
+  expect(node.lines.join("\n")).not.toContain("log store failed");
 });

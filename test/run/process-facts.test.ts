@@ -5,9 +5,9 @@ import { plainFlags, withoutSecrets } from "../../src/run/process-facts.ts";
 test("an option that is secret, or that nobody knows, is named without its value", () => {
   const table = { secret: { isSecret: true }, port: {} } as const;
   expect(withoutSecrets({ secret: "s3cr3t", port: 1, other: "?" }, table)).toEqual({
-    secret: "redacted",
+    secret: "left out",
     port: 1,
-    other: "redacted",
+    other: "left out",
   });
   expect(withoutSecrets(DEFAULT_NODE_OPTIONS)).toEqual(DEFAULT_NODE_OPTIONS);
 });

@@ -38,7 +38,7 @@ describe("member metadata", () => {
     expect(() => new Swim({ ...start, meta: { ...META, name: "x".repeat(500) } })).toThrow(/metadata has/);
     const swim = new Swim(start);
     expect(() => swim.updateMeta(0, { ...META, weight: -1 })).toThrow(RangeError);
-    expect(() => swim.updateMeta(0, metaOf(new Random(5, 5)))).toThrow(/keeps its id/);
+    expect(() => swim.updateMeta(0, metaOf(new Random(5, 5)))).toThrow(/id and nonce cannot change/);
     expect(swim.self.meta).toBe(META);
   });
 

@@ -51,7 +51,7 @@ it("three machines without a secret get one, and then another, under load", asyn
   const late = fleet.cluster.launch({ seed, "secret-file": new SecretFile(first).path });
   await untilSays(late, "it has a different secret or none");
   const former = fleet.cluster.launch({ seed }, [], [], old);
-  await untilSays(former, "this cluster has a secret");
+  await untilSays(former, "this cluster requires a secret");
   for (const stranger of [late, former]) {
     expect(stranger.isReady).toBe(false);
     await stranger.kill();

@@ -152,13 +152,13 @@ export class Evictions implements Checker {
   ): void {
     const written = history.written.get(key);
     const found = { index, key, revision, written };
-    if (!this.#expected) this.#context.report("without limits no key is chosen for removal", found, [life]);
+    if (!this.#expected) this.#context.report("without limits no key is evicted", found, [life]);
     const command = commands.find(({ items }) =>
       items.some((item) => item.key === key && (written === undefined || item.version === written.version)),
     );
     const version = command?.items.find((item) => item.key === key)?.version;
     if (command === undefined || version === undefined) {
-      this.#context.report("a removal takes what its entry names, in that version", found, [life]);
+      this.#context.report("an eviction removes only the keys and versions in its entry", found, [life]);
       return;
     }
     const appliedAtMs = this.#context.nowMs();
@@ -167,7 +167,9 @@ export class Evictions implements Checker {
     if (reason === "idle" && written !== undefined) {
       const unusedMs = (proposedAtMs - written.atMs) * this.#rateMax;
       if (this.#idleTtlMs === 0 || unusedMs < this.#idleTtlMs)
-        this.#context.report("a key goes as idle only after the idle time", { ...found, unusedMs }, [life]);
+        this.#context.report("an idle key is evicted only after the idle time", { ...found, unusedMs }, [
+          life,
+        ]);
     }
     this.#onEviction({ key, version, revision, reason, proposedAtMs, appliedAtMs });
   }

@@ -36,7 +36,7 @@ export class GroupAlive implements Checker {
     if (!MISTAKES.some((kind) => error instanceof kind)) return;
     const { message, stack } = error as Error;
     const found = { group: group.id, error: message, stack };
-    this.#context.report("a replica never meets a broken invariant", found, [life]);
+    this.#context.report("a replica never violates an invariant", found, [life]);
   }
 
   after(life: Life): void {

@@ -112,7 +112,7 @@ export class JointConfigurationSafety implements Checker {
     if (before === undefined || before.configuration.voters.length === 0) return;
     if (!everyMajorityMeets(before.configuration, configuration)) {
       const found = { group: group.id, index, before: before.configuration, after: configuration };
-      this.#context.report("majorities of consecutive configurations meet", found, [life]);
+      this.#context.report("majorities of consecutive configurations overlap", found, [life]);
     }
     this.#mayAppend(life, group, history, entry, before.index);
   }

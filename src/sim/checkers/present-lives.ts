@@ -42,6 +42,6 @@ export class PresentLives implements Checker {
     const boots = this.#boots.get(nodeId) ?? [];
     if (boots.indexOf(boot) > boots.indexOf(named)) return;
     const found = { nodeId, boots: [named, boot], versions: [before.version, map.version] };
-    this.#context.report("the map never goes back to a former life of a node", found, [life]);
+    this.#context.report("the map never returns to an earlier instance of a node", found, [life]);
   }
 }

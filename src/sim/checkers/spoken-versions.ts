@@ -31,7 +31,7 @@ export class SpokenVersions implements Checker {
       const speaks = listed?.node.version.speaks.max ?? Number.POSITIVE_INFINITY;
       if (listed === undefined || speaks >= map.clusterVersion) continue;
       const found = { nodeId, speaks, clusterVersion: map.clusterVersion, mapVersion: map.version };
-      this.#context.report("the map lists only programs that can read it", found, [life, listed]);
+      this.#context.report("the map lists only nodes whose release can read it", found, [life, listed]);
     }
   }
 }

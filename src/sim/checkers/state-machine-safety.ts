@@ -57,7 +57,7 @@ export class StateMachineSafety implements Checker {
     const { commit, stable } = group.raft.status();
     if (last.index <= commit && last.index <= stable) return;
     const found = { group: group.id, index: last.index, commit, stable };
-    this.#context.report("only what is committed, and durable here, is handed to the machine", found, [life]);
+    this.#context.report("only committed, locally durable entries reach the state machine", found, [life]);
   }
 
   applied(life: Life, group: RaftGroup<unknown>, entry: Entry): void {
@@ -88,7 +88,7 @@ export class StateMachineSafety implements Checker {
     const index = group.raft.applied;
     if (index <= machine.last) {
       const found = { group: group.id, index, appliedBefore: machine.last };
-      this.#context.report("a snapshot never takes a machine back", found, [life]);
+      this.#context.report("a snapshot never rolls a state machine back", found, [life]);
     }
     machine.last = index;
     const known = machine.history.get(index);

@@ -49,12 +49,12 @@ function conclusion(
 ): readonly string[] {
   const { culprit, starts } = window;
   const sentences = [
-    `No order explains that ${name(culprit)} was answered: ${answer(culprit, culprit.returned.result)}.`,
+    `No linearization explains that ${name(culprit)} returned: ${answer(culprit, culprit.returned.result)}.`,
   ];
   if (alternatives.length > 0) {
     const named = alternatives.slice(0, ALTERNATIVES_NAMED_MAX).map((result) => answer(culprit, result));
     const more = alternatives.length > ALTERNATIVES_NAMED_MAX ? " or others" : "";
-    sentences.push(`Right would have been: ${named.join(" or ")}${more}.`);
+    sentences.push(`Valid results: ${named.join(" or ")}${more}.`);
   }
   const value = observedValue(culprit);
   if (value !== undefined) sentences.push(origin(value, window));
@@ -67,8 +67,8 @@ function conclusion(
   if (hidden > 0) {
     sentences.push(
       hidden === 1
-        ? "One more operation was taken to have been applied at any moment, or never, and does not help."
-        : `${hidden} more operations were taken to have been applied at any moment, or never, and do not help.`,
+        ? "One more ambiguous operation does not explain it, whether or not it was applied."
+        : `${hidden} more ambiguous operations do not explain it, whether or not they were applied.`,
     );
   }
   return sentences;
@@ -83,7 +83,7 @@ function origin(value: string, { prefix }: FailingWindow): string {
         returned?.result !== null) ||
       (input.type === "increment" && String(returned?.result) === value),
   );
-  if (writer === undefined) return `Nothing is known to have written ${quoted(value)} before.`;
+  if (writer === undefined) return `No known earlier operation wrote ${quoted(value)}.`;
   return `${quoted(value)} was written by ${name(writer)}, ${interval(writer)}.`;
 }
 

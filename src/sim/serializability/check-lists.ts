@@ -46,7 +46,7 @@ export function findAnomaly(history: readonly ListTransaction[]): string | null 
   for (const list of lists.values()) for (const [at, id] of list.entries()) graph.add(id, list[at + 1]);
   graph.addTimes(history.filter(({ id, reads }) => reads !== null || isSeen(lists, byId.get(id))));
   const circle = graph.circle();
-  return circle === null ? null : `no order explains ${circle.join(", ")}`;
+  return circle === null ? null : `no serial order explains ${circle.join(", ")}`;
 }
 
 /** By key, the longest that anybody read: all others have to be its beginnings. */

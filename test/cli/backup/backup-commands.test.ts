@@ -124,7 +124,7 @@ describe("crema backup", () => {
   it("writes every shard into one file that can be verified", async () => {
     const { code, output } = await backup();
     expect(code).toBe(0);
-    expect(output).toMatch(/^3 shards, 4 keys \(35 B\) in .+: .+a\.crema has \d+ B\n$/);
+    expect(output).toMatch(/^3 shards, 4 keys \(35 B\) in .+: wrote \d+ B to .+a\.crema\n$/);
     expect(await readdir(folder)).toEqual(["a.crema"]);
     const { output: verified } = await run(["backup", "verify", path]);
     expect(verified).toMatch(/a\.crema is whole: 4 keys \(35 B\) in 3 blocks, \d+ B packed\n/);
@@ -350,10 +350,10 @@ describe("crema restore", () => {
       /is damaged at byte \d+, in shard 2: /,
     ],
     ["is damaged in its first block", (file) => flipped(file, 70), /is damaged at byte \d+, in shard 0: /],
-    ["was cut", (file) => file.subarray(0, -1), /is damaged at byte \d+: it ends too early/],
-    ["is empty", () => Buffer.alloc(0), /is damaged at byte 0: it ends too early/],
+    ["was cut", (file) => file.subarray(0, -1), /is damaged at byte \d+: unexpected end of file/],
+    ["is empty", () => Buffer.alloc(0), /is damaged at byte 0: unexpected end of file/],
     ["is something else", () => Buffer.from("PNG and so on"), /is not a Crema backup/],
-    ["comes from a later version", newerFormat, /was written by a newer version of crema: it has format 9/],
+    ["comes from a later version", newerFormat, /was written by a newer version of Crema: it has format 9/],
   ])("writes nothing of a file that %s", async (_, damage, message) => {
     await writeFile(path, damage(await giveFile()));
     await expect(restore()).rejects.toThrow(message);

@@ -55,7 +55,7 @@ it("a backup taken while clients write holds all they were told is stored, and f
   stopped = true;
   await writing;
   expect(backup, backup.errors).toMatchObject({ code: 0, errors: "" });
-  expect(backup.output).toMatch(/^8 shards, 2,501 keys \(.+: .+under-load\.crema has .+B\n$/m);
+  expect(backup.output).toMatch(/^8 shards, 2,501 keys \(.+: wrote .+B to .+under-load\.crema\n$/m);
   expect(turnsAfter).toBeGreaterThan(turnsBefore);
 
   const held = await entriesOf(path);

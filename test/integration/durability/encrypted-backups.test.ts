@@ -70,7 +70,7 @@ it("a backup with a key file is read by nobody without it, and restored with it"
   const path = join(folder, "monday.crema");
   const taken = await crema(from, "backup", "--out", path, "--key-file", key);
   expect(taken, taken.errors).toMatchObject({ code: 0, errors: "" });
-  expect(taken.output).toMatch(/^4 shards, 1,000 keys .*monday\.crema has .*B, encrypted$/m);
+  expect(taken.output).toMatch(/^4 shards, 1,000 keys .*wrote .*B to .*monday\.crema, encrypted$/m);
   const file = readFileSync(path, "latin1");
   expect(file).not.toContain(MARK.slice(0, 8));
   expect(file).not.toContain("key:1");
@@ -84,7 +84,7 @@ it("a backup with a key file is read by nobody without it, and restored with it"
   const cut = join(folder, "cut.crema");
   writeFileSync(cut, readFileSync(path).subarray(0, -100));
   expect(await crema(to, "restore", "--in", cut, "--key-file", key)).toEqual(
-    failure(/cut\.crema is damaged at byte \d+: it ends too early\n$/),
+    failure(/cut\.crema is damaged at byte \d+: unexpected end of file\n$/),
   );
   expect(await redisAt(to).dbsize()).toBe(0);
 

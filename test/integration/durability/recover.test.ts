@@ -70,9 +70,9 @@ it("crema recover tells the price, and with --force the survivors go on with wha
   expect((await crema(other, "recover")).output).toContain("there is nothing to recover");
   client.close();
   const lost = JSON.parse(plan).lost.join(", ");
-  expect(survivor.lines.filter((line) => line.includes("ordered"))).toEqual([
+  expect(survivor.lines.filter((line) => line.includes("admin command"))).toEqual([
     expect.stringMatching(
-      new RegExp(`ordered over HTTP from 127\\.0\\.0\\.1:\\d+: recover without the nodes ${lost}`),
+      new RegExp(`admin command over HTTP from 127\\.0\\.0\\.1:\\d+: recover without the nodes ${lost}`),
     ),
   ]);
   expect(await untilSaid(survivor, "outage-over")).toMatch(

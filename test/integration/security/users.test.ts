@@ -144,6 +144,6 @@ test("a file that others may read is warned about", async () => {
   writeFileSync(`${path}.open`, "pw", { mode: 0o644 });
   const careless = await start({ "password-file": `${path}.open` });
   expect(
-    careless.lines.filter((line) => line.includes(`read or change ${path}.open: chmod 600`)),
+    careless.lines.filter((line) => line.includes(`${path}.open is readable or writable by other users`)),
   ).toHaveLength(1);
 });

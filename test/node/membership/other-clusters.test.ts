@@ -71,7 +71,7 @@ describe("a founder that was cut off when it was started again", () => {
     for (const request of requests)
       expect(await refusal(cluster, request())).toMatchObject({
         code: "CREMA_NOT_READY",
-        message: expect.stringContaining("which had a member at its address"),
+        message: expect.stringContaining("which had a member at this address"),
       });
     expect(again.node.notReadyReason()).toContain("crema backup");
     const newcomer = cluster.start(4, [1], OPTIONS);

@@ -62,25 +62,25 @@ test("a removal that comes too late for its version removes nothing and is not t
 test("a removal where there are no limits is found", () => {
   const world = new World({});
   world.enters(500, batch(4, 2, evict(1)));
-  expect(world.findings.messages).toEqual(["without limits no key is chosen for removal"]);
+  expect(world.findings.messages).toEqual(["without limits no key is evicted"]);
 });
 
 test("a key that goes in another version than the entry names is found", () => {
   const world = new World();
   world.enters(500, batch(4, 2, evict(7)), batch(4, 2, evict(1)));
-  expect(world.findings.messages).toEqual(["a removal takes what its entry names, in that version"]);
+  expect(world.findings.messages).toEqual(["an eviction removes only the keys and versions in its entry"]);
 });
 
 test("a key that goes although the entry names another one is found", () => {
   const world = new World();
   world.enters(500, batch(4, 2, evict(1, "memory", "other")), batch(4, 2, evict(1)));
-  expect(world.findings.messages).toEqual(["a removal takes what its entry names, in that version"]);
+  expect(world.findings.messages).toEqual(["an eviction removes only the keys and versions in its entry"]);
 });
 
 test("a key that goes as idle before its time is found, at its time it is fine", () => {
   const early = new World();
   early.enters(1_004, batch(4, 2, evict(1, "idle")));
-  expect(early.findings.messages).toEqual(["a key goes as idle only after the idle time"]);
+  expect(early.findings.messages).toEqual(["an idle key is evicted only after the idle time"]);
   const late = new World();
   late.enters(1_005, batch(4, 2, evict(1, "idle")));
   expect(late.findings.all).toEqual([]);

@@ -52,14 +52,14 @@ test("a change in two joint steps is fine, and so is one that was overwritten", 
 test("configurations whose majorities can miss each other are found", () => {
   const world = new World();
   world.persists([membership(2, 2, DEF)], DEF);
-  expect(world.findings.messages).toEqual(["majorities of consecutive configurations meet"]);
+  expect(world.findings.messages).toEqual(["majorities of consecutive configurations overlap"]);
 });
 
 test("what was truncated does not count as the one before", () => {
   const world = new World();
   world.persists([noop(2, 2), membership(3, 2, JOINT)]);
   world.persists([membership(3, 3, DEF)]);
-  expect(world.findings.messages).toEqual(["majorities of consecutive configurations meet"]);
+  expect(world.findings.messages).toEqual(["majorities of consecutive configurations overlap"]);
 });
 
 test("a configuration without voters is found, in an entry and in a snapshot", () => {

@@ -42,7 +42,7 @@ test("a map that names one life after the other is fine, also when one is left o
 test("a newer map that names an earlier life is found", () => {
   const world = new World();
   world.knows(life(1, 1), life(3, 2, 3), life(3, 3, 2));
-  expect(world.findings.messages).toEqual(["the map never goes back to a former life of a node"]);
+  expect(world.findings.messages).toEqual(["the map never returns to an earlier instance of a node"]);
   expect(world.findings.all[0]?.details).toMatchObject({ boots: [boot(3), boot(2)], versions: [2, 3] });
 });
 

@@ -87,7 +87,7 @@ test("an entry that the store has not confirmed is found when it is handed out",
   expect(world.findings.all).toEqual([]);
   for (let round = 0; round < 4; round++) one.isHanded(data(4, 2, "b"));
   expect(world.findings.messages).toEqual([
-    "only what is committed, and durable here, is handed to the machine",
+    "only committed, locally durable entries reach the state machine",
   ]);
 });
 
@@ -99,6 +99,6 @@ test("a snapshot that goes back, or stands at an entry nobody applied, is found"
   other.installs(2, 2);
   expect(world.findings.messages).toEqual([
     "a snapshot stands at an entry that was applied",
-    "a snapshot never takes a machine back",
+    "a snapshot never rolls a state machine back",
   ]);
 });

@@ -176,11 +176,11 @@ describe("findFailingWindow", () => {
       'key "k":',
       '  #6  c6 on n1  19 .. 21 ms  get            -> "two"',
       '  #7  c7 on n1  22 .. 28 ms  get-versioned  -> "one" version 4',
-      'No order explains that #7 (get-versioned by c7) was answered: "one" version 4.',
-      'Right would have been: "two".',
+      'No linearization explains that #7 (get-versioned by c7) returned: "one" version 4.',
+      'Valid results: "two".',
       '"one" was written by #2 (put "one" by c2), 10 .. 12.5 ms.',
       "This holds whatever the key was before.",
-      "One more operation was taken to have been applied at any moment, or never, and does not help.",
+      "One more ambiguous operation does not explain it, whether or not it was applied.",
     ]);
   });
 
@@ -201,11 +201,11 @@ describe("findFailingWindow", () => {
       '  #3  c3 on n1  1 .. 2 ms  get            -> "b"',
       "  #5  c5 on n1  5 .. 6 ms  get-versioned  -> absent",
       '  #6  c6 on n1  7 .. 8 ms  get            -> "b"',
-      'No order explains that #6 (get by c6) was answered: "b".',
-      "Right would have been: absent.",
+      'No linearization explains that #6 (get by c6) returned: "b".',
+      "Valid results: absent.",
       '"b" was written by #2 (put "b" by c2), 0 .. ? ms.',
       "The key was absent at first.",
-      "2 more operations were taken to have been applied at any moment, or never, and do not help.",
+      "2 more ambiguous operations do not explain it, whether or not they were applied.",
     ]);
   });
 
@@ -222,7 +222,7 @@ describe("findFailingWindow", () => {
     const verdict = checkHistory(operations);
     expect(verdict.type === "violation" ? verdict.window.map((each) => each.id) : []).toEqual([1, 3, 4, 5]);
     expect(verdict.type === "violation" ? verdict.explanation : "").toContain(
-      "#5 (delete by c5) was answered: did not exist.\nRight would have been: existed.",
+      "#5 (delete by c5) returned: did not exist.\nValid results: existed.",
     );
   });
 });

@@ -85,7 +85,7 @@ describe("the view of the demo", () => {
     const same = view.lines({ type: "nodes", atMs: 1, caption: "before", nodes: [node("m1", 1)] });
     expect(same).toEqual(["", "    0.001 s  before: as above"]);
     const changed = view.lines({ type: "nodes", atMs: 2, caption: "after", nodes: [node("m1", 2)] });
-    expect(changed[3]).toBe("  m1    ok       follower  <   2>            4          4        3  unknown  -");
+    expect(changed[3]).toBe("  m1    ok       follower  <   2>           4          4        3  unknown  -");
   });
 
   it("says in red what does not hold", () => {

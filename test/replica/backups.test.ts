@@ -304,7 +304,9 @@ test("a leader that has lost its majority hands out no backup", async () => {
 });
 
 test("a leader that cannot open its stream says so at once, and lets go of the snapshot", async () => {
-  const busy = new CremaError("CREMA_BUSY", "this node is already sending 4 bulk streams", { retryable: true });
+  const busy = new CremaError("CREMA_BUSY", "this node is already sending 4 bulk streams", {
+    retryable: true,
+  });
   const cache = new CacheMachine({}, null, NO_RUNNER, SHARD_COMMANDS);
   let serve: RpcHandler = () => undefined;
   const failed: unknown[] = [];

@@ -67,7 +67,7 @@ it("a backup taken while clients write holds all they were told is stored, and f
   const live = new Map([...held].filter(([key]) => key.startsWith("live:")));
   expect(firstDifference(new Map([...still, ...live]), held)).toBeNull();
   const verified = await crema(third, "backup", "verify", path);
-  expect(verified.output).toMatch(/under-load\.crema is whole: 2,501 keys/);
+  expect(verified.output).toMatch(/under-load\.crema is valid: 2,501 keys/);
 
   const restored = await crema(target, "restore", "--in", path);
   expect(restored, restored.errors).toMatchObject({ code: 0, errors: "" });

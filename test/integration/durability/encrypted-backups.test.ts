@@ -92,7 +92,7 @@ it("a backup with a key file is read by nobody without it, and restored with it"
   writeFileSync(key, `${readFileSync(other, "utf8")}${readFileSync(key, "utf8")}`);
   const environment = { CREMA_BACKUP_KEY_FILE: key };
   const verified = await cremaWith(environment, to, "backup", "verify", path);
-  expect(verified.output).toMatch(/monday\.crema is whole: 1,000 keys .*\n.*, encrypted\n$/);
+  expect(verified.output).toMatch(/monday\.crema is valid: 1,000 keys .*\n.*, encrypted\n$/);
   expect(await cremaWith(environment, to, "restore", "--in", path)).toMatchObject({ code: 0, errors: "" });
   await expectRestored();
 });

@@ -51,7 +51,7 @@ describe("a history of lists", () => {
     [
       "half of a transaction",
       [transaction(1, "a b", "a:1, b:1", 0, 9), transaction(2, "", "a:1, b:", 0, 9)],
-      /no order explains (1, 2|2, 1)/,
+      /no serial order explains (1, 2|2, 1)/,
     ],
     [
       "two readers that disagree about the order of two writers",
@@ -61,12 +61,12 @@ describe("a history of lists", () => {
         transaction(3, "", "a:1, b:", 0, 9),
         transaction(4, "", "a:, b:2", 0, 9),
       ],
-      /no order explains/,
+      /no serial order explains/,
     ],
     [
       "a read that misses what was answered before it was asked",
       [transaction(1, "a", "a:1", 0, 2), transaction(2, "", "a:", 3, 4), transaction(3, "", "a:1", 5, 6)],
-      /no order explains/,
+      /no serial order explains/,
     ],
     ["a write that was done twice", [transaction(1, "a", "a:1 1", 0, 2)], /twice/],
     ["a write that was refused", [transaction(2, "a", "a:1 2", 0, 2)], /refused/],

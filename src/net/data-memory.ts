@@ -2,7 +2,7 @@
  * How much data this process can hold before V8 or the system ends it. Both do so without a word, and memory mode has no second copy on this
  * machine: a node had better refuse to grow.
  *
- * Measured with Node.js 20 (docs/guides/deploying.md): the heap runs out first, for keys, entries and all values below a megabyte lie there, and
+ * Measured with Node.js 20 (docs/reference/benchmarks.md): the heap runs out first, for keys, entries and all values below a megabyte lie there, and
  * V8 needs a tenth of it to collect garbage in. Larger values lie outside, where only the memory of the container or machine ends.
  */
 import { totalmem } from "node:os";

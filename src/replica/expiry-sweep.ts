@@ -7,11 +7,11 @@
  */
 import type { ShardId } from "../base/ids.ts";
 import { shardOfGroup } from "../base/ids.ts";
-import type { ExpiryItem } from "../store/expiry-index.ts";
-import type { Reply } from "../shard/reply.ts";
-import type { Background } from "../scheduler/background.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
+import type { Background } from "../scheduler/background.ts";
+import type { Reply } from "../shard/reply.ts";
+import type { ExpiryItem } from "../store/keyspace.ts";
 import { ShardMachine } from "./shard-machine.ts";
 import type { ShardService } from "./shard-service.ts";
 

@@ -21,7 +21,7 @@ import type { EvictOp } from "../shard/ops/evict.ts";
 import type { LockNewsQuery, WaitNewsQuery } from "../shard/queries/long-polls.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { ExpiryItem } from "../store/expiry-index.ts";
+import type { ExpiryItem } from "../store/keyspace.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../wire/log-op-codec.ts";

@@ -22,7 +22,6 @@ import { copySteps, STEPS_PER_LOOKUP } from "../shard/metering/prices.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
 import { detached } from "../store/flat-string.ts";
-import { bytesOf } from "../store/value-table.ts";
 import { type CallCounts, CallReport } from "./call-report.ts";
 import { LuaReplyWriter, tableWith, VALUE_BYTES } from "./lua-reply-writer.ts";
 import { ScriptCall } from "./script-call.ts";
@@ -224,11 +223,11 @@ export class ScriptRun {
 
   /** What a command may have to go through that is not quick on large collections. */
   #collectionBytes(spec: CommandSpec, args: readonly string[]): number {
-    const { entries } = this.#door.shard.keyspace;
+    const { keyspace } = this.#door.shard;
     let bytes = 0;
     forEachKey(spec, args, (key) => {
-      const value = entries.get(key)?.value;
-      if (value !== undefined && typeof value !== "string") bytes += bytesOf(value);
+      const entry = keyspace.get(key);
+      if (entry !== undefined && !entry.isString) bytes += entry.valueBytes;
     });
     return bytes;
   }

@@ -10,8 +10,8 @@ import type { LogIndex, NodeId } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedIndex } from "../store/computed-index.ts";
-import type { ExpiryItem } from "../store/expiry-index.ts";
 import type { HeatMeter } from "../store/heat.ts";
+import type { ExpiryItem } from "../store/keyspace.ts";
 import { applyLogOp } from "./apply-log-op.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change, KeyNote } from "./change.ts";
@@ -223,12 +223,12 @@ export class CacheMachine {
 
   /** Up to `max` keys to be removed by `nowMs`. They stay until a committed `remove-expired` takes them. */
   dueExpiries(nowMs: number, max: number): ExpiryItem[] {
-    return this.#shard.keyspace.expiries.due(nowMs, max);
+    return this.#shard.keyspace.dueExpiries(nowMs, max);
   }
 
   /** The earliest expiry, or null. */
   nextExpiryMs(): number | null {
-    return this.#shard.keyspace.expiries.nextMs();
+    return this.#shard.keyspace.nextExpiryMs();
   }
 
   /**
@@ -250,7 +250,7 @@ export class CacheMachine {
 
   /** `key` was used at another replica. */
   noteUse(key: string): void {
-    const entry = this.#shard.keyspace.entries.get(key);
+    const entry = this.#shard.keyspace.get(key);
     if (entry !== undefined) this.#shard.touch(entry);
   }
 
@@ -412,7 +412,7 @@ export class CacheMachine {
   discardFailed(index: LogIndex, keys: Iterable<string>): void {
     const shard = this.#shard;
     for (const key of keys) {
-      const entry = shard.keyspace.entries.get(key);
+      const entry = shard.keyspace.get(key);
       if (entry !== undefined) shard.remove(key, entry);
     }
     shard.appliedIndex = Math.min(shard.appliedIndex, index - 1);

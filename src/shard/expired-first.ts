@@ -3,7 +3,7 @@
  * linearizable, so an entry must be committed first that is stamped behind that time. From then on the keys are
  * absent at machine time, on every replica, whether or not they have been removed yet.
  */
-import type { ExpiryItem } from "../store/expiry-index.ts";
+import type { ExpiryItem } from "../store/keyspace.ts";
 
 /** Keys removed by one such entry, at most. */
 export const EXPIRED_FIRST_MAX = 1_000;

@@ -24,19 +24,19 @@ export function neverGrows(): Growth {
 
 /** The growth if `key` gets a value of `bytesAfter`. */
 export function growthOfValue(shard: ShardState, key: string, bytesAfter: number): Growth {
-  const entry = shard.keyspace.entries.get(key);
+  const entry = shard.keyspace.get(key);
   if (entry !== undefined) return { bytes: bytesAfter - bytesOf(entry.value), entries: 0 };
   return { bytes: key.length + bytesAfter + overheadOf(key), entries: 1 };
 }
 
 export function valueBytes(shard: ShardState, key: string): number {
-  const entry = shard.keyspace.entries.get(key);
+  const entry = shard.keyspace.get(key);
   return entry === undefined ? 0 : bytesOf(entry.value);
 }
 
 /** The length of the string at `key`; 0 if it has none. */
 export function stringBytes(shard: ShardState, key: string): number {
-  const value = shard.keyspace.entries.get(key)?.value;
+  const value = shard.keyspace.get(key)?.value;
   return typeof value === "string" ? value.length : 0;
 }
 
@@ -44,7 +44,7 @@ export function stringBytes(shard: ShardState, key: string): number {
 const NUMBER_BYTES = 24;
 
 export function growthOfNumber(shard: ShardState, key: string): Growth {
-  return shard.keyspace.entries.has(key) ? NO_GROWTH : growthOfValue(shard, key, NUMBER_BYTES);
+  return shard.keyspace.has(key) ? NO_GROWTH : growthOfValue(shard, key, NUMBER_BYTES);
 }
 
 /** The string of `key` after a write to a part of it that ends at byte `end`. */

@@ -2,8 +2,7 @@
  * How a query sees a key: present, absent, or present only until its expiry is committed.
  */
 
-import { type CacheEntry, NO_EXPIRY_SLOT } from "../store/entry.ts";
-import { type Keyspace, NEVER_MS } from "../store/keyspace.ts";
+import { type Entry, type Keyspace, NEVER_MS } from "../store/keyspace.ts";
 import { EXPIRED_FIRST_MAX, ExpiredFirst } from "./expired-first.ts";
 import type { ShardState } from "./shard-state.ts";
 
@@ -11,8 +10,8 @@ import type { ShardState } from "./shard-state.ts";
  * Whether `entry` has expired for a query at `nowMs`; null means machine time. If the asker's clock is behind
  * machine time, machine time counts, because expired keys never return.
  */
-export function isExpired(shard: ShardState, entry: CacheEntry, nowMs: number | null): boolean {
-  if (entry.expirySlot === NO_EXPIRY_SLOT) return false;
+export function isExpired(shard: ShardState, entry: Entry, nowMs: number | null): boolean {
+  if (!entry.hasExpiry) return false;
   return shard.keyspace.expiryOf(entry) <= askedAtMs(shard, nowMs);
 }
 
@@ -22,7 +21,7 @@ export function askedAtMs(shard: ShardState, nowMs: number | null): number {
 }
 
 /** How long `entry` lives on for somebody who asks at `nowMs`; -1 without expiry. */
-export function remainingMs(shard: ShardState, entry: CacheEntry, nowMs: number | null): number {
+export function remainingMs(shard: ShardState, entry: Entry, nowMs: number | null): number {
   const expiresAtMs = shard.keyspace.expiryOf(entry);
   return expiresAtMs === NEVER_MS ? -1 : expiresAtMs - askedAtMs(shard, nowMs);
 }
@@ -31,12 +30,8 @@ export function remainingMs(shard: ShardState, entry: CacheEntry, nowMs: number 
  * Looks `key` up without counting. A key that has expired at machine time is absent. One that has expired at
  * `nowMs` needs a committed entry first.
  */
-export function peek(
-  shard: ShardState,
-  key: string,
-  nowMs: number | null,
-): CacheEntry | undefined | ExpiredFirst {
-  const entry = shard.keyspace.entries.get(key);
+export function peek(shard: ShardState, key: string, nowMs: number | null): Entry | undefined | ExpiredFirst {
+  const entry = shard.keyspace.get(key);
   if (entry === undefined || !isExpired(shard, entry, nowMs)) return entry;
   if (isExpired(shard, entry, null)) return undefined;
   return new ExpiredFirst([{ key, expiresAtMs: shard.keyspace.expiryOf(entry) }]);
@@ -47,7 +42,7 @@ export function lookUp(
   shard: ShardState,
   key: string,
   nowMs: number | null,
-): CacheEntry | undefined | ExpiredFirst {
+): Entry | undefined | ExpiredFirst {
   const found = peek(shard, key, nowMs);
   if (found === undefined) shard.misses++;
   else if (!(found instanceof ExpiredFirst)) used(shard, found);
@@ -59,8 +54,8 @@ export function peekMany(
   shard: ShardState,
   keys: readonly string[],
   nowMs: number | null,
-): (CacheEntry | undefined)[] | ExpiredFirst {
-  const found: (CacheEntry | undefined)[] = [];
+): (Entry | undefined)[] | ExpiredFirst {
+  const found: (Entry | undefined)[] = [];
   const expired = new Map<string, number>();
   for (const key of keys) {
     const entry = peek(shard, key, nowMs);
@@ -79,7 +74,7 @@ export function lookUpMany(
   shard: ShardState,
   keys: readonly string[],
   nowMs: number | null,
-): (CacheEntry | undefined)[] | ExpiredFirst {
+): (Entry | undefined)[] | ExpiredFirst {
   const found = peekMany(shard, keys, nowMs);
   if (found instanceof ExpiredFirst) return found;
   for (const entry of found) {
@@ -89,13 +84,13 @@ export function lookUpMany(
   return found;
 }
 
-function used(shard: ShardState, entry: CacheEntry): void {
+function used(shard: ShardState, entry: Entry): void {
   shard.hits++;
   shard.touch(entry);
 }
 
 /** Machine time; 0: never, or there is no `entry`. */
-export function watchedExpiryOf(keyspace: Keyspace, entry: CacheEntry | undefined): number {
+export function watchedExpiryOf(keyspace: Keyspace, entry: Entry | undefined): number {
   const expiresAtMs = entry === undefined ? NEVER_MS : keyspace.expiryOf(entry);
   return expiresAtMs === NEVER_MS ? 0 : expiresAtMs;
 }

@@ -2,9 +2,9 @@ import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
 import { DeterministicRandom } from "../store/deterministic-random.ts";
-import { type CacheEntry, NO_EXPIRY_SLOT } from "../store/entry.ts";
 import type { HeatMeter } from "../store/heat.ts";
-import { Keyspace } from "../store/keyspace.ts";
+import type { Entry, Keyspace } from "../store/keyspace.ts";
+import { MapKeyspace } from "../store/map-keyspace.ts";
 import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { type Change, type KeyNote, UNTOLD } from "./change.ts";
@@ -26,17 +26,17 @@ import { type LockedKeys, NOTHING_LOCKED } from "./transactions/locked-keys.ts";
 /** A node that holds the shard is at its memory limit, or the key was not used for long. */
 export type EvictionReason = "memory" | "idle";
 
-/** A running snapshot. It hears of each change in advance, and keeps what it has not returned yet. */
+/** A running snapshot or long read. It is notified before each change, and keeps the former state if it still needs it. */
 export interface PreImageKeeper {
-  keepEntry(keyspace: Keyspace, key: string, entry: CacheEntry): void;
-  keepSession(session: Session): void;
+  keepEntry?(keyspace: Keyspace, key: string, entry: Entry): void;
+  keepSession?(session: Session): void;
 }
 
 export class ShardState {
   readonly options: CacheOptions;
   /** Notes how much keys are used; null if nobody needs it. */
   readonly meter: HeatMeter | null;
-  keyspace = new Keyspace();
+  keyspace: Keyspace = new MapKeyspace();
   /** Limits the work and growth of the entry that is being applied. */
   readonly entryMeter: EntryMeter = new EntryMeter(this);
   readonly scriptCosts = new ScriptCosts();
@@ -121,10 +121,10 @@ export class ShardState {
    * The entry of a key that exists at machine time, and counts as used now. An expired key is removed and
    * absent.
    */
-  live(key: string): CacheEntry | undefined {
-    const entry = this.keyspace.entries.get(key);
+  live(key: string): Entry | undefined {
+    const entry = this.keyspace.get(key);
     if (entry === undefined) return undefined;
-    if (entry.expirySlot !== NO_EXPIRY_SLOT && this.keyspace.expiryOf(entry) <= this.machineTimeMs) {
+    if (entry.hasExpiry && this.keyspace.expiryOf(entry) <= this.machineTimeMs) {
       this.expire(key, entry);
       return undefined;
     }
@@ -144,12 +144,12 @@ export class ShardState {
   }
 
   /** Notes that the key was read or written. Only this replica knows. */
-  touch(entry: CacheEntry): void {
+  touch(entry: Entry): void {
     if (this.meter?.isNeeded === true) entry.heat = this.meter.touched(entry.heat);
   }
 
   /** Adds an absent key, without expiry. Here and below `event` is that of the change. */
-  insert(key: string, value: StoredValue, event?: string): CacheEntry {
+  insert(key: string, value: StoredValue, event?: string): Entry {
     if (event !== UNTOLD) this.note(key, "new");
     const revision = this.#recordValue(key, value, event);
     const heat = this.meter === null ? 0 : this.meter.fresh();
@@ -157,12 +157,11 @@ export class ShardState {
   }
 
   /** Overwrites a present key; its expiry stays. */
-  replace(key: string, entry: CacheEntry, value: StoredValue, event?: string): void {
+  replace(key: string, entry: Entry, value: StoredValue, event?: string): void {
     if (this.keepers.length !== 0) this.#keep(key, entry);
     // Who follows strings alone must learn that this one is gone.
-    if (typeof value !== "string" && typeof entry.value === "string")
-      this.#record("delete", key, null, UNTOLD);
-    this.keyspace.replace(entry, value, this.#recordValue(key, value, event));
+    if (typeof value !== "string" && entry.isString) this.#record("delete", key, null, UNTOLD);
+    this.keyspace.replace(key, entry, value, this.#recordValue(key, value, event));
   }
 
   /** A number that looks random, 31 bits. In an entry that is being applied it is equal on all replicas. */
@@ -181,13 +180,14 @@ export class ShardState {
   }
 
   /** To be called before the collection of a present key is changed in place. */
-  willChange(key: string, entry: CacheEntry): void {
+  willChange(key: string, entry: Entry): void {
+    this.keyspace.willChange(key, entry);
     if (this.keepers.length !== 0) this.#keep(key, entry);
   }
 
   /** The collection of a present key was changed in place. It took `bytesBefore`. */
-  changed(key: string, entry: CacheEntry, bytesBefore: number, event: string): void {
-    this.keyspace.changed(entry, bytesBefore, this.#record("update", key, null, event));
+  changed(key: string, entry: Entry, bytesBefore: number, event: string): void {
+    this.keyspace.changed(key, entry, bytesBefore, this.#record("update", key, null, event));
   }
 
   /** Tells who listens what is no change. */
@@ -205,30 +205,25 @@ export class ShardState {
    * Changes when a present key expires; `NEVER_MS` for never. Not a change that watchers see. `momentMs`: the same time since 1970, as
    * it is reported and compared.
    */
-  setExpiry(
-    key: string,
-    entry: CacheEntry,
-    expiresAtMs: number,
-    momentMs = this.momentAt(expiresAtMs),
-  ): void {
+  setExpiry(key: string, entry: Entry, expiresAtMs: number, momentMs = this.momentAt(expiresAtMs)): void {
     if (this.keepers.length !== 0) this.#keep(key, entry);
     if (this.effects !== null && this.keyspace.expiryOf(entry) !== expiresAtMs)
       this.effects.changed(key, "update");
     this.keyspace.setExpiry(key, entry, expiresAtMs, momentMs);
   }
 
-  remove(key: string, entry: CacheEntry, event?: string): void {
+  remove(key: string, entry: Entry, event?: string): void {
     this.#remove(key, entry, "delete", event);
   }
 
   /** Removes an expired key. */
-  expire(key: string, entry: CacheEntry): void {
+  expire(key: string, entry: Entry): void {
     this.expirations++;
     this.#remove(key, entry, "expire");
   }
 
   /** Removes a key that a leader chose, because memory is short or nobody uses it. */
-  evict(key: string, entry: CacheEntry, reason: EvictionReason): void {
+  evict(key: string, entry: Entry, reason: EvictionReason): void {
     if (reason === "memory") this.evictions++;
     else this.idleExpirations++;
     if (key.startsWith(TAG_MARK_PREFIX)) {
@@ -252,7 +247,7 @@ export class ShardState {
   removeDroppedGuards(): void {
     if (this.#droppedGuards.length === 0) return;
     for (const guard of this.#droppedGuards.splice(0)) {
-      const entry = this.keyspace.entries.get(guard);
+      const entry = this.keyspace.get(guard);
       // As an expiry, so that replicas of Redis are told although the command does not name the guard.
       if (entry !== undefined) this.#remove(guard, entry, "expire", UNTOLD);
     }
@@ -262,7 +257,7 @@ export class ShardState {
   clear(): void {
     this.effects?.clearing(null);
     this.#record("clear", "", null);
-    this.keyspace = new Keyspace();
+    this.keyspace = new MapKeyspace();
   }
 
   /** Removes every key of one database. It takes as long as there are some, unless the shard has no others. */
@@ -271,10 +266,11 @@ export class ShardState {
     this.effects?.clearing(database);
     this.#record("clear", nameIn(database, ""), null);
     if (keyspace.sizeOf(database) === keyspace.size) {
-      this.keyspace = new Keyspace();
+      this.keyspace = new MapKeyspace();
       return;
     }
-    for (const [key, entry] of keyspace.entriesFor(database)) {
+    for (const cursor = keyspace.cursor(0, database); cursor.next(); ) {
+      const { key, entry } = cursor;
       if (databaseOf(key) !== database) continue;
       if (this.keepers.length !== 0) this.#keep(key, entry);
       keyspace.remove(key, entry);
@@ -294,18 +290,18 @@ export class ShardState {
 
   /** To be called before a session is changed. */
   touchSession(session: Session): void {
-    for (const keeper of this.keepers) keeper.keepSession(session);
+    for (const keeper of this.keepers) keeper.keepSession?.(session);
   }
 
-  #remove(key: string, entry: CacheEntry, type: "delete" | "expire" | "evict", event?: string): void {
+  #remove(key: string, entry: Entry, type: "delete" | "expire" | "evict", event?: string): void {
     if (this.keepers.length !== 0) this.#keep(key, entry);
     this.#record(type, key, null, event);
     this.keyspace.remove(key, entry);
   }
 
   /** Likewise, but it has no members left: the key disappears. */
-  emptied(key: string, entry: CacheEntry, bytesBefore: number, event: string): void {
-    this.keyspace.changed(entry, bytesBefore, entry.version);
+  emptied(key: string, entry: Entry, bytesBefore: number, event: string): void {
+    this.keyspace.changed(key, entry, bytesBefore, entry.version);
     this.#remove(key, entry, "delete", event);
   }
 
@@ -324,8 +320,8 @@ export class ShardState {
     return revision;
   }
 
-  #keep(key: string, entry: CacheEntry): void {
-    for (const keeper of this.keepers) keeper.keepEntry(this.keyspace, key, entry);
+  #keep(key: string, entry: Entry): void {
+    for (const keeper of this.keepers) keeper.keepEntry?.(this.keyspace, key, entry);
   }
 }
 

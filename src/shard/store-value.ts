@@ -1,6 +1,6 @@
 /** Gives a key a value, whether or not it exists. */
 
-import type { CacheEntry } from "../store/entry.ts";
+import type { Entry } from "../store/keyspace.ts";
 import { OUTSIDE_HEAP_BYTES_MIN, overheadOf } from "../store/memory-cost.ts";
 import { bytesOf, type StoredValue } from "../store/value-table.ts";
 import { type ErrorReply, FAULTS } from "./reply.ts";
@@ -10,7 +10,7 @@ import type { ShardState } from "./shard-state.ts";
 export function refusalOfValue(
   shard: ShardState,
   key: string,
-  entry: CacheEntry | undefined,
+  entry: Entry | undefined,
   bytes: number,
 ): ErrorReply | null {
   if (entry !== undefined) return shard.entryMeter.refusalOfGrowth(bytes - bytesOf(entry.value), 0);
@@ -19,12 +19,7 @@ export function refusalOfValue(
 }
 
 /** As {@link store}, for a string that the command carries. */
-export function storeCarried(
-  shard: ShardState,
-  key: string,
-  entry: CacheEntry | undefined,
-  value: string,
-): CacheEntry {
+export function storeCarried(shard: ShardState, key: string, entry: Entry | undefined, value: string): Entry {
   const stored = store(shard, key, entry, value);
   if (value.length >= OUTSIDE_HEAP_BYTES_MIN && !shard.entryMeter.isInScript)
     shard.keyspace.markOffHeap(stored);
@@ -35,10 +30,10 @@ export function storeCarried(
 export function store(
   shard: ShardState,
   key: string,
-  entry: CacheEntry | undefined,
+  entry: Entry | undefined,
   value: StoredValue,
   event?: string,
-): CacheEntry {
+): Entry {
   if (entry === undefined) return shard.insert(key, value, event);
   shard.replace(key, entry, value, event);
   return entry;

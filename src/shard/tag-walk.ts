@@ -51,8 +51,9 @@ export class TagWalk {
     const candidate = this.#current;
     this.#current = undefined;
     if (candidate === undefined || nowMs - candidate.restoredAtMs < RESTORE_MS) return 0;
+    if (this.index.candidates.get(candidate.key) !== candidate || candidate.entry.isString) return 0;
     const members = candidate.entry.value;
-    if (!(members instanceof SortedSet) || !this.index.candidates.has(candidate.entry)) return 0;
+    if (!(members instanceof SortedSet)) return 0;
     const from = Math.max(members.countBelow(TAG_SCORE_MIN, false), members.countBelow(this.#score, true));
     const last = members.countBelow(TAG_SCORE_MAX, false);
     const end = Math.min(last, from + countMax);

@@ -3,16 +3,22 @@
  * @see src/base/computed-keys.ts
  */
 import { guardedKeyOf, TAG_RECORD_PREFIX, TAG_SCORE_MAX, TAG_SCORE_MIN } from "../base/computed-keys.ts";
-import type { CacheEntry } from "./entry.ts";
 import { SortedSet } from "./collections/sorted-set.ts";
 import { entryBytes } from "./memory-cost.ts";
+import type { StoredValue } from "./value-table.ts";
+
+/** The part of a keyspace entry that this index reads. */
+interface Entry {
+  readonly isString: boolean;
+  readonly value: StoredValue;
+}
 
 const RECORD_START = TAG_RECORD_PREFIX.charCodeAt(0);
 
 /** A key that is named like a tag record. It is one if {@link isTagRecord} says so. */
 export interface TagCandidate {
   readonly key: string;
-  readonly entry: CacheEntry;
+  readonly entry: Entry;
   /** Machine time at which a restore wrote it. Known to this replica only. */
   restoredAtMs: number;
   /** Its part of {@link ComputedIndex.pinned}. */
@@ -20,10 +26,11 @@ export interface TagCandidate {
 }
 
 /** Whether the key lists values that `invalidateTag` has to find. */
-export function isTagRecord(key: string, { value }: CacheEntry): boolean {
+export function isTagRecord(key: string, entry: Entry): boolean {
+  if (entry.isString || !key.startsWith(TAG_RECORD_PREFIX)) return false;
+  const { value } = entry;
   return (
     value instanceof SortedSet &&
-    key.startsWith(TAG_RECORD_PREFIX) &&
     value.countBelow(TAG_SCORE_MAX, false) > value.countBelow(TAG_SCORE_MIN, false)
   );
 }
@@ -31,7 +38,7 @@ export function isTagRecord(key: string, { value }: CacheEntry): boolean {
 export class ComputedIndex {
   /** The name of each guard, by the key that it guards. */
   readonly guards = new Map<string, string>();
-  readonly candidates = new Map<CacheEntry, TagCandidate>();
+  readonly candidates = new Map<string, TagCandidate>();
   /** Candidates that changed since {@link pinned} was last read. */
   readonly #changed = new Set<TagCandidate>();
   #pinnedBytes = 0;
@@ -47,31 +54,31 @@ export class ComputedIndex {
     return { bytes: this.#pinnedBytes, entries: this.#pinnedEntries };
   }
 
-  added(key: string, entry: CacheEntry): void {
+  added(key: string, entry: Entry): void {
     const guarded = guardedKeyOf(key);
     if (guarded !== null) this.guards.set(guarded, key);
     if (key.charCodeAt(0) !== RECORD_START || !key.startsWith(TAG_RECORD_PREFIX)) return;
-    this.candidates.set(entry, { key, entry, restoredAtMs: Number.NEGATIVE_INFINITY, pinnedBytes: 0 });
-    this.changed(entry);
+    this.candidates.set(key, { key, entry, restoredAtMs: Number.NEGATIVE_INFINITY, pinnedBytes: 0 });
+    this.changed(key);
   }
 
-  changed(entry: CacheEntry): void {
-    const candidate = this.candidates.size === 0 ? undefined : this.candidates.get(entry);
+  changed(key: string): void {
+    const candidate = this.candidates.size === 0 ? undefined : this.candidates.get(key);
     if (candidate !== undefined) this.#changed.add(candidate);
   }
 
-  restored(entry: CacheEntry, nowMs: number): void {
-    const candidate = this.candidates.get(entry);
+  restored(key: string, nowMs: number): void {
+    const candidate = this.candidates.get(key);
     if (candidate !== undefined) candidate.restoredAtMs = nowMs;
   }
 
-  removed(key: string, entry: CacheEntry): void {
+  removed(key: string): void {
     const guarded = this.guards.size === 0 ? null : guardedKeyOf(key);
     if (guarded !== null) this.guards.delete(guarded);
-    const candidate = this.candidates.size === 0 ? undefined : this.candidates.get(entry);
+    const candidate = this.candidates.size === 0 ? undefined : this.candidates.get(key);
     if (candidate === undefined) return;
     this.#pin(candidate, 0);
-    this.candidates.delete(entry);
+    this.candidates.delete(key);
     this.#changed.delete(candidate);
   }
 

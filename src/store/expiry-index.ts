@@ -6,12 +6,7 @@
  */
 import { assert } from "../base/assert.ts";
 import { NO_MOMENT } from "./clock-marks.ts";
-
-export interface ExpiryItem {
-  readonly key: string;
-  /** Machine time in milliseconds. */
-  readonly expiresAtMs: number;
-}
+import type { ExpiryItem } from "./keyspace.ts";
 
 const CAPACITY_MIN = 16;
 /** `#positionOf` of a slot that is free. */

@@ -1,178 +1,125 @@
 /**
- * The keys of one shard with their values and expiries, and totals over them. It knows neither commands nor
- * time. It is cleared by creating a new one, so that walks over the old one are not disturbed.
+ * The storage interface: the keys of one shard with their values, versions and expiries. It knows neither commands nor time, and is the only way
+ * in which the state machine reaches its data. `test/conformance/keyspace.ts` holds every implementation to it.
+ *
+ * Replicas apply the same calls and must observe the same results, so nothing here may expose how data lies in memory.
  */
 import { databaseOf } from "../base/databases.ts";
-import { CacheEntry, NO_EXPIRY_SLOT, NOT_SHORT } from "./entry.ts";
-import { NO_MOMENT } from "./clock-marks.ts";
-import { ComputedIndex } from "./computed-index.ts";
-import { ExpiryIndex } from "./expiry-index.ts";
-import {
-  DATABASE_OVERHEAD_BYTES,
-  ENTRY_OVERHEAD_BYTES,
-  EXPIRY_OVERHEAD_BYTES,
-  OUTSIDE_HEAP_BYTES_MIN,
-  valueHeapBytes,
-} from "./memory-cost.ts";
-import { bytesOf, type StoredValue } from "./value-table.ts";
+import type { ComputedIndex } from "./computed-index.ts";
+import type { StoredValue } from "./value-table.ts";
 
 /** The expiry of a key that has none, in machine milliseconds. */
 export const NEVER_MS = Number.POSITIVE_INFINITY;
 
-export class Keyspace {
-  /** In order of creation: `createdRevision` ascends along it. */
-  readonly entries = new Map<string, CacheEntry>();
-  readonly expiries = new ExpiryIndex();
-  readonly computed = new ComputedIndex();
-  /** Those of {@link Keyspace.entries} that are in a database above 0, by database. One that was made stays: a scan may rest in it. */
-  readonly #others: (Map<string, CacheEntry> | undefined)[] = [];
-  /** How many these are. */
-  otherKeys = 0;
-  keyBytes = 0;
-  valueBytes = 0;
-  #valueHeapBytes = 0;
-  /** Entries whose value is a string outside of V8's heap. Replicas differ in this. */
-  readonly #offHeap = new Set<CacheEntry>();
+/**
+ * A handle on one key. It shows the current state of the key and is valid until the key is removed. Two handles on one key need not be the same
+ * object.
+ */
+export interface Entry {
+  /** Reading a string may copy it: use {@link Entry.isString} and {@link Entry.valueBytes} where they suffice. */
+  readonly value: StoredValue;
+  readonly isString: boolean;
+  /** The length of a string, or the accounted size of a collection. */
+  readonly valueBytes: number;
+  /** Revision of the last change. */
+  version: number;
+  /** Revision of the change that created the key. Unique, and the order of cursors and snapshots. */
+  readonly createdRevision: number;
+  readonly hasExpiry: boolean;
+  /** How much the key is used on this replica. Not replicated. @see heat.ts */
+  heat: number;
+}
 
-  get size(): number {
-    return this.entries.size;
-  }
+export interface ExpiryItem {
+  readonly key: string;
+  /** Machine time in milliseconds. */
+  readonly expiresAtMs: number;
+}
 
-  /** Bytes as limits count them: keys, values and overhead. */
-  get accountedBytes(): number {
-    const overhead =
-      this.size * ENTRY_OVERHEAD_BYTES +
-      this.expiries.size * EXPIRY_OVERHEAD_BYTES +
-      this.otherKeys * DATABASE_OVERHEAD_BYTES;
-    return this.keyBytes + this.valueBytes + overhead;
-  }
+/** Visits keys in order of creation. It stays valid through any change, and also visits keys that are created meanwhile. */
+export interface KeyCursor {
+  /** Moves to the next key. Returns false, from then on, when there is none. */
+  next(): boolean;
+  /** The current key and its entry, after `next` has returned true. */
+  readonly key: string;
+  readonly entry: Entry;
+  /** Keys that the cursor has passed, including any that it had to skip to reach its start. */
+  readonly walked: number;
+}
 
-  /** What that takes of V8's heap: more for some sizes of values, and nothing for large strings that were decoded. */
-  get heapBytes(): number {
-    return this.accountedBytes - this.valueBytes + this.#valueHeapBytes;
-  }
+/** A key as it was when a snapshot began. Later changes do not affect it. */
+export interface FrozenEntry {
+  readonly key: string;
+  readonly value: StoredValue;
+  readonly version: number;
+  readonly createdRevision: number;
+  /** {@link NEVER_MS} if the key does not expire. */
+  readonly expiresAtMs: number;
+  /** @see Keyspace.momentOf */
+  readonly momentMs: number;
+}
 
-  /** Adds a new key without an expiry. */
-  insert(
-    key: string,
-    value: StoredValue,
-    version: number,
-    createdRevision: number,
-    heat: number,
-  ): CacheEntry {
-    const entry = new CacheEntry(value, version, createdRevision, heat);
-    this.entries.set(key, entry);
-    this.computed.added(key, entry);
-    const database = databaseOf(key);
-    if (database !== 0) {
-      this.#madeFor(database).set(key, entry);
-      this.otherKeys++;
-    }
-    this.keyBytes += key.length;
-    this.#count(value, bytesOf(value), 1);
-    return entry;
-  }
+/** The keys at one moment, read while the keyspace changes. Close it or read it to its end: until then it makes changes slower. */
+export interface KeyspaceSnapshot {
+  /** The next key in order of creation; null after the last. */
+  next(): FrozenEntry | null;
+  /** Changed keys whose former state is held for this snapshot. */
+  readonly keptCount: number;
+  close(): void;
+}
 
-  /** Notes that the value of `entry` was decoded from a log entry or a snapshot, which puts a large string outside of V8's heap. */
-  markOffHeap(entry: CacheEntry): void {
-    const { value } = entry;
-    if (typeof value !== "string" || value.length < OUTSIDE_HEAP_BYTES_MIN || this.#offHeap.has(entry))
-      return;
-    this.#offHeap.add(entry);
-    this.#valueHeapBytes -= valueHeapBytes(value, value.length);
-  }
+export interface Keyspace {
+  /** Number of keys, including those that have expired and are not removed yet. */
+  readonly size: number;
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+  /** Bytes as limits count them: keys, values and a fixed overhead. Equal on all replicas. @see memory-cost.ts */
+  readonly accountedBytes: number;
+  /** The part of the data that is on V8's heap. May differ between replicas. */
+  readonly heapBytes: number;
+  /** Derived from the keys. */
+  readonly computed: ComputedIndex;
 
-  isOffHeap(entry: CacheEntry): boolean {
-    return this.#offHeap.has(entry);
-  }
-
-  /** Gives an existing key another value. Its place and expiry stay. */
-  replace(entry: CacheEntry, value: StoredValue, version: number): void {
-    this.#discount(entry);
-    this.#count(value, bytesOf(value), 1);
-    entry.value = value;
-    this.computed.changed(entry);
-    entry.version = version;
-  }
-
-  /** The collection of an existing key was changed in place. It took `bytesBefore`. */
-  changed(entry: CacheEntry, bytesBefore: number, version: number): void {
-    this.#count(entry.value, bytesOf(entry.value) - bytesBefore, 1);
-    this.computed.changed(entry);
-    entry.version = version;
-  }
-
-  remove(key: string, entry: CacheEntry): void {
-    if (entry.expirySlot !== NO_EXPIRY_SLOT) this.expiries.remove(entry.expirySlot);
-    this.entries.delete(key);
-    this.computed.removed(key, entry);
-    const database = databaseOf(key);
-    if (database !== 0) {
-      this.#others[database]?.delete(key);
-      this.otherKeys--;
-    }
-    this.keyBytes -= key.length;
-    this.#discount(entry);
-  }
-
-  /** Keys in `database`, those included whose time is over. */
-  sizeOf(database: number): number {
-    return database === 0 ? this.size - this.otherKeys : (this.#others[database]?.size ?? 0);
-  }
-
-  /** Keys in `database` whose time is not over at `nowMs`. */
-  countLiving(database: number, nowMs: number): number {
-    const size = this.sizeOf(database);
-    if (size === 0) return 0;
-    if (size === this.size) return size - this.expiries.countDue(nowMs);
-    const due = this.expiries.due(nowMs, this.size);
-    return size - due.filter(({ key }) => databaseOf(key) === database).length;
-  }
-
-  /** The keys of `database` in order of creation. Those of database 0 stand among all others. */
-  entriesFor(database: number): ReadonlyMap<string, CacheEntry> {
-    return database === 0 ? this.entries : this.#madeFor(database);
-  }
-
-  #madeFor(database: number): Map<string, CacheEntry> {
-    this.#others[database] ??= new Map();
-    return this.#others[database];
-  }
-
-  /** Takes the value of `entry` from the totals. */
-  #discount(entry: CacheEntry): void {
-    const { value, shortLength } = entry;
-    if (shortLength !== NOT_SHORT) this.#count("", shortLength, -1);
-    else if (this.#offHeap.size !== 0 && this.#offHeap.delete(entry)) this.valueBytes -= bytesOf(value);
-    else this.#count(value, bytesOf(value), -1);
-  }
-
-  /** Adds `bytes` of `value` to the totals, or takes them away. */
-  #count(value: StoredValue, bytes: number, sign: 1 | -1): void {
-    this.valueBytes += sign * bytes;
-    this.#valueHeapBytes += sign * valueHeapBytes(value, bytes);
-  }
+  /** {@link Keyspace.size} of one database. */
+  sizeOf(database: number): number;
+  get(key: string): Entry | undefined;
+  has(key: string): boolean;
+  /** Adds an absent key, without expiry. `createdRevision` is higher than that of any key added before. */
+  insert(key: string, value: StoredValue, version: number, createdRevision: number, heat: number): Entry;
+  /** Gives a key another value. Its position and expiry stay. */
+  replace(key: string, entry: Entry, value: StoredValue, version: number): void;
+  /** Must be called before the collection of a key is changed in place. */
+  willChange(key: string, entry: Entry): void;
+  /** Must be called after that. `bytesBefore` is the former {@link Entry.valueBytes}. */
+  changed(key: string, entry: Entry, bytesBefore: number, version: number): void;
+  remove(key: string, entry: Entry): void;
 
   /** When the key expires, or {@link NEVER_MS}. */
-  expiryOf(entry: CacheEntry): number {
-    return entry.expirySlot === NO_EXPIRY_SLOT ? NEVER_MS : this.expiries.timeOf(entry.expirySlot);
-  }
+  expiryOf(entry: Entry): number;
+  /** The same in milliseconds since 1970, or `NO_MOMENT`. It is reported to clients and decides nothing. */
+  momentOf(entry: Entry): number;
+  setExpiry(key: string, entry: Entry, expiresAtMs: number, momentMs?: number): void;
+  /** The earliest expiry, or null. */
+  nextExpiryMs(): number | null;
+  /** Up to `max` keys that expire at or before `nowMs`, in no particular order. Costs O(result). */
+  dueExpiries(nowMs: number, max: number): ExpiryItem[];
+  /** How many keys expire at or before `nowMs`. Costs O(result). */
+  countDue(nowMs: number): number;
 
-  /** When the key expires in milliseconds since 1970, or {@link NO_MOMENT}. */
-  momentOf(entry: CacheEntry): number {
-    return entry.expirySlot === NO_EXPIRY_SLOT ? NO_MOMENT : this.expiries.momentOf(entry.expirySlot);
-  }
+  /** A cursor over the keys created after revision `after`. With a `database` above 0 it visits only that one; otherwise all. */
+  cursor(after?: number, database?: number): KeyCursor;
+  snapshot(): KeyspaceSnapshot;
 
-  setExpiry(key: string, entry: CacheEntry, expiresAtMs: number, momentMs = NO_MOMENT): void {
-    const slot = entry.expirySlot;
-    if (expiresAtMs === NEVER_MS) {
-      if (slot === NO_EXPIRY_SLOT) return;
-      this.expiries.remove(slot);
-      entry.expirySlot = NO_EXPIRY_SLOT;
-    } else if (slot === NO_EXPIRY_SLOT) {
-      entry.expirySlot = this.expiries.add(key, expiresAtMs, momentMs);
-    } else {
-      this.expiries.move(slot, expiresAtMs, momentMs);
-    }
-  }
+  /** Records that the value was decoded from a log entry or snapshot, which places a large string outside V8's heap. */
+  markOffHeap(entry: Entry): void;
+  isOffHeap(entry: Entry): boolean;
+}
+
+/** Keys in `database` that have not expired at `nowMs`. */
+export function countLiving(keyspace: Keyspace, database: number, nowMs: number): number {
+  const size = keyspace.sizeOf(database);
+  if (size === 0) return 0;
+  if (size === keyspace.size) return size - keyspace.countDue(nowMs);
+  const due = keyspace.dueExpiries(nowMs, keyspace.size);
+  return size - due.filter(({ key }) => databaseOf(key) === database).length;
 }

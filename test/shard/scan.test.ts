@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
-import { Keyspace } from "../../src/store/keyspace.ts";
 import { ScanCursor, ScanCursors } from "../../src/shard/queries/scan-cursors.ts";
+import { MapKeyspace } from "../../src/store/map-keyspace.ts";
 import { outside, ShardDriver } from "./shard-driver.ts";
 
 function scan(
@@ -187,7 +187,7 @@ describe("scan", () => {
 
 describe("a scan cursor", () => {
   it("that goes back forgets none of what it had still to look at again", () => {
-    const keyspace = new Keyspace();
+    const keyspace = new MapKeyspace();
     for (const [at, key] of ["a", "b", "c", "d"].entries()) keyspace.insert(key, "1", at + 1, at + 1, 0);
     const cursor = new ScanCursor(keyspace, 0);
     const look = (count: number) =>
@@ -203,13 +203,13 @@ describe("a scan cursor", () => {
 describe("parked cursors", () => {
   it("are a bounded number, and dropped once the shard has changed enough", () => {
     const cursors = new ScanCursors();
-    const keyspace = new Keyspace();
+    const keyspace = new MapKeyspace();
     for (let position = 1; position <= 100; position++)
       cursors.park(position, new ScanCursor(keyspace, 0), position);
     expect(cursors.size).toBe(64);
     cursors.sweep(keyspace, 1_100);
     expect(cursors.size).toBe(25);
-    cursors.sweep(new Keyspace(), 1_100);
+    cursors.sweep(new MapKeyspace(), 1_100);
     expect(cursors.size).toBe(0);
   });
 });

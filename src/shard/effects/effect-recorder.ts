@@ -70,8 +70,8 @@ export class EffectRecorder implements EffectNotes {
     } else if (keyspace.size > KEYS_TOLD_MAX) {
       this.#lose(`a shard with more than ${KEYS_TOLD_MAX} keys was flushed`);
     } else {
-      for (const name of keyspace.entries.keys())
-        if (database === null || databaseOf(name) === database) this.#changed.add(name);
+      for (const cursor = keyspace.cursor(); cursor.next(); )
+        if (database === null || databaseOf(cursor.key) === database) this.#changed.add(cursor.key);
     }
   }
 

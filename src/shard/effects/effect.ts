@@ -31,7 +31,7 @@ export class Aftermath {
 
   /** Counts as no use of the key. */
   valueOf(name: string): StoredValue | undefined {
-    return this.shard.keyspace.entries.get(name)?.value;
+    return this.shard.keyspace.get(name)?.value;
   }
 
   /** Gives the key what it has now. That is right after any command, and long for a large value. */
@@ -55,7 +55,7 @@ export class Aftermath {
   /** When the key expires, in milliseconds since 1970; null: never. */
   #momentOf(name: string): string | null {
     const { keyspace } = this.shard;
-    const entry = keyspace.entries.get(name);
+    const entry = keyspace.get(name);
     if (entry === undefined || keyspace.expiryOf(entry) === NEVER_MS) return null;
     const momentMs = keyspace.momentOf(entry);
     return String(momentMs === NO_MOMENT ? this.#wallMsOf(keyspace.expiryOf(entry)) : momentMs);

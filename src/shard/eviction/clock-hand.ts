@@ -5,8 +5,7 @@
  * A lap ends at the keys that were created after it started. Otherwise the hand would follow the newest keys
  * and never return to the old ones.
  */
-import type { CacheEntry } from "../../store/entry.ts";
-import type { Keyspace } from "../../store/keyspace.ts";
+import type { Entry, KeyCursor, Keyspace } from "../../store/keyspace.ts";
 import type { ShardState } from "../shard-state.ts";
 
 /** Changes that a resting hand survives even in a tiny shard. */
@@ -15,11 +14,11 @@ const RESTING_CHANGES_MIN = 1_024;
 export class ClockHand {
   readonly #shard: ShardState;
   #keyspace: Keyspace | null = null;
-  #iterator: IterableIterator<[string, CacheEntry]> | null = null;
+  #cursor: KeyCursor | null = null;
   #lapRevision = 0;
   #movedRevision = 0;
   key = "";
-  entry: CacheEntry | undefined = undefined;
+  entry: Entry | undefined = undefined;
 
   constructor(shard: ShardState) {
     this.#shard = shard;
@@ -32,11 +31,11 @@ export class ClockHand {
   next(): boolean {
     const { keyspace, revision } = this.#shard;
     this.#movedRevision = revision;
-    if (keyspace === this.#keyspace && this.#iterator !== null && this.#step(this.#iterator)) return true;
+    if (keyspace === this.#keyspace && this.#cursor !== null && this.#step(this.#cursor)) return true;
     this.#keyspace = keyspace;
     this.#lapRevision = revision;
-    this.#iterator = keyspace.entries.entries();
-    return this.#step(this.#iterator);
+    this.#cursor = keyspace.cursor();
+    return this.#step(this.#cursor);
   }
 
   /**
@@ -44,20 +43,19 @@ export class ClockHand {
    * keeps all former tables of the map alive. Cheap, and called after every applied entry.
    */
   sweep(): void {
-    if (this.#iterator === null) return;
+    if (this.#cursor === null) return;
     const { keyspace, revision } = this.#shard;
     const changesMax = Math.max(RESTING_CHANGES_MIN, keyspace.size);
     if (keyspace === this.#keyspace && revision - this.#movedRevision <= changesMax) return;
-    this.#iterator = null;
+    this.#cursor = null;
     this.#keyspace = null;
     this.entry = undefined;
   }
 
-  #step(iterator: IterableIterator<[string, CacheEntry]>): boolean {
-    const step = iterator.next();
-    if (step.done === true || step.value[1].createdRevision > this.#lapRevision) return false;
-    this.key = step.value[0];
-    this.entry = step.value[1];
+  #step(cursor: KeyCursor): boolean {
+    if (!cursor.next() || cursor.entry.createdRevision > this.#lapRevision) return false;
+    this.key = cursor.key;
+    this.entry = cursor.entry;
     return true;
   }
 }

@@ -10,8 +10,8 @@
  */
 import { guardedKeyOf, LOADING } from "../../base/computed-keys.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
-import { type CacheEntry, NO_EXPIRY_SLOT } from "../../store/entry.ts";
 import { cooled, type HeatMeter, usesOf } from "../../store/heat.ts";
+import type { Entry } from "../../store/keyspace.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { isKeyLease } from "../locks/key-leases.ts";
 import type { EvictItem } from "../ops/evict.ts";
@@ -61,10 +61,10 @@ export class Victims {
     while (bytes < wanted.bytes || chosen.size < wanted.entries) {
       if (chosen.size >= keysMax || itemBytes >= ITEM_BYTES_MAX) break;
       const key = this.#nextVictim(chosen);
-      const entry = key === null ? undefined : this.#shard.keyspace.entries.get(key);
+      const entry = key === null ? undefined : this.#shard.keyspace.get(key);
       if (key === null || entry === undefined) break;
       chosen.set(key, entry.version);
-      bytes += entryBytes(key, entry.value, entry.expirySlot !== NO_EXPIRY_SLOT);
+      bytes += entryBytes(key, entry.value, entry.hasExpiry);
       itemBytes += key.length;
     }
     this.#chosenHere += chosen.size;
@@ -134,7 +134,7 @@ export class Victims {
   }
 
   /** Counts a key that the hand passes, and returns whether it can be a victim. */
-  #mayEvict(key: string, entry: CacheEntry): boolean {
+  #mayEvict(key: string, entry: Entry): boolean {
     const retention = retentionOf(key, entry);
     const passed = this.#passed;
     if (retention === "evictable") passed.evictableBytes += entryBytes(key, entry.value, false);
@@ -159,11 +159,11 @@ const RATE_LIMIT_STATE = /^[\d.e+]{1,24}( [\d.e+]{1,24}){1,2}$/;
  * Which keys eviction must spare, because losing them costs more than a cached value. Only the leader's choice of victims depends on this, so
  * replicas of different releases stay equal.
  */
-export function retentionOf(key: string, entry: CacheEntry): Retention {
+export function retentionOf(key: string, entry: Entry): Retention {
   const { value } = entry;
   if (isKeyLease(key, entry)) return "pinned";
   if (typeof value !== "string") return isTagRecord(key, entry) ? "pinned" : "evictable";
-  if (entry.expirySlot === NO_EXPIRY_SLOT) return "evictable";
+  if (!entry.hasExpiry) return "evictable";
   if (key.startsWith("rate:") && RATE_LIMIT_STATE.test(value)) return "spared";
   return guardedKeyOf(key) !== null && value === LOADING ? "spared" : "evictable";
 }

@@ -72,7 +72,7 @@ export class Precomputation implements CallStage {
 
   valueOf(key: string): StoredValue | undefined {
     const planned = this.#entry.planned.get(key);
-    const entry = planned === undefined ? this.#shard.keyspace.entries.get(key) : undefined;
+    const entry = planned === undefined ? this.#shard.keyspace.get(key) : undefined;
     const isThere = entry !== undefined && this.#shard.keyspace.expiryOf(entry) > this.#entry.timeMs;
     if (!this.#looks.has(key))
       this.#looks.set(key, { key, version: planned ?? (isThere ? entry.version : 0) });
@@ -109,7 +109,7 @@ export class Precomputation implements CallStage {
     for (const [change, planned] of this.#changes) {
       const refused = this.#change(call, change);
       if (refused instanceof ErrorReply) return refused;
-      planned.version = shard.keyspace.entries.get(change.key)?.version ?? 0;
+      planned.version = shard.keyspace.get(change.key)?.version ?? 0;
     }
     return this.#reply;
   }

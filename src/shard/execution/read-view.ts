@@ -4,10 +4,9 @@
  * what it may still be asked for.
  */
 import { assert } from "../../base/assert.ts";
-import type { CacheEntry } from "../../store/entry.ts";
-import type { Keyspace } from "../../store/keyspace.ts";
-import type { PreImageKeeper, ShardState } from "../shard-state.ts";
+import type { Entry, Keyspace } from "../../store/keyspace.ts";
 import { kindOf, type StoredValue } from "../../store/value-table.ts";
+import type { PreImageKeeper, ShardState } from "../shard-state.ts";
 import type { CallStage } from "./shard-call.ts";
 
 /** Close it: until then it may slow every change down a little. */
@@ -30,7 +29,7 @@ export class ReadView implements CallStage, PreImageKeeper {
   }
 
   valueOf(key: string): StoredValue | undefined {
-    if (!this.#kept.has(key)) this.#keep(key, this.#keyspace.entries.get(key));
+    if (!this.#kept.has(key)) this.#keep(key, this.#keyspace.get(key));
     return this.#kept.get(key);
   }
 
@@ -42,18 +41,16 @@ export class ReadView implements CallStage, PreImageKeeper {
     assert(false, "a query changes nothing");
   }
 
-  keepEntry(keyspace: Keyspace, key: string, entry: CacheEntry): void {
+  keepEntry(keyspace: Keyspace, key: string, entry: Entry): void {
     if (keyspace === this.#keyspace && !this.#kept.has(key)) this.#keep(key, entry);
   }
-
-  keepSession(): void {}
 
   close(): void {
     const at = this.#shard.keepers.indexOf(this);
     if (at >= 0) this.#shard.keepers.splice(at, 1);
   }
 
-  #keep(key: string, entry: CacheEntry | undefined): void {
+  #keep(key: string, entry: Entry | undefined): void {
     const wasThere =
       entry !== undefined &&
       entry.createdRevision <= this.#revision &&

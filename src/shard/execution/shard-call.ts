@@ -3,7 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import { Random } from "../../base/random.ts";
 import { PACKED_BYTES_MAX } from "../../store/collections/packed-texts.ts";
-import type { CacheEntry } from "../../store/entry.ts";
+import type { Entry } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import type { CollectionKind, ValueKind } from "../../store/value-kind.ts";
 import { bytesOf, type Collection, kindOf, type StoredValue } from "../../store/value-table.ts";
@@ -249,9 +249,9 @@ export class ShardCall {
     return (this.#stage ?? this.#shard).nextSeed();
   }
 
-  #entry(key: string): CacheEntry | undefined {
+  #entry(key: string): Entry | undefined {
     if (this.#writes) return this.#shard.live(key);
-    const entry = this.#shard.keyspace.entries.get(key);
+    const entry = this.#shard.keyspace.get(key);
     return entry === undefined || isExpired(this.#shard, entry, null) ? undefined : entry;
   }
 }
@@ -271,7 +271,7 @@ class LiveCollection<Value extends Collection> implements OpenCollection<Value> 
   readonly #shard: ShardState;
   readonly #kind: CollectionKind<Value>;
   readonly #key: string;
-  readonly #entry: CacheEntry | undefined;
+  readonly #entry: Entry | undefined;
   readonly #bytesBefore: number;
   readonly #callName: string;
 
@@ -280,7 +280,7 @@ class LiveCollection<Value extends Collection> implements OpenCollection<Value> 
     kind: CollectionKind<Value>,
     key: string,
     value: Value,
-    entry: CacheEntry | undefined,
+    entry: Entry | undefined,
     callName: string,
   ) {
     this.#callName = callName;

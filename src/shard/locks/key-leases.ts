@@ -2,8 +2,8 @@
  * The locks of release 0.2.0, and of clusters below `SINCE.lockTable`: keys with a time to live whose value is a random owner id. The lock
  * table honours them, so that old and new clients exclude each other. A key with such a name and any other value is user data.
  */
-import { type CacheEntry, NO_EXPIRY_SLOT } from "../../store/entry.ts";
-import type { Keyspace } from "../../store/keyspace.ts";
+
+import type { Entry, Keyspace } from "../../store/keyspace.ts";
 
 const LOCK_PREFIX = "lock:";
 const SEMAPHORE_PREFIX = "{semaphore:";
@@ -32,14 +32,14 @@ export function leasedName(key: string, value: unknown): string | null {
   return isLock ? key : key.slice(0, key.lastIndexOf(":") + 1);
 }
 
-export function isKeyLease(key: string, entry: CacheEntry): boolean {
-  return entry.expirySlot !== NO_EXPIRY_SLOT && leasedName(key, entry.value) !== null;
+export function isKeyLease(key: string, entry: Entry): boolean {
+  return entry.hasExpiry && leasedName(key, entry.value) !== null;
 }
 
 /** Counts the lease keys of `name` that have not expired at `nowMs`. Costs one look-up per permit. */
 export function countKeyLeases(keyspace: Keyspace, name: string, permits: number, nowMs: number): number {
   const isLeased = (key: string): boolean => {
-    const entry = keyspace.entries.get(key);
+    const entry = keyspace.get(key);
     return entry !== undefined && isKeyLease(key, entry) && keyspace.expiryOf(entry) > nowMs;
   };
   if (name.startsWith(LOCK_PREFIX)) return isLeased(name) ? 1 : 0;

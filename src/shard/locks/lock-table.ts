@@ -375,7 +375,7 @@ export class LockTable {
   }
 
   #hasKeyWaiters({ name }: LockQueue): boolean {
-    return this.#shard.keyspace.entries.has(lineKeyOf(name));
+    return this.#shard.keyspace.has(lineKeyOf(name));
   }
 
   #ownerOf({ owner }: Ticket): Owner | undefined {

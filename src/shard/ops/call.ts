@@ -65,7 +65,7 @@ export const callOp: LogOpSpec<CallOp> = {
     }
     for (const at of keyPositions(spec, args)) {
       const key = args[at] as string;
-      const entry = shard.keyspace.entries.get(key);
+      const entry = shard.keyspace.get(key);
       if (entry !== undefined && spec.copies) bytes += copiedBytes(entry.value, isInOrder);
       if (entry !== undefined) continue;
       bytes += COLLECTION_BYTES + overheadOf(key);

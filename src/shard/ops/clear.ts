@@ -1,6 +1,7 @@
 /** Log operations that remove all keys of a shard or of one database. */
 
 import { readDatabase } from "../../base/field-codec.ts";
+import { countLiving } from "../../store/keyspace.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
@@ -26,7 +27,7 @@ export const clearOp: LogOpSpec<ClearOp> = {
   replicates: BY_VALUE,
   apply(shard) {
     // Expired keys are removed first, in an order that is the same on every replica.
-    const due = shard.keyspace.expiries.due(shard.machineTimeMs, shard.keyspace.size);
+    const due = shard.keyspace.dueExpiries(shard.machineTimeMs, shard.keyspace.size);
     due.sort((left, right) =>
       left.expiresAtMs !== right.expiresAtMs
         ? left.expiresAtMs - right.expiresAtMs
@@ -63,7 +64,7 @@ export const clearAllOp: LogOpSpec<ClearAllOp> = {
   replicates: BY_VALUE,
   apply(shard) {
     const { keyspace, machineTimeMs } = shard;
-    const count = keyspace.size - keyspace.expiries.countDue(machineTimeMs);
+    const count = keyspace.size - keyspace.countDue(machineTimeMs);
     if (keyspace.size > 0) shard.clear();
     return count;
   },
@@ -96,7 +97,7 @@ export const clearDatabaseOp: LogOpSpec<ClearDatabaseOp> = {
   replicates: BY_VALUE,
   apply(shard, { database }) {
     const { keyspace, machineTimeMs } = shard;
-    const count = keyspace.countLiving(database, machineTimeMs);
+    const count = countLiving(keyspace, database, machineTimeMs);
     if (keyspace.sizeOf(database) > 0) shard.clearDatabase(database);
     return count;
   },

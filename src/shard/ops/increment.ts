@@ -75,7 +75,7 @@ export const incrementFloatOp: LogOpSpec<IncrementFloatOp> = {
   read: (reader) => ({ type: "increment-float", key: readKey(reader), by: reader.f64() }),
   carry: ({ key }, payload) => payload.key(key),
   growth: (shard, { key }) => growthOfNumber(shard, key),
-  price: (shard, { key }) => decimalSteps(shard.keyspace.entries.get(key)?.value),
+  price: (shard, { key }) => decimalSteps(shard.keyspace.get(key)?.value),
   isPredictable: () => true,
   notifies: events("string", "incrbyfloat"),
   replicates: ({ key }, sum) => [onKey("SET", key, String(sum), "KEEPTTL")],

@@ -1,5 +1,5 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
-import type { ExpiryItem } from "../../store/expiry-index.ts";
+import type { ExpiryItem } from "../../store/keyspace.ts";
 import { events } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
@@ -44,7 +44,7 @@ export const removeExpiredOp: LogOpSpec<RemoveExpiredOp> = {
     let removed = 0;
     for (const { key, expiresAtMs } of items) {
       if (shard.isClaimed(key)) continue;
-      const entry = shard.keyspace.entries.get(key);
+      const entry = shard.keyspace.get(key);
       if (entry === undefined || expiresAtMs > shard.machineTimeMs) continue;
       if (shard.keyspace.expiryOf(entry) !== expiresAtMs) continue;
       shard.expire(key, entry);

@@ -78,7 +78,7 @@ export const restoreOp: LogOpSpec<RestoreOp> = withMoment<RestoreOp>(RESTORE_WIT
       const restored = shard.precomputed.restored(value) ?? copyOf(value, shard.nextSeed());
       const stored = store(shard, key, entry, restored, "restore");
       shard.setExpiry(key, stored, ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + ttlMs, momentMs);
-      shard.keyspace.computed.restored(stored, shard.machineTimeMs);
+      shard.keyspace.computed.restored(key, shard.machineTimeMs);
       return stored.version;
     }
     if (entry === undefined || !kind.is(entry.value) || kind.sizeOf(entry.value) !== from) return null;

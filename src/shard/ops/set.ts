@@ -1,7 +1,7 @@
 import { unreachable } from "../../base/assert.ts";
 import { choiceAt, readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { CacheEntry } from "../../store/entry.ts";
+import type { Entry } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import { EXPIRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
 import { onKey } from "../effects/effect.ts";
@@ -106,7 +106,7 @@ export function leaseTakenBy({ key, value, condition, ttlMs }: SetOp): string | 
   return condition === "if-absent" && ttlMs > NO_TTL ? leasedName(key, value) : null;
 }
 
-function conditionHolds(op: SetOp, entry: CacheEntry | undefined): boolean {
+function conditionHolds(op: SetOp, entry: Entry | undefined): boolean {
   switch (op.condition) {
     case "always":
       return true;

@@ -59,7 +59,8 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
 /** Removes the keys of `from`, and answers what they are to be in `to`. */
 function takeOut(shard: ShardState, from: number, to: number): readonly Moving[] {
   const moving: Moving[] = [];
-  for (const [name] of shard.keyspace.entriesFor(from)) {
+  for (const cursor = shard.keyspace.cursor(0, from); cursor.next(); ) {
+    const name = cursor.key;
     const entry = databaseOf(name) === from ? shard.live(name) : undefined;
     if (entry === undefined) continue;
     moving.push({

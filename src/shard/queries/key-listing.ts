@@ -4,8 +4,8 @@
 
 import { databaseOf, keyOf } from "../../base/databases.ts";
 import { Glob, type GlobPayer } from "../../base/glob.ts";
-import type { CacheEntry } from "../../store/entry.ts";
-import type { ExpiryItem } from "../../store/expiry-index.ts";
+import type { Entry, ExpiryItem } from "../../store/keyspace.ts";
+import { countLiving } from "../../store/keyspace.ts";
 import { kindOf } from "../../store/value-table.ts";
 import { EXPIRED_FIRST_MAX, ExpiredFirst } from "../expired-first.ts";
 import { isExpired } from "../key-lookup.ts";
@@ -45,7 +45,7 @@ interface Scan {
 }
 
 export function answerCount(shard: ShardState, nowMs: number | null, database = 0): Reply | ExpiredFirst {
-  return dueFirst(shard, nowMs) ?? shard.keyspace.countLiving(database, shard.machineTimeMs);
+  return dueFirst(shard, nowMs) ?? countLiving(shard.keyspace, database, shard.machineTimeMs);
 }
 
 /** Of database 0. */
@@ -58,7 +58,8 @@ export function answerKeys(shard: ShardState, query: Listing, nowMs: number | nu
   const pay = payerOf(shard);
   const refused = pay(affordableOnce(shard.keyspace.size * STEPS_PER_KEY), 0);
   if (refused !== null) return refused;
-  for (const [key, entry] of shard.keyspace.entries) {
+  for (const cursor = shard.keyspace.cursor(); cursor.next(); ) {
+    const { key, entry } = cursor;
     if (databaseOf(key) !== 0) continue;
     const matches = glob?.matchesPaying(key, pay) ?? true;
     if (matches instanceof ErrorReply) return matches;
@@ -138,10 +139,10 @@ function payerOf(shard: ShardState): GlobPayer<ErrorReply> {
 
 /** The price of counting keys, which visits those that have expired and are not removed yet. */
 export function countPrice({ keyspace, machineTimeMs }: ShardState): number {
-  return affordableOnce(keyspace.expiries.countDue(machineTimeMs) * STEPS_PER_KEY);
+  return affordableOnce(keyspace.countDue(machineTimeMs) * STEPS_PER_KEY);
 }
 
-function isOfKind({ value }: CacheEntry, kind: string | undefined): boolean {
+function isOfKind({ value }: Entry, kind: string | undefined): boolean {
   return kind === undefined || kindOf(value).name === kind;
 }
 
@@ -183,6 +184,6 @@ export function answerRandomKey(
 /** What must be committed before keys are counted or left out at `nowMs`; null if nothing has expired since machine time. */
 function dueFirst(shard: ShardState, nowMs: number | null): ExpiredFirst | null {
   if (nowMs === null || nowMs <= shard.machineTimeMs) return null;
-  const due = shard.keyspace.expiries.due(nowMs, EXPIRED_FIRST_MAX);
+  const due = shard.keyspace.dueExpiries(nowMs, EXPIRED_FIRST_MAX);
   return due.length === 0 ? null : new ExpiredFirst(due);
 }

@@ -1,6 +1,7 @@
 /** Queries about all keys of a shard: counts, listings and statistics. */
 
 import { DATABASES } from "../../base/databases.ts";
+import { countLiving } from "../../store/keyspace.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import { answerCount, answerKeys, answerRandomKey, answerScan, countPrice } from "./key-listing.ts";
 
@@ -34,7 +35,7 @@ export const keyCountsQuery: QuerySpec<KeyCountsQuery> = {
   carry: () => {},
   price: countPrice,
   answer: ({ shard: { keyspace, machineTimeMs } }) =>
-    Array.from({ length: DATABASES }, (_, database) => keyspace.countLiving(database, machineTimeMs)),
+    Array.from({ length: DATABASES }, (_, database) => countLiving(keyspace, database, machineTimeMs)),
 };
 
 /** Reply: keys that match the glob `pattern`; at most `limit`. */

@@ -1,5 +1,4 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
-import { NO_EXPIRY_SLOT } from "../../store/entry.ts";
 import { usesOf } from "../../store/heat.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { ExpiredFirst } from "../expired-first.ts";
@@ -42,7 +41,7 @@ export const objectQuery: QuerySpec<ObjectQuery> = {
     const meter = isAlone ? shard.meter : null;
     const idleMs = meter?.tellsIdle === true ? meter.idleMs(entry.heat) : -1;
     const uses = meter?.countsUses === true ? usesOf(entry.heat) : -1;
-    const bytes = entryBytes(key, entry.value, entry.expirySlot !== NO_EXPIRY_SLOT);
+    const bytes = entryBytes(key, entry.value, entry.hasExpiry);
     const isVersion2 = limits === null && shard.entryMeter.limits === null;
     const encoding = isVersion2
       ? version2EncodingOf(entry.value)

@@ -11,8 +11,7 @@
  * it is remembered separately. A replica that does not know it, after a change of leaders, uses its newest
  * key.
  */
-import type { CacheEntry } from "../../store/entry.ts";
-import type { Keyspace } from "../../store/keyspace.ts";
+import type { Entry, KeyCursor, Keyspace } from "../../store/keyspace.ts";
 
 const PARKED_MAX = 64;
 /** Changes after which a kept cursor is dropped, at least, even in a tiny shard. */
@@ -27,20 +26,18 @@ const ENDS_MAX = 4_096;
 export class ScanCursor {
   readonly keyspace: Keyspace;
   readonly database: number;
-  readonly #after: number;
-  readonly #iterator: IterableIterator<[string, CacheEntry]>;
+  readonly #cursor: KeyCursor;
   /** Keys to look at again, the next one last. */
   readonly #again: string[] = [];
   key = "";
-  entry: CacheEntry | undefined = undefined;
+  entry: Entry | undefined = undefined;
   /** Keys that it has passed, including those before its position. */
   walked = 0;
 
   constructor(keyspace: Keyspace, after: number, database = 0) {
     this.keyspace = keyspace;
     this.database = database;
-    this.#after = after;
-    this.#iterator = keyspace.entriesFor(database).entries();
+    this.#cursor = keyspace.cursor(after, database);
   }
 
   /**
@@ -49,21 +46,21 @@ export class ScanCursor {
    */
   next(end: number): boolean {
     for (let key = this.#again.pop(); key !== undefined; key = this.#again.pop()) {
-      const entry = this.keyspace.entries.get(key);
+      const entry = this.keyspace.get(key);
       if (entry === undefined || entry.createdRevision > end) continue;
       this.key = key;
       this.entry = entry;
       return true;
     }
-    for (;;) {
-      const step = this.#iterator.next();
-      if (step.done === true || step.value[1].createdRevision > end) return false;
-      this.walked++;
-      if (step.value[1].createdRevision <= this.#after) continue;
-      this.key = step.value[0];
-      this.entry = step.value[1];
-      return true;
-    }
+    const cursor = this.#cursor;
+    const walkedBefore = cursor.walked;
+    const isMoved = cursor.next();
+    const isWithin = isMoved && cursor.entry.createdRevision <= end;
+    this.walked += cursor.walked - walkedBefore - (isMoved && !isWithin ? 1 : 0);
+    if (!isWithin) return false;
+    this.key = cursor.key;
+    this.entry = cursor.entry;
+    return true;
   }
 
   /** Looks at `keys` again before it moves on. */

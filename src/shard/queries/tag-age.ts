@@ -22,7 +22,7 @@ export const tagAgeQuery: QuerySpec<TagAgeQuery> = {
   answer({ shard, isAlone }, { key }, nowMs) {
     // Replicas differ in what they know of evicted marks, and a step of a transaction must be answered equally.
     if (!isAlone) return 0;
-    const entry = shard.keyspace.entries.get(key);
+    const entry = shard.keyspace.get(key);
     const setAtMs =
       entry === undefined ? shard.marksCompleteSinceMs : shard.keyspace.expiryOf(entry) - TAG_MARK_MS;
     return Math.max(0, Math.min(TAG_MARK_MS, Math.floor(askedAtMs(shard, nowMs) - setAtMs)));

@@ -6,8 +6,8 @@
 import { unreachable } from "../../base/assert.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ClockMarks } from "../../store/clock-marks.ts";
-import type { CacheEntry } from "../../store/entry.ts";
-import { Keyspace } from "../../store/keyspace.ts";
+import type { Entry, Keyspace } from "../../store/keyspace.ts";
+import { MapKeyspace } from "../../store/map-keyspace.ts";
 import { bytesOf, collectionKindOf, kindOf } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
@@ -39,7 +39,7 @@ export class ShardSnapshotSink {
   readonly #shard: ShardState;
   readonly #transactions: TwoPhaseParticipant;
   readonly #options: CacheOptions;
-  readonly #keyspace = new Keyspace();
+  readonly #keyspace: Keyspace = new MapKeyspace();
   readonly #sessions: SessionTable;
   readonly #underWay: TransactionRecord[] = [];
   readonly #waits: WaitRecord[] = [];
@@ -53,7 +53,8 @@ export class ShardSnapshotSink {
   #lastSequence = 0;
   #lastCreated = 0;
   /** The entry that came last, for what may follow of it. */
-  #entry: CacheEntry | null = null;
+  #entry: Entry | null = null;
+  #key = "";
   #ended = false;
 
   constructor(shard: ShardState, transactions: TwoPhaseParticipant) {
@@ -181,7 +182,7 @@ export class ShardSnapshotSink {
     if (createdRevision <= this.#lastCreated || createdRevision > (this.#header?.revision ?? 0)) {
       throw damaged(`the key created at revision ${createdRevision} is out of order`);
     }
-    if (this.#keyspace.entries.has(key)) throw damaged("duplicate key");
+    if (this.#keyspace.has(key)) throw damaged("duplicate key");
     this.#lastCreated = createdRevision;
     const entry = this.#keyspace.insert(
       key,
@@ -194,6 +195,7 @@ export class ShardSnapshotSink {
     this.#keyspace.markOffHeap(entry);
     if (expiresAtMs !== null) this.#keyspace.setExpiry(key, entry, expiresAtMs, record.momentMs);
     this.#entry = entry;
+    this.#key = key;
   }
 
   #takeMore({ value }: SnapshotMore): void {
@@ -202,7 +204,7 @@ export class ShardSnapshotSink {
     if (before === null || !kind.is(before.value)) throw damaged("members belong to no collection");
     const bytesBefore = bytesOf(before.value);
     kind.join(before.value, value);
-    this.#keyspace.changed(before, bytesBefore, before.version);
+    this.#keyspace.changed(this.#key, before, bytesBefore, before.version);
   }
 
   /** What follows the last entry does not belong to it. */

@@ -1,20 +1,15 @@
 /**
  * A snapshot of a shard at one moment, read in slices while the shard continues to change.
- *
- * It walks the live keyspace. If an entry changes before the walk reaches it, its former state (the
- * pre-image) is kept and returned in its place. So a snapshot costs memory only for what changes while it
- * runs.
  */
 
 import { type ClockMarks, NO_MOMENT } from "../../store/clock-marks.ts";
-import type { CacheEntry } from "../../store/entry.ts";
-import { type Keyspace, NEVER_MS } from "../../store/keyspace.ts";
-import { collectionKindOf, kindOf, plainBytesOf } from "../../store/value-table.ts";
+import type { FrozenEntry, KeyspaceSnapshot } from "../../store/keyspace.ts";
+import { NEVER_MS } from "../../store/keyspace.ts";
+import { collectionKindOf, plainBytesOf } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { type LockTableRecord, TICKET_RECORD_BYTES } from "../locks/lock-records.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import type { Library } from "../scripts/script-runner.ts";
-import { MinHeap } from "../sessions/min-heap.ts";
 import type { Session } from "../sessions/session.ts";
 import type { PreImageKeeper, ShardState } from "../shard-state.ts";
 import { payloadBytes } from "../transactions/keys-of.ts";
@@ -44,7 +39,7 @@ interface FrozenSession {
  */
 export class ShardSnapshotSource implements PreImageKeeper {
   readonly #shard: ShardState;
-  readonly #keyspace: Keyspace;
+  readonly #entries: KeyspaceSnapshot;
   readonly #header: SnapshotHeader;
   readonly #marks: ClockMarks | null;
   readonly #transactions: readonly TransactionRecord[];
@@ -65,12 +60,6 @@ export class ShardSnapshotSource implements PreImageKeeper {
   readonly #sessionsLeft: Set<Session>;
   readonly #frozen = new Map<Session, FrozenSession>();
 
-  /** Pre-images by creation revision, and those revisions in order. */
-  readonly #kept = new Map<number, SnapshotEntry>();
-  readonly #keptOrder = new MinHeap();
-  /** Entries created up to this revision have been handed out. */
-  #entriesDone = 0;
-
   /** `transactions`: what is to be told of them. `isPlain`: each record of an entry has whole members. */
   constructor(
     shard: ShardState,
@@ -85,7 +74,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
     this.#waits = shard.waits.records();
     this.#marks = shard.clockMarks;
     this.#locks = shard.locks.records();
-    this.#keyspace = shard.keyspace;
+    this.#entries = shard.keyspace.snapshot();
     this.#scripts = shard.scripts.entries();
     this.#libraries = shard.libraries.all();
     this.#sessionsLeft = new Set(shard.sessions.values());
@@ -107,7 +96,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
 
   /** Pre-images held at the moment. */
   get keptCount(): number {
-    return this.#kept.size + this.#frozen.size;
+    return this.#entries.keptCount + this.#frozen.size;
   }
 
   /** The next slice of about `maxBytes` (one record at least, whatever its size), or null after the last one. */
@@ -125,19 +114,9 @@ export class ShardSnapshotSource implements PreImageKeeper {
     if (!this.#open) return;
     this.#open = false;
     this.#shard.keepers.splice(this.#shard.keepers.indexOf(this), 1);
-    this.#kept.clear();
-    this.#keptOrder.clear();
+    this.#entries.close();
     this.#frozen.clear();
     this.#sessionsLeft.clear();
-  }
-
-  keepEntry(keyspace: Keyspace, key: string, entry: CacheEntry): void {
-    const created = entry.createdRevision;
-    if (keyspace !== this.#keyspace || created > this.#header.revision || created <= this.#entriesDone)
-      return;
-    if (this.#kept.has(created)) return;
-    this.#kept.set(created, entryRecord(keyspace, key, entry));
-    this.#keptOrder.push(created);
   }
 
   keepSession(session: Session): void {
@@ -163,26 +142,12 @@ export class ShardSnapshotSource implements PreImageKeeper {
     for (const record of this.#waits) if (this.#add(record)) yield;
     for (const record of this.#locks) if (this.#add(record)) yield;
     let entries = 0;
-    for (const [key, entry] of this.#keyspace.entries) {
-      if (entry.createdRevision > this.#header.revision) break;
-      // Usually there are none, and then no generator is needed per key.
-      if (this.#kept.size > 0)
-        for (const kept of this.#keptUpTo(entry.createdRevision)) {
-          entries++;
-          yield* this.#addEntry(kept);
-        }
-      if (entry.createdRevision <= this.#entriesDone) continue;
+    for (let entry = this.#entries.next(); entry !== null; entry = this.#entries.next()) {
       entries++;
-      this.#entriesDone = entry.createdRevision;
-      const record = entryRecord(this.#keyspace, key, entry);
+      const record = entryRecord(entry);
       if (typeof record.value !== "string") yield* this.#addEntry(record);
       else if (this.#add(record)) yield;
     }
-    for (const kept of this.#keptUpTo(this.#header.revision)) {
-      entries++;
-      yield* this.#addEntry(kept);
-    }
-    this.#entriesDone = this.#header.revision;
     if (this.#add({ type: "end", sessions, entries })) yield;
   }
 
@@ -206,32 +171,22 @@ export class ShardSnapshotSource implements PreImageKeeper {
     this.#room -= recordBytes(record);
     return this.#room <= 0;
   }
-
-  /**
-   * Removes and returns the pre-images of entries created up to `revision`, in order. More may arrive
-   * meanwhile.
-   */
-  *#keptUpTo(revision: number): Generator<SnapshotEntry, void> {
-    for (let created = this.#keptOrder.peek(); created !== undefined; created = this.#keptOrder.peek()) {
-      if (created > revision) return;
-      this.#keptOrder.pop();
-      const kept = this.#kept.get(created);
-      this.#kept.delete(created);
-      this.#entriesDone = created;
-      if (kept !== undefined) yield kept;
-    }
-  }
 }
 
-function entryRecord(keyspace: Keyspace, key: string, entry: CacheEntry): SnapshotEntry {
-  const expiresAtMs = keyspace.expiryOf(entry);
-  const momentMs = keyspace.momentOf(entry);
+function entryRecord({
+  key,
+  value,
+  version,
+  createdRevision,
+  expiresAtMs,
+  momentMs,
+}: FrozenEntry): SnapshotEntry {
   const record: { -readonly [Field in keyof SnapshotEntry]: SnapshotEntry[Field] } = {
     type: "entry",
     key,
-    value: kindOf(entry.value).freeze(entry.value),
-    version: entry.version,
-    createdRevision: entry.createdRevision,
+    value,
+    version,
+    createdRevision,
     expiresAtMs: expiresAtMs === NEVER_MS ? null : expiresAtMs,
   };
   if (momentMs !== NO_MOMENT) record.momentMs = momentMs;

@@ -60,9 +60,11 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hash.text(JSON.stringify(record));
     sums.add(hash);
   }
-  for (const [key, entry] of shard.keyspace.entries) {
+  for (const cursor = shard.keyspace.cursor(); cursor.next(); ) {
+    const { key, entry } = cursor;
+    const { value } = entry;
     hash.text(key);
-    kindOf(entry.value).digest(hash, entry.value);
+    kindOf(value).digest(hash, value);
     hash.number(entry.version);
     hash.number(entry.createdRevision);
     hash.number(shard.keyspace.expiryOf(entry));

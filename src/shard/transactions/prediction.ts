@@ -5,7 +5,7 @@
  * That is only known where nothing but the claimed keys decides: they hold texts, which cost nothing to copy, and do not expire meanwhile.
  */
 import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
-import { type CacheEntry, NO_EXPIRY_SLOT } from "../../store/entry.ts";
+import type { Entry } from "../../store/keyspace.ts";
 import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
 import { leaseTakenBy } from "../ops/set.ts";
 import { type Reply, replyBytes } from "../reply.ts";
@@ -18,10 +18,9 @@ const PREDICTED_BYTES_MAX = 16 * 1024;
 const PREDICTED_STEPS_MAX = 1_000_000;
 
 /** Whether nothing but its value decides what becomes of a key, and that is quick to work on. */
-function isSimple(entry: CacheEntry | undefined): boolean {
+function isSimple(entry: Entry | undefined): boolean {
   if (entry === undefined) return true;
-  const { value, expirySlot } = entry;
-  return typeof value === "string" && value.length <= PREDICTED_BYTES_MAX && expirySlot === NO_EXPIRY_SLOT;
+  return entry.isString && entry.valueBytes <= PREDICTED_BYTES_MAX && !entry.hasExpiry;
 }
 
 export class Prediction {
@@ -46,11 +45,11 @@ export class Prediction {
       return null;
     const named = keys.length === 1 ? keys : [...new Set(keys)];
     if (!this.#shard.hasRoomFor(named.length)) return null;
-    for (const key of named) if (!isSimple(keyspace.entries.get(key))) return null;
+    for (const key of named) if (!isSimple(keyspace.get(key))) return null;
     const { keyspace: tried } = this.#trial;
     for (const key of named) {
-      const value = keyspace.entries.get(key)?.value;
-      if (value !== undefined) tried.insert(key, value, 0, 0, 0);
+      const value = keyspace.get(key)?.value;
+      if (value !== undefined) this.#trial.insert(key, value);
     }
     const { entryMeter: meter } = this.#trial;
     const isMetered = this.#shard.entryMeter.limits !== null;
@@ -58,7 +57,7 @@ export class Prediction {
     meter.beginCommand();
     const replies = runSteps(this.#trial, steps, index);
     for (const key of named) {
-      const entry = tried.entries.get(key);
+      const entry = tried.get(key);
       if (entry !== undefined) tried.remove(key, entry);
     }
     if (meter.steps > (isMetered ? PREDICTED_STEPS_MAX : COMMAND_STEPS_MAX)) return null;

@@ -37,10 +37,9 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key that changes while a snapshot is read is handed out as it is now: the snapshot mixes two moments.",
     edits: [
       {
-        file: "src/shard/shard-state.ts",
-        find: "    for (const keeper of this.keepers) keeper.keepEntry(this.keyspace, key, entry);",
-        replace:
-          "    if (entry.value === null) for (const keeper of this.keepers) keeper.keepEntry(this.keyspace, key, entry);",
+        file: "src/store/pre-image-snapshot.ts",
+        find: "    const created = entry.createdRevision;\n",
+        replace: "    const created = entry.isString ? 0 : entry.createdRevision;\n",
       },
     ],
     world: "load",

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { CacheEntry, NO_EXPIRY_SLOT, NOT_SHORT } from "../../src/store/entry.ts";
+import { MapEntry, NO_EXPIRY_SLOT, NOT_SHORT } from "../../src/store/map-entry.ts";
 
 test("the expiry slot and the length of the value do not change each other", () => {
-  const entry = new CacheEntry("abc", 1, 1, 0);
+  const entry = new MapEntry("abc", 1, 1, 0);
   expect([entry.expirySlot, entry.shortLength]).toEqual([NO_EXPIRY_SLOT, 3]);
   for (const slot of [0, 255, 2 ** 23, 2 ** 24 - 2, NO_EXPIRY_SLOT]) {
     entry.expirySlot = slot;

@@ -2,15 +2,16 @@
  * One key's record in memory. There may be millions of these, so each field counts, and all have one hidden
  * class. What only some keys have (an expiry) is stored elsewhere and referred to by a small integer.
  */
-import type { StoredValue } from "./value-table.ts";
+import type { Entry } from "./keyspace.ts";
+import { bytesOf, type StoredValue } from "./value-table.ts";
 
-/** `CacheEntry.expirySlot` of a key that never expires. */
+/** `MapEntry.expirySlot` of a key that never expires. */
 export const NO_EXPIRY_SLOT = -1;
-/** `CacheEntry.shortLength` of a collection, and of a string of so many bytes or more. */
+/** `MapEntry.shortLength` of a collection, and of a string of so many bytes or more. */
 export const NOT_SHORT = 0xff;
 
 /** The value of one key. Lives as long as the key does: an overwrite changes it in place and keeps its position. */
-export class CacheEntry {
+export class MapEntry implements Entry {
   #value: StoredValue;
   /** Revision of the last change. */
   version: number;
@@ -39,6 +40,18 @@ export class CacheEntry {
   set value(value: StoredValue) {
     this.#value = value;
     this.#packed = (this.#packed & ~NOT_SHORT) | shortLengthOf(value);
+  }
+
+  get isString(): boolean {
+    return typeof this.#value === "string";
+  }
+
+  get valueBytes(): number {
+    return bytesOf(this.#value);
+  }
+
+  get hasExpiry(): boolean {
+    return this.#packed >>> 8 !== 0;
   }
 
   /**

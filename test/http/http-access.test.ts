@@ -108,7 +108,7 @@ describe("another user", () => {
         403,
         expect.objectContaining({
           code: "NOT_ALLOWED",
-          message: `permission denied for user app: the ACL rule ${rule}`,
+          message: `permission denied for user app: the ACL rule ${rule} is required`,
         }),
       ]);
     }

@@ -65,7 +65,7 @@ describe("a node that is left alone by a majority of the voters", () => {
     ]) {
       const { error, tookMs } = await failureOf(cluster, ask());
       expect(error).toMatchObject({ code: "CREMA_NO_QUORUM", retryable: true, ambiguous: false });
-      expect(error.message).toContain(`only ${survivor.node.nodeId} answers`);
+      expect(error.message).toContain(`only ${survivor.node.nodeId} is reachable`);
       expect(tookMs).toBeLessThan(500);
     }
     expect(await cluster.settle(cache.get("key"))).toBe("value");

@@ -113,7 +113,7 @@ it.each(ROWS)(
   "$source, secret $secretName, insecure $insecure: $expected",
   async ({ files, secret, insecure, expected }) => {
     const opening = open({ ...(await withFiles(files)), secret, insecure });
-    if (expected === "no start") await expect(opening).rejects.toThrow(/contradict|no password/);
+    if (expected === "no start") await expect(opening).rejects.toThrow(/mutually exclusive|no password/);
     else expect(await whatOpens(await opening)).toBe(expected);
   },
 );

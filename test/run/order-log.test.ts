@@ -15,7 +15,7 @@ test("an order is logged before it is carried out, with who gave it, and again w
   );
   await expect(refused).rejects.toBe(refusal);
   expect(lines).toEqual([
-    "info ordered by the program: pause rebalancing",
+    "info admin command by the program: pause rebalancing",
     "info admin command over HTTP from 10.0.0.9:51234: remove node 00000000000000aa from the cluster",
     "info admin command failed or is incomplete: remove node 00000000000000aa from the cluster: the cluster would lose 3 keys",
   ]);

@@ -112,7 +112,7 @@ describe("a datagram", () => {
   });
 
   it.each([
-    ["magic", 0, "not gossip"],
+    ["magic", 0, "not a Crema gossip packet"],
     ["version", 2, "gossip version 7"],
     ["flags", 3, "unknown flags 6"],
   ])("with another %s is refused", (_name, at, problem) => {

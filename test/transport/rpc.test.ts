@@ -189,7 +189,7 @@ describe("a call to a node", () => {
       "done",
       "done",
       "this node has reached its limit of 2 concurrent calls",
-      "limit of 3 pending calls",
+      "this node has reached its limit of 3 pending calls",
     ]);
     for (let turn = 0; turn < 5; turn++) {
       expect(await world.settled(a.calls.call(b.id, "held", null, IN_A_SECOND))).toBe("done");

@@ -59,7 +59,7 @@ it.for(OLD_RELEASES)(
     expect(await cremaOf(old, third, "restore", "--in", path)).toMatchObject({
       code: 1,
       errors: expect.stringContaining(
-        "encrypted.crema was written by a newer version of Crema: it has format 2",
+        "encrypted.crema was written by a newer version of crema: it has format 2",
       ),
     });
   },

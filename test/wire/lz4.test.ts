@@ -41,7 +41,7 @@ describe("lz4", () => {
 
   it("refuses more than the caller allows before it unfolds anything", () => {
     const packed = lz4Compress(TEXT);
-    expect(() => lz4Decompress(packed, TEXT.length - 1)).toThrow(/at most/);
+    expect(() => lz4Decompress(packed, TEXT.length - 1)).toThrow(/the limit is/);
     const boast = Uint8Array.from(packed);
     boast.set([0xff, 0xff, 0xff, 0x7f]);
     expect(() => lz4Decompress(boast, 2 ** 31)).toThrow(/more than it can expand to/);

@@ -33,7 +33,7 @@ describe("the raft codec", () => {
 
   test("refuses a byte too many", () => {
     const bytes = encode({ type: "timeout-now", from: FROM, to: TO, term: toTerm(3) });
-    expect(() => decodeRaftMessage(new Uint8Array([...bytes, 0]), 0, FROM, TO)).toThrow(/too many/);
+    expect(() => decodeRaftMessage(new Uint8Array([...bytes, 0]), 0, FROM, TO)).toThrow(/trailing bytes/);
   });
 
   test("answers garbage with a message or a WireError, never with anything else", () => {

@@ -127,7 +127,7 @@ describe("crema backup", () => {
     expect(output).toMatch(/^3 shards, 4 keys \(35 B\) in .+: wrote \d+ B to .+a\.crema\n$/);
     expect(await readdir(folder)).toEqual(["a.crema"]);
     const { output: verified } = await run(["backup", "verify", path]);
-    expect(verified).toMatch(/a\.crema is valid: 4 keys \(35 B\) in 3 blocks, \d+ B packed\n/);
+    expect(verified).toMatch(/a\.crema is valid: 4 keys \(35 B\) in 3 blocks, \d+ B compressed\n/);
     expect(verified).toContain(`cluster ${CLUSTER}, 3 shards, created 20`);
   });
 

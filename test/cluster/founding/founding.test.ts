@@ -158,7 +158,7 @@ describe("three seeds", () => {
     world.runFor(5_000);
     world.start(1, { bootstrapExpect: 3 });
     world.runFor(5_000);
-    expect(reportsOf(process, "seed-reachable")).toEqual(["seed 10.1.0.2:7946 answers"]);
+    expect(reportsOf(process, "seed-reachable")).toEqual(["seed 10.1.0.2:7946 is reachable"]);
   });
 
   it("do not found below the number that is expected", () => {

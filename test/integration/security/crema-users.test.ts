@@ -47,7 +47,7 @@ test("users of the crema program do what their rules say, and nobody else does a
   const restored = await cremaWith(general, node, "restore", "--merge", path("b.crema"));
   expect(restored).toMatchObject({ code: 0, errors: "" });
   const wrong = await cremaWith({ ...general, CREMA_USER: "app" }, node, "status");
-  expect(wrong.errors).toContain(`does not know user app with the password in ${path("password")}`);
+  expect(wrong.errors).toContain(`rejected user app with the password in ${path("password")}`);
   expect(node.lines.join("\n")).toContain(
     "authentication failed: wrong password for user app in HTTP request from 127.0.0.1:",
   );

@@ -207,7 +207,7 @@ test("a durable node that is alone in its cluster answers nobody before it has l
   cluster.kill(first);
   const again = await cluster.startDurable(1, [], OPTIONS);
   await cluster.run(LISTEN_MS - 50);
-  expect(again.node.notReadyReason()).toContain("listens");
+  expect(again.node.notReadyReason()).toContain("is checking");
   expect(await refusal(cluster, again.node.cache.get("key"))).toMatchObject({ code: "CREMA_NOT_READY" });
   expect(await cluster.until(areReady([again]), 3_000)).toBe(true);
   expect(await cluster.settle(again.node.cache.get("key"))).toBe("value");

@@ -303,17 +303,17 @@ export class CremaNode extends CremaCache {
    * its `dataDir`. An in-memory node leaves the cluster; after `drainTimeoutMs` it stops anyway and logs what is lost.
    */
   stop(): Promise<void> {
-    return this.#running.endings.stop();
+    return this.#running.shutdown.stop();
   }
 
   /** Like `stop`, but waits at most 5 s for unresponsive nodes, and logs errors instead of throwing them. Idempotent. */
   close(): Promise<void> {
-    return this.#running.endings.close();
+    return this.#running.shutdown.close();
   }
 
   /** Stops at once, which other nodes see as a crash. Idempotent. */
   terminate(): Promise<void> {
-    return this.#running.endings.terminate();
+    return this.#running.shutdown.terminate();
   }
 
   /** Stops the node gracefully. */

@@ -5,6 +5,7 @@
 
 import { CacheApi } from "../api/cache-api.ts";
 import type { Address } from "../base/address.ts";
+import { CloseStack } from "../base/close-stack.ts";
 import { ClusterVersion } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import {
@@ -64,19 +65,21 @@ export class ClusterClient {
   readonly watches: Watches;
   readonly links: PeerLinks;
   readonly keyspaces: KeyspaceApi;
-  readonly #ports: ClientPorts;
   readonly #version = new ClusterVersion();
   readonly #calls: Rpc;
   readonly #leaders: LeaderTable;
   readonly #forwarding: Forwarding;
   readonly #follower: MapFollower;
-  #closing: Promise<void> | null = null;
+  /** What belongs to this cluster. The streams do not: they pass to the next client after {@link abandon}. */
+  readonly #connections = new CloseStack();
+  readonly #resources = new CloseStack();
   /** Called when another cluster has replaced this one. This object cannot use it; see `RejoiningClient`. */
   onSuccessor: (map: ClusterMap, previous: ClusterMap) => void = () => {};
 
   constructor(ports: ClientPorts, settings: ClientSettings) {
     const { clock, random, keyHash } = ports;
-    this.#ports = ports;
+    this.#resources.add(ports.streams);
+    this.#resources.add(this.#connections);
     this.clock = clock;
     const self: Identity = {
       node: randomNodeId(random),
@@ -92,7 +95,8 @@ export class ClusterClient {
       version: this.#version,
       purpose: "client",
     });
-    this.#calls = new Rpc(this.links);
+    this.#connections.add(this.links);
+    this.#calls = this.#connections.add(new Rpc(this.links));
     this.#leaders = new LeaderTable((group) => this.router.routeChanged(group));
     this.#forwarding = new Forwarding(NO_REPLICAS, this.#leaders, clock);
     this.#follower = new MapFollower({
@@ -104,6 +108,7 @@ export class ClusterClient {
       onMap: (map, previous) => this.#follow(map, previous),
       onSuccessor: (map, previous) => this.onSuccessor(map, previous),
     });
+    this.#connections.add(this.#follower);
     const surroundings = {
       self: self.node,
       clock,
@@ -111,6 +116,9 @@ export class ClusterClient {
       replicas: (shard: ShardId) => this.#follower.map?.shards[shard]?.wanted ?? [],
       channel: (node: Identity["node"]) => this.#channel(node),
     };
+    this.watches = this.#connections.add(
+      new Watches({ ...surroundings, shardMap: () => this.router.shardMap }),
+    );
     this.router = new Router(
       {
         ...surroundings,
@@ -129,7 +137,7 @@ export class ClusterClient {
       clock,
       random.fork(),
     );
-    this.watches = new Watches({ ...surroundings, shardMap: () => this.router.shardMap });
+    this.#connections.add(this.router);
     this.cache = new CacheApi(this.router, settings);
     this.keyspaces = remoteKeyspaces({
       calls: this.#calls,
@@ -137,6 +145,7 @@ export class ClusterClient {
       requestTimeoutMs: settings.requestTimeoutMs,
     });
     this.#dispatchFrames();
+    this.#resources.defer(() => this.#signOff());
   }
 
   /** The newest that is known; null before {@link connect} has resolved. */
@@ -162,9 +171,7 @@ export class ClusterClient {
     this.#follower.close();
     this.router.bar(reason.message);
     this.watches.close(new CremaError("CREMA_WATCH_LAGGED", reason.message, { retryable: true }));
-    this.router.close();
-    this.#calls.close();
-    this.links.close();
+    void this.#connections.close();
   }
 
   eventual(keyspace: string): EventualKeyspace {
@@ -177,21 +184,16 @@ export class ClusterClient {
 
   /** Has the shards forget this client, and says goodbye. What waits fails with CREMA_CLOSED. Idempotent. */
   close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
+    return this.#resources.close();
   }
 
-  async #close(): Promise<void> {
+  /** Releases locks and sessions while the links are still open. */
+  async #signOff(): Promise<void> {
     await this.router.locks.releaseAll();
     this.#follower.close();
     this.watches.finish();
     await this.router.finishPutBacks(FAREWELL_MS);
     await Promise.all(this.router.sessions().map(([shard, id]) => this.#endSession(shard, id)));
-    this.router.close();
-    this.watches.close();
-    this.#calls.close();
-    this.links.close();
-    await this.#ports.streams.close();
   }
 
   async #endSession(shard: ShardId, id: number): Promise<void> {

@@ -96,6 +96,8 @@ export class ControlPlane {
   readonly #gathering: ReportGathering;
   readonly #tidier: ReplicaCleanup;
   readonly #groupLinks: GroupLinks;
+  /** When this process entered its cluster, on the monotonic clock. */
+  enteredAtMs = Number.NEGATIVE_INFINITY;
   #clusterId: ClusterId | null = null;
   #removed: ReadonlySet<NodeId> = new Set();
   #listed = false;
@@ -412,6 +414,7 @@ export class ControlPlane {
       );
     }
     this.#clusterId = clusterId;
+    this.enteredAtMs = this.#parts.clock.nowMs();
     this.#parts.onCluster(clusterId, founded);
   }
 

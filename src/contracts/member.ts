@@ -3,7 +3,7 @@
  * beyond this; `ClusterNode` has it all.
  */
 
-import type { BootNonce, ClusterId, GroupId, NodeId } from "../base/ids.ts";
+import type { BootNonce, GroupId, NodeId } from "../base/ids.ts";
 import type { MapMember } from "../cluster/cluster-map.ts";
 import type { ControlPlane } from "../cluster/control-plane.ts";
 import type { LeaderTable } from "../cluster/leader-table.ts";
@@ -13,6 +13,15 @@ import type { MultiRaft } from "../host/multi-raft.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
 import type { LogLevel, NodeEvents } from "./node-events.ts";
+
+/** What the parts of a node may know of its lifecycle. @see node/lifecycle/lifecycle.ts */
+export interface LifecycleView {
+  readonly isClosed: boolean;
+  /** Draining, stopping or closed. */
+  readonly isEnding: boolean;
+  /** Draining, or closed after draining. */
+  readonly leavesForGood: boolean;
+}
 
 export interface Member {
   readonly nodeId: NodeId;
@@ -26,14 +35,9 @@ export interface Member {
   readonly links: PeerLinks;
   readonly leaders: LeaderTable;
   readonly events: NodeEvents;
-  /** null: it has no cluster yet. */
-  readonly clusterId: ClusterId | null;
-  /** When this process became part of its cluster, on the monotonic clock: before that nobody minded what it believed of others. */
-  readonly enteredAtMs: number;
   /** What it is told outlives the process. */
   readonly durable: boolean;
-  readonly leaving: boolean;
-  readonly closed: boolean;
+  readonly lifecycle: LifecycleView;
   /** For people. */
   readonly log: (level: LogLevel, message: string) => void;
   /** The leader of `group` as far as this node knows. */

@@ -91,9 +91,9 @@ export function dispatchFrames(node: LinkedMember): void {
     if (remote.clusterId === null) return;
     const { address: from, clusterId } = remote;
     if (dialled !== null) node.lookout.foreignAt(dialled);
-    node.foreignClusterMet({ clusterId, from, seeks: null, dialled });
+    node.membership.foreignClusterMet({ clusterId, from, seeks: null, dialled });
   };
   links.onClusterHeard = (remote) => {
-    if (remote.clusterId !== null) node.clusterHeard(remote.address, remote.clusterId);
+    if (remote.clusterId !== null) node.membership.spokenTo(remote.address, remote.clusterId);
   };
 }

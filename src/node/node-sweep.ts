@@ -1,23 +1,20 @@
-/**
- * What a node looks at ten times a second: keys that have expired or idled, moves that are settled, whether it is ready, whether all groups
- * have leaders, and whether another cluster has taken its place.
- */
-import type { Address } from "../base/address.ts";
 import type { Timer } from "../ports/clock.ts";
 import { BlockedClientSweep } from "../replica/blocked-client-sweep.ts";
 import type { Capacity } from "../replica/capacity/capacity.ts";
 import type { ShardClocks } from "../replica/clocks/shard-clocks.ts";
-import type { ExpirySweep } from "../replica/expiry-sweep.ts";
+import { ExpirySweep } from "../replica/expiry-sweep.ts";
 import { LockSweep } from "../replica/lock-sweep.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import { TagSweep } from "../replica/tag-sweep.ts";
 import type { KnownLeaders } from "../routing/known-leaders.ts";
 import type { Router } from "../routing/router.ts";
 import { OrphanedTransactions } from "../routing/transactions/orphaned-transactions.ts";
+import type { Background } from "../scheduler/background.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { isLiving } from "../swim/member.ts";
+import type { NodeHooks } from "./assembly/base-layer.ts";
 import type { ServingMember } from "./status/member-health.ts";
-import { OutageWatch } from "./status/outage-watch.ts";
+import type { OutageWatch } from "./status/outage-watch.ts";
 import { notReadyReason, ReadinessWatch } from "./status/readiness.ts";
 import type { ShardMoves } from "./status/shard-moves.ts";
 
@@ -30,15 +27,15 @@ export interface SweepingNode extends ServingMember {
   readonly shardClocks: ShardClocks;
   readonly router: Router;
   readonly shards: ShardService;
-  readonly leavesForGood: boolean;
-  readonly onGiveUp: (address: Address) => void;
+  readonly background: Background;
+  readonly knownLeaders: KnownLeaders;
+  readonly outages: OutageWatch;
+  readonly hooks: Pick<NodeHooks, "onGiveUp">;
 }
 
 export class NodeSweep {
-  readonly outages: OutageWatch;
   readonly #node: SweepingNode;
   readonly #expiry: ExpirySweep;
-  readonly #known: KnownLeaders;
   readonly #readiness: ReadinessWatch;
   readonly #left: OrphanedTransactions;
   readonly #waits: BlockedClientSweep;
@@ -46,10 +43,9 @@ export class NodeSweep {
   readonly #tags: TagSweep;
   #timer: Timer | null = null;
 
-  constructor(node: SweepingNode, expiry: ExpirySweep, known: KnownLeaders) {
+  constructor(node: SweepingNode) {
     this.#node = node;
-    this.#expiry = expiry;
-    this.#known = known;
+    this.#expiry = new ExpirySweep(node.groups, node.shards, node.background);
     this.#left = new OrphanedTransactions(node.groups, node.router.writes, (other) => {
       const member = node.gossip.member(other);
       return member !== undefined && !isLiving(member);
@@ -58,7 +54,6 @@ export class NodeSweep {
     this.#locks = new LockSweep(node.groups, node.shards);
     this.#tags = new TagSweep(node.groups, node.router, node.clock);
     this.#readiness = new ReadinessWatch(node);
-    this.outages = new OutageWatch(node);
   }
 
   start(): void {
@@ -75,7 +70,7 @@ export class NodeSweep {
   /** Tells whoever listens whether the node is ready, if that has changed. */
   checkReadiness(): void {
     const { router, events } = this.#node;
-    this.#known.recall();
+    this.#node.knownLeaders.recall();
     const ready = this.#readiness.change();
     if (this.#readiness.isReady) router.prepare();
     if (ready === true) events.emit({ type: "ready" });
@@ -84,7 +79,7 @@ export class NodeSweep {
   }
 
   #sweep(): void {
-    const { turns, capacity, moves, otherClusters, leavesForGood, onGiveUp } = this.#node;
+    const { turns, capacity, moves, otherClusters, lifecycle, hooks } = this.#node;
     turns.begins("sweep", "for expired and idle keys");
     this.#node.shardClocks.look();
     this.#expiry.look();
@@ -95,8 +90,8 @@ export class NodeSweep {
     this.#tags.look();
     moves.look();
     this.checkReadiness();
-    this.outages.look();
+    this.#node.outages.look();
     const successor = otherClusters.sweep();
-    if (successor !== null && !leavesForGood) onGiveUp(successor);
+    if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
   }
 }

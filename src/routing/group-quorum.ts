@@ -4,14 +4,17 @@
  */
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import { isPair } from "../cluster/rebalancing/electorate.ts";
-import { isMember } from "../raft/configuration.ts";
 import type { Member } from "../contracts/member.ts";
+import { isMember } from "../raft/configuration.ts";
 
 /**
  * A suspicion counts when it has lasted so long: most that are wrong are refuted sooner, and a node that was cut off itself suspects
  * everybody for a moment when it is back.
  */
 const SUSPECTED_FOR_MS = 1_000;
+
+/** The parts of a node that know which voters respond. */
+export type QuorumView = Pick<Member, "nodeId" | "clock" | "groups" | "control" | "gossip" | "links">;
 
 /** A group that can decide nothing: fewer than a majority of `voters` answer. */
 export interface QuorumLoss {
@@ -23,7 +26,7 @@ export interface QuorumLoss {
  * null while a majority of the voters of `group` is alive, or may be: of whom nobody has heard yet is not given up. A replica
  * here that follows a leader knows better than gossip: it would have missed one that has no majority.
  */
-export function quorumLoss(node: Member, group: GroupId): QuorumLoss | null {
+export function quorumLoss(node: QuorumView, group: GroupId): QuorumLoss | null {
   if (node.groups.get(group)?.raft.leader != null) return null;
   for (const voters of votersOf(node, group)) {
     const answering = voters.filter((voter) => mayAnswer(node, voter));
@@ -36,7 +39,7 @@ export function quorumLoss(node: Member, group: GroupId): QuorumLoss | null {
 export function memberSilent(node: Member): void {
   doubtLeadersWithoutQuorum(node);
   node.clock.setTimer(SUSPECTED_FOR_MS, () => {
-    if (!node.closed) doubtLeadersWithoutQuorum(node);
+    if (!node.lifecycle.isClosed) doubtLeadersWithoutQuorum(node);
   });
 }
 
@@ -55,7 +58,7 @@ function doubtLeadersWithoutQuorum(node: Member): void {
  * As its own replica has them, both sets while they change; without one, as the cluster map wants them. Of a pair that votes which the
  * other follows, and from afar nobody knows which: it is lost when both are.
  */
-function votersOf(node: Member, group: GroupId): readonly (readonly NodeId[])[] {
+function votersOf(node: QuorumView, group: GroupId): readonly (readonly NodeId[])[] {
   const configuration = node.groups.get(group)?.raft.configuration;
   if (configuration !== undefined && isMember(configuration, node.nodeId)) {
     const { voters, votersOutgoing } = configuration;
@@ -67,7 +70,7 @@ function votersOf(node: Member, group: GroupId): readonly (readonly NodeId[])[] 
   return isPair(wanted) && wanted.some((voter) => mayAnswer(node, voter)) ? [] : [wanted];
 }
 
-function mayAnswer(node: Member, voter: NodeId): boolean {
+function mayAnswer(node: QuorumView, voter: NodeId): boolean {
   if (voter === node.nodeId) return true;
   const member = node.gossip.member(voter);
   if (member === undefined || member.state === "alive") return true;
@@ -75,7 +78,7 @@ function mayAnswer(node: Member, voter: NodeId): boolean {
   // Who has spoken over a link since is there, though gossip has not heard it refute the suspicion yet.
   if ((node.links.lastHeardMs(voter) ?? Number.NEGATIVE_INFINITY) > member.stateChangedAtMs) return true;
   // Whom this node missed while it heard nobody, or was no member yet and nobody heard it, has a moment to be heard again.
-  const believableSinceMs = Math.max(node.gossip.heardAgainAtMs, node.enteredAtMs);
+  const believableSinceMs = Math.max(node.gossip.heardAgainAtMs, node.control.enteredAtMs);
   const sinceMs =
     member.state === "suspect" ? Math.max(member.stateChangedAtMs, believableSinceMs) : believableSinceMs;
   return node.clock.nowMs() - sinceMs < SUSPECTED_FOR_MS;

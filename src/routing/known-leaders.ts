@@ -8,29 +8,29 @@ import { isVoter } from "../raft/configuration.ts";
 import type { Leadership } from "../raft/ready.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import { pushPullIntervalMs } from "../swim/exchange-schedule.ts";
+import type { QuorumView } from "./group-quorum.ts";
 import { quorumLoss } from "./group-quorum.ts";
 import { LeaderGossip } from "./leader-gossip.ts";
-import type { Router } from "./router.ts";
 
 /** How often gossip is asked again who leads a group of which nobody is known to. */
 const RECALL_MS = 1_000;
 /** How long nobody is heard of before others are asked for what gossip told them, and again; longer in a large fleet. */
 const ASK_AFTER_MS = 3_000;
 
-export interface AskingMember extends Member {
+export interface KnownLeadersDeps extends QuorumView, Pick<Member, "leaders"> {
   readonly shards: ShardService;
-  readonly router: Router;
+  routeChanged(group: GroupId): void;
 }
 
 export class KnownLeaders {
   /** What gossip tells. */
   readonly hints: LeaderGossip;
-  readonly #node: AskingMember;
+  readonly #node: KnownLeadersDeps;
   #recalledAtMs = 0;
   /** Since when some leader is missing, or others were asked; null: none is. */
   #missingSinceMs: number | null = null;
 
-  constructor(node: AskingMember) {
+  constructor(node: KnownLeadersDeps) {
     this.#node = node;
     this.hints = new LeaderGossip(node.gossip, node.clock, node.nodeId);
   }
@@ -39,7 +39,7 @@ export class KnownLeaders {
   changed(group: GroupId, { leader, term, role }: Leadership): void {
     if (role === "leader") this.hints.announce(group, term);
     else this.hints.retract(group);
-    if (!this.#node.leaders.learn(group, leader, term)) this.#node.router.routeChanged(group);
+    if (!this.#node.leaders.learn(group, leader, term)) this.#node.routeChanged(group);
   }
 
   /**

@@ -2,6 +2,7 @@
  * A client on this machine: sockets that only dial, and the client on them.
  */
 import { randomBytes } from "node:crypto";
+import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { Random } from "../base/random.ts";
 import { type GivenClientOptions, resolveClientOptions } from "../client/client-options.ts";
 import { RejoiningClient } from "../client/rejoining-client.ts";
@@ -13,32 +14,21 @@ import type { FollowedSecret, SecretOptions } from "./followed-secret.ts";
 /** Resolves once the client knows the cluster. */
 export async function openClient(given: GivenClientOptions): Promise<RejoiningClient> {
   const options = resolveClientOptions(given);
-  const secret = await openSecret(options);
-  const seed = randomBytes(8);
-  const security = secret === null ? {} : { security: secret.security.links };
-  const streams = openDialling(security);
-  const client = new RejoiningClient(
-    {
+  return openOrClose(async (onFailure) => {
+    const sockets = onFailure.add(new CloseStack());
+    const secret = sockets.add(await openSecret(options));
+    const streams = sockets.add(openDialling(secret === null ? {} : { security: secret.security.links }));
+    const seed = randomBytes(8);
+    const ports = {
       clock: new SystemClock(),
       random: new Random(seed.readUInt32BE(0), seed.readUInt32BE(4)),
-      streams: {
-        ...streams,
-        close: async () => {
-          secret?.close();
-          await streams.close();
-        },
-      },
+      streams: { ...streams, close: () => sockets.close() },
       keyHash: await loadKeyHash(),
-    },
-    options,
-  );
-  try {
+    };
+    const client = onFailure.add(new RejoiningClient(ports, options));
     await client.current.connect(options.connectTimeoutMs, () => given.signal?.aborted === true);
     return client;
-  } catch (error) {
-    await client.close();
-    throw error;
-  }
+  });
 }
 
 async function openSecret(options: SecretOptions): Promise<FollowedSecret | null> {

@@ -2,6 +2,7 @@
  * One life of a node on this machine: its store, its sockets, and the node on them.
  */
 import { randomBytes } from "node:crypto";
+import { type CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
 import type { NodeOptions } from "../config/options.ts";
@@ -10,7 +11,7 @@ import { bindClusterAddress } from "../net/cluster-address.ts";
 import { HostNames } from "../net/host-names.ts";
 import { CONNECTION_LIMIT_DEFAULT } from "../net/streams.ts";
 import { SYSTEM_MACHINE } from "../net/system-machine.ts";
-import { ClusterNode } from "../node/cluster-node.ts";
+import { type ClusterNode, createClusterNode } from "../node/cluster-node.ts";
 import { optionsAfterDamage } from "../node/lifecycle/node-supervisor.ts";
 import type { JournalFile, LogStore, StoredPast } from "../ports/log-store.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
@@ -23,7 +24,12 @@ interface Memory {
   readonly past: StoredPast;
 }
 
-export async function openClusterNode(world: World, given: NodeOptions): Promise<ClusterNode> {
+/** The node owns its store and sockets. If opening fails, they are closed. */
+export function openClusterNode(world: World, given: NodeOptions): Promise<ClusterNode> {
+  return openOrClose((resources) => open(world, given, resources));
+}
+
+async function open(world: World, given: NodeOptions, resources: CloseStack): Promise<ClusterNode> {
   const {
     clock,
     turns,
@@ -42,54 +48,54 @@ export async function openClusterNode(world: World, given: NodeOptions): Promise
     secret,
   } = world;
   const { options, store, past } = await openMemory(world, given);
-  try {
-    const disk =
-      directory === null ? {} : { format: directory, journal: await openJournal(directory.logPath, log) };
-    const { streams, datagrams } = await bindClusterAddress(
-      options.host,
-      options.port,
-      new HostNames({
-        onStale: (host, address, { message }) =>
-          log("warn", `cannot resolve ${host} (${message}); still using ${address}`),
-      }),
-      {
-        connectionLimit: Math.min(CONNECTION_LIMIT_DEFAULT, connections.links),
-        log: (message) => log("warn", message),
-        security: secret?.security ?? null,
-      },
-    );
-    whereabouts?.listensOn(streams);
-    const seed = randomBytes(8);
-    const random = new Random(seed.readUInt32BE(0), seed.readUInt32BE(4));
-    return new ClusterNode(
-      {
-        clock,
-        turns: turns.watch,
-        random,
-        streams,
-        datagrams,
-        resolver,
-        machine: SYSTEM_MACHINE,
-        ...(whereabouts === null ? {} : { whereabouts }),
-        ...(memory === null ? {} : { memory }),
-        ...(processMemory === null ? {} : { processMemory }),
-        store,
-        past,
-        keyHash,
-        events,
-        listeners,
-        replica,
-        services,
-        release: VERSION,
-        ...disk,
-      },
-      options,
-      log,
-    );
-  } catch (error) {
-    await store.close();
-    throw error;
-  }
+  resources.add(store);
+  const disk =
+    directory === null
+      ? {}
+      : { format: directory, journal: resources.add(await openJournal(directory.logPath, log)) };
+  const { streams, datagrams } = await bindClusterAddress(
+    options.host,
+    options.port,
+    new HostNames({
+      onStale: (host, address, { message }) =>
+        log("warn", `cannot resolve ${host} (${message}); still using ${address}`),
+    }),
+    {
+      connectionLimit: Math.min(CONNECTION_LIMIT_DEFAULT, connections.links),
+      log: (message) => log("warn", message),
+      security: secret?.security ?? null,
+    },
+  );
+  resources.add(datagrams);
+  resources.add(streams);
+  whereabouts?.listensOn(streams);
+  const seed = randomBytes(8);
+  const random = new Random(seed.readUInt32BE(0), seed.readUInt32BE(4));
+  return createClusterNode(
+    {
+      clock,
+      turns: turns.watch,
+      random,
+      streams,
+      datagrams,
+      resolver,
+      machine: SYSTEM_MACHINE,
+      ...(whereabouts === null ? {} : { whereabouts }),
+      ...(memory === null ? {} : { memory }),
+      ...(processMemory === null ? {} : { processMemory }),
+      store,
+      past,
+      keyHash,
+      events,
+      listeners,
+      replica,
+      services,
+      release: VERSION,
+      ...disk,
+    },
+    options,
+    log,
+  );
 }
 
 async function openJournal(logPath: string, log: World["log"]): Promise<JournalFile> {

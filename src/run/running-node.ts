@@ -3,6 +3,7 @@
  */
 
 import { type Address, formatAddress } from "../base/address.ts";
+import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../base/ids.ts";
 import { ChangeTap } from "../changes/change-tap.ts";
@@ -19,8 +20,9 @@ import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import { LocalKeyspaces } from "../node/keyspaces/local-keyspaces.ts";
+import { Lifecycle } from "../node/lifecycle/lifecycle.ts";
 import { NodeSupervisor } from "../node/lifecycle/node-supervisor.ts";
-import { drainOther, Endings } from "../node/lifecycle/shutdown.ts";
+import { drainOther, ShutdownRequests } from "../node/lifecycle/shutdown-requests.ts";
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
 import { refuseGivingUp } from "../node/membership/cluster-switch.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
@@ -45,14 +47,11 @@ export interface RunningNodeHooks extends WorldHooks {
 }
 
 export class RunningNode {
-  readonly doors = new Servers();
-  readonly endings = new Endings({
-    current: () => this.node,
-    closeServers: () => this.doors.closeInOrder(),
-    shut: () => this.#shut(),
-  });
-  /** Of whatever life this node has. */
-  readonly keyspaces: KeyspaceApi = new LocalKeyspaces(() => this.node);
+  readonly doors: Servers;
+  readonly shutdown: ShutdownRequests;
+  /** Of the current instance. */
+  readonly keyspaces: KeyspaceApi;
+  readonly #lifecycle: Lifecycle;
   readonly #orders: OrderLog;
   readonly #world: World;
   readonly #door: CurrentRequestApi;
@@ -61,56 +60,68 @@ export class RunningNode {
   readonly #keyspaceEvents: KeyspaceEvents;
   readonly #tuning: NodeRuntimeConfig;
   readonly #lives: NodeSupervisor;
-  #opened = false;
-  /** Somebody has told this node itself that it is to leave. */
+  /** The request to leave was made on this node, and is logged already. */
   #isToldToLeave = false;
   #failure: CremaError | null = null;
 
-  private constructor(world: World, node: ClusterNode) {
-    this.#world = world;
-    this.#orders = new OrderLog(world.log);
-    this.#door = new CurrentRequestApi(node.router);
-    this.#messages = new CurrentPubSub(node.messages);
-    this.#changes = new ChangeTap(() => (this.node.control.isListed ? this.node : null), world.clock);
-    this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes, SHARD_COMMANDS);
-    this.#keyspaceEvents.flags = keyspaceFlags(node.options.keyspaceEvents) ?? "";
-    this.#tuning = new NodeRuntimeConfig(node);
-    this.#lives = new NodeSupervisor(node, {
+  /** `resources` close in the reverse order: Redis connections before the instance, the HTTP server after it. */
+  private constructor(world: World, first: ClusterNode, resources: CloseStack) {
+    const lifecycle = new Lifecycle(resources);
+    const servers = resources.add(new Servers());
+    // The supervisor calls these only when an instance ends, and the first one has not started yet.
+    const lives = new NodeSupervisor(first, {
       log: world.log,
-      mayGoOn: () => !this.endings.begun,
+      mayGoOn: () => !lifecycle.isEnding,
       ending: () => {},
       putAside: (old) => this.#putAside(old),
       open: (options) => openClusterNode(world, options),
       begins: (next) => this.#begins(next),
       failed: (error) => {
         world.log("error", `failed to rejoin: ${String(error)}`);
-        void this.endings.terminate();
+        void this.#terminate();
       },
     });
-    this.#listen(node);
+    const current = (): ClusterNode => lives.node;
+    resources.defer(() => current().close());
+    resources.defer(() => servers.cutRedis());
+    resources.add(world.services);
+    resources.add(world.replica);
+    this.#changes = resources.add(
+      new ChangeTap(() => (current().control.isListed ? current() : null), world.clock),
+    );
+    resources.defer(() => current().watches.finish());
+    // An instance that is being opened would outlive the close.
+    resources.defer(async () => void (await lives.change));
+
+    this.doors = servers;
+    this.shutdown = new ShutdownRequests({ lifecycle, current, closeServers: () => servers.closeInOrder() });
+    this.keyspaces = new LocalKeyspaces(current);
+    this.#lifecycle = lifecycle;
+    this.#lives = lives;
+    this.#world = world;
+    this.#orders = new OrderLog(world.log);
+    this.#door = new CurrentRequestApi(first.router);
+    this.#messages = new CurrentPubSub(first.messages);
+    this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes, SHARD_COMMANDS);
+    this.#keyspaceEvents.flags = keyspaceFlags(first.options.keyspaceEvents) ?? "";
+    this.#tuning = new NodeRuntimeConfig(first);
   }
 
-  /** Resolves once the node is a member of a cluster. */
+  /** Resolves once the node is a member of a cluster. If it rejects, everything that it opened is closed. */
   static async open(given: GivenNodeOptions, hooks: RunningNodeHooks): Promise<RunningNode> {
     const options = resolveNodeOptions(given);
-    const world = await openWorld(options, given, hooks);
-    const first = await openClusterNode(world, options).catch(async (error: unknown) => {
-      world.turns.close();
-      world.secret?.close();
-      await world.replica.keeping?.close();
-      await world.directory?.close();
-      throw error;
-    });
-    const running = new RunningNode(world, first);
-    try {
+    return openOrClose(async (onFailure) => {
+      const resources = onFailure.add(new CloseStack());
+      const world = await openWorld(options, given, hooks, resources);
+      const running = new RunningNode(world, await openClusterNode(world, options), resources);
+      onFailure.add(running.#lifecycle);
+      running.#listen(running.node);
       await running.#openServers();
+      running.#lifecycle.enter("joining");
       running.node.start();
       await running.#membership(hooks.signal);
-    } catch (error) {
-      await running.endings.terminate();
-      throw error;
-    }
-    return running;
+      return running;
+    });
   }
 
   /** The present life. */
@@ -139,8 +150,8 @@ export class RunningNode {
 
   /** @see CremaNode.leave */
   leave(options: LeaveOptions = {}): Promise<void> {
-    const leave = (): Promise<void> => this.endings.leave(options);
-    if (this.endings.begun) return leave();
+    const leave = (): Promise<void> => this.shutdown.leave(options);
+    if (this.#lifecycle.isEnding) return leave();
     return this.#orders.follow(BY_PROGRAM, ORDERS.leave(this.node.nodeId, options.force === true), leave);
   }
 
@@ -151,7 +162,7 @@ export class RunningNode {
     // The last node has no successor to wait for: it ends as by leave().
     if (isSelf && isWholeStop(this.node)) return this.leave(options);
     await this.#drain(parseNodeId(nodeId), timeoutMs, options, BY_PROGRAM);
-    if (isSelf) await this.endings.leaveAsAsked();
+    if (isSelf) await this.shutdown.leaveAsAsked();
   }
 
   /** @see CremaNode.recover */
@@ -196,7 +207,7 @@ export class RunningNode {
       if (target !== this.node.nodeId) return drainOther(this.node, target, timeoutMs, options);
       this.#isToldToLeave = true;
       try {
-        await this.endings.beginDrain(options);
+        await this.shutdown.beginDrain(options);
       } catch (error) {
         this.#isToldToLeave = false;
         throw error;
@@ -205,12 +216,12 @@ export class RunningNode {
   }
 
   #listen(node: ClusterNode): void {
-    node.onDrainAsked = () => {
-      if (!this.#isToldToLeave && !this.endings.begun) this.#orders.leavesOnOrderOfOthers();
-      this.endings.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
+    node.hooks.onDrainAsked = () => {
+      if (!this.#isToldToLeave && !this.#lifecycle.isEnding) this.#orders.leavesOnOrderOfOthers();
+      this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
     };
     node.figures.tell = (question) => this.doors.figures(question);
-    node.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
+    node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
   }
 
   #notInOrder(error: unknown): void {
@@ -219,8 +230,16 @@ export class RunningNode {
 
   async #fail(error: CremaError): Promise<void> {
     this.#failure = error;
-    await this.endings.terminate();
-    if (this.#opened) this.#world.onFatal(error);
+    await this.#terminate();
+    // Until then, open() rejects with the failure.
+    if (this.#lifecycle.hasEntered("serving")) this.#world.onFatal(error);
+  }
+
+  /** Closes on the node's own initiative, where no caller could take an error. */
+  #terminate(): Promise<void> {
+    return this.#lifecycle
+      .close()
+      .catch((error: unknown) => this.#world.log("error", `failed to close the node: ${String(error)}`));
   }
 
   /** Whether one of `addresses` is a member of this node's cluster already. */
@@ -268,12 +287,11 @@ export class RunningNode {
   /** Waits for a cluster, through every life that this takes. */
   async #membership(signal: AbortSignal | undefined): Promise<void> {
     const listed = (): boolean => this.node.control.isListed;
-    const givenUp = (): boolean => signal?.aborted === true || this.endings.isClosing;
+    const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
     await this.node.waitFor(() => listed() || givenUp(), Number.POSITIVE_INFINITY);
     if (this.#failure !== null) throw this.#failure;
-    this.#opened = listed();
-    if (this.#opened) return;
-    throw new CremaError("CREMA_ABORTED", "aborted before joining a cluster");
+    if (!listed()) throw new CremaError("CREMA_ABORTED", "aborted before joining a cluster");
+    this.#lifecycle.joined();
   }
 
   #adminApi(): AdminApi {
@@ -319,23 +337,6 @@ export class RunningNode {
   async #leaveByCommand(target: NodeId, options: LeaveOptions, by: string): Promise<void> {
     const isSelf = target === this.node.nodeId;
     await this.#drain(target, REMOTE_LEAVE_TIMEOUT_MS, options, by);
-    if (isSelf) this.endings.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
-  }
-
-  async #shut(): Promise<void> {
-    // A next life that is on its way would outlive this.
-    await this.#lives.change;
-    this.node.watches.finish();
-    this.#changes.close();
-    this.#world.replica.close();
-    this.#world.services.close();
-    await this.doors.cutRedis();
-    await this.node.close();
-    await this.doors.closeHttp();
-    await this.#world.replica.keeping?.close();
-    await this.#world.directory?.close();
-    this.#world.secret?.close();
-    this.#world.turns.close();
-    this.#world.events.clear();
+    if (isSelf) this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
   }
 }

@@ -3,6 +3,7 @@
  */
 import { hostname } from "node:os";
 import { type Address, parseAddress } from "../base/address.ts";
+import { CloseStack } from "../base/close-stack.ts";
 import type { ChangeApi } from "../changes/change-tap.ts";
 import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { NodeOptions } from "../config/options.ts";
@@ -16,7 +17,6 @@ import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import { lineLogger } from "../server/logger.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { RespServer } from "../server/resp-server.ts";
-import type { Access } from "./access.ts";
 import { CertificateFiles } from "./certificate-files.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
 import { processFacts } from "./process-facts.ts";
@@ -39,11 +39,8 @@ export interface ServersDeps {
 export class Servers {
   #resp: RespServer | null = null;
   #http: HttpServer | null = null;
-  #requests: RequestLog | null = null;
-  /** Who may come in; null: there is no door. */
-  #access: Access | null = null;
-  /** null: the Redis door does not encrypt. */
-  #certificate: CertificateFiles | null = null;
+  /** All but the Redis server, which closes earlier: before the node does. */
+  readonly #resources = new CloseStack();
 
   /** null: closed. */
   get respAddress(): Address | null {
@@ -71,10 +68,8 @@ export class Servers {
     const { clock, connections, turns, log } = world;
     if (respPort === null && httpPort === null) return;
     const { Access } = await import("./access.ts");
-    const access = await Access.open(options, world);
-    this.#access = access;
-    const requests = new RequestLog(clock, (line) => log("warn", line));
-    this.#requests = requests;
+    const access = this.#resources.add(await Access.open(options, world));
+    const requests = this.#resources.add(new RequestLog(clock, (line) => log("warn", line)));
     const shared = {
       host,
       door,
@@ -92,7 +87,7 @@ export class Servers {
         { cert: options.respTlsCert, key: options.respTlsKey, ca: options.respTlsCa },
         log,
       );
-      this.#certificate = certificate;
+      this.#resources.add(certificate);
       const bindings = options.eventualKeys.map(bindingOf);
       this.#resp = await openRespServer({
         ...shared,
@@ -131,6 +126,7 @@ export class Servers {
           slowRequests: this.#resp?.slowCommands() ?? [],
         }),
       });
+      this.#resources.add(this.#http);
     }
   }
 
@@ -142,7 +138,7 @@ export class Servers {
   /** Takes no new requests; what was read is answered. */
   async closeInOrder(): Promise<void> {
     await this.#resp?.close({ graceful: true });
-    await this.closeHttp();
+    await this.close();
   }
 
   /** Redis clients lose their connections at once. */
@@ -150,11 +146,9 @@ export class Servers {
     await this.#resp?.close({ graceful: false });
   }
 
-  async closeHttp(): Promise<void> {
-    await this.#http?.close();
-    this.#requests?.close();
-    this.#access?.close();
-    this.#certificate?.close();
+  /** Closes the HTTP server, and what both servers use. Idempotent. */
+  close(): Promise<void> {
+    return this.#resources.close();
   }
 }
 

@@ -1,6 +1,8 @@
 /**
  * What a machine gives to a node, and what stays when the node comes back under a new id: clocks, names, listeners, the data directory.
  */
+
+import type { CloseStack } from "../base/close-stack.ts";
 import type { CremaError } from "../base/errors.ts";
 import { type GivenNodeOptions, type NodeOptions, parseSeed } from "../config/options.ts";
 import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
@@ -71,11 +73,12 @@ export interface WatchedTurns {
   close(): void;
 }
 
-/** Rejects when `options`, which `given` comes to, do not fit this machine. The world is open until its directory and its turns are closed. */
+/** Registers what it opens in `resources`. Rejects when `options`, resolved from `given`, do not fit this machine. */
 export async function openWorld(
   options: NodeOptions,
   given: GivenNodeOptions,
   hooks: WorldHooks,
+  resources: CloseStack,
 ): Promise<World> {
   const whereabouts = options.advertise === null ? new MachineWhereabouts(options.host) : null;
   const recent = new RecentPast();
@@ -89,24 +92,19 @@ export async function openWorld(
   const warning = await refuseLoopbackHost(options, options.seeds.map(parseSeed), resolver);
   if (warning !== null) log("warn", warning);
   const clock = new SystemClock();
-  const secret = await openSecret(options, log);
-  const directory = await openDirectory(options.dataDir).catch((error: unknown) => {
-    secret?.close();
-    throw error;
-  });
-  const replica = await openReplica(clock, directory, hooks.eventualStorage ?? null, log).catch(
-    async (error: unknown) => {
-      secret?.close();
-      await directory?.close();
-      throw error;
-    },
-  );
+  const events = new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`));
+  resources.defer(() => events.clear());
+  const turns = resources.add(watchTurns(clock, options.longTurnMs, log));
+  const secret = await openSecret(options, log, resources);
+  const directory = resources.add(await openDirectory(options.dataDir));
+  const replica = await openReplica(clock, directory, hooks.eventualStorage ?? null, log);
+  resources.defer(() => replica.keeping?.close());
   const world: World = {
     clock,
     resolver,
     whereabouts,
     keyHash: await loadKeyHash(),
-    events: new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`)),
+    events,
     listeners: new Listeners(),
     replica,
     services: new ServiceRegistry(clock),
@@ -118,29 +116,28 @@ export async function openWorld(
     processMemory: given.maxMemoryBytes === 0 ? null : boundsOfData(),
     directory,
     secret,
-    turns: watchTurns(clock, options.longTurnMs, log),
+    turns,
   };
   world.events.add((event) => recent.event(event));
   if (hooks.onEvent !== undefined) world.events.add(hooks.onEvent);
   return world;
 }
 
-async function openSecret(options: NodeOptions, log: World["log"]): Promise<FollowedSecret | null> {
+async function openSecret(
+  options: NodeOptions,
+  log: World["log"],
+  resources: CloseStack,
+): Promise<FollowedSecret | null> {
   if (options.secret === "" && options.secretFile === null) {
     refuseInsecureHost(options, null);
     return null;
   }
   const { FollowedSecret } = await import("./followed-secret.ts");
-  const followed = await FollowedSecret.open(options, log);
+  const followed = resources.add(await FollowedSecret.open(options, log));
   const { secret } = followed.security;
   // Adding `plain` to the file of a running node would open its ports just as starting with it does.
   secret.checkChange = (ring) => refuseInsecureHost(options, ring);
-  try {
-    secret.checkChange(secret.ring);
-  } catch (error) {
-    followed.close();
-    throw error;
-  }
+  secret.checkChange(secret.ring);
   return followed;
 }
 

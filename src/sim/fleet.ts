@@ -17,13 +17,13 @@ import type { Replica } from "../eventual/replica.ts";
 import type { HostProbe } from "../host/multi-raft-events.ts";
 import type { HostOptions } from "../host/options.ts";
 import { VolatileLogStore } from "../host/volatile-log-store.ts";
-import { ClusterNode } from "../node/cluster-node.ts";
-import type { LeaveManner } from "../node/lifecycle/drain.ts";
+import { createClusterNode } from "../node/cluster-node.ts";
 import {
   NodeSupervisor,
   optionsAfterDamage,
   type SupervisorDeps,
 } from "../node/lifecycle/node-supervisor.ts";
+import type { DrainOptions } from "../node/lifecycle/shutdown.ts";
 import { describeEvent } from "../node/logging/event-text.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
@@ -196,7 +196,8 @@ export class Fleet {
   /** Lives that the cluster counts on: running, members, not on their way out. */
   get members(): readonly FleetLife[] {
     return this.lives.filter(
-      (life) => !life.leaving && !life.node.removed && life.node.control.isListed && !this.isStray(life),
+      (life) =>
+        !life.leaving && !life.node.standing.isRemoved && life.node.control.isListed && !this.isStray(life),
     );
   }
 
@@ -241,7 +242,7 @@ export class Fleet {
     }
     const holder: { life: FleetLife | null } = { life: null };
     const probe = this.observer?.probeFor(() => holder.life as FleetLife);
-    const node = new ClusterNode(
+    const node = createClusterNode(
       {
         clock: process,
         random: this.random.fork(),
@@ -284,8 +285,8 @@ export class Fleet {
   }
 
   #begins(life: FleetLife): void {
-    life.node.onDrainAsked = () => void this.leave(life, async () => {}, { patience: "always" });
-    life.node.onDisplaced = () => this.#exit(life);
+    life.node.hooks.onDrainAsked = () => void this.leave(life, async () => {}, { policy: "until-safe" });
+    life.node.hooks.onDisplaced = () => this.#exit(life);
     life.node.serversOpened(0, 0);
   }
 
@@ -334,7 +335,7 @@ export class Fleet {
   async leave(
     life: FleetLife,
     closeServers: () => Promise<void> = async () => {},
-    manner: LeaveManner = {},
+    manner: DrainOptions = {},
   ): Promise<void> {
     if (life.leaving || life.host.life !== life) return;
     life.leaving = true;

@@ -96,7 +96,7 @@ test("an old program that asks to join an upgraded cluster is told what it needs
   await cluster.run(30_000);
   for (const { node, log } of strangers) {
     expect(node.clusterId).toBeNull();
-    expect(node.waitingFor).toContain(NEEDED);
+    expect(node.membership.waitingFor).toContain(NEEDED);
     expect(log.some((line) => line.includes(NEEDED))).toBe(true);
   }
   const members = cluster.living.filter((member) => !strangers.includes(member));
@@ -118,5 +118,5 @@ test("a member that comes back with an old program is refused, told why, and rep
   expect(await cluster.settle(spare.node.cache.increment("n", 1))).toBe(1);
   // With a new program the machine is welcome, under a new id.
   const again = await restart(cluster, 1, NEW);
-  expect(await cluster.until(() => again.node.removed, 30_000)).toBe(true);
+  expect(await cluster.until(() => again.node.standing.isRemoved, 30_000)).toBe(true);
 });

@@ -299,7 +299,7 @@ describe("a node that was taken in and given up before it heard of it", () => {
     const gone = (): boolean => others.every(({ node }) => node.control.map?.members.length === 3);
     expect(await cluster.until(gone, 90_000)).toBe(true);
     let told = false;
-    late.node.onRemoved = () => {
+    late.node.hooks.onRemoved = () => {
       told = true;
     };
     cluster.network.heal();

@@ -80,12 +80,12 @@ describe("a node that is left alone by a majority of the voters", () => {
 
   test("knows since when it is a member, for what it believed before is believed a moment later", async () => {
     const { cluster, survivor, others } = await threeOf(435);
-    const joinedAtMs = others.map(({ node }) => node.enteredAtMs);
+    const joinedAtMs = others.map(({ node }) => node.control.enteredAtMs);
     for (const atMs of joinedAtMs) {
-      expect(atMs).toBeGreaterThan(survivor.node.enteredAtMs);
+      expect(atMs).toBeGreaterThan(survivor.node.control.enteredAtMs);
       expect(atMs).toBeLessThan(cluster.clock.nowMs());
     }
-    expect(survivor.node.enteredAtMs).toBeGreaterThanOrEqual(0);
+    expect(survivor.node.control.enteredAtMs).toBeGreaterThanOrEqual(0);
   });
 
   // Found by simulation: gossip suspected two voters for nine seconds, whom the follower heard all the time.

@@ -86,7 +86,7 @@ describe("recovery of groups that lost their majority", () => {
       await cluster.settle(survivor.node.cache.put("after", "recovery"));
 
       const returned = await cluster.startDurable(1, [4]);
-      expect(await cluster.until(() => returned.node.removed, 20_000)).toBe(true);
+      expect(await cluster.until(() => returned.node.standing.isRemoved, 20_000)).toBe(true);
       expect(await cluster.settle(survivor.node.cache.consistentGet("after"))).toBe("recovery");
       const again = await cluster.settle(recovery.plan());
       expect(again).toMatchObject({ lost: [], obstacle: null, steps: [] });
@@ -123,7 +123,9 @@ describe("recovery of groups that lost their majority", () => {
       }
       cluster.network.heal();
 
-      expect(await cluster.until(() => first.node.removed && second.node.removed, 60_000)).toBe(true);
+      expect(
+        await cluster.until(() => first.node.standing.isRemoved && second.node.standing.isRemoved, 60_000),
+      ).toBe(true);
       expect([...survivor.node.groups.failedGroups]).toEqual([]);
       expect(await cluster.until(() => survivor.node.notReadyReason() === null, 5_000)).toBe(true);
       for (let at = 0; at < KEYS; at++)

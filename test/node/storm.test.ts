@@ -54,7 +54,7 @@ class Storm {
 
   /** Nodes that run and that the cluster counts on. */
   get living(): readonly VirtualMember[] {
-    return this.cluster.living.filter(({ node }) => !node.removed);
+    return this.cluster.living.filter(({ node }) => !node.standing.isRemoved);
   }
 
   async grow(): Promise<void> {
@@ -66,7 +66,7 @@ class Storm {
   }
 
   get settled(): boolean {
-    for (const member of this.cluster.living) if (member.node.removed) this.#retire(member);
+    for (const member of this.cluster.living) if (member.node.standing.isRemoved) this.#retire(member);
     return this.cluster.ready && this.cluster.settledWith(3);
   }
 

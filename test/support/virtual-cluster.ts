@@ -7,7 +7,7 @@ import { type GroupId, groupId, type NodeId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
 import { type NodeOptions, resolveNodeOptions } from "../../src/config/options.ts";
 import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
-import { ClusterNode } from "../../src/node/cluster-node.ts";
+import { type ClusterNode, createClusterNode } from "../../src/node/cluster-node.ts";
 import type { NodePorts } from "../../src/node/node-ports.ts";
 import { loadKeyHash } from "../../src/placement/key-hash.ts";
 import type { Resolver } from "../../src/ports/network.ts";
@@ -100,7 +100,7 @@ export class VirtualCluster {
       name: `m${machine}`,
       ...options,
     });
-    const node = new ClusterNode(
+    const node = createClusterNode(
       {
         clock,
         random: this.random.fork(),

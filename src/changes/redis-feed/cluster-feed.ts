@@ -41,7 +41,7 @@ export class ClusterFeed implements Feed {
     const checksum = new Crc64();
     let text = RDB_HEADER;
     try {
-      for (const shard of this.#node.router.shardMap.ids) {
+      for (const shard of this.#node.shardMap().ids) {
         const feeder = await this.#begin(shard);
         for await (const bytes of this.#answers(feeder, "keys")) {
           text += binaryFromBytes(bytes);

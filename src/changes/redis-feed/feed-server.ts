@@ -32,9 +32,9 @@ export type FeedQuestion =
     }
   | { readonly type: "keys" | "effects" | "keep" | "end"; readonly feed: string };
 
-export interface FeedingNode extends Pick<Member, "nodeId" | "boot" | "clock" | "leaderOf" | "closed"> {
+export interface FeedingNode extends Pick<Member, "nodeId" | "boot" | "clock" | "leaderOf" | "lifecycle"> {
   readonly shards: ShardService;
-  readonly router: { readonly shardMap: ShardMap };
+  shardMap(): ShardMap;
 }
 
 export class FeedServer {
@@ -64,10 +64,10 @@ export class FeedServer {
   }
 
   #begin({ feed: name, shard, isFirst, content }: Extract<FeedQuestion, { type: "begin" }>): Promise<null> {
-    const { shards, clock, router } = this.#node;
+    const { shards, clock } = this.#node;
     return atReadBarrier(shards, clock, shard, ({ machineClock }, cache) => {
       const setting = {
-        isOnlyShard: router.shardMap.count === 1,
+        isOnlyShard: this.#node.shardMap().count === 1,
         tellsLibraries: shard === SHARD_WITH_LIBRARIES,
         wallMsOf: (machineMs: number) => Math.round(clock.wallMs() + machineMs - machineClock.nowMs()),
       };

@@ -37,7 +37,7 @@ export class Feeds {
   }
 
   async #ask(feeder: NodeId, question: FeedQuestion): Promise<Uint8Array | null> {
-    if (this.#node.closed) throw new CremaError("CREMA_CLOSED", "the node has stopped");
+    if (this.#node.lifecycle.isClosed) throw new CremaError("CREMA_CLOSED", "the node has stopped");
     if (feeder === this.#node.nodeId) return this.#server.answer(question);
     const answer = await this.#calls.call(feeder, METHOD_FEED, question, CALL);
     if (answer === null || answer instanceof Uint8Array) return answer;

@@ -1,21 +1,22 @@
-/**
- * How long a node that leaves waits until others hold what it holds.
- */
+/** How long a draining node waits until other members hold its data. */
 
-/** From the most patient to the least. */
-const PATIENCE = ["always", "unless-all-leave", "in-budget", "in-hope"] as const;
+/** From the longest wait to the shortest. */
+const POLICIES = ["until-safe", "until-safe-or-all-leave", "until-timeout", "while-peers-reachable"] as const;
 
 /**
- * `always`: as long as anything would be lost with it, beyond its budget, too. `unless-all-leave`: the same, but not when all others leave as
- * well. `in-budget`: no longer than its budget, for its process ends. `in-hope`: nor when others would have to come back first.
+ * - `until-safe`: as long as any data would be lost with the node, even beyond `drainTimeoutMs`.
+ * - `until-safe-or-all-leave`: the same, unless all other members are leaving too.
+ * - `until-timeout`: at most `drainTimeoutMs`, because the process is ending.
+ * - `while-peers-reachable`: the same, and only briefly if unreachable members would have to come back first.
  */
-export type Patience = (typeof PATIENCE)[number];
+export type DrainPolicy = (typeof POLICIES)[number];
 
-export function lessPatient(one: Patience, other: Patience): Patience {
-  return PATIENCE.indexOf(one) > PATIENCE.indexOf(other) ? one : other;
+/** The policy that waits less. */
+export function shorterPolicy(one: DrainPolicy, other: DrainPolicy): DrainPolicy {
+  return POLICIES.indexOf(one) > POLICIES.indexOf(other) ? one : other;
 }
 
-/** Whether a node goes when its budget is over, whatever is lost with it. */
-export function acceptsLoss(patience: Patience): boolean {
-  return patience === "in-budget" || patience === "in-hope";
+/** Whether the node leaves at its timeout even if data is lost. */
+export function acceptsLoss(policy: DrainPolicy): boolean {
+  return policy === "until-timeout" || policy === "while-peers-reachable";
 }

@@ -1,95 +1,82 @@
 /**
- * How a node leaves for good: it says that it is not ready any more, hands its leaderships and replicas over, is forgotten by the cluster
- * map, lets its clients go, says farewell, and closes. All of this within a budget; a patient node exceeds it rather than take the last
- * copy of something with it.
+ * The steps of the `draining` state: the node hands over its leaderships and replicas, is removed from the cluster map,
+ * releases its clients, and gossips that it has left. The {@link DrainPolicy} decides whether it may exceed
+ * `drainTimeoutMs` rather than take the last copy of some data with it.
  */
 import { CremaError } from "../../base/errors.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 import { lossText } from "../../cluster/loss.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { Eventual } from "../../eventual/eventual.ts";
 import type { Router } from "../../routing/router.ts";
-import { acceptsLoss, lessPatient, type Patience } from "./drain-policy.ts";
+import { acceptsLoss, type DrainPolicy, shorterPolicy } from "./drain-policy.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
 import { lossNow } from "./leave-check.ts";
-import type { StoppingMember } from "./stopping.ts";
 import { canHandOver, decidesAlone, isSurvivor, isWholeStop, otherMembers } from "./whole-stop.ts";
 
-/** A member that can end, once nobody waits for it. */
-export interface LeavingMember extends StoppingMember {
-  readonly router: Router;
+export interface DrainingMember extends Member {
+  readonly router: Pick<Router, "outstanding" | "locks">;
+  readonly eventual: Pick<Eventual, "beforeLeaving" | "seal">;
 }
 
-/** How long a farewell may take to spread before the node closes anyway. */
-const FAREWELL_MS = 1_500;
-/** Who leads the cluster is asked again after so long. */
-const TOLD_WITHIN_MS = 5_000;
-/** Who is removed is told of nothing any more, so it asks for the map after so long. */
-const ASKS_EVERY_MS = 500;
-/** A map that does not say within so long that this node leaves is asked again. */
-const ARRIVES_WITHIN_MS = 2_000;
-/** A patient node that would lose something looks again after so long. */
-const LOOKS_AGAIN_MS = 10_000;
-/** Where nobody can take over, a node that may go waits so long for somebody who comes back or is new. */
-const FORSAKEN_MS_MAX = 5_000;
+/** How long the leave message may take to spread before the node closes anyway. */
+const LEAVE_GOSSIP_MS = 1_500;
+/** Timeout of one drain request to the system leader. */
+const REQUEST_TIMEOUT_MS = 5_000;
+/** A removed node is not notified any more, so it polls for the map at this interval. */
+const MAP_POLL_MS = 500;
+/** The drain request is repeated if the map does not show it within this time. */
+const MAP_DELAY_MS = 2_000;
+/** A node that may not lose data checks again at this interval after its timeout. */
+const RECHECK_MS = 10_000;
+/** If no member can take over, a node that accepts loss waits this long for one to return or join. */
+const NO_SUCCESSOR_MS_MAX = 5_000;
 
-export interface LeaveManner {
-  /** Default `in-budget`. */
-  readonly patience?: Patience;
-}
-
-export interface DepartureDeps extends Required<LeaveManner> {
-  readonly node: LeavingMember;
-  readonly closeServers: () => Promise<void>;
-  /** Whether gossip has said the farewell often enough. */
-  readonly farewellSpread: () => boolean;
-}
-
-export class Departure {
-  readonly #parts: DepartureDeps;
-  readonly #node: LeavingMember;
+export class Drain {
+  readonly #node: DrainingMember;
   readonly #beganMs: number;
   #deadlineMs: number;
-  #patience: Patience;
+  #policy: DrainPolicy;
+  #isLeaveGossiped = false;
 
-  constructor(parts: DepartureDeps) {
-    this.#parts = parts;
-    this.#node = parts.node;
-    this.#patience = parts.patience;
-    this.#beganMs = parts.node.clock.nowMs();
+  constructor(node: DrainingMember, policy: DrainPolicy) {
+    this.#node = node;
+    this.#policy = policy;
+    this.#beganMs = node.clock.nowMs();
     this.#deadlineMs = this.#beganMs + this.#budgetMs;
   }
 
-  /** No more patient than this from now on. Who accepts a loss only now has the whole budget left. */
-  hurry(patience: Patience): void {
-    if (acceptsLoss(patience) && !acceptsLoss(this.#patience))
+  /** Waits no longer than `policy` allows. The timeout starts again when loss is first accepted. */
+  limit(policy: DrainPolicy): void {
+    if (acceptsLoss(policy) && !acceptsLoss(this.#policy))
       this.#deadlineMs = this.#node.clock.nowMs() + this.#budgetMs;
-    this.#patience = lessPatient(this.#patience, patience);
+    this.#policy = shorterPolicy(this.#policy, policy);
   }
 
-  async run(): Promise<void> {
+  leaveGossiped(): void {
+    this.#isLeaveGossiped = true;
+  }
+
+  /** Resolves when the node may close. */
+  async run(releaseClients: () => Promise<void>): Promise<void> {
     const node = this.#node;
-    const { closeServers, farewellSpread } = this.#parts;
-    if (this.#budgetMs > 0 || !acceptsLoss(this.#patience)) {
-      if (node.control.isListed && otherMembers(node).length > 0) {
-        // One early attempt moves the bulk, and leaves the last hand-over little to do.
-        const earlyUntilMs = node.clock.nowMs() + this.#leftMs / 2;
-        await node.eventual.beforeLeaving({
-          keepsDisk: false,
-          untilMs: () => earlyUntilMs,
-          retries: () => false,
-        });
-        await this.#drain();
-      }
-      await sayWhatIsLost(node);
-      await closeServers();
-      const untilMs = (): number =>
-        acceptsLoss(this.#patience) ? this.#deadlineMs : Number.POSITIVE_INFINITY;
-      await handOverEventual(node, { keepsDisk: false, untilMs });
-      node.gossip.leave();
-      await node.waitFor(farewellSpread, Math.max(0, Math.min(FAREWELL_MS, this.#leftMs)));
+    if (this.#budgetMs <= 0 && acceptsLoss(this.#policy)) return;
+    if (node.control.isListed && otherMembers(node).length > 0) {
+      // One early attempt moves the bulk, and leaves the last hand-over little to do.
+      const earlyUntilMs = node.clock.nowMs() + this.#leftMs / 2;
+      await node.eventual.beforeLeaving({
+        keepsDisk: false,
+        untilMs: () => earlyUntilMs,
+        retries: () => false,
+      });
+      await this.#drain();
     }
-    node.watches.finish();
-    node.messageApi.finish();
-    await node.close();
+    await logLoss(node);
+    await releaseClients();
+    const untilMs = (): number => (acceptsLoss(this.#policy) ? this.#deadlineMs : Number.POSITIVE_INFINITY);
+    await handOverEventual(node, { keepsDisk: false, untilMs });
+    node.gossip.leave();
+    await node.waitFor(() => this.#isLeaveGossiped, Math.max(0, Math.min(LEAVE_GOSSIP_MS, this.#leftMs)));
   }
 
   get #budgetMs(): number {
@@ -100,16 +87,16 @@ export class Departure {
     return this.#deadlineMs - this.#node.clock.nowMs();
   }
 
-  /** Until nothing is counted here any more, or time is up. */
+  /** Resolves when the cluster no longer counts on this node, or the policy gives up. */
   async #drain(): Promise<void> {
     const node = this.#node;
-    // The last one that lives, and empty: nobody misses it.
+    // The last living member, with no data, has nothing to hand over.
     if (isSurvivor(node) && (await lossNow(node)) === null) return;
     for (;;) {
       await this.#handOver();
       if (this.#isFree()) return;
       const loss = await lossNow(node);
-      if (loss === null || acceptsLoss(this.#patience)) {
+      if (loss === null || acceptsLoss(this.#policy)) {
         node.log(
           "warn",
           "leaving with replicas that the cluster still needs: no other node took them over in time",
@@ -118,7 +105,7 @@ export class Departure {
       }
       const held = lossText(loss);
       node.log("warn", `waiting for other nodes to take over before leaving: the cluster would lose ${held}`);
-      this.#deadlineMs = node.clock.nowMs() + LOOKS_AGAIN_MS;
+      this.#deadlineMs = node.clock.nowMs() + RECHECK_MS;
     }
   }
 
@@ -126,49 +113,48 @@ export class Departure {
     const node = this.#node;
     const until = (condition: () => boolean, limitMs = Number.POSITIVE_INFINITY) =>
       node.waitFor(() => condition() || this.#isOver(), limitMs);
-    let isSaid = false;
+    let isLogged = false;
     do {
       try {
-        await node.control.drain(node.nodeId, Math.max(1, Math.min(this.#leftMs, TOLD_WITHIN_MS)));
+        await node.control.drain(node.nodeId, Math.max(1, Math.min(this.#leftMs, REQUEST_TIMEOUT_MS)));
       } catch (error) {
         if (!(error instanceof CremaError)) throw error;
-        if (!isSaid)
+        if (!isLogged)
           node.log("warn", `failed to notify the cluster that this node is leaving: ${error.message}`);
-        isSaid = true;
-        await until(() => this.#isFree(), ARRIVES_WITHIN_MS);
+        isLogged = true;
+        await until(() => this.#isFree(), MAP_DELAY_MS);
         continue;
       }
       // What was committed may take a moment to arrive here, or may be undone before it does.
-      await until(() => this.#isFree() || !isCountedOn(node), ARRIVES_WITHIN_MS);
-      while (!(await until(() => this.#isFree() || isCountedOn(node), ASKS_EVERY_MS)))
-        node.control.askForMap();
+      await until(() => this.#isFree() || !isCountedOn(node), MAP_DELAY_MS);
+      while (!(await until(() => this.#isFree() || isCountedOn(node), MAP_POLL_MS))) node.control.askForMap();
     } while (!this.#isFree() && !this.#isOver());
   }
 
-  /** Its time is up, or there is no use in waiting. */
+  /** Whether the timeout has passed, or waiting is pointless. */
   #isOver(): boolean {
     const node = this.#node;
     if (this.#leftMs <= 0) return true;
-    if (!acceptsLoss(this.#patience) || node.clock.nowMs() - this.#beganMs < FORSAKEN_MS_MAX) return false;
+    if (!acceptsLoss(this.#policy) || node.clock.nowMs() - this.#beganMs < NO_SUCCESSOR_MS_MAX) return false;
     // Where it lacks a majority the others may only be cut off, and hold what is needed when they are back.
-    return decidesAlone(node) || (this.#patience === "in-hope" && !canHandOver(node));
+    return decidesAlone(node) || (this.#policy === "while-peers-reachable" && !canHandOver(node));
   }
 
   #isFree(): boolean {
     const { router, control } = this.#node;
     if (router.outstanding > 0) return false;
-    return !control.isListed || (this.#patience !== "always" && isWholeStop(this.#node));
+    return !control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));
   }
 }
 
-/** What is on a disk stays there. */
-async function sayWhatIsLost(node: LeavingMember): Promise<void> {
+/** A durable node loses nothing: its data stays on its disk. */
+async function logLoss(node: DrainingMember): Promise<void> {
   const loss = node.durable ? null : await lossNow(node);
   if (loss !== null) node.log("warn", `lost with this node: ${lossText(loss)}`);
 }
 
 /** The map counts on this node: it was never told, or it gave the node up for dead meanwhile and took it back. */
-function isCountedOn(node: LeavingMember): boolean {
+function isCountedOn(node: DrainingMember): boolean {
   const { map } = node.control;
   return map !== null && findMember(map, node.nodeId)?.state === "alive";
 }

@@ -76,8 +76,8 @@ export class NodeSupervisor {
   }
 
   #adopt(node: ClusterNode): void {
-    node.onGiveUp = (address) => this.succeed("this node's cluster is empty", [address]);
-    node.onRemoved = (addresses) => this.succeed("the cluster has removed this node", addresses);
+    node.hooks.onGiveUp = (address) => this.succeed("this node's cluster is empty", [address]);
+    node.hooks.onRemoved = (addresses) => this.succeed("the cluster has removed this node", addresses);
   }
 }
 

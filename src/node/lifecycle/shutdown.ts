@@ -1,141 +1,140 @@
 /**
- * The ways in which a node inside a program ends. An order to leave is refused where it would lose something, and then waits as long as it
- * takes. A program that ends cannot wait for ever: it has a budget. And anybody can end a node at once, which is a crash to the others.
+ * The two orderly ways of a node instance to `closed`: through `draining` (it leaves for good, see `drain.ts`) or
+ * through `stopping` (it stays a member and keeps its disk). Both release clients while requests can still be forwarded.
  */
-import { CremaError } from "../../base/errors.ts";
+
+import type { MessageApi } from "../../api/message-api.ts";
 import type { NodeId } from "../../base/ids.ts";
-import type { LeaveOptions } from "../../contracts/admin-api.ts";
-import type { ClusterNode } from "../cluster-node.ts";
-import type { Patience } from "./drain-policy.ts";
-import { refuseLoss, refuseLossAtEnd } from "./leave-check.ts";
+import type { Watches } from "../../changes/watches.ts";
+import { StopNotice } from "../../cluster/stop-notice.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { Background } from "../../scheduler/background.ts";
+import type { Rpc } from "../../transport/rpc.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { DrainingMember } from "./drain.ts";
+import { Drain } from "./drain.ts";
+import type { DrainPolicy } from "./drain-policy.ts";
+import { shorterPolicy } from "./drain-policy.ts";
+import { handOverEventual } from "./eventual-hand-over.ts";
+import type { Lifecycle } from "./lifecycle.ts";
+import type { NodeStanding } from "./standing.ts";
+import { otherMembers } from "./whole-stop.ts";
 
-export interface EndingsDeps {
-  /** The node as it is now: it may have come back under another id. */
-  readonly current: () => ClusterNode;
-  readonly closeServers: () => Promise<void>;
-  /** Closes everything at once. */
-  readonly shut: () => Promise<void>;
+/** The operator who ordered a drain accepts the loss of data. */
+const METHOD_ACCEPT_LOSS = "node.accept-loss";
+const ACCEPT_LOSS_TIMEOUT_MS = 2_000;
+/** How long a stopping node waits for others to take over its leaderships. */
+const HAND_OVER_MS_MAX = 5_000;
+
+export interface DrainOptions {
+  /** Default `until-timeout`. */
+  readonly policy?: DrainPolicy;
 }
 
-export class Endings {
-  readonly #parts: EndingsDeps;
-  /** Leaving or stopping in order. */
-  #order: Promise<void> | null = null;
-  #closing: Promise<void> | null = null;
-  #ended: Promise<void> | null = null;
-  /** The program ends, or the loss is accepted: nothing is refused any more. */
-  #mustEnd = false;
+export interface ShutdownDeps extends DrainingMember {
+  readonly lifecycle: Lifecycle;
+  readonly standing: NodeStanding;
+  readonly calls: Rpc;
+  readonly background: Pick<Background, "hurry">;
+  readonly membership: Pick<Membership, "leaves">;
+  readonly watches: Pick<Watches, "finish">;
+  readonly messageApi: Pick<MessageApi, "finish">;
+}
 
-  constructor(parts: EndingsDeps) {
-    this.#parts = parts;
+export class Shutdown {
+  readonly #node: ShutdownDeps;
+  readonly #stopNotice: StopNotice;
+  /** The longest wait that a drain may still use. */
+  #policyLimit: DrainPolicy = "until-safe";
+  #drain: Drain | null = null;
+
+  constructor(node: ShutdownDeps) {
+    this.#node = node;
+    this.#stopNotice = new StopNotice(node.nodeId, node.groups, node.calls);
+    node.calls.handle(METHOD_ACCEPT_LOSS, () => {
+      this.limitDrain("until-timeout");
+      return null;
+    });
   }
 
-  /** It is on its way out, one way or another. */
-  get begun(): boolean {
-    return this.#order !== null || this.isClosing;
+  /** Drains the node and closes it. Does nothing if it is draining or closed already. */
+  async leave(
+    closeServers: () => Promise<void>,
+    { policy = "until-timeout" }: DrainOptions = {},
+  ): Promise<void> {
+    const node = this.#node;
+    if (!node.lifecycle.enter("draining")) return;
+    this.#drain = new Drain(node, shorterPolicy(this.#policyLimit, policy));
+    node.background.hurry();
+    node.membership.leaves();
+    node.events.emit({ type: "leaving" });
+    await this.#drain.run(() => this.#releaseClients(closeServers));
+    await this.#close();
   }
 
-  get isClosing(): boolean {
-    return this.#closing !== null || this.#ended !== null;
-  }
-
-  /** Rejects with CREMA_LEAVE_REFUSED when it must not leave; then nothing has happened. */
-  leave({ force = false }: LeaveOptions = {}): Promise<void> {
-    if (force) this.#mayLose();
-    this.#order ??= this.#leave("unless-all-leave");
-    return this.#order;
-  }
-
-  /** The cluster map says that this node leaves: whoever ordered it has been refused or not. */
-  leaveAsAsked(): Promise<void> {
-    this.#order ??= this.#leave("always");
-    return this.#order;
-  }
-
-  /** Resolves when the cluster knows that this node leaves; then it does. */
-  async beginDrain({ force = false }: LeaveOptions = {}): Promise<void> {
-    if (force) this.#mayLose();
-    if (this.begun) return;
-    const { control, nodeId, options } = this.#parts.current();
-    if (!force) await refuseLoss(this.#parts.current(), nodeId);
-    try {
-      await control.drain(nodeId, options.requestTimeoutMs);
-    } catch (error) {
-      if (!force || !(error instanceof CremaError)) throw error;
+  /** Hands over the node's leaderships and closes it. Does nothing if it is ending already. */
+  async stop(closeServers: () => Promise<void>): Promise<void> {
+    const node = this.#node;
+    if (!node.lifecycle.enter("stopping")) return;
+    node.events.emit({ type: "stopping" });
+    node.standing.update();
+    const budgetMs = Math.min(HAND_OVER_MS_MAX, node.options.drainTimeoutMs);
+    const untilMs = node.clock.nowMs() + node.options.drainTimeoutMs;
+    if (budgetMs > 0) await node.waitFor(() => !isNeeded(node) || !hasSuccessor(node), budgetMs);
+    await this.#releaseClients(closeServers);
+    if (budgetMs > 0) {
+      await handOverEventual(node, { keepsDisk: true, untilMs: () => untilMs });
+      await this.#stopNotice.give();
     }
+    await this.#close();
   }
 
-  stop(): Promise<void> {
-    this.#mayLose();
-    this.#order ??= this.#end();
-    return this.#order;
+  /** The running drain, or a later one, waits no longer than `policy` allows. */
+  limitDrain(policy: DrainPolicy): void {
+    this.#policyLimit = shorterPolicy(this.#policyLimit, policy);
+    this.#drain?.limit(policy);
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
+  /** Gossip has spread the node's leave message. */
+  leaveGossiped(): void {
+    this.#drain?.leaveGossiped();
   }
 
-  terminate(): Promise<void> {
-    this.#ended ??= this.#parts.shut();
-    return this.#ended;
+  /** Notifies `target`, which is draining, that it need not wait until others hold its data. */
+  async acceptLossOf(target: NodeId): Promise<void> {
+    const { calls, log } = this.#node;
+    await calls
+      .call(target, METHOD_ACCEPT_LOSS, null, { timeoutMs: ACCEPT_LOSS_TIMEOUT_MS })
+      .catch((error: unknown) =>
+        log("warn", `failed to send forced leave to node ${target}: ${String(error)}`),
+      );
   }
 
-  /** From now on the node goes when its budget is over, whatever is lost. */
-  #mayLose(patience: Patience = "in-budget"): void {
-    this.#mustEnd = true;
-    this.#parts.current().hurry(patience);
+  async #releaseClients(closeServers: () => Promise<void>): Promise<void> {
+    await Promise.all([this.#node.router.locks.releaseAll(), closeServers()]);
   }
 
-  async #leave(patience: Patience): Promise<void> {
-    const node = this.#parts.current();
-    try {
-      // An order has been checked by whoever took it.
-      if (patience !== "always" && !this.#mustEnd) await refuseLossAtEnd(node);
-    } catch (error) {
-      // Somebody may have given up waiting meanwhile.
-      if (!this.#mustEnd) {
-        this.#order = null;
-        throw error;
-      }
-    }
-    await node.leave(this.#parts.closeServers, { patience });
-    await this.terminate();
-  }
-
-  async #end(): Promise<void> {
-    const node = this.#parts.current();
-    if (node.durable) await node.stop(this.#parts.closeServers);
-    else await node.leave(this.#parts.closeServers);
-    await this.terminate();
-  }
-
-  /** Whoever closes a node wants it closed, whatever goes wrong on the way. */
-  async #close(): Promise<void> {
-    const node = this.#parts.current();
-    this.#mayLose("in-hope");
-    await this.stop().catch((error: unknown) =>
-      node.log("warn", `graceful shutdown failed: ${String(error)}`),
-    );
-    await this.terminate();
+  /** Watches and subscriptions end without an error, unlike in an abrupt close. */
+  #close(): Promise<void> {
+    this.#node.watches.finish();
+    this.#node.messageApi.finish();
+    return this.#node.lifecycle.close();
   }
 }
 
-/** What an operator orders of any member. */
-export async function drainOther(
-  node: ClusterNode,
-  target: NodeId,
-  timeoutMs: number,
-  { force = false }: LeaveOptions,
-): Promise<void> {
-  if (!node.view.members().some(({ nodeId }) => nodeId === target))
-    throw new CremaError("CREMA_UNREACHABLE", `no member has the node id ${target}`);
-  if (!force) await refuseLoss(node, target);
-  await node.control.drain(target, node.options.requestTimeoutMs);
-  if (force) await node.acceptLossOf(target);
-  const isGone = (): boolean => !(node.control.map?.members ?? []).some(({ nodeId }) => nodeId === target);
-  if (await node.waitFor(isGone, timeoutMs)) return;
-  throw new CremaError("CREMA_TIMEOUT", `node ${target} is draining, but still holds replicas`, {
-    retryable: true,
+/** Whether the node leads a group, or is one of two voters, as it is briefly while the other takes over. */
+function isNeeded({ groups, nodeId }: Member): boolean {
+  for (const { isLeader, raft } of groups.groups()) {
+    const { voters } = raft.configuration;
+    if (isLeader || (voters.length === 2 && voters.includes(nodeId))) return true;
+  }
+  return false;
+}
+
+/** Whether another member is alive and not stopping. Members that all stop together do not wait for each other. */
+function hasSuccessor(node: Member): boolean {
+  return otherMembers(node).some(({ nodeId }) => {
+    const member = node.gossip.member(nodeId);
+    return member?.state === "alive" && !member.meta.reluctant;
   });
 }

@@ -1,10 +1,11 @@
 /**
- * Whether this node should lead: not while it stops, not while its disk is full, and not while that confirms nothing. What it leads
- * then goes to others, if there are any, and they hand nothing to it. @see Standing
+ * Conditions of a node beside its lifecycle state, and whether it should lead: not while it stops, or while its disk is
+ * full or stalled. Its leaderships then move to other members. @see Standing
  */
 
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { Standing } from "../../host/standing.ts";
+import type { Lifecycle } from "./lifecycle.ts";
 
 export class NodeStanding {
   /** Why the disk has too little space, for people; null when it has enough. */
@@ -13,18 +14,18 @@ export class NodeStanding {
   takesRemovals = false;
   /** Writes wait for the disk for longer than followers wait for a leader. */
   diskStalled = false;
-  #stops = false;
+  /** The log store failed, and writes are refused until a restart. */
+  storeFailure: Error | null = null;
+  /** The cluster map no longer lists the node, although it did not leave. */
+  isRemoved = false;
+  readonly #lifecycle: Lifecycle;
   readonly #take: (standing: Standing) => void;
   readonly #emit: (event: NodeEvent) => void;
 
-  constructor(take: (standing: Standing) => void, emit: (event: NodeEvent) => void) {
+  constructor(lifecycle: Lifecycle, take: (standing: Standing) => void, emit: (event: NodeEvent) => void) {
+    this.#lifecycle = lifecycle;
     this.#take = take;
     this.#emit = emit;
-  }
-
-  stops(): void {
-    this.#stops = true;
-    this.#stand();
   }
 
   /** The disk has too little space (`reason`, for people), or enough again (null). `takesWrites`: it has some. */
@@ -33,20 +34,21 @@ export class NodeStanding {
     const wasFull = this.diskFull !== null;
     this.diskFull = reason;
     this.takesRemovals = takesWrites;
-    this.#stand();
+    this.update();
     if (reason === null) this.#emit({ type: "disk-recovered", reason: "the disk has free space again" });
     else if (!wasFull) this.#emit({ type: "disk-full", reason });
   }
 
   stallChanged(stalled: boolean): void {
     this.diskStalled = stalled;
-    this.#stand();
+    this.update();
     if (stalled) this.#emit({ type: "disk-stalled", reason: "disk writes are stalled" });
     else this.#emit({ type: "disk-recovered", reason: "disk writes have resumed" });
   }
 
-  #stand(): void {
-    if (this.#stops) this.#take("hands-over");
+  /** Applies the standing that follows from the lifecycle state and the disk. */
+  update(): void {
+    if (this.#lifecycle.hasEntered("stopping")) this.#take("hands-over");
     else if (this.diskFull !== null) this.#take(this.takesRemovals ? "short-of-space" : "read-only");
     else this.#take(this.diskStalled ? "hands-over" : "leads");
   }

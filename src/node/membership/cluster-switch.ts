@@ -29,7 +29,7 @@ export async function refuseGivingUp(
   // For a moment after it was founded it is not known to be empty.
   await node.waitFor(() => !wasAlwaysAlone(node) || isWritten(node) !== null, timeoutMs);
   if (isLoneAndEmpty(node)) return;
-  const own = `this node belongs to cluster ${node.clusterId}`;
+  const own = `this node belongs to cluster ${node.control.clusterId}`;
   if (node.control.map?.members.length !== 1)
     throw refused(
       `${own}, which has other members, and clusters never merge. Make it leave, then restart it with the other cluster's --seed`,

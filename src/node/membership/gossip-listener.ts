@@ -2,18 +2,19 @@
  * What a node does about what gossip says. Gossip suggests: here it wakes groups, offers hints and tells the control
  * plane to look; it decides nothing.
  */
-import { type Address, formatAddress } from "../../base/address.ts";
+import { formatAddress } from "../../base/address.ts";
 import { unreachable } from "../../base/assert.ts";
-import type { ClusterId } from "../../base/ids.ts";
 import { MAP_RUMOUR } from "../../cluster/map-spread.ts";
 import type { Member } from "../../contracts/member.ts";
 import { memberSilent } from "../../routing/group-quorum.ts";
 import type { LeaderGossip } from "../../routing/leader-gossip.ts";
 import type { SwimEvent } from "../../swim/output.ts";
 import { WireError } from "../../wire/wire-error.ts";
+import type { Shutdown } from "../lifecycle/shutdown.ts";
 import type { PortWatch } from "../status/port-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
-import type { Encounter, OtherClusters } from "./other-clusters.ts";
+import type { Membership } from "./membership.ts";
+import type { OtherClusters } from "./other-clusters.ts";
 import type { SeedlessStarts } from "./seedless-starts.ts";
 
 /** A member, and those who want to hear what gossip says. */
@@ -22,10 +23,8 @@ export interface ListeningMember extends Member {
   readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
   readonly portWatch: PortWatch;
-  /** Gossip has said this node's farewell often enough. */
-  farewellSpread: boolean;
-  clusterHeard(from: Address, clusterId: ClusterId): void;
-  foreignClusterMet(encounter: Encounter): void;
+  readonly membership: Pick<Membership, "spokenTo" | "foreignClusterMet">;
+  readonly shutdown: Pick<Shutdown, "leaveGossiped">;
 }
 
 type GossipMember = Extract<SwimEvent, { type: "member-died" }>["member"];
@@ -67,13 +66,13 @@ export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event:
       return;
     }
     case "foreign-cluster":
-      node.foreignClusterMet({ ...event, dialled: null });
+      node.membership.foreignClusterMet({ ...event, dialled: null });
       return;
     case "cluster-heard":
-      node.clusterHeard(event.from, event.clusterId);
+      node.membership.spokenTo(event.from, event.clusterId);
       return;
     case "leave-completed":
-      node.farewellSpread = true;
+      node.shutdown.leaveGossiped();
       return;
     case "probe-answered":
       node.portWatch.answered(event.id, event.by);
@@ -88,7 +87,7 @@ export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event:
 
 function hearFrom(node: ListeningMember, { id, address, meta }: GossipMember): void {
   node.control.heardFrom(id, address, meta.clusterId);
-  if (meta.clusterId !== null && meta.clusterId === node.clusterId) node.otherClusters.companyMet();
+  if (meta.clusterId !== null && meta.clusterId === node.control.clusterId) node.otherClusters.companyMet();
 }
 
 function hearOfMember(

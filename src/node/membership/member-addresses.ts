@@ -5,10 +5,11 @@ import { type Address, formatAddress } from "../../base/address.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { ClusterProbe } from "./cluster-probe.ts";
 import type { OtherClusters } from "./other-clusters.ts";
+import type { OwnAddress } from "./own-address.ts";
 import type { SeedlessStarts } from "./seedless-starts.ts";
 
 export interface SeekingMember extends Member {
-  readonly address: Address;
+  readonly ownAddress: OwnAddress;
   /** It had a life before this one. */
   readonly isBack: boolean;
   readonly lookout: ClusterProbe;
@@ -56,7 +57,7 @@ export class MemberAddresses {
       if (id !== this.#node.nodeId && state === "alive") add(address);
     for (const { nodeId, address } of this.#node.control.map?.members ?? [])
       if (nodeId !== this.#node.nodeId) add(address);
-    found.delete(formatAddress(this.#node.address));
+    found.delete(formatAddress(this.#node.ownAddress.value));
     return [...found.values()];
   }
 }

@@ -18,24 +18,26 @@ import type { Eventual } from "../../eventual/eventual.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import type { Router } from "../../routing/router.ts";
 import type { Rpc } from "../../transport/rpc.ts";
+import type { NodeHooks } from "../assembly/base-layer.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { NodeStanding } from "../lifecycle/standing.ts";
 import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
 import type { OutageWatch } from "../status/outage-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
 import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
 import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
+import type { Encounter } from "./other-clusters.ts";
 
 /** A node that a cluster may take in, and give up again. */
 export interface BelongingNode extends SeekingMember {
   readonly router: Router;
   readonly moves: ShardMoves;
   readonly eventual: Eventual;
-  readonly sweep: { readonly outages: OutageWatch };
-  readonly leavesForGood: boolean;
-  readonly onRemoved: (addresses: readonly Address[]) => void;
-  readonly onDisplaced: (reason: string) => void;
-  readonly onDrainAsked: () => void;
+  readonly outages: OutageWatch;
+  readonly lifecycle: Lifecycle;
+  readonly standing: NodeStanding;
+  readonly hooks: NodeHooks;
   identity(): MemberIdentity;
-  close(): Promise<void>;
 }
 
 export interface MembershipDeps {
@@ -50,10 +52,6 @@ export interface MembershipDeps {
 }
 
 export class Membership {
-  /** The cluster map listed this node once and does not any more, though it did not leave. */
-  removed = false;
-  /** When this process became part of its cluster, on the monotonic clock. */
-  enteredAtMs = Number.NEGATIVE_INFINITY;
   readonly #parts: MembershipDeps;
   readonly #memory: NodeMemory;
   readonly #joining: Joining;
@@ -114,12 +112,12 @@ export class Membership {
   checkFormerSelf(begin: () => void): void {
     const { node, ports, calls } = this.#parts;
     const former = formerAddress(ports.past, node.nodeId);
-    if (former === null || sameAddress(former, node.address)) {
+    if (former === null || sameAddress(former, node.ownAddress.value)) {
       begin();
       return;
     }
     void formerSelfAt(former, calls).then((conflict) => {
-      if (node.closed) return;
+      if (node.lifecycle.isClosed) return;
       if (conflict === null) begin();
       else this.#displaced(conflict);
     });
@@ -143,7 +141,15 @@ export class Membership {
 
   /** A member of `clusterId` at `from` speaks to this node, which has no cluster. */
   spokenTo(from: Address, clusterId: ClusterId): void {
-    this.#joining.spokenTo(from, clusterId);
+    if (!this.#parts.node.lifecycle.isClosed) this.#joining.spokenTo(from, clusterId);
+  }
+
+  /** A member of another cluster was met. The node may give up its own cluster for that one. */
+  foreignClusterMet(encounter: Encounter): void {
+    const { lifecycle, otherClusters, hooks } = this.#parts.node;
+    if (lifecycle.isClosed) return;
+    const successor = otherClusters.met(encounter);
+    if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
   }
 
   /** This machine has another address. */
@@ -155,7 +161,6 @@ export class Membership {
   /** This node has entered `clusterId`. */
   entered(clusterId: ClusterId, founded: boolean): void {
     const { node, ports } = this.#parts;
-    this.enteredAtMs = node.clock.nowMs();
     this.#memory.entered(clusterId);
     node.links.identityChanged();
     node.gossip.updateMeta({ clusterId });
@@ -184,7 +189,8 @@ export class Membership {
     if (this.#entered && listed !== null && listed.boot !== node.boot) this.#returning.start();
     this.#relocation.look();
     // Of an earlier life of this node it was asked in vain: whoever started it again wants it to stay.
-    if (listed?.state === "draining" && listed.boot === node.boot && !node.leavesForGood) node.onDrainAsked();
+    if (listed?.state === "draining" && listed.boot === node.boot && !node.lifecycle.leavesForGood)
+      node.hooks.onDrainAsked();
     if (previous === null) {
       if (node.options.keyHash === "crc16" && map.keyHash !== "crc16")
         node.log("warn", "--key-hash crc16 has no effect: the cluster was founded with xxhash64");
@@ -195,11 +201,11 @@ export class Membership {
   /** The cluster went on without this node. Its members are at `members`. */
   outcast(members: readonly Address[]): void {
     const { node } = this.#parts;
-    if (this.removed || node.closed) return;
-    this.removed = true;
+    if (node.standing.isRemoved || node.lifecycle.isClosed) return;
+    node.standing.isRemoved = true;
     node.log("warn", "the cluster declared this node dead and removed it");
-    node.sweep.outages.outcast();
-    node.onRemoved(members);
+    node.outages.outcast();
+    node.hooks.onRemoved(members);
   }
 
   /** It leaves for good: nobody need be told that it is back. */
@@ -220,11 +226,13 @@ export class Membership {
 
   #displaced(by: string): void {
     const { node } = this.#parts;
-    if (node.closed) return;
+    if (node.lifecycle.isClosed) return;
     const reason = `${by}: this data directory is a copy or an old state of that node's disk`;
     node.log("error", reason);
-    void node.close();
-    node.onDisplaced(reason);
+    node.lifecycle
+      .close()
+      .catch((error: unknown) => node.log("error", `failed to close the node: ${String(error)}`));
+    node.hooks.onDisplaced(reason);
   }
 
   #reported(

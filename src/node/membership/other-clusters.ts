@@ -170,7 +170,8 @@ export class OtherClusters {
   }
 
   #reason(): string | null {
-    const { clusterId, durable } = this.#node;
+    const { durable } = this.#node;
+    const { clusterId } = this.#node.control;
     if (this.#owner !== null) {
       const { clusterId: theirs, from } = this.#owner;
       const found =

@@ -9,6 +9,7 @@ import type { Member } from "../../contracts/member.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
+import type { OwnAddress } from "./own-address.ts";
 
 const KEY_PREFIX = "alone/";
 /** The rest of a key that names an address. What is longer is told apart by its beginning. */
@@ -26,12 +27,12 @@ export interface SeedlessStartsDeps {
 
 /** null: `node` cannot tell how it was started, or has no cluster to tell. */
 export function ownStart(
-  node: Pick<Member, "options" | "clusterId"> & { readonly address: Address },
+  node: Pick<Member, "options" | "control"> & { readonly ownAddress: OwnAddress },
 ): ReturnType<SeedlessStartsDeps["own"]> {
   const { port, seeds, bootstrap } = node.options;
   // In a later life than the first the options are not those of the command line.
-  if (node.clusterId === null || port === 0 || bootstrap === "never") return null;
-  return { address: node.address, isLone: seeds.length === 0 };
+  if (node.control.clusterId === null || port === 0 || bootstrap === "never") return null;
+  return { address: node.ownAddress.value, isLone: seeds.length === 0 };
 }
 
 export class SeedlessStarts {

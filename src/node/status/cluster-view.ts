@@ -77,7 +77,7 @@ export class ClusterView {
     const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
     return {
       nodeId: this.#node.nodeId,
-      clusterId: this.#node.clusterId,
+      clusterId: this.#node.control.clusterId,
       clusterVersion: this.#node.version.current,
       mapVersion: map?.version ?? 0,
       shardCount: map?.shardCount ?? 0,

@@ -11,10 +11,8 @@ import type { OtherClusters } from "../membership/other-clusters.ts";
 
 /** A member, and what may keep it from serving. */
 export interface ServingMember extends Member {
-  readonly removed: boolean;
-  readonly storeFailure: Error | null;
   readonly standing: NodeStanding;
-  readonly waitingFor: string;
+  readonly membership: { readonly waitingFor: string };
   readonly otherClusters: OtherClusters;
 }
 
@@ -33,14 +31,14 @@ const UNSAID: MemberTrouble = Object.freeze({
 
 /** Why `node` cannot serve, whatever the others do; null when it can. */
 export function ownHindrance(node: ServingMember): MemberTrouble | null {
-  if (node.closed) return trouble("stopping", "the node is closed");
-  if (node.leaving) return trouble("stopping", "the node is leaving");
-  if (node.removed)
+  if (node.lifecycle.isClosed) return trouble("stopping", "the node is closed");
+  if (node.lifecycle.isEnding) return trouble("stopping", "the node is leaving");
+  if (node.standing.isRemoved)
     return trouble("removed", "the cluster has removed this node: restart it to join again under a new id");
-  if (node.storeFailure !== null)
+  if (node.standing.storeFailure !== null)
     return trouble(
       "store-failed",
-      `log store failed (${node.storeFailure.message}); writes are refused until restart`,
+      `log store failed (${node.standing.storeFailure.message}); writes are refused until restart`,
     );
   const { diskFull, takesRemovals } = node.standing;
   if (diskFull !== null)
@@ -48,7 +46,7 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
       "disk-full",
       `${diskFull}: read-only${takesRemovals ? ", except for deletions," : ""} until space is freed`,
     );
-  if (node.control.map === null) return trouble("waiting", node.waitingFor);
+  if (node.control.map === null) return trouble("waiting", node.membership.waitingFor);
   if (node.otherClusters.refusal !== null) return trouble("barred", node.otherClusters.refusal);
   if (!node.control.isListed)
     return trouble("waiting", "the cluster does not list this node as a member yet");

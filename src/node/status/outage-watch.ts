@@ -8,6 +8,7 @@ import type { Member } from "../../contracts/member.ts";
 import type { MissingMember, NodeEvent } from "../../contracts/node-events.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
+import type { NodeStanding } from "../lifecycle/standing.ts";
 import type { OtherClusters } from "../membership/other-clusters.ts";
 import { wayBack } from "./loss-advice.ts";
 import { type OutageNews, Outages, type Trouble } from "./outages.ts";
@@ -19,7 +20,7 @@ const PATIENCE_TIMEOUTS = 5;
 const STARTING_MS = 15_000;
 
 export interface WatchedMember extends Member {
-  readonly removed: boolean;
+  readonly standing: NodeStanding;
   readonly otherClusters: OtherClusters;
 }
 
@@ -63,8 +64,8 @@ export class OutageWatch {
 
   /** Who leaves, or is no member, has other things to say. */
   #minds(): boolean {
-    const { control, leaving, removed, closed, otherClusters } = this.#node;
-    return control.isListed && !leaving && !removed && !closed && otherClusters.refusal === null;
+    const { control, lifecycle, standing, otherClusters } = this.#node;
+    return control.isListed && !lifecycle.isEnding && !standing.isRemoved && otherClusters.refusal === null;
   }
 
   /**

@@ -76,7 +76,7 @@ export class HaltedReplica {
     const { node, onOver } = this.#deps;
     const { halt, isDamaged } = this.group.guard;
     const shard = this.#shard;
-    if (node.closed) return;
+    if (node.lifecycle.isClosed) return;
     if (halt === null || this.group.closed) {
       if (this.#reported !== 0) node.events.emit({ type: "shard-resumed", shard, index: this.#reported });
       onOver(this);

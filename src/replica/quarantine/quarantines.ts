@@ -146,7 +146,7 @@ export class Quarantines {
       const replicas = await this.#survey(shard, this.#living(), false);
       // The replica that salvages is the only one that can tell whether the skip has worked.
       if ([...replicas].some(([at, health]) => (source ?? at) === at && isPast(health))) return plan;
-      if (node.closed || node.clock.nowMs() >= deadlineMs) break;
+      if (node.lifecycle.isClosed || node.clock.nowMs() >= deadlineMs) break;
       await new Promise<void>((resolve) => node.clock.setTimer(LOOK_EVERY_MS, resolve));
     }
     const message = `the skip of entry ${index} of shard ${shard} was proposed and has not taken effect yet; see 'crema status'`;

@@ -4,7 +4,7 @@ import type { Random } from "../../base/random.ts";
 import { ClusterClient } from "../../client/cluster-client.ts";
 import type { Consistency } from "../../eventual/consistency.ts";
 import type { KeyspaceSettings } from "../../eventual/settings.ts";
-import { ClusterNode } from "../../node/cluster-node.ts";
+import type { ClusterNode } from "../../node/cluster-node.ts";
 import { EventualKeyspace } from "../../node/keyspaces/eventual-keyspace.ts";
 import type { EventualOptions, KeyspaceApi } from "../../node/keyspaces/keyspace-api.ts";
 import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
@@ -152,6 +152,6 @@ function isClient(program: Program): program is ClientProgram {
 
 function doorOf({ source }: Program): KeyspaceApi {
   if (source instanceof ClusterClient) return source.keyspaces;
-  if (source instanceof ClusterNode) return new LocalKeyspaces(() => source);
+  if ("lifecycle" in source) return new LocalKeyspaces(() => source as ClusterNode);
   throw new TypeError("a program is a client or a member");
 }

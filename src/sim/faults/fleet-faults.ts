@@ -3,7 +3,7 @@
  * command. None of it is an accident, so none of it may cost anything.
  */
 import { CremaError } from "../../base/errors.ts";
-import { drainOther } from "../../node/lifecycle/shutdown.ts";
+import { drainOther } from "../../node/lifecycle/shutdown-requests.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";
 

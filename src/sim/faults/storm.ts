@@ -111,8 +111,8 @@ export class Storm {
     const { fleet, nodes, seedsFor } = this.#parts;
     while (fleet.staying < nodes) fleet.addMachine();
     for (const life of fleet.lives) {
-      const { groups, storeFailure, otherClusters } = life.node;
-      if (groups.failedGroups.size > 0 || storeFailure !== null) fleet.kill(life, "killed");
+      const { groups, standing, otherClusters } = life.node;
+      if (groups.failedGroups.size > 0 || standing.storeFailure !== null) fleet.kill(life, "killed");
       else if (otherClusters.givesWay) this.#empty(life);
     }
     for (const machine of fleet.machines) {

@@ -47,7 +47,9 @@ export const emptySeed: Scenario = {
       JOINED_LIMIT_MS,
       () => {
         const { life } = victim.host;
-        return life?.node.control.isListed === true ? null : (life?.node.waitingFor ?? "it does not run");
+        return life?.node.control.isListed === true
+          ? null
+          : (life?.node.membership.waitingFor ?? "it does not run");
       },
     );
     world.measure(isCutOff ? "joined, after the healing (ms)" : "joined (ms)", joinedMs);

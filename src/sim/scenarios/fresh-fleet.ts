@@ -45,7 +45,7 @@ export const freshFleet: Scenario = {
     await world.until("all machines are members of the cluster", DOWN_MS + JOINED_LIMIT_MS, () => {
       const stranger = fleet.lives.find(({ node }) => !node.control.isListed);
       if (fleet.lives.length < count) return `${fleet.lives.length} of ${count} run`;
-      return stranger === undefined ? null : `${stranger.name}: ${stranger.node.waitingFor}`;
+      return stranger === undefined ? null : `${stranger.name}: ${stranger.node.membership.waitingFor}`;
     });
     const clusters = new Set(world.heard.since(0, "founded").map(({ event }) => event.clusterId));
     world.demand(clusters.size === 1, "one cluster is founded", () => [...clusters].join(" "));
@@ -89,7 +89,7 @@ class Arrivals {
     if (isMember) this.#world.measure("joined, after the node and enough seeds started (ms)", tookMs);
     if (tookMs <= JOINED_LIMIT_MS) return;
     const promise = `a node joins within ${JOINED_LIMIT_MS / 1_000} s after it and enough seeds have started`;
-    this.#world.judge.fail("scenario", promise, life.node.waitingFor, [life.name]);
+    this.#world.judge.fail("scenario", promise, life.node.membership.waitingFor, [life.name]);
   }
 }
 

@@ -40,7 +40,9 @@ export const removedReturns: Scenario = {
     const joinedMs = await world.until("a removed node rejoins", REJOINED_LIMIT_MS, () => {
       const { life } = victim.host;
       if (life === null) return "it does not run";
-      return life.node.nodeId !== nodeId && life.node.control.isListed ? null : life.node.waitingFor;
+      return life.node.nodeId !== nodeId && life.node.control.isListed
+        ? null
+        : life.node.membership.waitingFor;
     });
     world.measure("a member again, under a new id (ms)", joinedMs);
     await world.pass(CALM_MS);

@@ -97,7 +97,7 @@ export const safeToStop: Scenario = {
 
 async function member(world: ScenarioWorld, life: FleetLife): Promise<void> {
   const tookMs = await world.until("a new machine becomes a member", MEMBER_LIMIT_MS, () =>
-    life.node.control.isListed ? null : life.node.waitingFor,
+    life.node.control.isListed ? null : life.node.membership.waitingFor,
   );
   world.measure("a new machine is a member (ms)", tookMs);
 }

@@ -6,7 +6,7 @@ import type { Address } from "../../base/address.ts";
 import { type FsyncPolicy, parseFsync } from "../../base/fsync-policy.ts";
 import type { GroupId } from "../../base/ids.ts";
 import { Random } from "../../base/random.ts";
-import type { LeaveManner } from "../../node/lifecycle/drain.ts";
+import type { DrainOptions } from "../../node/lifecycle/shutdown.ts";
 import type { KeyHash } from "../../placement/key-hash.ts";
 import type { Resolver } from "../../ports/network.ts";
 import { whatIsMissing } from "../calm.ts";
@@ -226,7 +226,7 @@ export class ScenarioWorld {
   }
 
   /** SIGTERM; clients of this node finish what they asked and go to another one when its doors close. */
-  leave(life: FleetLife, manner: LeaveManner = {}): Promise<void> {
+  leave(life: FleetLife, manner: DrainOptions = {}): Promise<void> {
     return this.fleet.leave(life, () => this.#closeServers(life), manner);
   }
 

@@ -76,7 +76,7 @@ export const founderReturns: Scenario = {
       const { life } = founder.host;
       return life !== null && fleet.members.includes(life)
         ? null
-        : (life?.node.waitingFor ?? "it does not run");
+        : (life?.node.membership.waitingFor ?? "it does not run");
     });
     world.measure(isCutOff ? "joined, when started again (ms)" : "joined (ms)", joinedMs);
     for (const { node, name } of fleet.lives)

@@ -69,7 +69,7 @@ export const seedsDown: Scenario = {
     const back = await seedReturns(world, names, seeds);
     const joinedMs = await world.until("newcomers join when a seed is back", JOINED_LIMIT_MS, () => {
       const waiting = newcomers.find(({ node }) => !node.control.isListed);
-      return waiting === undefined ? null : `${waiting.name}: ${waiting.node.waitingFor}`;
+      return waiting === undefined ? null : `${waiting.name}: ${waiting.node.membership.waitingFor}`;
     });
     world.measure(`joined, after ${back} (ms)`, joinedMs);
     for (const { node, name } of fleet.lives)

@@ -103,9 +103,9 @@ async function refuseStranger(world: ScenarioWorld, speaks: VersionRange): Promi
   const stranger: FleetLife = world.bootNew({ speaks });
   await world.pass(STRANGER_MS);
   world.demand(
-    stranger.node.clusterId === null && stranger.node.waitingFor.includes("need release"),
+    stranger.node.clusterId === null && stranger.node.membership.waitingFor.includes("need release"),
     "an old release reports which release is required",
-    () => `${stranger.node.clusterId}: ${stranger.node.waitingFor}`,
+    () => `${stranger.node.clusterId}: ${stranger.node.membership.waitingFor}`,
   );
   world.lose(stranger);
 }

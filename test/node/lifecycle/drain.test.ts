@@ -21,6 +21,6 @@ describe("a node whose drain failed", () => {
       cluster.members[0]?.node.control.map?.removed.includes(cutOff.node.nodeId) === true;
     expect(await cluster.until(isRemoved, 60_000)).toBe(true);
     cluster.network.heal();
-    expect(await cluster.until(() => cutOff.node.removed, 60_000)).toBe(true);
+    expect(await cluster.until(() => cutOff.node.standing.isRemoved, 60_000)).toBe(true);
   });
 });

@@ -2,7 +2,7 @@
  * An order to remove a member that is dead, and whose disk might come back: on whole nodes, in virtual time.
  */
 import { describe, expect, test } from "vitest";
-import { drainOther } from "../../../src/node/lifecycle/shutdown.ts";
+import { drainOther } from "../../../src/node/lifecycle/shutdown-requests.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 4, deadGraceMs: 1_500 };
@@ -32,7 +32,7 @@ describe("a dead member of three that is told to leave", () => {
       expect(await cluster.settle(second.node.cache.consistentGet("k"))).toBe("before");
       // Its disk comes back: it is no member any more, and says so.
       const returned = await cluster.startDurable(3, [1, 2, 3], OPTIONS);
-      expect(await cluster.until(() => returned.node.removed, 30_000)).toBe(true);
+      expect(await cluster.until(() => returned.node.standing.isRemoved, 30_000)).toBe(true);
     });
   }
 
@@ -42,8 +42,8 @@ describe("a dead member of three that is told to leave", () => {
     for (const { address } of [first, second]) cluster.network.partition(third.address, address);
     await cluster.run(10_000);
     await cluster.settle(drainOther(first.node, third.node.nodeId, 20_000, {}));
-    expect(third.node.removed).toBe(false);
+    expect(third.node.standing.isRemoved).toBe(false);
     cluster.network.heal();
-    expect(await cluster.until(() => third.node.removed, 30_000)).toBe(true);
+    expect(await cluster.until(() => third.node.standing.isRemoved, 30_000)).toBe(true);
   });
 });

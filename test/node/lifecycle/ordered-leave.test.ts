@@ -5,8 +5,8 @@
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../../src/base/errors.ts";
 import { Random } from "../../../src/base/random.ts";
-import { drainOther } from "../../../src/node/lifecycle/shutdown.ts";
 import { refuseLoss } from "../../../src/node/lifecycle/leave-check.ts";
+import { drainOther } from "../../../src/node/lifecycle/shutdown-requests.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
@@ -19,8 +19,8 @@ const SEEDS = Array.from(
 
 /** A member that ends when it has left, as a process does. */
 function follow(cluster: VirtualCluster, member: VirtualMember): void {
-  member.node.onDrainAsked = () => {
-    const left = member.node.leave(async () => {}, { patience: "always" });
+  member.node.hooks.onDrainAsked = () => {
+    const left = member.node.leave(async () => {}, { policy: "until-safe" });
     void left.then(() => member.alive && cluster.kill(member));
   };
 }

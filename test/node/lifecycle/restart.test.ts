@@ -68,7 +68,7 @@ class Restarts {
     const { host } = this;
     const { probe } = this.witness;
     const member = await this.cluster.startDurable(machine, SEED_MACHINES, options, { disk, host, probe });
-    member.node.onRemoved = () => void this.removed.add(machine);
+    member.node.hooks.onRemoved = () => void this.removed.add(machine);
     const known = this.ids.get(machine);
     if (known !== undefined) expect(member.node.nodeId, this.told).toBe(known);
     this.ids.set(machine, member.node.nodeId);

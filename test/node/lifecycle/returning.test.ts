@@ -170,7 +170,7 @@ describe("a durable node", () => {
     const terms = termsOf(spare);
     const back = await cluster.startDurable(2, SEEDS, OPTIONS);
     expect(back.node.nodeId).toBe(lost.node.nodeId);
-    expect(await cluster.until(() => back.node.removed, 20_000)).toBe(true);
+    expect(await cluster.until(() => back.node.standing.isRemoved, 20_000)).toBe(true);
     await cluster.run(5_000);
     expect(termsOf(spare)).toEqual(terms);
   });

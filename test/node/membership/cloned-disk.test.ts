@@ -26,11 +26,11 @@ for (const seed of [701, 702, 703]) {
     const disk = cluster.disk(3).cutAt(Number.POSITIVE_INFINITY);
     const copy = await cluster.startDurable(4, [1], {}, { disk, probe: witness.probe });
     let reason = "";
-    copy.node.onDisplaced = (told) => {
+    copy.node.hooks.onDisplaced = (told) => {
       reason = told;
     };
     expect(copy.node.nodeId).toBe(original.node.nodeId);
-    expect(await cluster.until(() => copy.node.closed, 2_000)).toBe(true);
+    expect(await cluster.until(() => copy.node.lifecycle.isClosed, 2_000)).toBe(true);
     expect(reason).toContain("held by two live processes");
     expect([...copy.node.groups.groups()]).toEqual([]);
     copy.alive = false;
@@ -39,7 +39,7 @@ for (const seed of [701, 702, 703]) {
     await cluster.run(1_000);
     cluster.kill(first);
     expect(await cluster.until(() => cluster.leaders().every((leader) => leader !== null), 5_000)).toBe(true);
-    expect(original.node.closed).toBe(false);
+    expect(original.node.lifecycle.isClosed).toBe(false);
     expect(witness.violations).toEqual([]);
   });
 }

@@ -97,7 +97,7 @@ describe("a founder that was cut off when it was started again", () => {
     const cluster = await clusterOf(2, 3);
     const { again, others } = await foundAgainCutOff(cluster);
     let successor: unknown = null;
-    again.node.onGiveUp = (address) => {
+    again.node.hooks.onGiveUp = (address) => {
       successor = address;
     };
     cluster.network.heal();
@@ -192,7 +192,7 @@ describe("a node that starts with the disk of another cluster", () => {
     cluster.kill(stray);
     const again = await cluster.startDurable(9, [1], OPTIONS);
     let isGivenUp = false;
-    again.node.onGiveUp = () => {
+    again.node.hooks.onGiveUp = () => {
       isGivenUp = true;
     };
     expect(await cluster.until(() => isGivenUp, 75_000)).toBe(true);

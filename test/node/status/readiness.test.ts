@@ -9,11 +9,8 @@ const SOMEBODY = "00000000000000aa" as NodeId;
 function memberOf(shardCount: number, leaderless: ReadonlySet<number>) {
   let asked = 0;
   const node = {
-    closed: false,
-    leaving: false,
-    removed: false,
-    storeFailure: null,
-    standing: { diskFull: null },
+    lifecycle: { isClosed: false, isEnding: false },
+    standing: { diskFull: null, isRemoved: false, storeFailure: null },
     otherClusters: { refusal: null },
     control: { map: { shardCount }, isListed: true },
     groups: { failedGroups: new Set(), get: () => ({ raft: { leader: SOMEBODY } }) },

@@ -8,7 +8,7 @@ import { Random } from "../../../src/base/random.ts";
 import { type NodeOptions, resolveNodeOptions } from "../../../src/config/options.ts";
 import type { RaftGroup } from "../../../src/host/raft-group.ts";
 import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
-import { ClusterNode } from "../../../src/node/cluster-node.ts";
+import { createClusterNode } from "../../../src/node/cluster-node.ts";
 import { loadKeyHash } from "../../../src/placement/key-hash.ts";
 import type { Resolver } from "../../../src/ports/network.ts";
 import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from "../../../src/raft/configuration.ts";
@@ -209,7 +209,7 @@ export class WatchedCluster {
     });
     const holder: { life: Life | null } = { life: null };
     const probe = this.#observer?.probeFor(() => holder.life as Life);
-    const inside = new ClusterNode(
+    const inside = createClusterNode(
       {
         clock: process,
         random: this.random.fork(),

@@ -158,7 +158,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/node/lifecycle/drain.ts",
-        find: '    return !control.isListed || (this.#patience !== "always" && isWholeStop(this.#node));\n',
+        find: '    return !control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));\n',
         replace: "    return control !== null;\n",
       },
     ],

@@ -1,0 +1,200 @@
+/** Layer 2 of a node: Raft groups, gossip and the control plane. With the base layer it makes a `Member`. */
+
+import type { CloseStack } from "../../base/close-stack.ts";
+import type { GroupId, NodeId } from "../../base/ids.ts";
+import { SYSTEM_GROUP } from "../../base/ids.ts";
+import type { Random } from "../../base/random.ts";
+import type { ControlPlaneParts } from "../../cluster/control-plane.ts";
+import { ControlPlane } from "../../cluster/control-plane.ts";
+import { DEFAULT_CONTROL_OPTIONS } from "../../cluster/control-situation.ts";
+import { LeaderTable } from "../../cluster/leader-table.ts";
+import { Gossip } from "../../host/gossip.ts";
+import { MultiRaft } from "../../host/multi-raft.ts";
+import type { MultiRaftEvents } from "../../host/multi-raft-events.ts";
+import { DEFAULT_HOST_OPTIONS } from "../../host/options.ts";
+import { ApplyJournal } from "../../host/quarantine/apply-journal.ts";
+import { resolveRaftOptions } from "../../raft/options.ts";
+import { ShardService } from "../../replica/shard-service.ts";
+import { KnownLeaders } from "../../routing/known-leaders.ts";
+import { resolveSwimOptions } from "../../swim/options.ts";
+import type { SwimEvent } from "../../swim/output.ts";
+import { FRAME_RAFT } from "../../wire/frame-types.ts";
+import type { NodePorts } from "../node-ports.ts";
+import type { BaseLayer } from "./base-layer.ts";
+import type { ListenerSlot } from "./listener-slot.ts";
+
+export interface ConsensusLayer {
+  readonly groups: MultiRaft;
+  readonly shards: ShardService;
+  readonly gossip: Gossip;
+  readonly control: ControlPlane;
+  readonly leaders: LeaderTable;
+  readonly knownLeaders: KnownLeaders;
+  /** The leader of `group` as far as this node knows. */
+  leaderOf(group: GroupId): NodeId | null;
+}
+
+export interface ConsensusListener {
+  readonly raft: Required<
+    Pick<
+      MultiRaftEvents,
+      "onLeadership" | "onConfiguration" | "onSnapshotWanted" | "onUnknownGroup" | "onSilent" | "onHalt"
+    >
+  >;
+  readonly control: Pick<
+    ControlPlaneParts,
+    | "formerBoots"
+    | "shardMachine"
+    | "onMap"
+    | "onCluster"
+    | "onRemoved"
+    | "onReplicaClosed"
+    | "refusesMembers"
+  >;
+  gossipEvent(event: SwimEvent): void;
+  /** Requests for `group` may have a new destination. */
+  routeChanged(group: GroupId): void;
+}
+
+export interface ConsensusLayerDeps {
+  readonly base: BaseLayer;
+  readonly ports: Pick<NodePorts, "store" | "datagrams" | "host" | "probe" | "journal">;
+  readonly random: Readonly<Record<"groups" | "gossip" | "control", Random>>;
+  readonly resources: CloseStack;
+  readonly above: ListenerSlot<ConsensusListener>;
+}
+
+export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
+  const { base, random, resources, above } = deps;
+  const { clock, options, links, calls, version, storeVersion, identity } = base;
+  const groups = resources.add(createGroups(deps));
+  const shards = resources.add(new ShardService(groups, clock, base.turns, version));
+  const gossip = resources.add(createGossip(deps));
+  const leaderOf = (group: GroupId): NodeId | null => knownLeaders.leaderOf(group);
+  const control = resources.add(
+    new ControlPlane({
+      identity,
+      clock,
+      random: random.control,
+      groups,
+      links,
+      calls,
+      gossip,
+      options: {
+        ...DEFAULT_CONTROL_OPTIONS,
+        deadGraceMs: options.deadGraceMs,
+        movesMax: options.rebalanceMovesMax,
+      },
+      version,
+      storeVersion,
+      leaderHint: leaderOf,
+      log: (text) => base.log("debug", text),
+      formerBoots: () => above.listener.control.formerBoots(),
+      shardMachine: (group) => above.listener.control.shardMachine(group),
+      onMap: (map, previous) => above.listener.control.onMap(map, previous),
+      onCluster: (clusterId, founded) => above.listener.control.onCluster(clusterId, founded),
+      onRemoved: () => above.listener.control.onRemoved(),
+      onReplicaClosed: (group) => above.listener.control.onReplicaClosed(group),
+      refusesMembers: () => above.listener.control.refusesMembers(),
+    }),
+  );
+  const routeChanged = (group: GroupId): void => above.listener.routeChanged(group);
+  const leaders = new LeaderTable((group) => {
+    routeChanged(group);
+    if (group === SYSTEM_GROUP) control.systemLeaderChanged();
+  });
+  const knownLeaders: KnownLeaders = resources.add(
+    new KnownLeaders({
+      nodeId: base.nodeId,
+      clock,
+      links,
+      groups,
+      shards,
+      gossip,
+      control,
+      leaders,
+      routeChanged,
+    }),
+  );
+  return { groups, shards, gossip, control, leaders, knownLeaders, leaderOf };
+}
+
+function createGroups({ base, ports, random, above }: ConsensusLayerDeps): MultiRaft {
+  const { links, options } = base;
+  return new MultiRaft({
+    self: base.nodeId,
+    clock: base.clock,
+    turns: base.turns,
+    background: base.background,
+    random: random.groups,
+    store: ports.store,
+    transport: {
+      beginFrame: (peer, manner) => links.channel(peer)?.beginFrame(FRAME_RAFT, manner) ?? null,
+      isHeldUp: (peer) => links.channel(peer)?.isHeldUp ?? false,
+      endFrame: (peer) => links.channel(peer)?.endFrame(),
+      awaitFlush: () => links.awaitWriter(),
+      flush: () => links.flush(),
+      lastHeardMs: (peer) => links.lastHeardMs(peer),
+      ask: (peer) => links.ask(peer),
+    },
+    raftOptions: resolveRaftOptions({ electionTimeoutTicks: options.electionTimeoutTicks }),
+    options: {
+      ...DEFAULT_HOST_OPTIONS,
+      checkpointLogBytes: options.checkpointLogBytes,
+      checkpointIntervalMs: options.checkpointIntervalMs,
+      ...ports.host,
+      tickMs: options.tickMs,
+    },
+    events: {
+      onLeadership: (group, leadership) => above.listener.raft.onLeadership(group, leadership),
+      onConfiguration: (group, configuration) => above.listener.raft.onConfiguration(group, configuration),
+      onSnapshotWanted: (group, peer) => above.listener.raft.onSnapshotWanted(group, peer),
+      onUnknownGroup: (group, from, message) => above.listener.raft.onUnknownGroup(group, from, message),
+      onSilent: (peer) => above.listener.raft.onSilent(peer),
+      onHalt: (group, error) => above.listener.raft.onHalt(group, error),
+      onGroupFailed: (group, error) =>
+        base.log("error", `group ${group} stopped on this node: ${describe(error)}`),
+      onOverruled: (group, error) =>
+        base.log(
+          "warn",
+          `group ${group} lost writes when other machines lost power; this replica will be restored from its leader: ${error.message}`,
+        ),
+      onCheckpoint: (taken) => base.events.emit({ type: "checkpoint-taken", ...taken }),
+      onCheckpointFailed: (group, error) =>
+        base.log("warn", `checkpoint of group ${group} failed and will be retried: ${error.message}`),
+      onStoreStalled: (stalled) => base.standing.stallChanged(stalled),
+    },
+    probe: ports.probe,
+    journal: ports.journal === undefined ? null : new ApplyJournal(ports.journal),
+  });
+}
+
+function createGossip({ base, ports, random, above }: ConsensusLayerDeps): Gossip {
+  const { nodeId, boot, address, respPort, httpPort, name, zone, weight } = base.identity();
+  return new Gossip({
+    meta: {
+      id: nodeId,
+      nonce: boot,
+      address,
+      respPort,
+      httpPort,
+      name,
+      zone,
+      weight,
+      protocolMin: base.version.speaks.min,
+      protocolMax: base.version.speaks.max,
+      clusterId: null,
+      reluctant: false,
+    },
+    options: resolveSwimOptions({}, base.options.gossip),
+    clock: base.clock,
+    random: random.gossip,
+    datagrams: ports.datagrams,
+    calls: base.calls,
+    onEvent: (event) => above.listener.gossipEvent(event),
+  });
+}
+
+function describe(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}

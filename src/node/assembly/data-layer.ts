@@ -1,0 +1,121 @@
+/** Layer 3 of a node: what holds its data, limits it, and copies it between nodes. */
+
+import type { CloseStack } from "../../base/close-stack.ts";
+import { SINCE } from "../../base/cluster-version.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { groupOfShard } from "../../base/ids.ts";
+import type { MapMember } from "../../cluster/cluster-map.ts";
+import { SHARD_COMMANDS } from "../../commands/command-table.ts";
+import type { Member } from "../../contracts/member.ts";
+import { Eventual } from "../../eventual/eventual.ts";
+import type { EventualMember } from "../../eventual/owners.ts";
+import { Replica } from "../../eventual/replica.ts";
+import { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
+import { Capacity } from "../../replica/capacity/capacity.ts";
+import { ShardClocks } from "../../replica/clocks/shard-clocks.ts";
+import { Quarantines } from "../../replica/quarantine/quarantines.ts";
+import { LuaScripts } from "../../scripts/lua-scripts.ts";
+import type { NodePorts } from "../node-ports.ts";
+import type { BaseLayer } from "./base-layer.ts";
+import type { ConsensusLayer } from "./consensus-layer.ts";
+
+export interface DataLayer {
+  readonly scripts: LuaScripts;
+  readonly shardClocks: ShardClocks;
+  readonly eventual: Eventual;
+  readonly capacity: Capacity;
+  readonly transfers: SnapshotTransfer;
+  readonly quarantines: Quarantines;
+}
+
+export interface DataLayerDeps {
+  readonly node: Member &
+    Pick<BaseLayer, "version" | "calls" | "bulk" | "background"> &
+    Pick<ConsensusLayer, "shards">;
+  readonly ports: Pick<NodePorts, "keyHash" | "replica" | "memory" | "processMemory" | "store">;
+  readonly resources: CloseStack;
+}
+
+export function createDataLayer({ node, ports, resources }: DataLayerDeps): DataLayer {
+  const { clock, options, groups, shards, calls, background } = node;
+  const eventual = resources.add(createEventual(node, ports.replica ?? new Replica(node.boot)));
+  const capacity = new Capacity({
+    self: node.nodeId,
+    clock,
+    options,
+    memory: ports.memory ?? null,
+    processMemory: ports.processMemory ?? null,
+    commands: SHARD_COMMANDS,
+    beside: eventual.replica,
+    shards,
+    calls,
+    groups: () => groups.groups(),
+    leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
+    emit: (event) => node.events.emit(event),
+  });
+  shards.gate = capacity.gate;
+  shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);
+  const transfers = new SnapshotTransfer({
+    groups,
+    bulk: node.bulk,
+    background,
+    addressOf: (peer) => node.links.addressOf(peer),
+    admit: (group) => {
+      if (groups.get(group) === undefined) node.control.openFor(group, { type: "install-snapshot" });
+      return groups.get(group) ?? null;
+    },
+    onFailed: (group, peer, error) =>
+      node.log("warn", `snapshot of group ${group} to ${peer} failed: ${String(error)}`),
+    onPostponed: (group, peer, { message }) =>
+      node.log("debug", `snapshot of group ${group} to ${peer} is postponed: ${message}`),
+  });
+  return {
+    scripts: new LuaScripts(ports.keyHash.modulo),
+    shardClocks: new ShardClocks(node, calls),
+    eventual,
+    capacity,
+    transfers,
+    quarantines: new Quarantines({ ...node, transfers }, ports.store, background),
+  };
+}
+
+function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual {
+  const { zone, weight } = node.options;
+  const own: EventualMember = { id: node.nodeId, zone, weight, isLiving: true };
+  const alone: readonly EventualMember[] = [own];
+  let known: { readonly of: readonly MapMember[]; readonly members: readonly EventualMember[] } | null = null;
+  const members = (): readonly EventualMember[] => {
+    const listed = node.control.map?.members;
+    if (listed === undefined || !node.version.allows(SINCE.eventual)) return alone;
+    if (known?.of !== listed) {
+      const all = listed.map((member) => asEventualMember(member, node.nodeId));
+      known = {
+        of: listed,
+        members: all.some(({ id }) => id === own.id) ? all : [{ ...own, weight: 0 }, ...all],
+      };
+    }
+    return known.members;
+  };
+  return new Eventual(
+    {
+      clock: node.clock,
+      self: node.nodeId,
+      members,
+      knowsMembers: () => node.control.isListed && node.version.allows(SINCE.eventual),
+      whenUp: (peer, waiter) => node.links.whenUp(peer, waiter),
+      redial: (peer) => node.links.redial(peer),
+      flush: () => node.links.flush(),
+    },
+    replica,
+  );
+}
+
+function asEventualMember({ nodeId, zone, weight, state }: MapMember, self: NodeId): EventualMember {
+  // A draining member gets no new records, and hands over those that others can hold.
+  return {
+    id: nodeId,
+    zone,
+    weight: state === "draining" ? 0 : weight,
+    isLiving: state !== "dead" || nodeId === self,
+  };
+}

@@ -1,0 +1,132 @@
+/** Layer 5 of a node: how it finds, joins and leaves a cluster, what it reports about it, and its periodic sweep. */
+
+import type { CloseStack } from "../../base/close-stack.ts";
+import type { Random } from "../../base/random.ts";
+import { Listening } from "../../cluster/founding/listening.ts";
+import { Shutdown } from "../lifecycle/shutdown.ts";
+import { ClusterProbe, listenMs } from "../membership/cluster-probe.ts";
+import { Neighbours } from "../membership/cluster-switch.ts";
+import { MemberAddresses } from "../membership/member-addresses.ts";
+import { Membership } from "../membership/membership.ts";
+import { OtherClusters } from "../membership/other-clusters.ts";
+import { ownStart, SeedlessStarts } from "../membership/seedless-starts.ts";
+import type { NodePorts } from "../node-ports.ts";
+import { NodeSweep } from "../node-sweep.ts";
+import { ClusterView } from "../status/cluster-view.ts";
+import { MemberMetrics } from "../status/member-metrics.ts";
+import { MemberReleases } from "../status/member-releases.ts";
+import { OutageWatch } from "../status/outage-watch.ts";
+import { PortWatch } from "../status/port-watch.ts";
+import { Rebalancing } from "../status/rebalancing.ts";
+import { ShardMoves } from "../status/shard-moves.ts";
+import type { BaseLayer } from "./base-layer.ts";
+import type { ConsensusLayer } from "./consensus-layer.ts";
+import type { DataLayer } from "./data-layer.ts";
+import type { RequestLayer } from "./request-layer.ts";
+
+export interface MembershipLayer {
+  readonly membership: Membership;
+  readonly memberAddresses: MemberAddresses;
+  readonly lookout: ClusterProbe;
+  readonly loneStarts: SeedlessStarts;
+  readonly otherClusters: OtherClusters;
+  readonly neighbours: Neighbours;
+  readonly portWatch: PortWatch;
+  readonly releases: MemberReleases;
+  readonly figures: MemberMetrics;
+  readonly moves: ShardMoves;
+  readonly outages: OutageWatch;
+  readonly view: ClusterView;
+  readonly rebalancing: Rebalancing;
+  readonly sweep: NodeSweep;
+  readonly shutdown: Shutdown;
+  /** Problems with the node's address or network that do not keep it from serving. */
+  problems(): readonly string[];
+}
+
+export interface MembershipLayerDeps {
+  readonly node: BaseLayer &
+    ConsensusLayer &
+    Pick<DataLayer, "eventual" | "capacity" | "shardClocks" | "quarantines"> &
+    Pick<RequestLayer, "router" | "watches" | "messageApi">;
+  readonly ports: NodePorts;
+  readonly random: Readonly<Record<"probe" | "otherClusters" | "membership", Random>>;
+  readonly resources: CloseStack;
+}
+
+export function createMembershipLayer({
+  node,
+  ports,
+  random,
+  resources,
+}: MembershipLayerDeps): MembershipLayer {
+  const { nodeId, options, clock, gossip, control, calls, ownAddress } = node;
+  const portWatch = resources.add(
+    new PortWatch({
+      clock,
+      gossip,
+      links: node.links,
+      own: () => ownAddress.value,
+      emit: (event) => node.events.emit(event),
+    }),
+  );
+  const lookout = resources.add(
+    new ClusterProbe({
+      self: nodeId,
+      preset: options.gossip,
+      clock,
+      random: random.probe,
+      gossip,
+      clusterId: () => control.clusterId,
+    }),
+  );
+  const listening = resources.add(new Listening(clock, listenMs(options.port, options.gossip)));
+  const otherClusters = new OtherClusters(node, listening, random.otherClusters, (reason) => {
+    node.router.bar(reason);
+    node.watches.bar(reason);
+  });
+  const loneStarts = new SeedlessStarts({
+    gossip,
+    own: () => ownStart(node),
+    onChange: () => memberAddresses.watch(),
+  });
+  const seeking = { ...node, lookout, loneStarts, otherClusters };
+  const memberAddresses: MemberAddresses = new MemberAddresses(seeking);
+  const moves = new ShardMoves(node);
+  const outages = new OutageWatch(seeking);
+  const membership = resources.add(
+    new Membership({
+      node: { ...seeking, moves, outages },
+      ports,
+      calls,
+      places: memberAddresses,
+      listening,
+      storeVersion: node.storeVersion,
+      speaks: node.version.speaks.max,
+      random: random.membership,
+    }),
+  );
+
+  const releases = new MemberReleases();
+  const problems = (): readonly string[] =>
+    ownAddress.problem === null ? portWatch.problems() : [ownAddress.problem, ...portWatch.problems()];
+  const serving = { ...node, otherClusters, membership };
+  return {
+    membership,
+    memberAddresses,
+    lookout,
+    loneStarts,
+    otherClusters,
+    neighbours: new Neighbours(calls, nodeId),
+    portWatch,
+    releases,
+    figures: new MemberMetrics(nodeId, calls),
+    moves,
+    outages,
+    view: new ClusterView({ ...serving, releases, problems }, calls),
+    rebalancing: new Rebalancing(node, calls),
+    sweep: resources.add(new NodeSweep({ ...serving, moves, outages })),
+    shutdown: new Shutdown(serving),
+    problems,
+  };
+}

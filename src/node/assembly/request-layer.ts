@@ -1,0 +1,123 @@
+/** Layer 4 of a node: routes requests to replicas, changes to watchers and feeds, and messages to subscribers. */
+
+import { CacheApi } from "../../api/cache-api.ts";
+import { MessageApi } from "../../api/message-api.ts";
+import type { CloseStack } from "../../base/close-stack.ts";
+import { SINCE } from "../../base/cluster-version.ts";
+import type { NodeId, ShardId } from "../../base/ids.ts";
+import { groupOfShard } from "../../base/ids.ts";
+import type { Random } from "../../base/random.ts";
+import { Feeds } from "../../changes/redis-feed/feeds.ts";
+import { Watches } from "../../changes/watches.ts";
+import { SHARD_COMMANDS } from "../../commands/command-table.ts";
+import type { Member } from "../../contracts/member.ts";
+import { otherMembers } from "../../contracts/member.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
+import { PubSub } from "../../pubsub/pubsub.ts";
+import { Backups } from "../../replica/backups.ts";
+import { Forwarding } from "../../routing/forwarding.ts";
+import { quorumLoss } from "../../routing/group-quorum.ts";
+import { Router } from "../../routing/router.ts";
+import type { Channel } from "../../transport/channel.ts";
+import type { NodePorts } from "../node-ports.ts";
+import { ServiceRegistry } from "../services/service-registry.ts";
+import type { BaseLayer } from "./base-layer.ts";
+import type { ConsensusLayer } from "./consensus-layer.ts";
+import type { ListenerSlot } from "./listener-slot.ts";
+
+export interface RequestLayer {
+  readonly forwarding: Forwarding;
+  readonly router: Router;
+  readonly cache: CacheApi;
+  readonly watches: Watches;
+  readonly feeds: Feeds;
+  readonly backups: Backups;
+  readonly messages: PubSub;
+  readonly messageApi: MessageApi;
+  readonly services: ServiceRegistry;
+}
+
+export interface RequestListener {
+  /** A request failed because `shard` had no leader or did not respond in time. */
+  requestUndecided(shard: ShardId): void;
+}
+
+export interface RequestLayerDeps {
+  readonly node: Member &
+    Pick<BaseLayer, "version" | "calls" | "bulk" | "background"> &
+    Pick<ConsensusLayer, "shards" | "knownLeaders">;
+  readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "services">;
+  readonly random: Random;
+  readonly resources: CloseStack;
+  readonly above: ListenerSlot<RequestListener>;
+}
+
+/** Call after `createDataLayer`: backups pass the bulk streams that are not theirs on to the snapshot transfer. */
+export function createRequestLayer({
+  node,
+  ports,
+  random,
+  resources,
+  above,
+}: RequestLayerDeps): RequestLayer {
+  const { nodeId: self, clock, shards, leaders, links, calls, bulk, control, version, background } = node;
+  const shardMap = (): ShardMap => router.shardMap;
+  const replicas = (shard: ShardId): readonly NodeId[] => control.map?.shards[shard]?.wanted ?? [];
+  const channel = (peer: NodeId): Channel | null => links.channel(peer);
+
+  const messages = resources.add(
+    new PubSub(
+      {
+        clock,
+        peers: () => (version.allows(SINCE.messages) ? otherMembers(node) : []),
+        whenUp: (peer, waiter) => links.whenUp(peer, waiter),
+      },
+      ports.listeners,
+    ),
+  );
+  const messageApi = resources.add(new MessageApi(messages, version, clock));
+  const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background));
+  const watches = resources.add(new Watches({ self, clock, shards, shardMap, replicas, channel }));
+  const forwarding = new Forwarding(shards, leaders, clock);
+  const router: Router = resources.add(
+    new Router(
+      {
+        self,
+        boot: node.boot,
+        shards,
+        leaders,
+        forwarding,
+        version,
+        commands: SHARD_COMMANDS,
+        layout: () => control.map,
+        hashModulo: ports.keyHash.modulo,
+        replicas,
+        channel,
+        leaderSilent: (shard, leader) => node.knownLeaders.silent(shard, leader),
+        quorumLoss: (shard) => quorumLoss(node, groupOfShard(shard)),
+        undecided: (shard) => above.listener.requestUndecided(shard),
+      },
+      clock,
+      random,
+    ),
+  );
+  const backups = new Backups({
+    self,
+    clock,
+    background,
+    shards,
+    calls,
+    bulk,
+    leaderOf: node.leaderOf,
+    shardMap,
+    clusterId: () => control.clusterId,
+    onFailed: (shard, peer, error) =>
+      node.log("warn", `backup of shard ${shard} for ${peer} failed: ${String(error)}`),
+  });
+  const snapshots = bulk.onIncoming;
+  bulk.onIncoming = (header, from) => backups.incoming(header, from) ?? snapshots(header, from);
+
+  const cache = new CacheApi(router, node.options);
+  const services = ports.services ?? new ServiceRegistry(clock);
+  return { forwarding, router, cache, watches, feeds, backups, messages, messageApi, services };
+}

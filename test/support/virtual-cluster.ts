@@ -35,7 +35,7 @@ export interface VirtualMember {
 
 /** What a node starts from and writes to, how, and who watches. */
 type Memory = Pick<NodePorts, "store" | "past" | "host" | "probe" | "events" | "memory" | "replica"> &
-  Partial<Pick<NodePorts, "resolver" | "speaks" | "format" | "journal">>;
+  Partial<Pick<NodePorts, "resolver" | "speaks" | "format" | "journal" | "listeners">>;
 
 export class VirtualCluster {
   readonly clock = new VirtualClock();
@@ -83,8 +83,15 @@ export class VirtualCluster {
     );
   }
 
-  /** Starts a process on `machine`. `seeds`: machine numbers. */
-  start(
+  /** Starts a process on `machine`. */
+  start(...args: Parameters<VirtualCluster["create"]>): VirtualMember {
+    const member = this.create(...args);
+    member.node.start();
+    return member;
+  }
+
+  /** A process on `machine` whose node is not started yet. `seeds`: machine numbers. */
+  create(
     machine: number,
     seeds: readonly number[] = [],
     options: Partial<NodeOptions> = {},
@@ -113,7 +120,6 @@ export class VirtualCluster {
       resolved,
       (level, message) => log.push(`${clock.nowMs().toFixed(1)} ${level} ${message}`),
     );
-    node.start();
     const member: VirtualMember = { node, address, clock, log, disk, alive: true };
     this.members.push(member);
     return member;

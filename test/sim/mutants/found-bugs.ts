@@ -56,8 +56,8 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
         file: "src/node/lifecycle/drain.ts",
         find:
           "      await until(() => this.#isFree() || !isCountedOn(node), MAP_DELAY_MS);\n" +
-          "      while (!(await until(() => this.#isFree() || isCountedOn(node), MAP_POLL_MS)))\n",
-        replace: "      while (!(await until(() => this.#isFree(), MAP_POLL_MS)))\n",
+          "      while (!(await until(() => this.#isFree() || isCountedOn(node), MAP_POLL_MS)))",
+        replace: "      while (!(await until(() => this.#isFree(), MAP_POLL_MS)))",
       },
       // How 0.1.0 judges, which does no harm by itself.
       {

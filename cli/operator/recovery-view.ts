@@ -45,7 +45,7 @@ function stepLines({ steps }: RecoveryPlan, labels: NodeLabels, colours: Colours
   const columns = [
     { title: "GROUP" },
     { title: "VOTERS" },
-    { title: "ANSWER" },
+    { title: "REACHABLE" },
     { title: "CONTINUES ON" },
     { title: "LAST ENTRY", align: "right" },
   ] as const;

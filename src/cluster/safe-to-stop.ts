@@ -30,7 +30,7 @@ export function unsafeToStop(
   // A stranger holds nothing. Whether it once did, its former groups would not count on it any more.
   if (findMember(map, node) === null) return null;
   const members = map.members.filter(({ state }) => state !== "dead").length;
-  if (members <= 1) return "it is the only node: stopping it makes the cluster unavailable";
+  if (members <= 1) return "it is the only node: without it nothing is served";
   const problems: string[] = [];
   for (const group of shardsOf(map).allGroups) {
     const shard = group === SYSTEM_GROUP ? null : shardOfGroup(group);

@@ -155,7 +155,7 @@ describe("the flags of crema sim run", () => {
     ["--limits tight", "--limits: 'tight' is not none or small"],
     ["--storage tape", "--storage: 'tape' is not memory, disk or either"],
     ["--faults partiton", "--faults: unknown fault 'partiton'; did you mean partition?"],
-    ["--faults earthquake,loss", "unknown fault 'earthquake'; there are loss, duplication"],
+    ["--faults earthquake,loss", "unknown fault 'earthquake'; valid faults are loss, duplication"],
     ["--jobs 0", "--jobs: '0' is not an integer"],
     ["--seds 3", "unknown flag --seds of 'sim run'; did you mean --seeds?"],
     ["3", "unexpected argument '3' after sim run"],

@@ -64,7 +64,7 @@ describe("crema sim scenario", () => {
     expect(asked.map(({ scenario, seed }) => `${scenario} ${seed}`).sort()).toEqual(
       [10, 11, 12].map((seed) => `voter-dies ${seed}`),
     );
-    expect(output).toContain("it took (ms): median 11, most 12 in 3 runs");
+    expect(output).toContain("it took (ms): median 11, max 12 in 3 runs");
   });
 
   it("runs all of them when none is named", async () => {

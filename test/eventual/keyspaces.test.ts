@@ -122,7 +122,9 @@ describe("settings", () => {
     const keyspaces = new Keyspaces(door(0));
     await expect(keyspaces.create("ks", { replicas: 0 })).rejects.toThrow(RangeError);
     // @ts-expect-error a program without types
-    await expect(keyspaces.create("ks", { replica: 1 })).rejects.toThrow("unknown keyspace setting 'replica'");
+    await expect(keyspaces.create("ks", { replica: 1 })).rejects.toThrow(
+      "unknown keyspace setting 'replica'",
+    );
   });
 
   test("go with the keyspace, and so does what was in it, also on a member that was cut off", async () => {

@@ -55,7 +55,7 @@ test("a keyspace on disk is written by Redis clients and HTTP, and is there afte
   await Promise.all([fleet.stop(0), fleet.stop(1)]);
   await fleet.startStopped();
   expect(await run(fleet.node(0), "list")).toMatch(
-    /^0 flags {2}\d keys here {2}replicas all {2}storage disk/,
+    /^0 flags {2}\d keys on this node {2}replicas all {2}storage disk/,
   );
   const again = `http://${fleet.node(0).ready.http}/eventual/flags/flag:a`;
   expect(await (await fetch(again)).text()).toBe("by HTTP");

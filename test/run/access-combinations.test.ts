@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { resolveNodeOptions } from "../../src/config/options.ts";
 import { CremaNode } from "../../src/index.ts";
 import { KeyRing } from "../../src/net/secret/key-ring.ts";
-import { resolveNodeOptions } from "../../src/config/options.ts";
 import { Access } from "../../src/run/access.ts";
 import { openWorld } from "../../src/run/world.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";

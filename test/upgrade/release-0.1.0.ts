@@ -130,7 +130,7 @@ export const PROGRAM_SAW = {
   status: [2, 3, true, 0, true],
   leaders: true,
   ready: null,
-  stop: "it is the only node: stopping it makes the cluster unavailable",
+  stop: "it is the only node: without it nothing is served",
   rebalance: [false, 0],
   plan: [[], null, []],
   metrics: true,

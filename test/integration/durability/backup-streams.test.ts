@@ -33,7 +33,7 @@ it("a backup through a pipe fills another cluster, and what is said goes elsewhe
   const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr)]);
   expect(await ended, errors).toEqual([0, null]);
   expect(output).toMatch(/^restored 3,000 keys, /m);
-  expect(errors).toMatch(/^4 shards, 3,000 keys .*: - has /m);
+  expect(errors).toMatch(/^4 shards, 3,000 keys .*: wrote .+ to -/m);
   const client = redisAt(to);
   expect(await client.dbsize()).toBe(KEYS);
   expect((await readAll(client, ["key:7"])).get("key:7")?.value).toEqual(keys.get("key:7")?.value);

@@ -31,7 +31,7 @@ test("users of the crema program do what their rules say, and nobody else does a
 
   expect(await as(null, "health")).toBe("0 ready\n");
   expect(await as(null, "get", "app:1")).toMatch(
-    /^1 crema: \S+ requires the password of user default\.\nGive it in /,
+    /^1 crema: \S+ requires the password of user default\.\nSet /,
   );
   expect(await as("app", "set", "app:1", "Alice")).toBe("0 OK\n");
   expect(await as("app", "get", "app:1")).toBe("0 Alice\n");

@@ -144,6 +144,7 @@ export function scriptSpec({
     keys: { find: scriptKeyPositions, flags: isReadOnly ? "RO access" : "RW access update" },
     mayMove: (args) => args[2] === "0",
     family: "write",
+    differences: facts.name.startsWith("fcall") ? "See [functions](#functions)." : "See [scripts](#scripts).",
     order: "keys",
     group: "scripting",
   });

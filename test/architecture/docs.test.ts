@@ -2,6 +2,7 @@
  * The documents say what the code does: every code, limit, flag and link in them exists, and none is missing. What they show as code is
  * checked in `test/docs`.
  */
+
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -13,6 +14,7 @@ import * as limits from "../../src/base/limits.ts";
 import type { NodeEvent } from "../../src/index.ts";
 import { DOCUMENTS } from "../docs/markdown.ts";
 import { ROUTES } from "../docs/routes.ts";
+import { withCommandTables } from "./commands-page.ts";
 import { ROOT, readSource } from "./imports.ts";
 import { optionsPage } from "./options-page.ts";
 
@@ -66,6 +68,13 @@ describe("docs/reference/limits.md", () => {
   it("names no limit that does not exist", () => {
     const names = [...text.matchAll(/`([A-Z][A-Z_]+_MAX)`/g)].map((match) => match[1]);
     expect(names.filter((name) => !Object.keys(limits).includes(name ?? ""))).toEqual([]);
+  });
+});
+
+describe("docs/reference/redis-commands.md", () => {
+  it("ends with what the declarations of the commands say", async () => {
+    const file = "docs/reference/redis-commands.md";
+    await expect(withCommandTables(readSource(file))).toMatchFileSnapshot(ROOT + file);
   });
 });
 

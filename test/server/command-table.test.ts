@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { forEachKey } from "../../src/commands/command-facts.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
@@ -65,19 +64,4 @@ test("keys are found where the spec says", () => {
   expect(keysOf("sort", "a", "by", "store", "get", "b", "store", "c")).toEqual(["a", "c"]);
   expect(keysOf("eval", "return 1", "2", "a", "b", "c")).toEqual(["a", "b"]);
   expect(keysOf("eval", "return 1", "3", "a", "b")).toEqual([]);
-});
-
-describe("docs/reference/redis-commands.md", () => {
-  const text = readFileSync(new URL("../../docs/reference/redis-commands.md", import.meta.url), "utf8");
-  // Further down a table names commands again, with what Redis' own tests ask of them.
-  const [commands = ""] = text.split("\n### Redis' own tests\n");
-  const rows = [...commands.matchAll(/^\| `([A-Z_]+)` \|(.*)\|(.*)\|$/gm)];
-
-  test("lists exactly the commands of the table, in order", () => {
-    expect(rows.map(([, name = ""]) => name.toLowerCase())).toEqual(COMMAND_SPECS.map(({ name }) => name));
-  });
-
-  test("says of each which options it takes", () => {
-    for (const [row, , options = ""] of rows) expect(options.trim(), row).not.toBe("");
-  });
 });

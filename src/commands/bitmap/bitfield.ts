@@ -11,6 +11,7 @@ import { copySteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
 import { stringKind } from "../../store/values/string.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { VALUE_LIMIT } from "../shared/differences.ts";
 import { BitPatch } from "./bit-patch.ts";
 
 const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range");
@@ -31,6 +32,7 @@ export const BITFIELD = defineCommand({
   syntax:
     "key [GET encoding offset] [OVERFLOW (WRAP|SAT|FAIL)] [SET encoding offset value] [INCRBY encoding offset increment]",
   summary: "Performs arbitrary bitfield integer operations on strings.",
+  differences: VALUE_LIMIT,
   since: SINCE.collections,
   notifies: events("string", "setbit"),
   replicates: VERBATIM,

@@ -4,6 +4,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
+import { VALUE_LIMIT } from "../shared/differences.ts";
 import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
 
 export const SETBIT = defineCommand({
@@ -18,6 +19,7 @@ export const SETBIT = defineCommand({
   categories: ["bitmap"],
   syntax: "key offset value",
   summary: "Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.",
+  differences: VALUE_LIMIT,
   since: SINCE.bits,
   run(call) {
     const offset = parseBitOffset(call.arg(2));

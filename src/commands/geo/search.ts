@@ -13,6 +13,7 @@ import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { STORED_DISTANCE } from "../shared/differences.ts";
 import { inOrder } from "../zset/scored-members.ts";
 import { placeOfScore, scoresOf } from "./geohash.ts";
 import { toldDistance, toldPlace } from "./members.ts";
@@ -73,6 +74,7 @@ export const GEOSEARCHSTORE = defineCommand({
   syntax: `destination:key source:key ${CENTER} ${REACH} [ASC|DESC] [COUNT count [ANY]] [STOREDIST]`,
   summary:
     "Queries a geospatial index for members inside an area of a box or a circle, optionally stores the result.",
+  differences: STORED_DISTANCE,
   since: SINCE.collections,
   notifies: events("zset", "geosearchstore"),
   replicates: BY_VALUE,
@@ -123,6 +125,7 @@ function storingRadius(name: string, optionsAt: number, syntax: string, summary:
     group: "geo",
     syntax,
     summary,
+    differences: STORED_DISTANCE,
     since: SINCE.collections,
     notifies: events("zset", "georadiusstore"),
     replicates: BY_VALUE,

@@ -9,6 +9,7 @@ import { VERBATIM } from "../../shard/effects/replication.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { FLOAT_PRECISION } from "../shared/differences.ts";
 
 export const HINCRBY = defineCommand({
   name: "hincrby",
@@ -48,6 +49,7 @@ export const HINCRBYFLOAT = defineCommand({
   syntax: "key field increment:double",
   summary:
     "Increments the floating point value of a field by a number. Uses 0 as initial value if the field doesn't exist.",
+  differences: FLOAT_PRECISION,
   since: SINCE.collections,
   notifies: events("hash", "hincrbyfloat"),
   replicates: ([, key = "", field = ""], sum) => [onKey("HSET", key, field, String(sum))],

@@ -12,6 +12,7 @@ import type { ShardCall } from "../../shard/execution/shard-call.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
 
@@ -80,6 +81,7 @@ export const HRANDFIELD = defineCommand({
   group: "hash",
   syntax: "key [count [WITHVALUES]]",
   summary: "Returns one or more random fields from a hash.",
+  differences: RANDOM_COUNT_LIMIT,
   since: SINCE.collections,
   form: (args) => (args.length === 4 ? "pairs" : "plain"),
   ...inSteps(drawnCount, function* (call) {
@@ -106,6 +108,7 @@ export const HSCAN = defineCommand({
   group: "hash",
   syntax: "key cursor [MATCH pattern] [COUNT count]",
   summary: "Iterates over fields and values of a hash.",
+  differences: SCAN_LIMIT,
   since: SINCE.collections,
   run: (call) => scanTable(call, hashKind),
 });

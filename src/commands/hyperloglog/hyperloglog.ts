@@ -37,6 +37,7 @@ export const PFADD = defineCommand({
   group: "hyperloglog",
   syntax: "key [element [element ...]]",
   summary: "Adds elements to a HyperLogLog key. Creates the key if it doesn't exist.",
+  differences: "A key takes at most 12 KiB. Values that Redis wrote can be read.",
   since: SINCE.collections,
   notifies: events("string", "pfadd"),
   replicates: VERBATIM,

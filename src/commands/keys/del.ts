@@ -6,6 +6,7 @@ import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { writing } from "../shared/cross-shard.ts";
+import { MULTI_KEY_WRITE } from "../shared/differences.ts";
 import { gatherByKey } from "../shared/scatter-gather.ts";
 
 export const DEL = deleteSpec("del", ["write"], "Deletes one or more keys.");
@@ -23,6 +24,7 @@ function deleteSpec(name: string, flags: readonly CommandFlag[], summary: string
     group: "generic",
     syntax: "key [key ...]",
     summary,
+    differences: MULTI_KEY_WRITE,
     run(call) {
       if (call.args.length === 2) {
         const key = call.arg(1);

@@ -23,6 +23,7 @@ export const DUMP = defineCommand({
   group: "generic",
   syntax: "key",
   summary: "Returns a serialized representation of the value stored at a key.",
+  differences: "Uses the format of Redis 7.0, without compression. A collection may take at most 16 MiB.",
   since: SINCE.collections,
   ...inSteps(
     (call) => {

@@ -5,6 +5,7 @@ import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { reading } from "../shared/cross-shard.ts";
+import { MULTI_KEY_READ } from "../shared/differences.ts";
 import { gatherByKey } from "../shared/scatter-gather.ts";
 
 export const EXISTS = existsSpec("exists", "Determines whether one or more keys exist.");
@@ -25,6 +26,7 @@ function existsSpec(name: string, summary: string): CommandSpec {
     group: "generic",
     syntax: "key [key ...]",
     summary,
+    differences: MULTI_KEY_READ,
     run(call) {
       if (call.args.length === 2) {
         const key = call.arg(1);

@@ -5,6 +5,7 @@ import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { invalidExpireTime, needsRelease } from "../replies/error-text.ts";
 import { integerForm } from "../replies/reply-forms.ts";
+import { TTL_LIMIT } from "../shared/differences.ts";
 import { writeUntil } from "./absolute-expiry-write.ts";
 import { type ExpiryUnit, parseExpiry } from "./expiry-arguments.ts";
 
@@ -43,6 +44,7 @@ function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpe
     group: "generic",
     syntax: `key ${WORDS[unit]} [NX|XX|GT|LT]`,
     summary,
+    differences: `XX together with LT needs cluster version 2. ${TTL_LIMIT}${name.endsWith("at") ? " The time refers to the clock of the receiving node." : ""}`,
     run(call) {
       const condition = parseCondition(call.args);
       if (!isCondition(condition)) {

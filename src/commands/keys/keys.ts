@@ -33,6 +33,8 @@ export const KEYS = defineCommand({
   categories: ["keyspace", "dangerous"],
   syntax: "pattern",
   summary: "Returns all key names that match a pattern.",
+  differences:
+    "Refused if more than 1,000,000 keys or 64 MiB match. Examines 5,000 keys at a time, so the result is not a snapshot.",
   refusedInMulti: () => NOT_AT_ONE_MOMENT,
   run(call) {
     const walk = new KeysWalk(call, call.arg(1));

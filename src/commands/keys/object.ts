@@ -23,6 +23,7 @@ export const OBJECT = defineCommand({
   group: "generic",
   syntax: "",
   summary: "A container for object introspection commands.",
+  differences: "FREQ needs the policy `lfu` and a limit. IDLETIME needs `--idle-ttl`.",
   since: SINCE.collections,
   subcommands: () => SUBCOMMANDS,
   run: (call) => runSubcommand(call, SUBCOMMANDS),
@@ -38,7 +39,7 @@ const SUBCOMMANDS: Subcommands = {
   freq: {
     arity: 3,
     usage: "FREQ <key>",
-    summary: "Return how often the <key> was used lately, from 0 to 7, if the least used keys are evicted.",
+    summary: "Return the access frequency of the <key>, from 0 to 7, under the LFU policy.",
     run: (call) => describe(call, ([, , uses]) => answerCount(call, replyNumber(uses), NO_FREQUENCY)),
   },
   idletime: {

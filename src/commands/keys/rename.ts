@@ -30,6 +30,8 @@ function renameSpec(name: string, onlyIfAbsent: boolean, form: ReplyForm, summar
     group: "generic",
     syntax: "key newkey",
     summary,
+    differences:
+      "Strings can move to any shard. For other types, and inside `MULTI`, both keys must be on [one shard](#keys-values-and-requests).",
     run(call) {
       const from = call.arg(1);
       const to = call.arg(2);

@@ -33,6 +33,7 @@ export const RESTORE = defineCommand({
   categories: ["keyspace", "dangerous"],
   syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
   summary: "Creates a key from the serialized representation of a value.",
+  differences: "Reads dumps of Redis 2.6 to 7.2, except module values. IDLETIME and FREQ are not kept.",
   since: SINCE.collections,
   run(call) {
     const options = parseOptions(call.args);

@@ -37,6 +37,8 @@ export const SCAN = defineCommand({
   group: "generic",
   syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]",
   summary: "Iterates over the key names in the database.",
+  differences:
+    "A cursor is valid on every node. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan ends regardless of writes, unless its requests go to different nodes after READONLY.",
   refusedInMulti: () => NOT_AT_ONE_MOMENT,
   run(call) {
     const cursor = parseCursor(call.arg(1));

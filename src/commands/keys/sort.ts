@@ -26,6 +26,7 @@ import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { unpackSteps } from "../list/prices.ts";
 import { mayRead } from "../list/push-pop.ts";
+import { SORT_ORDER } from "../shared/differences.ts";
 import { type SortOptions, sortOptions } from "./sort-options.ts";
 
 const STEPS_PER_PATTERN = 20;
@@ -59,6 +60,7 @@ export const SORT = defineCommand({
   categories: ["set", "sortedset", "list", "dangerous"],
   syntax: `${SYNTAX} [STORE destination:key]`,
   summary: "Sorts the elements in a list, a set, or a sorted set, optionally storing the result.",
+  differences: SORT_ORDER,
   since: SINCE.collections,
   notifies: events("list", "sortstore"),
   replicates: BY_VALUE,
@@ -95,6 +97,7 @@ export const SORT_RO = defineCommand({
   categories: ["set", "sortedset", "list", "dangerous"],
   syntax: SYNTAX,
   summary: "Returns the sorted elements of a list, a set, or a sorted set.",
+  differences: SORT_ORDER,
   since: SINCE.collections,
   ...inSteps(elementCount, function* (call) {
     const options = sortOptions(call.args);

@@ -49,6 +49,8 @@ function momentSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
     group: "generic",
     syntax: "key",
     summary: `Returns the expiration time of a key as a Unix ${unit} timestamp.`,
+    differences:
+      "Returns exactly the time that was set. Before cluster version 3 it is computed from the clock of the receiving node.",
     run(call) {
       const { door, consistency, timeoutMs } = call;
       const key = call.arg(1);

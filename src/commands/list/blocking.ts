@@ -27,7 +27,7 @@ export const BLMPOP = defineCommand({
   categories: ["list", "blocking"],
   syntax: "timeout:double numkeys:integer key [key ...] (LEFT|RIGHT) [COUNT count]",
   summary:
-    "Pops elements from the first list that has some, or waits until one has. Deletes the list if the last element was popped.",
+    "Pops elements from the first non-empty list, or blocks until an element is available. Deletes the list if the last element was popped.",
   since: SINCE.collections,
   notifies: events("list", "lpop", "rpop"),
   replicates: asCountedPop(2),
@@ -69,7 +69,7 @@ function popping(name: string, end: ListEnd, which: string): CommandSpec {
     group: "list",
     categories: ["list", "blocking"],
     syntax: "key [key ...] timeout:double",
-    summary: `Removes and returns the ${which} element of the first list that has one, or waits until one has. Deletes the list if the last element was popped.`,
+    summary: `Removes and returns the ${which} element of the first non-empty list, or blocks until an element is available. Deletes the list if the last element was popped.`,
     since: SINCE.collections,
     notifies: events("list", end === "left" ? "lpop" : "rpop"),
     replicates: asSinglePop(end === "left" ? "LPOP" : "RPOP"),
@@ -107,7 +107,7 @@ function moving(
     categories: ["list", "blocking"],
     syntax,
     summary:
-      "Pops an element from one list, pushes it to another and returns it, or waits until there is one. Deletes the list if the last element was moved.",
+      "Pops an element from one list, pushes it to another and returns it, or blocks until an element is available. Deletes the list if the last element was moved.",
     since: SINCE.collections,
     notifies: events("list", "lpop", "rpop", "lpush", "rpush", "lrem"),
     replicates: ([, from = "", to = "", ...rest]) => [

@@ -178,7 +178,7 @@ export const LTRIM = defineCommand({
   keys: oneKey("RW delete"),
   group: "list",
   syntax: "key start stop:integer",
-  summary: "Removes elements from both ends a list. Deletes the list if all elements were trimmed.",
+  summary: "Removes elements from both ends of a list. Deletes the list if all elements were trimmed.",
   since: SINCE.collections,
   notifies: events("list", "ltrim"),
   replicates: VERBATIM,

@@ -17,6 +17,7 @@ export const DBSIZE = defineCommand({
   categories: ["keyspace"],
   syntax: "",
   summary: "Returns the number of keys in the database.",
+  differences: "Counts the shards one after another, not at one moment.",
   run(call) {
     const { door, consistency, timeoutMs } = call;
     const query = inDatabase(call, { type: "count" });

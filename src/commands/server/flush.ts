@@ -7,7 +7,7 @@ import { SYNTAX_ERROR } from "../replies/error-text.ts";
 import { allShards, gather } from "../shared/scatter-gather.ts";
 
 export const FLUSHALL = flushSpec("flushall", "Removes all keys from all databases.");
-export const FLUSHDB = flushSpec("flushdb", "Remove all keys from the current database.");
+export const FLUSHDB = flushSpec("flushdb", "Removes all keys from the current database.");
 
 function flushSpec(name: string, summary: string): CommandSpec {
   return defineCommand({
@@ -22,6 +22,7 @@ function flushSpec(name: string, summary: string): CommandSpec {
     categories: ["keyspace", "dangerous"],
     syntax: "[ASYNC|SYNC]",
     summary,
+    differences: "Atomic per shard. OK means that every shard was flushed.",
     run(call) {
       const option = call.args[1]?.toUpperCase();
       if (call.args.length > 2 || (option !== undefined && option !== "ASYNC" && option !== "SYNC")) {

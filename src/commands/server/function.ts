@@ -29,6 +29,7 @@ export const FUNCTION = defineCommand({
   group: "scripting",
   syntax: "",
   summary: "A container for function commands.",
+  differences: "See [functions](#functions). KILL never finds a running function.",
   since: SINCE.functions,
   subcommands: () => SUBCOMMANDS,
   run: (call) => runSubcommand(call, SUBCOMMANDS),
@@ -45,7 +46,7 @@ const SUBCOMMANDS: Subcommands = {
   dump: {
     arity: 2,
     usage: "DUMP",
-    summary: "Return all libraries as a text for FUNCTION RESTORE.",
+    summary: "Return a serialized copy of all libraries for FUNCTION RESTORE.",
     run: (call) =>
       read(call, (libraries) => {
         const sources = libraries.map((library) => String(replyArray(library)[1]));
@@ -69,7 +70,7 @@ const SUBCOMMANDS: Subcommands = {
   list: {
     arity: -2,
     usage: "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
-    summary: "Return the libraries, their functions and, if asked for, their code.",
+    summary: "Return the libraries, their functions and optionally their code.",
     run: (call) => listLibraries(call, read),
   },
   load: {
@@ -83,7 +84,7 @@ const SUBCOMMANDS: Subcommands = {
   restore: {
     arity: -3,
     usage: "RESTORE <dump> [FLUSH|APPEND|REPLACE]",
-    summary: "Create the libraries of a dump, beside those that exist or in their place.",
+    summary: "Restore libraries from a dump, adding to or replacing the existing ones.",
     writes: true,
     needsMemory: true,
     run: restore,
@@ -91,7 +92,7 @@ const SUBCOMMANDS: Subcommands = {
   stats: {
     arity: 2,
     usage: "STATS",
-    summary: "Return how many libraries and functions there are.",
+    summary: "Return the number of libraries and functions.",
     run: (call) => tellStatistics(call, read),
   },
 };

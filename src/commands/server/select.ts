@@ -4,6 +4,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { databaseArgument } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { needsRelease } from "../replies/error-text.ts";
+import { SEE_DATABASES } from "../shared/differences.ts";
 
 export const SELECT = defineCommand({
   name: "select",
@@ -16,6 +17,7 @@ export const SELECT = defineCommand({
   group: "connection",
   syntax: "index",
   summary: "Changes the selected database.",
+  differences: SEE_DATABASES,
   // What follows it in a transaction would be carried out in the wrong place.
   refusedInMulti(args) {
     const database = databaseArgument(args[1] as string);

@@ -8,6 +8,7 @@ import { DATABASE_OUT_OF_RANGE, databaseArgument } from "../database-arguments.t
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { replyArray } from "../replies/reply-forms.ts";
 import { transactOf } from "../shared/cross-shard.ts";
+import { SEE_DATABASES } from "../shared/differences.ts";
 import { parseInteger } from "../shared/number-arguments.ts";
 import { allShards, gather, mergeUnlessRefused } from "../shared/scatter-gather.ts";
 
@@ -23,6 +24,7 @@ export const SWAPDB = defineCommand({
   categories: ["keyspace", "dangerous"],
   syntax: "index1 index2",
   summary: "Swaps two Redis databases.",
+  differences: SEE_DATABASES,
   since: SINCE.databases,
   run(call) {
     const { door, timeoutMs } = call;

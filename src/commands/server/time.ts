@@ -13,6 +13,7 @@ export const TIME = defineCommand({
   group: "server",
   syntax: "",
   summary: "Returns the server time.",
+  differences: "Uses the clock of the receiving node.",
   run(call) {
     const nowMs = call.door.wallMs();
     const seconds = Math.floor(nowMs / 1_000);

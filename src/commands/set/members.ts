@@ -19,6 +19,7 @@ import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
 import { setKind } from "../../store/values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
 import { forEachMember, tellEach } from "../shared/each-member.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
@@ -198,6 +199,7 @@ export const SRANDMEMBER = defineCommand({
   group: "set",
   syntax: "key [count]",
   summary: "Get one or multiple random members from a set",
+  differences: RANDOM_COUNT_LIMIT,
   since: SINCE.collections,
   ...inSteps(drawnCount, function* (call) {
     if (call.args.length > 3) return SYNTAX_ERROR;
@@ -221,6 +223,7 @@ export const SSCAN = defineCommand({
   group: "set",
   syntax: "key cursor [MATCH pattern] [COUNT count]",
   summary: "Iterates over members of a set.",
+  differences: SCAN_LIMIT,
   since: SINCE.collections,
   run: (call) => scanTable(call, setKind),
 });

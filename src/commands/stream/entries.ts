@@ -43,6 +43,7 @@ export const XADD = defineCommand({
   syntax:
     "key [NOMKSTREAM] [(MAXLEN|MINID) [=|~] threshold [LIMIT count]] (*|id) field value [field value ...]",
   summary: "Appends a new message to a stream. Creates the key if it doesn't exist.",
+  differences: "`*` uses the clock of the receiving node. See [streams](#streams).",
   since: SINCE.collections,
   notifies: events("stream", "xadd", "xtrim"),
   replicates: replicateXadd,

@@ -85,6 +85,7 @@ export const XAUTOCLAIM = defineCommand({
   syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
   summary:
     "Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to as consumer group member.",
+  differences: "COUNT is capped at 10,000.",
   since: SINCE.collections,
   notifies: events("stream", "xgroup-createconsumer"),
   replicates: replicateClaim,

@@ -109,6 +109,7 @@ export const XINFO = defineCommand({
   flags: ["readonly"],
   group: "stream",
   summary: "A container for stream introspection commands.",
+  differences: "`radix-tree-keys` counts pages of entries.",
   since: SINCE.collections,
   ...withSubcommands("xinfo", XINFO_MEMBERS, "RO access"),
   isTimed: true,

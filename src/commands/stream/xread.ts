@@ -29,6 +29,8 @@ export const XREAD = defineCommand({
   categories: ["stream", "blocking"],
   syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
   summary: "Returns messages from multiple streams with IDs greater than the ones requested.",
+  differences:
+    "With BLOCK all keys must be on [one shard](#keys-values-and-requests). Without it, shards are read one after another.",
   since: SINCE.collections,
   form: "streams",
   tellsKeys: "every-other",

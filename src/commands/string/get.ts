@@ -13,6 +13,8 @@ export const GET = defineCommand({
   group: "string",
   syntax: "key",
   summary: "Returns the string value of a key.",
+  differences:
+    "Linearizable. After READONLY it is local and may be stale, but includes all writes made through this node.",
   run(call) {
     const key = call.arg(1);
     call.readKey(key, { type: "get", key }, bulkForm);

@@ -19,6 +19,7 @@ export const GETEX = defineCommand({
   group: "string",
   syntax: "key [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|PERSIST]",
   summary: "Returns the string value of a key after setting its expiration time.",
+  differences: "An option may be given only once.",
   run(call) {
     const key = call.arg(1);
     const [, , word, time] = call.args;

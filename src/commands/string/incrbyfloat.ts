@@ -4,6 +4,7 @@ import { FAULTS } from "../../shard/reply.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { faultText, NOT_A_FLOAT } from "../replies/error-text.ts";
 import { bulkForm } from "../replies/reply-forms.ts";
+import { FLOAT_PRECISION } from "../shared/differences.ts";
 import { parseFloat64 } from "../shared/number-arguments.ts";
 
 export const INCRBYFLOAT = defineCommand({
@@ -18,6 +19,7 @@ export const INCRBYFLOAT = defineCommand({
   syntax: "key increment:double",
   summary:
     "Increment the floating point value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
+  differences: FLOAT_PRECISION,
   run(call) {
     const by = parseFloat64(call.arg(2));
     if (by === null) {

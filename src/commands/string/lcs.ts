@@ -27,6 +27,7 @@ export const LCS = defineCommand({
   group: "string",
   syntax: "key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
   summary: "Finds the longest common substring.",
+  differences: "The product of the two lengths is at most 16,777,216.",
   run(call) {
     const { door, consistency, timeoutMs } = call;
     gather(

@@ -5,6 +5,7 @@ import { keysOf } from "../command-facts.ts";
 import { defineCommand } from "../define-command.ts";
 import { plainForm, replyArray } from "../replies/reply-forms.ts";
 import { reading } from "../shared/cross-shard.ts";
+import { MULTI_KEY_READ } from "../shared/differences.ts";
 import { gatherByKey } from "../shared/scatter-gather.ts";
 
 /** Bytes of values in one answer. */
@@ -21,6 +22,7 @@ export const MGET = defineCommand({
   group: "string",
   syntax: "key [key ...]",
   summary: "Atomically returns the string values of one or more keys.",
+  differences: MULTI_KEY_READ,
   run(call) {
     const keys = keysOf(call.spec, call.args);
     const values = new Array<Reply>(keys.count).fill(null);

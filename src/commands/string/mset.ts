@@ -6,6 +6,7 @@ import { defineCommand } from "../define-command.ts";
 import { CROSS_SLOT } from "../replies/error-text.ts";
 import { integerForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf, writing } from "../shared/cross-shard.ts";
+import { MULTI_KEY_WRITE } from "../shared/differences.ts";
 import { commonShard, gatherByKey, mergeUnlessRefused } from "../shared/scatter-gather.ts";
 
 type Pair = readonly [key: string, value: string];
@@ -25,6 +26,7 @@ export const MSET = defineCommand({
   keys: { first: 1, last: -1, step: 2, flags: "OW update" },
   syntax: "key value [key value ...]",
   summary: "Atomically creates or modifies the string values of one or more keys.",
+  differences: MULTI_KEY_WRITE,
   run(call) {
     if (!pairsFit(call)) return;
     gatherByKey(
@@ -47,6 +49,8 @@ export const MSETNX = defineCommand({
   keys: { first: 1, last: -1, step: 2, flags: "OW insert" },
   syntax: "key value [key value ...]",
   summary: "Atomically modifies the string values of one or more keys only when all keys don't exist.",
+  differences:
+    "Atomic across shards, but inside `MULTI` all keys must be on [one shard](#keys-values-and-requests). Takes at most 10,000 pairs.",
   run(call) {
     if (!pairsFit(call)) return;
     const { count } = keysOf(call.spec, call.args);

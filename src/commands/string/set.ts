@@ -7,6 +7,7 @@ import { writeUntil } from "../keys/absolute-expiry-write.ts";
 import { type ExpiryUnit, expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
 import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { bulkForm, okForm, okOrNullForm, oldValueForm, type ReplyForm } from "../replies/reply-forms.ts";
+import { TTL_LIMIT } from "../shared/differences.ts";
 
 export const SET = defineCommand({
   name: "set",
@@ -20,6 +21,7 @@ export const SET = defineCommand({
   syntax:
     "key value [NX|XX] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
   summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
+  differences: TTL_LIMIT,
   run(call) {
     if (!call.valueFits(call.arg(2))) return;
     if (call.args.length === 3) {

@@ -4,6 +4,7 @@ import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { NOT_AN_INTEGER, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from "../replies/error-text.ts";
 import { integerForm } from "../replies/reply-forms.ts";
+import { VALUE_LIMIT } from "../shared/differences.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
 
 export const SETRANGE = defineCommand({
@@ -18,6 +19,7 @@ export const SETRANGE = defineCommand({
   syntax: "key offset value",
   summary:
     "Overwrites a part of a string value with another by an offset. Creates the key if it doesn't exist.",
+  differences: VALUE_LIMIT,
   run(call) {
     const key = call.arg(1);
     const value = call.arg(3);

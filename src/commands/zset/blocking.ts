@@ -25,7 +25,7 @@ export const BZMPOP = defineCommand({
   categories: ["sortedset", "blocking"],
   syntax: "timeout:double numkeys:integer key [key ...] (MIN|MAX) [COUNT count]",
   summary:
-    "Removes and returns members of the first sorted set that has some, or waits until one has. Deletes the sorted set if the last member was popped.",
+    "Removes and returns members of the first non-empty sorted set, or blocks until a member is available. Deletes the sorted set if the last member was popped.",
   since: SINCE.collections,
   notifies: events("zset", "zpopmin", "zpopmax"),
   replicates: asCountedPop(2),
@@ -53,7 +53,7 @@ function popping(name: string, isLast: boolean, which: string): CommandSpec {
     group: "sorted-set",
     categories: ["sortedset", "blocking"],
     syntax: "key [key ...] timeout:double",
-    summary: `Removes and returns the member with the ${which} score of the first sorted set that has one, or waits until one has. Deletes the sorted set if the last member was popped.`,
+    summary: `Removes and returns the member with the ${which} score of the first non-empty sorted set, or blocks until a member is available. Deletes the sorted set if the last member was popped.`,
     since: SINCE.collections,
     notifies: events("zset", isLast ? "zpopmax" : "zpopmin"),
     replicates: asSinglePop(isLast ? "ZPOPMAX" : "ZPOPMIN"),

@@ -13,6 +13,7 @@ import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import type { Work } from "../../store/work.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { LEX_ORDER } from "../shared/differences.ts";
 import {
   type Limit,
   limitArguments,
@@ -80,6 +81,7 @@ export const ZRANGESTORE = defineCommand({
   group: "sorted-set",
   syntax: `dst:key src:key min max [BYSCORE|BYLEX] [REV] ${LIMIT}`,
   summary: "Stores a range of members from sorted set in a key.",
+  differences: LEX_ORDER,
   since: SINCE.collections,
   notifies: events("zset", "zrangestore"),
   replicates: VERBATIM,
@@ -112,6 +114,7 @@ function ranging(name: string, fixed: FixedRange, syntax: string, summary: strin
     group: "sorted-set",
     syntax: `key ${syntax}`,
     summary,
+    differences: name === "zrange" || name.endsWith("lex") ? LEX_ORDER : undefined,
     since: SINCE.collections,
     form: (args) =>
       args.some((arg, at) => at > 3 && arg.toUpperCase() === "WITHSCORES") ? "scores" : "plain",

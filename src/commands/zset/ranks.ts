@@ -6,6 +6,7 @@ import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { LEX_ORDER } from "../shared/differences.ts";
 import { type RangeKind, rangeFinder } from "./score-arguments.ts";
 
 export const ZRANK = ranking("zrank", false, "ascending");
@@ -60,6 +61,7 @@ function counting(name: string, kind: RangeKind, syntax: string, summary: string
     group: "sorted-set",
     syntax: `key ${syntax}`,
     summary,
+    differences: kind === "name" ? LEX_ORDER : undefined,
     since: SINCE.collections,
     run(call): Reply {
       const find = rangeFinder(kind, call.arg(2), call.arg(3));

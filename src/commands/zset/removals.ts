@@ -21,6 +21,7 @@ import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import type { Work } from "../../store/work.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { LEX_ORDER } from "../shared/differences.ts";
 import { asCountedPop } from "../shared/pop-replication.ts";
 import { type RangeKind, type RankRange, rangeFinder } from "./score-arguments.ts";
 import { type Member, membersOf, toldMany, toldMembers } from "./scored-members.ts";
@@ -90,6 +91,7 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
     group: "sorted-set",
     syntax: `key ${syntax}`,
     summary: `Removes members in a sorted set within a range of ${what}. Deletes the sorted set if all members were removed.`,
+    differences: kind === "name" ? LEX_ORDER : undefined,
     since: SINCE.collections,
     notifies: events("zset", name),
     replicates: VERBATIM,

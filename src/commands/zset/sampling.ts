@@ -1,4 +1,5 @@
 /** Some members of a sorted set, whatever their scores: at random, or all in steps. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import type { Random } from "../../base/random.ts";
 import {
@@ -14,6 +15,7 @@ import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { PIECE_MEMBERS } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
 import { scanTable } from "../shared/scan-members.ts";
 import { toldMany } from "./scored-members.ts";
 
@@ -26,6 +28,7 @@ export const ZRANDMEMBER = defineCommand({
   group: "sorted-set",
   syntax: "key [count [WITHSCORES]]",
   summary: "Returns one or more random members from a sorted set.",
+  differences: RANDOM_COUNT_LIMIT,
   since: SINCE.collections,
   form: (args) => (args.length > 3 ? "scores" : "plain"),
   ...inSteps(drawnCount, function* (call) {
@@ -59,6 +62,7 @@ export const ZSCAN = defineCommand({
   group: "sorted-set",
   syntax: "key cursor [MATCH pattern] [COUNT count]",
   summary: "Iterates over members and scores of a sorted set.",
+  differences: SCAN_LIMIT,
   since: SINCE.collections,
   run: (call) => scanTable(call, sortedSetKind),
 });

@@ -29,6 +29,8 @@ export const ACL = defineCommand<Request>({
   group: "server",
   syntax: "",
   summary: "A container for Access List Control commands.",
+  differences:
+    "Users belong to the node that receives the command: see [users and passwords](../guides/security.md#users-and-passwords). There are no selectors. CAT also lists Crema's own permissions.",
   subcommands: () => SUBCOMMANDS,
   // Whatever is no rule may be a password.
   redact: (args) =>

@@ -22,6 +22,8 @@ export const AUTH = defineCommand<Request>({
   group: "connection",
   syntax: "[username] password",
   summary: "Authenticates the connection.",
+  differences:
+    "Until a password is set, any password authenticates `default`. The reply to a wrong password is delayed.",
   redact: ([name = "", ...secrets]) => [name, ...secrets.map(() => REDACTED)],
   run(request) {
     const [, first = "", second] = request.args;

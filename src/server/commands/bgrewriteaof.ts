@@ -14,6 +14,7 @@ export const BGREWRITEAOF = defineCommand<Request>({
   group: "server",
   syntax: "",
   summary: "Asynchronously rewrites the append-only file to disk.",
+  differences: "Writes a checkpoint of every replica on this node. Refused on a node without a disk.",
   run(request) {
     if (request.client.services.admin.takeCheckpoints())
       request.answer(statusForm, "Background append only file rewriting started");

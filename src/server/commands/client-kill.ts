@@ -1,8 +1,8 @@
 /** CLIENT KILL: closes connections, by address or by what they have in common. */
 import type { Subcommand } from "../../commands/command-spec.ts";
 import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
-import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { integerForm } from "../../commands/replies/reply-forms.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
 
@@ -12,7 +12,7 @@ export const KILL: Subcommand<Request> = {
   arity: -3,
   usage:
     "KILL (<ip:port>|[ID <client-id>] [TYPE <type>] [USER <name>] [ADDR <ip:port>] [LADDR <ip:port>] [SKIPME (YES|NO)])",
-  summary: "Close the connections of this node that fit all options.",
+  summary: "Close the connections of this node that match all filters.",
   isAdmin: true,
   run(request) {
     const { args, client } = request;

@@ -29,6 +29,8 @@ export const CLIENT = defineCommand<Request>({
   group: "connection",
   syntax: "",
   summary: "A container for client connection commands.",
+  differences:
+    "LIST has fewer fields. NO-EVICT and NO-TOUCH have no effect. ORDER is an addition for [pipelines](#pipelines). For TRACKING see [client-side caching](#client-side-caching).",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
@@ -65,21 +67,20 @@ const SUBCOMMANDS: Subcommands<Request> = {
   "no-evict": {
     arity: 3,
     usage: "NO-EVICT (ON|OFF)",
-    summary: "Accepted for compatibility: this server never closes a connection to free memory of another.",
+    summary: "Accepted for compatibility: this server never evicts clients.",
     isAdmin: true,
     run: setNoEvict,
   },
   "no-touch": {
     arity: 3,
     usage: "NO-TOUCH (ON|OFF)",
-    summary:
-      "Accepted for compatibility: reads do not change which keys are evicted first on the client's word.",
+    summary: "Accepted for compatibility: it has no effect on eviction.",
     run: acceptSwitch,
   },
   order: {
     arity: 3,
     usage: "ORDER (SHARD|STRICT)",
-    summary: "Not in Redis: run pipelined requests side by side, or each once the one before is answered.",
+    summary: "Not in Redis: run pipelined requests concurrently or strictly in order.",
     run: setOrder,
   },
   reply: {
@@ -91,7 +92,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
   setinfo: {
     arity: 4,
     usage: "SETINFO (LIB-NAME <name>|LIB-VER <version>)",
-    summary: "Tell which library this connection uses.",
+    summary: "Set the name or version of the client library.",
     run: setInfo,
   },
   setname: {

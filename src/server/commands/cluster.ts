@@ -24,6 +24,7 @@ export const CLUSTER = defineCommand<Request>({
   group: "server",
   syntax: "",
   summary: "A container for Redis Cluster commands.",
+  differences: "See [cluster clients](#cluster-clients).",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
@@ -32,7 +33,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
   countkeysinslot: {
     arity: 3,
     usage: "COUNTKEYSINSLOT <slot>",
-    summary: "Return the number of keys in <slot>. Looks at every key.",
+    summary: "Return the number of keys in <slot>. Examines every key.",
     run: countKeys,
   },
   info: {

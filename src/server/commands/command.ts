@@ -27,6 +27,7 @@ export const COMMAND = defineCommand<Request>({
   categories: ["connection"],
   syntax: "",
   summary: "Returns detailed information about all commands.",
+  differences: "No tips or key specifications. DOCS returns the summary, group, arguments and subcommands.",
   subcommands: () => SUBCOMMANDS,
   run(request) {
     if (request.args.length === 1) describe(request, null);

@@ -21,6 +21,8 @@ export const CONFIG = defineCommand<Request>({
   group: "server",
   syntax: "",
   summary: "A container for server configuration commands.",
+  differences:
+    "SET changes these until the node restarts: [encoding settings](#hashes-lists-sets-and-sorted-sets), `latency-monitor-threshold`, `maxclients`, [`maxmemory`, `maxmemory-policy`](#memory), `notify-keyspace-events`, [replica settings](../guides/redis-replicas.md#full-resynchronisation), `slowlog-log-slower-than`, `slowlog-max-len` and `tracking-table-max-keys`. Other known settings accept only their current value.",
   subcommands: () => SUBCOMMANDS,
   redact: (args) => args.map((arg, at) => (at > 2 && SECRETS.test(args[at - 1] ?? "") ? REDACTED : arg)),
   run: (request) => runSubcommand(request, SUBCOMMANDS),
@@ -54,7 +56,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
   rewrite: {
     arity: 2,
     usage: "REWRITE",
-    summary: "Refused: settings live in the command line, the environment or the file of the node.",
+    summary: "Refused: settings come from flags, the environment or the configuration file.",
     run: (request) => request.refuse("ERR The server is running without a config file"),
   },
 };

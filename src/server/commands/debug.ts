@@ -23,6 +23,8 @@ export const DEBUG = defineCommand<Request>({
   group: "server",
   syntax: "subcommand [argument [argument ...]]",
   summary: "A container for debugging commands.",
+  differences:
+    "Applies to this node, and has these subcommands: DIGEST-VALUE, OBJECT and PROTOCOL. SLEEP delays only its client, by at most 10 seconds. RELOAD and LOADAOF replace each local replica with a snapshot of itself, up to 64 MiB. QUICKLIST-PACKED-THRESHOLD has no effect. SET-ACTIVE-EXPIRE applies to every member until it restarts. SET-DISABLE-DENY-SCRIPTS lets scripts sent to this node use PROTOCOL and SLEEP only.",
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
 

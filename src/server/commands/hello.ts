@@ -23,6 +23,7 @@ export const HELLO = defineCommand<Request>({
   group: "connection",
   syntax: "[protover [AUTH username password] [SETNAME clientname]]",
   summary: "Handshakes with the Redis server.",
+  differences: "AUTH behaves like the command `AUTH`.",
   redact,
   run(request) {
     const { client } = request;

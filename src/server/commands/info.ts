@@ -32,6 +32,8 @@ export const INFO = defineCommand<Request>({
   categories: ["dangerous"],
   syntax: "[section [section ...]]",
   summary: "Returns information and statistics about the server.",
+  differences:
+    "Has fewer fields; `db0` and the other databases have only `keys`. Crema's own fields begin with `crema_`. `evicted_keys`, `expired_keys`, hits and misses cover the replicas on this node, and `master_repl_offset` counts the writes that these applied.",
   run(request) {
     const sections = wantedSections(request.args.slice(1));
     if (!sections.has("keyspace")) {

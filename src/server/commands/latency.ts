@@ -22,6 +22,8 @@ export const LATENCY = defineCommand<Request>({
   group: "server",
   syntax: "",
   summary: "A container for latency diagnostics commands.",
+  differences:
+    "Covers this node. The events are `command` (a slow request, timed as for SLOWLOG) and `event-loop` (a stall). `latency-monitor-threshold` starts at `--slow-request`.",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
@@ -30,25 +32,25 @@ const SUBCOMMANDS: Subcommands<Request> = {
   doctor: {
     arity: 2,
     usage: "DOCTOR",
-    summary: "Return a report about what was slow, for people.",
+    summary: "Return a human-readable latency report.",
     run: (request) => request.answer(verbatimForm, report(request.client.services.latency)),
   },
   graph: {
     arity: 3,
     usage: "GRAPH <event>",
-    summary: "Return the latest of an <event>, as bars.",
+    summary: "Return a graph of the latest samples of an <event>.",
     run: drawGraph,
   },
   histogram: {
     arity: -2,
     usage: "HISTOGRAM [COMMAND ...]",
-    summary: "Return how many requests of each command took how long, in microseconds.",
+    summary: "Return a latency histogram for each command, in microseconds.",
     run: answerHistograms,
   },
   history: {
     arity: 3,
     usage: "HISTORY <event>",
-    summary: "Return time and milliseconds of the latest of an <event>.",
+    summary: "Return the timestamp and latency of the latest samples of an <event>.",
     run(request) {
       const samples = request.client.services.latency.history(request.arg(2));
       request.answer(
@@ -60,7 +62,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
   latest: {
     arity: 2,
     usage: "LATEST",
-    summary: "Return the latest sample of each event: its time, its milliseconds, and the most there were.",
+    summary: "Return the latest sample of each event: its timestamp, its latency and the maximum latency.",
     run(request) {
       const { latency } = request.client.services;
       request.answer(
@@ -75,7 +77,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
   reset: {
     arity: -2,
     usage: "RESET [<event> ...]",
-    summary: "Forget all events, or those that are named.",
+    summary: "Reset the named events, or all of them.",
     run(request) {
       const { latency } = request.client.services;
       const named = request.args.slice(2);

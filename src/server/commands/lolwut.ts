@@ -18,7 +18,8 @@ export const LOLWUT = defineCommand<Request>({
   group: "server",
   categories: [],
   syntax: "[VERSION version:integer]",
-  summary: "Displays computer art and the version",
+  summary: "Displays computer art and the version.",
+  differences: "Draws a different picture.",
   run(request) {
     const { door, cremaVersion } = request.client.services;
     const steam = Array.from({ length: STEAM_LINES }, () => {

@@ -25,6 +25,7 @@ export const MEMORY = defineCommand<Request>({
   group: "server",
   syntax: "",
   summary: "A container for memory diagnostics commands.",
+  differences: "STATS has different fields. USAGE counts as the [limits](limits.md) do.",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
@@ -33,13 +34,13 @@ const SUBCOMMANDS: Subcommands<Request> = {
   doctor: {
     arity: 2,
     usage: "DOCTOR",
-    summary: "Return how much room the node has left, for people.",
+    summary: "Return a human-readable report on free memory.",
     run: (request) => request.answer(verbatimForm, report(request.client.services)),
   },
   "malloc-stats": {
     arity: 2,
     usage: "MALLOC-STATS",
-    summary: "Return what the parts of V8's heap take.",
+    summary: "Return the sizes of V8's heap spaces.",
     run(request) {
       const lines = v8
         .getHeapSpaceStatistics()
@@ -50,19 +51,19 @@ const SUBCOMMANDS: Subcommands<Request> = {
   purge: {
     arity: 2,
     usage: "PURGE",
-    summary: "Not needed: Node.js gives memory back by itself.",
+    summary: "Refused: Node.js releases memory automatically.",
     run: (request) => request.refuse("ERR not supported: Node.js releases memory automatically"),
   },
   stats: {
     arity: 2,
     usage: "STATS",
-    summary: "Return what the node takes.",
+    summary: "Return the memory usage of the node.",
     run: answerStatistics,
   },
   usage: {
     arity: -3,
     usage: "USAGE <key> [SAMPLES <count>]",
-    summary: "Return the bytes that a <key> and its value count as. All members are counted.",
+    summary: "Return the accounted bytes of a <key> and its value, including all members.",
     reads: true,
     run: answerUsage,
   },

@@ -13,6 +13,8 @@ export const MONITOR = defineCommand<Request>({
   group: "server",
   syntax: "",
   summary: "Listens for all requests received by the node in real-time.",
+  differences:
+    "Shows the requests that this node receives, including those of [scripts](#scripts). Lines are cut at 64 KiB.",
   refusedInMulti: () => "ERR MONITOR isn't allowed inside MULTI",
   run(request) {
     request.client.services.monitors.add(request.client);

@@ -3,6 +3,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { needsRelease } from "../../commands/replies/error-text.ts";
+import { SEE_TRANSACTIONS } from "../../commands/shared/differences.ts";
 import type { Request } from "../request.ts";
 import { Execution } from "../transactions/execution.ts";
 import { Transaction } from "../transactions/transaction.ts";
@@ -23,6 +24,7 @@ export const MULTI = defineCommand<Request>({
   group: "transactions",
   syntax: "",
   summary: "Starts a transaction.",
+  differences: SEE_TRANSACTIONS,
   run(request) {
     const { client } = request;
     if (client.transaction !== null) {
@@ -51,6 +53,7 @@ export const EXEC = defineCommand<Request>({
   group: "transactions",
   syntax: "",
   summary: "Executes all commands in a transaction.",
+  differences: SEE_TRANSACTIONS,
   run(request) {
     const { client } = request;
     const { transaction } = client;

@@ -11,7 +11,7 @@ import type { Request } from "../request.ts";
 import { QueuedRequest } from "../transactions/queued-request.ts";
 
 export const PUBLISH = publishingSpec("publish", "channel", "Posts a message to a channel.");
-export const SPUBLISH = publishingSpec("spublish", "shard-channel", "Post a message to a shard channel");
+export const SPUBLISH = publishingSpec("spublish", "shard-channel", "Posts a message to a shard channel.");
 
 function publishingSpec(name: string, kind: ChannelKind, summary: string): ServerCommand {
   return defineCommand<Request>({
@@ -28,6 +28,7 @@ function publishingSpec(name: string, kind: ChannelKind, summary: string): Serve
     since: SINCE.messages,
     syntax: "channel message",
     summary,
+    differences: `Counts the [subscriptions of the whole cluster](../guides/messages.md#the-reply-to-publish). A channel name has at most 65,535 bytes, a message at most 16 MiB.${kind === "shard-channel" ? " Any node accepts any shard channel." : ""}`,
     run(request) {
       const channel = request.arg(1);
       const text = request.arg(2);

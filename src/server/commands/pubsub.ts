@@ -20,6 +20,7 @@ export const PUBSUB = defineCommand<Request>({
   since: SINCE.messages,
   syntax: "",
   summary: "A container for Pub/Sub commands.",
+  differences: "Covers the whole cluster.",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
@@ -28,33 +29,32 @@ const SUBCOMMANDS: Subcommands<Request> = {
   channels: {
     arity: -2,
     usage: "CHANNELS [<pattern>]",
-    summary: "Return the channels that somebody listens to, in the whole cluster (default pattern: '*').",
+    summary: "Return the channels that have subscribers in the whole cluster (default pattern: '*').",
     run: (request) => answerNames(request, "channel"),
   },
   numpat: {
     arity: 2,
     usage: "NUMPAT",
-    summary: "Return number of subscriptions to patterns.",
+    summary: "Return the number of pattern subscriptions.",
     run: (request) =>
       request.answer(integerForm, request.client.services.messages.names("pattern", null).size),
   },
   numsub: {
     arity: -2,
     usage: "NUMSUB [<channel> ...]",
-    summary: "Return the number of clients that listen to the channels, in the whole cluster.",
+    summary: "Return the number of subscribers of the channels, in the whole cluster.",
     run: (request) => answerCounts(request, "channel"),
   },
   shardchannels: {
     arity: -2,
     usage: "SHARDCHANNELS [<pattern>]",
-    summary:
-      "Return the shard channels that somebody listens to, in the whole cluster (default pattern: '*').",
+    summary: "Return the shard channels that have subscribers in the whole cluster (default pattern: '*').",
     run: (request) => answerNames(request, "shard-channel"),
   },
   shardnumsub: {
     arity: -2,
     usage: "SHARDNUMSUB [<shardchannel> ...]",
-    summary: "Return the number of clients that listen to the shard channels, in the whole cluster.",
+    summary: "Return the number of subscribers of the shard channels, in the whole cluster.",
     run: (request) => answerCounts(request, "shard-channel"),
   },
 };

@@ -18,6 +18,8 @@ export const READONLY = defineCommand<Request>({
   executes: "node",
   keys: NO_KEYS,
   summary: "Enables read-only queries for a connection to a replica node.",
+  differences:
+    "Lets a local replica answer the reads of this connection. Redis refuses it outside cluster mode.",
   run(request) {
     request.client.readFrom("local");
     request.ok();
@@ -30,6 +32,7 @@ export const READWRITE = defineCommand<Request>({
   executes: "node",
   keys: NO_KEYS,
   summary: "Enables read-write queries for a connection to a replica node.",
+  differences: "Reverts READONLY.",
   run(request) {
     request.client.readFrom("linearizable");
     request.ok();

@@ -22,6 +22,8 @@ export const SCRIPT = defineCommand<Request>({
   group: "scripting",
   syntax: "",
   summary: "A container for Lua scripts management commands.",
+  differences:
+    "LOAD reaches all shards, and a script exists once all of them have it. KILL never finds a running script, because a script runs within one turn.",
   since: SINCE.scripts,
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),

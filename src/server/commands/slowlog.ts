@@ -21,6 +21,8 @@ export const SLOWLOG = defineCommand<Request>({
   group: "server",
   syntax: "",
   summary: "A container for slow log commands.",
+  differences:
+    "Lists the requests that this node received. Their time includes waiting, where Redis counts only execution: see [slow requests](../guides/troubleshooting.md#slow-and-failed-requests).",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });

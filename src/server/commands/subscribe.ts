@@ -73,6 +73,7 @@ function comingSpec(name: string, kind: TopicKind, summary: string): ServerComma
     channels: { last: -1, arePatterns: kind === "pattern" },
     syntax: `${noun} [${noun} ...]`,
     summary,
+    differences: `Receives [messages](../guides/messages.md) published through any node, and replies once all members know of the subscription.${kind === "shard-channel" ? " Channels need not share a slot." : ""}`,
     run: (request) => come(request, kind),
   });
 }

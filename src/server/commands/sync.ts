@@ -4,6 +4,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { CommandSpec } from "../../commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
+import { SEE_REPLICAS } from "../../commands/shared/differences.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { RedisReplica, type ReplicaWishes } from "../replicas/redis-replica.ts";
 import type { Request } from "../request.ts";
@@ -25,6 +26,7 @@ export const REPLCONF = defineCommand<Request>({
   group: "server",
   syntax: "[option value [option value ...]]",
   summary: "An internal command for configuring the replication stream.",
+  differences: `Takes ACK, capa, ip-address, listening-port, rdb-only and an empty rdb-filter-only. ${SEE_REPLICAS}`,
   refusedInMulti: () => NOT_IN_MULTI,
   run(request) {
     const { args, client } = request;
@@ -83,6 +85,7 @@ function syncSpec(name: string, arity: number, syntax: string): CommandSpec<Requ
     group: "server",
     syntax,
     summary: "Sends all keys of the cluster, and then every change, as Redis does to a replica.",
+    differences: `Always sends all keys of the cluster, so the user must be allowed to read them. ${SEE_REPLICAS}`,
     since: SINCE.feeds,
     refusedInMulti: () => NOT_IN_MULTI,
     run(request) {

@@ -24,6 +24,8 @@ export const WAIT = defineCommand<Request>({
   syntax: "numreplicas timeout",
   summary:
     "Blocks until the asynchronous replication of all preceding write commands sent by the connection is completed.",
+  differences:
+    "Does not block, because an acknowledged write is already on a majority of its shard's voters. Returns the size of the smallest majority minus one.",
   run(request) {
     const replicas = parseInteger(request.arg(1));
     const timeoutMs = parseInteger(request.arg(2));

@@ -4,6 +4,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
+import { SEE_TRANSACTIONS } from "../../commands/shared/differences.ts";
 import { gatherByKey } from "../../commands/shared/scatter-gather.ts";
 import type { Request } from "../request.ts";
 
@@ -23,6 +24,7 @@ export const WATCH = defineCommand<Request>({
   group: "transactions",
   syntax: "key [key ...]",
   summary: "Monitors changes to keys to determine the execution of a transaction.",
+  differences: `Watches at most 10,000 keys. ${SEE_TRANSACTIONS}`,
   since: SINCE.transactions,
   run(request) {
     const { client, door, timeoutMs, args } = request;
@@ -69,7 +71,7 @@ export const UNWATCH = defineCommand<Request>({
   order: "free",
   group: "transactions",
   syntax: "",
-  summary: "Forgets about watched keys of a transaction.",
+  summary: "Stops watching all keys.",
   run(request) {
     request.client.watched.clear();
     request.ok();

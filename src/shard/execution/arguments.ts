@@ -25,7 +25,7 @@ export function wrongArguments(name: string): ErrorReply {
   return refusal(`ERR wrong number of arguments for '${name}' command`);
 }
 
-/** Members that one call may answer, or go through one by one: nobody else is served meanwhile. */
+/** Members that one command may return or process. */
 export const MEMBERS_AT_ONCE_MAX = 1_000_000;
 export const TOO_MANY_MEMBERS = refusal(
   `ERR one command takes up to ${MEMBERS_AT_ONCE_MAX} members at once: use HSCAN, SSCAN, ZSCAN, or ranges`,

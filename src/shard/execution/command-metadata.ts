@@ -71,7 +71,7 @@ export interface CommandDescription {
   /** For COMMAND DOCS and the reference. */
   readonly summary: string;
   /** How it differs from Redis, in Markdown, for the reference. The reference adds what follows from other fields. */
-  readonly differences?: string;
+  readonly differences?: string | undefined;
   /** The cluster version that it needs, from `SINCE`. Absent: every version. */
   readonly since?: number;
   /** Finds patterns of further keys that it reads, each with an asterisk. These keys must be on the same shard. */

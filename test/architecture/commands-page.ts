@@ -1,0 +1,70 @@
+/** The command tables of docs/reference/redis-commands.md, generated from the declarations. Update the page with `vitest run docs.test -u`. */
+import { firstRelease } from "../../src/base/cluster-version.ts";
+import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
+import type { ServerCommand } from "../../src/server/command-table.ts";
+import type { CommandGroup } from "../../src/shard/execution/command-metadata.ts";
+
+const START =
+  "<!-- Generated from the command declarations by test/architecture/commands-page.ts. Do not edit below. -->";
+
+const HEADINGS: Readonly<Record<CommandGroup, string>> = {
+  string: "String",
+  generic: "Key",
+  hash: "Hash",
+  list: "List",
+  set: "Set",
+  "sorted-set": "Sorted set",
+  stream: "Stream",
+  bitmap: "Bitmap",
+  hyperloglog: "HyperLogLog",
+  geo: "Geospatial",
+  pubsub: "Pub/sub",
+  transactions: "Transaction",
+  scripting: "Scripting",
+  connection: "Connection",
+  server: "Server",
+};
+
+/** `page` with its generated part renewed. */
+export function withCommandTables(page: string): string {
+  const sections = Object.entries(HEADINGS).map(([group, heading]) =>
+    [
+      `### ${heading} commands`,
+      "",
+      "| Command | Since | Summary | Differences from Redis |",
+      "|---|---|---|---|",
+      ...COMMAND_SPECS.filter((spec) => spec.group === group).flatMap(rowsOf),
+    ].join("\n"),
+  );
+  return `${page.split(START)[0]}${START}\n\n${sections.join("\n\n")}\n`;
+}
+
+function rowsOf(spec: ServerCommand): string[] {
+  const name = spec.name.toUpperCase();
+  const since = firstRelease(spec.since ?? 1);
+  const row = (usage: string, summary: string, differences: string) => {
+    const call = `${name} ${usage}`.replace(/:[a-z-]+/g, "").trim();
+    const cells = [
+      `\`${call}\``,
+      spec.since === undefined ? "" : since,
+      summary.replaceAll("<", "\\<"),
+      differences,
+    ];
+    return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
+  };
+  return [
+    row(spec.syntax, spec.summary, differencesOf(spec)),
+    ...Object.values(spec.subcommands?.() ?? {}).map(({ usage, summary }) => row(usage, summary, "")),
+  ];
+}
+
+function differencesOf({ inShard, differences }: ServerCommand): string {
+  const notes = [];
+  if (inShard !== null && inShard.subcommands === undefined && inShard.ofKeys === undefined) {
+    const hasSeveralKeys = inShard.findKeys !== undefined || inShard.firstKey !== inShard.lastKey;
+    if (hasSeveralKeys) notes.push("All keys must be on [one shard](#keys-values-and-requests).");
+  }
+  if (differences !== undefined) notes.push(differences);
+  if (inShard?.waits !== undefined) notes.push("See [blocking commands](#blocking-commands).");
+  return notes.join(" ");
+}

@@ -6,7 +6,7 @@
  * |---|---|---|
  * | 1 | 0.1.0 | everything that is not named below |
  * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases; feeds for replicas of Redis |
- * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the lock table; clock marks in log entries; exact expiry times; confirmed hand-off and reserved timestamps in eventual keyspaces |
+ * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; confirmed hand-off and reserved timestamps in eventual keyspaces |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -58,6 +58,8 @@ export const SINCE = Object.freeze({
   expirySwitch: 2,
   /** Log entries that carry their limits, and are applied with the prices of the entry meter. */
   meteredEntries: 3,
+  /** Redis commands that execute in the shard and that release 0.2.0 does not have. */
+  commandsOfVersion3: 3,
   /** Skip records in the log of a shard, copies for quarantined replicas, and the failure `quarantined` of a request. */
   skippedEntries: 3,
   /** Clock marks in log entries and snapshots, expiry times since 1970 in commands and snapshots, and the query `expiry`. */

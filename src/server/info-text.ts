@@ -2,11 +2,13 @@
  * The text of INFO, section by section. Fields carry the names Redis gives them where they mean the same; what is
  * crema's own begins with `crema_`.
  */
+
 import process from "node:process";
 import { unreachable } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import { processMemory } from "./process-memory.ts";
+import { attachedReplicas, replicationOffset } from "./replicas/replication-state.ts";
 import { REDIS_VERSION, type RespServices } from "./resp-services.ts";
 
 export const INFO_SECTIONS = [
@@ -49,15 +51,11 @@ export function infoText(
 }
 
 /** The replicas of Redis that are connected here. */
-function replicaFields({ clients }: RespServices): readonly Field[] {
-  const lines: string[] = [];
-  for (const { replica, replicaWishes, connection } of clients.values()) {
-    if (replica === null) continue;
-    const host = replicaWishes.host ?? connection.remoteAddress.replace(/:\d+$/, "");
-    const state = replica.state === "online" ? "online" : "send_bulk";
-    const lag = Math.floor((performance.now() - replica.heardAtMs) / 1_000);
-    lines.push(`ip=${host},port=${replicaWishes.port},state=${state},offset=${replica.offset},lag=${lag}`);
-  }
+function replicaFields(services: RespServices): readonly Field[] {
+  const lines = attachedReplicas(services).map(
+    ({ host, port, isOnline, offset, lagSeconds }) =>
+      `ip=${host},port=${port},state=${isOnline ? "online" : "send_bulk"},offset=${offset},lag=${lagSeconds}`,
+  );
   return [["connected_slaves", lines.length], ...lines.map((line, at): Field => [`slave${at}`, line])];
 }
 
@@ -90,12 +88,10 @@ function fieldsOf(
     case "stats":
       return statsFields(services);
     case "replication":
-      // Each node takes writes for every shard; where the replicas of those are is the business of `crema status`. The offset
-      // counts the commands that those on this node have applied.
       return [
         ["role", "master"],
         ...replicaFields(services),
-        ["master_repl_offset", services.admin.metrics().counters.cache_commands_applied_total ?? 0],
+        ["master_repl_offset", replicationOffset(services)],
       ];
     case "cpu":
       return cpuFields();

@@ -43,7 +43,7 @@ function rowsOf(spec: ServerCommand): string[] {
   const name = spec.name.toUpperCase();
   const since = firstRelease(spec.since ?? 1);
   const row = (usage: string, summary: string, differences: string) => {
-    const call = `${name} ${usage}`.replace(/:[a-z-]+/g, "").trim();
+    const call = `${name} ${usage}`.replace(/:(?:key|string|integer|double|pattern|unix-time)\b/g, "").trim();
     const cells = [
       `\`${call}\``,
       spec.since === undefined ? "" : since,

@@ -42,7 +42,7 @@ export function pick<Item>(random: Random, items: readonly Item[]): Item {
 
 export function generate(template: Template, values: Values, random: Random): string[] {
   const args = [...template.words];
-  /** The number of keys, for the arguments that repeat once for each. */
+  /** The number of keys or fields, for the arguments that repeat once for each. */
   let counted: number | null = null;
   const add = (part: Argument): void => {
     if (part.isOptional && random.nextBelow(5) < 3) return;
@@ -61,7 +61,7 @@ export function generate(template: Template, values: Values, random: Random): st
     }
   };
   const addOne = ({ name, type, parts = [] }: Argument): void => {
-    if (name === "numkeys") {
+    if (name === "numkeys" || name === "numfields") {
       counted = values.repeats();
       args.push(String(counted));
     } else if (type === "oneof") add(pick(random, parts));

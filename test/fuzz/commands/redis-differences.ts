@@ -1,4 +1,5 @@
 /** What cannot be compared with a redis-server: chance, time, unspecified order, and the differences in docs/reference/redis-commands.md. */
+import { REDIS_COMMANDS } from "../../../src/access/redis-commands.ts";
 import { ErrorReply, type Value } from "../../server/resp-client.ts";
 
 /** They wait, or change data by chance or by the clock. */
@@ -9,6 +10,8 @@ const UNORDERED = /^(?:keys|smembers|sinter|sunion|sdiff|hkeys|hvals|hgetall|geo
 
 export function isComparable(args: readonly string[]): boolean {
   const name = args[0] as string;
+  // The redis-server that is compared with may be older than the command.
+  if (!REDIS_COMMANDS.has(name)) return false;
   if (NOT_SENT.test(name) || args.includes("BLOCK")) return false;
   if (name === "object" && args[1] === "idletime") return false;
   // Redis takes negative cursors, and wraps the largest index of a list around.

@@ -22,6 +22,7 @@ export { PUBSUB } from "./pubsub.ts";
 export { QUIT } from "./quit.ts";
 export { READONLY, READWRITE } from "./readonly.ts";
 export { RESET } from "./reset.ts";
+export { ROLE } from "./role.ts";
 export { SCRIPT } from "./script.ts";
 export { SLOWLOG } from "./slowlog.ts";
 export {

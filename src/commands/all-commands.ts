@@ -14,7 +14,7 @@ export {
   GEOSEARCHSTORE,
 } from "./geo/search.ts";
 export { HINCRBY, HINCRBYFLOAT } from "./hash/counters.ts";
-export { HDEL, HEXISTS, HGET, HMGET, HMSET, HSET, HSETNX, HSTRLEN } from "./hash/fields.ts";
+export { HDEL, HEXISTS, HGET, HGETDEL, HMGET, HMSET, HSET, HSETNX, HSTRLEN } from "./hash/fields.ts";
 export { HGETALL, HKEYS, HLEN, HRANDFIELD, HSCAN, HVALS } from "./hash/listing.ts";
 export { PFADD, PFCOUNT, PFMERGE } from "./hyperloglog/hyperloglog.ts";
 export { COPY } from "./keys/copy.ts";

@@ -14,8 +14,10 @@ interface Recorded {
 const [, ...lines] = readFileSync(new URL("redis-rights.txt", import.meta.url), "utf8")
   .trimEnd()
   .split("\n");
+/** Commands that Redis added after the recorded version. */
+const NEWER = ["hgetdel | @write @hash @fast | RW access delete"];
 const REDIS: ReadonlyMap<string, Recorded> = new Map(
-  lines.map((line) => {
+  [...lines, ...NEWER].map((line) => {
     const [name = "", categories = "", keys = ""] = line.split(" | ");
     return [name, { categories: categories.replaceAll("@", "").split(" "), keys: keys.split(" ; ") }];
   }),

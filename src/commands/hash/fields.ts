@@ -1,12 +1,16 @@
 /** Fields of hashes by name: HSET, HGET and their like. */
 
 import { SINCE } from "../../base/cluster-version.ts";
+import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
+import { onKeyWith } from "../../shard/effects/effect.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
-import { wrongArguments } from "../../shard/execution/arguments.ts";
+import { integerArgument, wrongArguments } from "../../shard/execution/arguments.ts";
+import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, FAULTS, type Reply, refusal, replyBytes } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
+import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { forEachMember, tellEach } from "../shared/each-member.ts";
 
@@ -101,6 +105,25 @@ export const HDEL = defineCommand({
   }),
 });
 
+/** The position of the first field of HGETDEL. */
+const FIELDS_AT = 4;
+
+export const HGETDEL = defineCommand({
+  name: "hgetdel",
+  executes: "shard",
+  arity: -5,
+  flags: ["write", "fast"],
+  keys: oneKey("RW access delete"),
+  group: "hash",
+  syntax: "key FIELDS numfields:integer field [field ...]",
+  summary: "Returns the values of fields and deletes them from a hash. Deletes the hash if no fields remain.",
+  differences: "Follows Redis 8.0. Refused if the values exceed 24 MiB together.",
+  since: SINCE.commandsOfVersion3,
+  notifies: events("hash", "hdel"),
+  replicates: (args) => [onKeyWith("HDEL", args[1] as string, args.slice(FIELDS_AT))],
+  ...inSteps((call) => call.args.length - FIELDS_AT, takeFields),
+});
+
 export const HGET = defineCommand({
   name: "hget",
   executes: "shard",
@@ -170,4 +193,42 @@ function fieldEffort(call: ShardCall): number {
 function setFields(call: ShardCall): Reply {
   if (call.args.length % 2 !== 0) return wrongArguments(call.arg(0).toLowerCase());
   return SETTING.run(call);
+}
+
+function* takeFields(call: ShardCall): Work<Reply> {
+  const hash = call.open(call.arg(1), hashKind);
+  if (hash instanceof ErrorReply) return hash;
+  const malformed = fieldListError(call.args);
+  if (malformed !== null) return malformed;
+  const taken = new Map<string, string>();
+  const values: (string | null)[] = [];
+  for (const field of call.args.slice(FIELDS_AT)) {
+    // A field that is named twice is gone the second time.
+    const value = taken.has(field) ? undefined : hash?.value.get(field);
+    if (value !== undefined) taken.set(field, value);
+    if (values.push(value ?? null) % PIECE_MEMBERS === 0) yield;
+  }
+  if (hash === undefined || taken.size === 0) return values;
+  // A reply that is too large to deliver would lose the values.
+  if (replyBytes(values) > COMMAND_BYTES_MAX) return FAULTS["value-too-large"];
+  let deleted = 0;
+  for (const field of taken.keys()) {
+    hash.value.delete(field);
+    if (++deleted % PIECE_MEMBERS === 0) yield;
+  }
+  hash.save();
+  return values;
+}
+
+/** Checks `FIELDS numfields field [field ...]`. */
+function fieldListError(args: readonly string[]): ErrorReply | null {
+  const [, , keyword = "", numfields = ""] = args;
+  if (keyword.toUpperCase() !== "FIELDS")
+    return refusal("ERR Mandatory argument FIELDS is missing or not at the right position");
+  const count = integerArgument(numfields);
+  if (count instanceof ErrorReply || count < 1)
+    return refusal("ERR Number of fields must be a positive integer");
+  return count === args.length - FIELDS_AT
+    ? null
+    : refusal("ERR The `numfields` parameter must match the number of arguments");
 }

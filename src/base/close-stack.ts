@@ -25,6 +25,11 @@ export class CloseStack implements Closeable {
     this.add({ close });
   }
 
+  /** Takes over the resources of `other`. Unlike `add(other)`, closing does not yield after the last of them. */
+  adopt(other: CloseStack): void {
+    for (const resource of other.#resources.splice(0)) this.add(resource);
+  }
+
   /**
    * Closes each resource once, the newest first, and waits for one before it closes the next. A failure does not
    * stop the others: the promise rejects at the end, with an `AggregateError` if several failed.
@@ -33,15 +38,15 @@ export class CloseStack implements Closeable {
   close(): Promise<void> {
     if (this.#closed !== null) return this.#closed;
     // The promise exists before the first resource closes, because that resource may call close() again.
-    let settle: (closing: Promise<void>) => void = () => {};
-    this.#closed = new Promise((resolve) => {
-      settle = resolve;
+    let settle: (errors: readonly unknown[]) => void = () => {};
+    this.#closed = new Promise((resolve, reject) => {
+      settle = (errors) => (errors.length === 0 ? resolve() : reject(combine(errors)));
     });
-    settle(this.#closeAll());
+    void this.#closeAll(settle);
     return this.#closed;
   }
 
-  async #closeAll(): Promise<void> {
+  async #closeAll(settle: (errors: readonly unknown[]) => void): Promise<void> {
     const errors: unknown[] = [];
     for (const resource of this.#resources.splice(0).reverse()) {
       try {
@@ -51,8 +56,7 @@ export class CloseStack implements Closeable {
         errors.push(error);
       }
     }
-    if (errors.length > 1) throw aggregate(errors);
-    if (errors.length === 1) throw errors[0];
+    settle(errors);
   }
 }
 
@@ -66,12 +70,12 @@ export async function openOrClose<Result>(open: (resources: CloseStack) => Promi
     return await open(resources);
   } catch (error) {
     await resources.close().catch((closeError: unknown) => {
-      throw aggregate([error, closeError]);
+      throw combine([error, closeError]);
     });
     throw error;
   }
 }
 
-function aggregate(errors: readonly unknown[]): AggregateError {
-  return new AggregateError(errors, errors.map(String).join("; "));
+function combine(errors: readonly unknown[]): unknown {
+  return errors.length === 1 ? errors[0] : new AggregateError(errors, errors.map(String).join("; "));
 }

@@ -58,12 +58,12 @@ export function createClusterNode(
   resources.add(ports.store);
   resources.add(ports.datagrams);
   resources.add(ports.streams);
-  const layerResources = resources.add(new CloseStack());
+  const layerResources = new CloseStack();
   try {
-    return withOperations(
-      assemble(ports, { options, log, lifecycle: new Lifecycle(resources) }, layerResources),
-      ports,
-    );
+    const layers = assemble(ports, { options, log, lifecycle: new Lifecycle(resources) }, layerResources);
+    // The sockets must close in the same turn as the layers, so that a closed node sends nothing more.
+    resources.adopt(layerResources);
+    return withOperations(layers, ports);
   } catch (error) {
     layerResources
       .close()

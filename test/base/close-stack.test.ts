@@ -53,6 +53,17 @@ describe("a close stack", () => {
     await expect(stack.close()).rejects.toMatchObject({ errors, message: "Error: first; Error: second" });
   });
 
+  test("closes adopted resources and its own in one turn", () => {
+    const closed: string[] = [];
+    const [stack, other] = [new CloseStack(), new CloseStack()];
+    stack.defer(() => void closed.push("socket"));
+    other.defer(() => void closed.push("links"));
+    other.defer(() => void closed.push("router"));
+    stack.adopt(other);
+    void stack.close();
+    expect(closed).toEqual(["router", "links", "socket"]);
+  });
+
   test("takes no resource after it has closed", async () => {
     const stack = new CloseStack();
     await stack.close();

@@ -6,7 +6,7 @@
  * `startup.ts` and `shutdown.ts` hold the steps between the states. Each node instance has a lifecycle. A running
  * node, which replaces its instance when the cluster removes it, has one of its own (`shutdown-requests.ts`).
  */
-import type { Closeable } from "../../base/close-stack.ts";
+import type { CloseStack } from "../../base/close-stack.ts";
 import type { LifecycleView } from "../../contracts/member.ts";
 
 /**
@@ -32,12 +32,12 @@ const TRANSITIONS: Readonly<Record<LifecycleState, readonly LifecycleState[]>> =
 };
 
 export class Lifecycle implements LifecycleView {
-  readonly #resources: Closeable;
+  readonly #resources: CloseStack;
   #state: LifecycleState = "starting";
   readonly #entered = new Set<LifecycleState>(["starting"]);
 
   /** `resources` are closed on entering `closed`. */
-  constructor(resources: Closeable) {
+  constructor(resources: CloseStack) {
     this.#resources = resources;
   }
 
@@ -73,9 +73,9 @@ export class Lifecycle implements LifecycleView {
   }
 
   /** Enters `closed` at once, from any state, and closes the resources. Idempotent. @see CloseStack.close */
-  async close(): Promise<void> {
+  close(): Promise<void> {
     this.#enter("closed");
-    await this.#resources.close();
+    return this.#resources.close();
   }
 
   #enter(next: LifecycleState): boolean {

@@ -108,7 +108,7 @@ export class Membership {
     return this.#memory.formerBoots;
   }
 
-  /** Calls `begin` unless this node lives elsewhere already. @see former-self.ts */
+  /** Calls `begin` unless this node lives elsewhere already. @see duplicate-id-check.ts */
   checkFormerSelf(begin: () => void): void {
     const { node, ports, calls } = this.#parts;
     const former = formerAddress(ports.past, node.nodeId);

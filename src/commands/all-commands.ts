@@ -2,8 +2,7 @@
 export { BITCOUNT, BITPOS } from "./bitmap/bitcount.ts";
 export { BITFIELD, BITFIELD_RO } from "./bitmap/bitfield.ts";
 export { BITOP } from "./bitmap/bitop.ts";
-export { GETBIT } from "./bitmap/getbit.ts";
-export { SETBIT } from "./bitmap/setbit.ts";
+export { GETBIT, SETBIT } from "./bitmap/setbit.ts";
 export { GEOADD, GEODIST, GEOHASH, GEOPOS } from "./geo/members.ts";
 export {
   GEORADIUS,
@@ -21,11 +20,10 @@ export { COPY } from "./keys/copy.ts";
 export { DEL, UNLINK } from "./keys/del.ts";
 export { DUMP } from "./keys/dump.ts";
 export { EXISTS, TOUCH } from "./keys/exists.ts";
-export { EXPIRE, EXPIREAT, PEXPIRE, PEXPIREAT } from "./keys/expire.ts";
+export { EXPIRE, EXPIREAT, PERSIST, PEXPIRE, PEXPIREAT } from "./keys/expire.ts";
 export { KEYS } from "./keys/keys.ts";
 export { MOVE } from "./keys/move.ts";
 export { OBJECT } from "./keys/object.ts";
-export { PERSIST } from "./keys/persist.ts";
 export { RANDOMKEY } from "./keys/randomkey.ts";
 export { RENAME, RENAMENX } from "./keys/rename.ts";
 export { RESTORE } from "./keys/restore.ts";
@@ -65,30 +63,15 @@ export { XINFO } from "./stream/xinfo.ts";
 export { XPENDING } from "./stream/xpending.ts";
 export { XREAD } from "./stream/xread.ts";
 export { XREADGROUP } from "./stream/xreadgroup.ts";
-export { APPEND } from "./string/append.ts";
-export { GET } from "./string/get.ts";
-export { GETDEL } from "./string/getdel.ts";
-export { GETEX } from "./string/getex.ts";
-export { GETRANGE, SUBSTR } from "./string/getrange.ts";
-export { GETSET } from "./string/getset.ts";
-export { INCRBYFLOAT } from "./string/incrbyfloat.ts";
-export { DECR, DECRBY, INCR, INCRBY } from "./string/increment.ts";
+export { GET, GETDEL, GETEX, GETSET } from "./string/get.ts";
+export { DECR, DECRBY, INCR, INCRBY, INCRBYFLOAT } from "./string/increment.ts";
 export { LCS } from "./string/lcs.ts";
 export { MGET } from "./string/mget.ts";
 export { MSET, MSETNX } from "./string/mset.ts";
 export { SET } from "./string/set.ts";
 export { PSETEX, SETEX, SETNX } from "./string/set-variants.ts";
-export { SETRANGE } from "./string/setrange.ts";
-export { STRLEN } from "./string/strlen.ts";
-export {
-  ZDIFF,
-  ZDIFFSTORE,
-  ZINTER,
-  ZINTERCARD,
-  ZINTERSTORE,
-  ZUNION,
-  ZUNIONSTORE,
-} from "./zset/algebra.ts";
+export { APPEND, GETRANGE, SETRANGE, STRLEN, SUBSTR } from "./string/substrings.ts";
+export { ZDIFF, ZDIFFSTORE, ZINTER, ZINTERCARD, ZINTERSTORE, ZUNION, ZUNIONSTORE } from "./zset/algebra.ts";
 export { BZMPOP, BZPOPMAX, BZPOPMIN } from "./zset/blocking.ts";
 export { ZADD, ZCARD, ZINCRBY, ZMSCORE, ZREM, ZSCORE } from "./zset/members.ts";
 export {

@@ -1,9 +1,9 @@
 /**
- * A command on its way, as the command sees it: its arguments, the shards it may ask, and where its answer goes. A request of a connection is one;
- * so is whatever else runs commands: each is written once and does not know for whom it works.
+ * What a command that executes on the node runs with: its arguments, access to the shards, and its reply. A client's request implements it, and
+ * so does a command of a script, so each command is written once.
  */
 
-import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
@@ -11,20 +11,20 @@ import type { Consistency, ReplySink, ShardApi } from "../shard/shard-api.ts";
 import type { CommandFacts } from "./command-facts.ts";
 import type { ReplyForm } from "./replies/reply-forms.ts";
 
-/** Answered exactly once; what comes after that is ignored. As the sink of a door it answers what a shard has said. */
+/** Only the first reply counts. As a `ReplySink` it passes the reply of a shard on to the client. */
 export interface CommandContext extends ReplySink {
   /** The command's name, then its arguments; binary strings. @see database-arguments.ts */
   readonly args: readonly string[];
   readonly spec: CommandFacts;
-  readonly door: ShardApi;
-  /** The one that it concerns. Its keys have the names that they have there. */
+  readonly shardApi: ShardApi;
+  /** The selected database. Keys in `args` already carry its prefix. */
   readonly database: number;
-  /** How it wants to read. */
+  /** The consistency of its reads. */
   readonly consistency: Consistency;
   /** One deadline for everything it sets in motion. */
   readonly timeoutMs: number;
   readonly settled: boolean;
-  /** Of a command of a script. */
+  /** Set if a script runs the command. */
   readonly isScripted?: true;
   /** The settings that OBJECT ENCODING uses. Left out in scripts, which must not depend on the settings of one node. */
   readonly encodingLimits?: EncodingLimits;
@@ -40,10 +40,10 @@ export interface CommandContext extends ReplySink {
   /** Sends a command for `key` and answers in `form`. */
   writeKey(key: string, command: LogOp, form: ReplyForm): void;
   /**
-   * Does `call`, whose keys are on the shard of `key`, and answers in `form`. If it finds nothing it waits for up to `forMs`; 0: as long as it takes.
-   * Only where the door has a `wait`.
+   * Executes `invocation`, whose keys are on the shard of `key`, and answers in `form`. If it finds nothing it waits for up to `forMs`; 0: as long as it takes.
+   * Requires `shardApi.wait`.
    */
-  waitForKey(key: string, call: CallArguments, forMs: number, form: ReplyForm): void;
+  waitForKey(key: string, invocation: CommandInvocation, forMs: number, form: ReplyForm): void;
   /** What comes after it concerns `database`; null: a database that there is not, and must not be carried out anywhere. */
   select(database: number | null): void;
   /** Goes on with `step` when others had their turn; a read only if somebody still waits for it. */
@@ -60,10 +60,10 @@ export interface CommandContext extends ReplySink {
   /** Answers `value` in `form`. */
   answer(form: ReplyForm, value: Reply): void;
   ok(): void;
-  /** Answers an error that the call itself is to blame for. */
+  /** Replies with an error that the request caused. */
   refuse(text: string): void;
   /** Answers the wrong-arity error, naming the command, or `name` for a subcommand. */
   refuseArity(name?: string): void;
-  /** Whether `value` may be stored; refuses the call otherwise. */
+  /** Whether `value` may be stored; replies with an error otherwise. */
   valueFits(value: string): boolean;
 }

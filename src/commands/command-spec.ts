@@ -8,7 +8,7 @@ export interface NodeExecution<Context extends CommandContext> extends RequestHa
   /** A function, so that the subcommands can be defined below the command. */
   readonly subcommands?: () => Subcommands<Context>;
   /** Replies through its argument, now or later. The arity and the lengths of the keys have been checked. */
-  readonly run: (call: Context) => void;
+  readonly run: (context: Context) => void;
 }
 
 export interface CommandSpec<Context extends CommandContext = CommandContext>
@@ -32,7 +32,7 @@ export interface Subcommand<Context extends CommandContext = CommandContext> {
   readonly writes?: boolean;
   /** Whether it needs memory, so that a node which has none left refuses it. */
   readonly needsMemory?: boolean;
-  readonly run: (call: Context) => void;
+  readonly run: (context: Context) => void;
 }
 
 /** By name in lower case. */

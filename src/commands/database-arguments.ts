@@ -34,7 +34,7 @@ export function argumentsIn(
   return named;
 }
 
-/** `query`, of the database that `call` concerns. */
+/** `query`, of the database that `context` concerns. */
 export function inDatabase({ database }: CommandContext, query: OfDatabaseQuery["query"]): Query {
   return database === 0 ? query : { type: "of-database", database, query };
 }

@@ -17,7 +17,7 @@ import {
 } from "../shard/execution/shard-command.ts";
 import type { CommandContext } from "./command-context.ts";
 import type { CommandSpec, NodeExecution } from "./command-spec.ts";
-import { forwardedToShard } from "./shard-commands.ts";
+import { forwardedToShard } from "./forwarding.ts";
 
 /** Where the keys are among the arguments, and what the command does with them. */
 export type Keys = {

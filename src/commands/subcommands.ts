@@ -27,17 +27,17 @@ export function fullName<Caller extends CommandContext>(
   return isKnown ? `${name}|${member}` : name;
 }
 
-/** Runs the subcommand that `call` names, or refuses it in Redis' words. */
+/** Runs the subcommand that `context` names, or refuses it in Redis' words. */
 export function runSubcommand<Caller extends CommandContext>(
-  call: Caller,
+  context: Caller,
   subcommands: Subcommands<Caller>,
 ): void {
-  const { spec, args } = call;
+  const { spec, args } = context;
   const refusal = refusalOfMember(spec.name, subcommands, args);
-  const found = findSubcommand(subcommands, call.arg(1));
-  if (refusal !== null) call.refuse(refusal);
-  else if (found === undefined) call.answer(plainForm, helpOf(spec.name, subcommands));
-  else found.run(call);
+  const found = findSubcommand(subcommands, context.arg(1));
+  if (refusal !== null) context.refuse(refusal);
+  else if (found === undefined) context.answer(plainForm, helpOf(spec.name, subcommands));
+  else found.run(context);
 }
 
 /** Why there is no member of the family `command` for `args`, in Redis' words; null when there is, or HELP is asked for. */

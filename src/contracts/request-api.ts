@@ -1,5 +1,5 @@
 import type { ShardId } from "../base/ids.ts";
-import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type {
@@ -24,7 +24,13 @@ export interface RequestApi extends ShardApi {
     sink: ReplySink,
   ): void;
   readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void;
-  wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall;
+  wait(
+    shard: ShardId,
+    call: CommandInvocation,
+    forMs: number,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall;
   /** The answer to a `stats` query, for a backup: also from a node that answers nobody else, so that its data can be saved. */
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
 }

@@ -6,7 +6,7 @@
 import type { ShardId } from "../base/ids.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
-import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type {
@@ -58,7 +58,13 @@ export class CurrentRequestApi implements RequestApi {
     this.current.readAcrossShards(questions, timeoutMs, sink);
   }
 
-  wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+  wait(
+    shard: ShardId,
+    call: CommandInvocation,
+    forMs: number,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall {
     return this.current.wait(shard, call, forMs, timeoutMs, sink);
   }
 

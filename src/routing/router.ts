@@ -13,7 +13,7 @@ import { type HashModulo, type ShardLayout, type ShardMap, ShardMapCache } from 
 import type { Clock, Timer } from "../ports/clock.ts";
 import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { ShardCommands } from "../shard/execution/command-table.ts";
-import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
@@ -240,7 +240,13 @@ export class Router implements EmbeddedApi {
     new CrossShardRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin();
   }
 
-  wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+  wait(
+    shard: ShardId,
+    call: CommandInvocation,
+    forMs: number,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall {
     this.counters.writes++;
     const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands);
     if (refused === null) return this.#waitsOf(shard).wait(call, forMs, timeoutMs, sink);

@@ -5,7 +5,7 @@ import type { CommandContext } from "../commands/command-context.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
-import type { CallArguments } from "../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
@@ -15,7 +15,7 @@ import type { ScriptShardApi } from "./script-shard-api.ts";
 export class ScriptCall implements CommandContext {
   readonly args: readonly string[];
   readonly spec: CommandSpec;
-  readonly door: ScriptShardApi;
+  readonly shardApi: ScriptShardApi;
   readonly database: number;
   /** What it has selected for those after it. */
   selected: number | null = null;
@@ -34,7 +34,7 @@ export class ScriptCall implements CommandContext {
   constructor(spec: CommandSpec, args: readonly string[], door: ScriptShardApi, database: number) {
     this.spec = spec;
     this.args = args;
-    this.door = door;
+    this.shardApi = door;
     this.database = database;
   }
 
@@ -43,13 +43,13 @@ export class ScriptCall implements CommandContext {
     this.spec.run(this);
     if (this.#steps === null) return;
     for (let step = this.#steps.shift(); step !== undefined && !this.settled; step = this.#steps.shift()) {
-      this.door.spend(price);
+      this.shardApi.spend(price);
       step();
     }
   }
 
   charge(steps: number): void {
-    this.door.chargeExpansion(steps);
+    this.shardApi.chargeExpansion(steps);
   }
 
   arg(index: number): string {
@@ -58,16 +58,16 @@ export class ScriptCall implements CommandContext {
 
   readKey(key: string, query: Query, form: ReplyForm): void {
     this.form = form;
-    this.door.read(this.door.shardOf(key), query, this.consistency, this.timeoutMs, this);
+    this.shardApi.read(this.shardApi.shardOf(key), query, this.consistency, this.timeoutMs, this);
   }
 
   writeKey(key: string, command: LogOp, form: ReplyForm): void {
     this.form = form;
-    this.door.write(this.door.shardOf(key), command, this.timeoutMs, this);
+    this.shardApi.write(this.shardApi.shardOf(key), command, this.timeoutMs, this);
   }
 
   /** Asked once: whoever could write something waits for the end of the script. */
-  waitForKey(key: string, call: CallArguments, _forMs: number, form: ReplyForm): void {
+  waitForKey(key: string, call: CommandInvocation, _forMs: number, form: ReplyForm): void {
     this.writeKey(key, { type: "call", ...call }, form);
   }
 
@@ -81,7 +81,7 @@ export class ScriptCall implements CommandContext {
   }
 
   momentOf(_key: string, remainingMs: number): number {
-    return Math.floor(this.door.wallMs()) + remainingMs;
+    return Math.floor(this.shardApi.wallMs()) + remainingMs;
   }
 
   answer(form: ReplyForm, value: Reply): void {

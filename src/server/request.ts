@@ -13,7 +13,7 @@ import { shardOfCall } from "../commands/shared/scatter-gather.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
-import type { CallArguments, Consistency, ShardApi } from "../shard/shard-api.ts";
+import type { CommandInvocation, Consistency, ShardApi } from "../shard/shard-api.ts";
 import type { Client } from "./client.ts";
 import type { CommandEntry, ServerCommand } from "./command-table.ts";
 
@@ -83,7 +83,7 @@ export class Request implements CommandContext {
     return this.entry.spec;
   }
 
-  get door(): ShardApi {
+  get shardApi(): ShardApi {
     return this.client.door;
   }
 
@@ -146,19 +146,19 @@ export class Request implements CommandContext {
 
   /** Sends a query for `key` and answers in `form`. */
   readKey(key: string, query: Query, form: ReplyForm): void {
-    const { door } = this;
+    const { shardApi } = this;
     this.form = form;
-    door.read(door.shardOf(key), query, this.consistency, this.timeoutMs, this);
+    shardApi.read(shardApi.shardOf(key), query, this.consistency, this.timeoutMs, this);
   }
 
   /** Sends a command for `key` and answers in `form`. */
   writeKey(key: string, command: LogOp, form: ReplyForm): void {
-    const { door } = this;
+    const { shardApi } = this;
     this.form = form;
-    door.write(door.shardOf(key), command, this.timeoutMs, this);
+    shardApi.write(shardApi.shardOf(key), command, this.timeoutMs, this);
   }
 
-  waitForKey(key: string, call: CallArguments, forMs: number, form: ReplyForm): void {
+  waitForKey(key: string, call: CommandInvocation, forMs: number, form: ReplyForm): void {
     const { client, timeoutMs } = this;
     const { door } = client.services;
     const beganMs = performance.now();

@@ -40,22 +40,23 @@ export function refusalOfKeyCount({ args }: Request, notANumber: string): string
 
 /** An order to run what is called `name`, on the shard of its keys; without keys on that of the name. null: they are on several. */
 export function orderOf(request: Request, name: string, isReadOnly: boolean): PlacedOrder | null {
-  const { args, database, door, client } = request;
+  const { args, database, shardApi, client } = request;
   const keys = args.slice(KEYS_AT, KEYS_AT + Number(args[2]));
-  // A name is no key: whatever the door says of keys that begin like it does not concern it.
-  const shard = keys.length === 0 ? door.shardMap.shardOfKeylessScript(name) : commonShard(door, keys);
+  // A name is no key: whatever the shardApi says of keys that begin like it does not concern it.
+  const shard =
+    keys.length === 0 ? shardApi.shardMap.shardOfKeylessScript(name) : commonShard(shardApi, keys);
   if (shard === null) return null;
-  const rights = rightsInScripts(client.user, door);
+  const rights = rightsInScripts(client.user, shardApi);
   return {
     name,
     keys,
     args: args.slice(KEYS_AT + keys.length),
     database,
     isReadOnly,
-    seed: door.randomU32(),
-    atMs: Math.floor(door.wallMs()),
+    seed: shardApi.randomU32(),
+    atMs: Math.floor(shardApi.wallMs()),
     shard,
-    ...door.shardMap.layout,
+    ...shardApi.shardMap.layout,
     rights: client.services.scripts.mayDebug && client.user.mayRun("debug") ? withDebug(rights) : rights,
     isShortOfMemory: client.services.tuning.isFull ? true : undefined,
     tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",
@@ -73,13 +74,13 @@ export interface ScriptSending {
 /** Has the script run, and answers. One that declares no key follows the first that it uses to its shard, once; it has done nothing until then. */
 export function sendScript(request: Request, sending: ScriptSending, mayMove = true): void {
   const { order, commandOf, heard } = sending;
-  const { door } = request;
-  door.write(order.shard, commandOf(order), request.timeoutMs, {
+  const { shardApi } = request;
+  shardApi.write(order.shard, commandOf(order), request.timeoutMs, {
     reply(value) {
       heard?.(order.shard, value);
       const news = newsOf(value);
       // A transaction is over when its steps are answered.
-      if (news.movesTo === null || !mayMove || door.transact === null) {
+      if (news.movesTo === null || !mayMove || shardApi.transact === null) {
         answerScript(request, value, news);
         return;
       }

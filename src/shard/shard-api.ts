@@ -4,7 +4,7 @@ import type { VersionGate } from "../base/cluster-version.ts";
 import type { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
-import type { CallArguments } from "./execution/shard-call.ts";
+import type { CommandInvocation } from "./execution/shard-context.ts";
 import type { LogOp } from "./log-op.ts";
 import type { ExistsQuery } from "./queries/key-info.ts";
 import type { GetManyQuery } from "./queries/strings.ts";
@@ -13,7 +13,7 @@ import type { Reply } from "./reply.ts";
 import type { Step } from "./transactions/step.ts";
 import type { Condition } from "./transactions/transaction.ts";
 
-export type { CallArguments };
+export type { CommandInvocation };
 
 /** Where one answer goes. Exactly one of the two is called, exactly once, possibly before the request call returns. */
 export interface ReplySink {
@@ -89,7 +89,7 @@ export const NO_WAIT = -1;
  */
 export type Wait = (
   shard: ShardId,
-  call: CallArguments,
+  call: CommandInvocation,
   forMs: number,
   timeoutMs: number,
   sink: ReplySink,

@@ -36,7 +36,7 @@ import type {
 import { ShardMap } from "../../src/placement/shard-map.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine, ExpiredFirst } from "../../src/shard/cache-machine.ts";
-import type { CallArguments } from "../../src/shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../../src/shard/execution/shard-context.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
 import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
 import type { Query } from "../../src/shard/query.ts";
@@ -258,7 +258,13 @@ export class FakeDoor implements RequestApi, ChangeApi {
   }
 
   /** Nobody writes meanwhile, and all time is over at once. */
-  wait(shard: ShardId, call: CallArguments, _forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+  wait(
+    shard: ShardId,
+    call: CommandInvocation,
+    _forMs: number,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall {
     this.write(shard, { type: "call", ...call }, timeoutMs, sink);
     return { stop: () => {}, leave: () => {} };
   }

@@ -13,8 +13,8 @@ import type { RequestApi } from "../../contracts/request-api.ts";
 import { keyError } from "../../replica/request-limits.ts";
 import { keyPositions } from "../../shard/execution/command-metadata.ts";
 import { checkedCommand } from "../../shard/execution/command-table.ts";
-import type { CallArguments } from "../../shard/execution/shard-call.ts";
 import type { ShardCommand } from "../../shard/execution/shard-command.ts";
+import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { NO_WAIT } from "../../shard/shard-api.ts";
@@ -53,7 +53,7 @@ export class CollectionCommands {
 
   #wait(
     shard: ShardId,
-    call: CallArguments,
+    call: CommandInvocation,
     forMs: number,
     { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: CallOptions["signal"] },
   ): Promise<Reply> {

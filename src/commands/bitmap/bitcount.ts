@@ -2,7 +2,7 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import { stringKind } from "../../store/values/string.ts";
@@ -27,14 +27,14 @@ export const BITCOUNT = defineCommand({
   syntax: "key [start end [BYTE|BIT]]",
   summary: "Counts the number of set bits (population counting) in a string.",
   since: SINCE.collections,
-  run(call) {
-    const value = call.find(call.arg(1), stringKind);
+  run(context) {
+    const value = context.find(context.arg(1), stringKind);
     if (value === undefined) return 0;
     if (value instanceof ErrorReply) return value;
-    if (call.args.length === 3) return SYNTAX_ERROR;
-    const range = bitRange(value, call.args, 2);
+    if (context.args.length === 3) return SYNTAX_ERROR;
+    const range = bitRange(value, context.args, 2);
     if (range instanceof ErrorReply) return range;
-    return call.spend(rangeSteps(range)) ?? countOnes(value, range.first, range.last);
+    return context.spend(rangeSteps(range)) ?? countOnes(value, range.first, range.last);
   },
 });
 
@@ -48,21 +48,21 @@ export const BITPOS = defineCommand({
   syntax: "key bit [start [end [BYTE|BIT]]]",
   summary: "Finds the first set (1) or clear (0) bit in a string.",
   since: SINCE.collections,
-  run(call): Reply {
-    const bit = integerArgument(call.arg(2));
+  run(context): Reply {
+    const bit = integerArgument(context.arg(2));
     if (bit instanceof ErrorReply) return bit;
     if (bit !== 0 && bit !== 1) return refusal("ERR The bit argument must be 1 or 0.");
-    const value = call.find(call.arg(1), stringKind);
+    const value = context.find(context.arg(1), stringKind);
     if (value === undefined) return bit === 0 ? 0 : -1;
     if (value instanceof ErrorReply) return value;
-    const range = bitRange(value, call.args, 3);
+    const range = bitRange(value, context.args, 3);
     if (range instanceof ErrorReply) return range;
     const { first, last } = range;
     if (first > last) return -1;
-    const found = findBit(call, value, bit, range);
+    const found = findBit(context, value, bit, range);
     if (found instanceof ErrorReply) return found;
     // Without an end the value is taken to go on with zeros.
-    return found === -1 && bit === 0 && call.args.length < 5 ? value.length * 8 : found;
+    return found === -1 && bit === 0 && context.args.length < 5 ? value.length * 8 : found;
   },
 });
 
@@ -77,10 +77,10 @@ function rangeSteps({ first, last }: BitRange): number {
 }
 
 /** As {@link firstBit}. Charges piece by piece, because the search mostly ends early. */
-function findBit(call: ShardCall, value: string, bit: 0 | 1, range: BitRange): number | ErrorReply {
+function findBit(context: ShardContext, value: string, bit: 0 | 1, range: BitRange): number | ErrorReply {
   for (let first = range.first; first <= range.last; first += PIECE_BITS) {
     const last = Math.min(range.last, first + PIECE_BITS - 1);
-    const found = call.spend(rangeSteps({ first, last })) ?? firstBit(value, bit, first, last);
+    const found = context.spend(rangeSteps({ first, last })) ?? firstBit(value, bit, first, last);
     if (found !== -1) return found;
   }
   return -1;

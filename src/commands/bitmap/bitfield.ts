@@ -47,21 +47,21 @@ export const BITFIELD = defineCommand({
       bytes: Math.max(valueBytes(shard, key), steps instanceof ErrorReply ? 0 : bytesWritten(steps)),
     };
   },
-  run(call): Reply {
-    const steps = parseSteps(call.args);
+  run(context): Reply {
+    const steps = parseSteps(context.args);
     if (steps instanceof ErrorReply) return steps;
-    const key = call.arg(1);
-    const value = call.find(key, stringKind) ?? "";
+    const key = context.arg(1);
+    const value = context.find(key, stringKind) ?? "";
     if (value instanceof ErrorReply) return value;
     const needed = bytesWritten(steps);
-    const refused = call.spend(
+    const refused = context.spend(
       steps.length * STEPS_PER_FIELD + copySteps(2 * Math.max(value.length, needed)),
     );
     if (refused !== null) return refused;
     const patch = new BitPatch(value.padEnd(needed, "\0"));
     const replies = steps.map((step) => doStep(patch, step));
     const patched = patch.toString();
-    return patched === value ? replies : (call.put(key, patched, true) ?? replies);
+    return patched === value ? replies : (context.put(key, patched, true) ?? replies);
   },
 });
 
@@ -75,13 +75,13 @@ export const BITFIELD_RO = defineCommand({
   syntax: "key [GET encoding offset [GET encoding offset ...]]",
   summary: "Performs arbitrary read-only bitfield integer operations on strings.",
   since: SINCE.collections,
-  run(call): Reply {
-    const steps = parseSteps(call.args);
+  run(context): Reply {
+    const steps = parseSteps(context.args);
     if (steps instanceof ErrorReply) return steps;
     if (bytesWritten(steps) > 0) return refusal("ERR BITFIELD_RO only supports the GET subcommand");
-    const value = call.find(call.arg(1), stringKind) ?? "";
+    const value = context.find(context.arg(1), stringKind) ?? "";
     if (value instanceof ErrorReply) return value;
-    const refused = call.spend(steps.length * STEPS_PER_FIELD);
+    const refused = context.spend(steps.length * STEPS_PER_FIELD);
     if (refused !== null) return refused;
     const patch = new BitPatch(value);
     return steps.map((step) => doStep(patch, step));

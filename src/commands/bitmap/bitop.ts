@@ -5,7 +5,7 @@ import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
@@ -42,29 +42,29 @@ export const BITOP = defineCommand({
     bytes: args.slice(3).reduce((most, key) => Math.max(most, valueBytes(shard, key)), 0),
   }),
   /** Shorter sources are padded to the longest, and the result is converted twice. */
-  price(call) {
-    const keys = call.args.slice(3);
-    const longest = keys.reduce((most, key) => Math.max(most, lengthOf(call, key)), 0);
+  price(context) {
+    const keys = context.args.slice(3);
+    const longest = keys.reduce((most, key) => Math.max(most, lengthOf(context, key)), 0);
     return (keys.length + 2) * scanSteps(longest);
   },
   ...inSteps(
     bytesCombined,
-    function* (call): Work<Reply> {
-      const name = call.arg(1).toUpperCase();
+    function* (context): Work<Reply> {
+      const name = context.arg(1).toUpperCase();
       const operation = OPERATIONS[name];
       if (operation === undefined && name !== "NOT") return SYNTAX_ERROR;
-      if (name === "NOT" && call.args.length !== 4)
+      if (name === "NOT" && context.args.length !== 4)
         return refusal("ERR BITOP NOT must be called with a single source key.");
       const sources: string[] = [];
-      for (const key of call.args.slice(3)) {
-        const value = call.find(key, stringKind);
+      for (const key of context.args.slice(3)) {
+        const value = context.find(key, stringKind);
         if (value instanceof ErrorReply) return value;
         sources.push(value ?? "");
       }
       const length = sources.reduce((longest, source) => Math.max(longest, source.length), 0);
-      const target = call.arg(2);
+      const target = context.arg(2);
       if (length === 0) {
-        call.remove(target);
+        context.remove(target);
         return 0;
       }
       const parts: string[] = [];
@@ -79,21 +79,21 @@ export const BITOP = defineCommand({
         );
         yield;
       }
-      return call.put(target, parts.join("")) ?? length;
+      return context.put(target, parts.join("")) ?? length;
     },
     EFFORT_OF_BYTE,
   ),
 });
 
 /** Of all sources together. */
-function bytesCombined(call: ShardCall): number {
+function bytesCombined(context: ShardContext): number {
   let bytes = 0;
-  for (const key of call.args.slice(3)) bytes += lengthOf(call, key);
+  for (const key of context.args.slice(3)) bytes += lengthOf(context, key);
   return bytes;
 }
 
-function lengthOf(call: ShardCall, key: string): number {
-  const value = call.valueOf(key);
+function lengthOf(context: ShardContext, key: string): number {
+  const value = context.valueOf(key);
   return typeof value === "string" ? value.length : 0;
 }
 

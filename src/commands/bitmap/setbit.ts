@@ -1,8 +1,9 @@
-/** SETBIT: one bit of a value. */
+/** Single bits: SETBIT and GETBIT. */
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
+import type { ReplyForm } from "../replies/reply-forms.ts";
 import { integerForm } from "../replies/reply-forms.ts";
 import { VALUE_LIMIT } from "../shared/differences.ts";
 import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
@@ -21,14 +22,48 @@ export const SETBIT = defineCommand({
   summary: "Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.",
   differences: VALUE_LIMIT,
   since: SINCE.bits,
-  run(call) {
-    const offset = parseBitOffset(call.arg(2));
-    const value = call.arg(3);
-    if (offset === null || offset >= VALUE_BYTES_MAX * 8) call.refuse(BIT_OFFSET_INVALID);
-    else if (value !== "0" && value !== "1") call.refuse("ERR bit is not an integer or out of range");
+  run(context) {
+    const offset = parseBitOffset(context.arg(2));
+    const value = context.arg(3);
+    if (offset === null || offset >= VALUE_BYTES_MAX * 8) context.refuse(BIT_OFFSET_INVALID);
+    else if (value !== "0" && value !== "1") context.refuse("ERR bit is not an integer or out of range");
     else {
-      const key = call.arg(1);
-      call.writeKey(key, { type: "set-bit", key, offset, bit: value === "1" ? 1 : 0 }, integerForm);
+      const key = context.arg(1);
+      context.writeKey(key, { type: "set-bit", key, offset, bit: value === "1" ? 1 : 0 }, integerForm);
     }
+  },
+});
+
+/** By place in the byte, from the highest bit on. Behind the end of a value there are zeros. */
+const BIT_FORMS = Array.from(
+  { length: 8 },
+  (_, at): ReplyForm =>
+    (writer, byte) => {
+      const bits = typeof byte === "string" && byte !== "" ? byte.charCodeAt(0) : 0;
+      writer.integer((bits >> (7 - at)) & 1);
+    },
+);
+
+export const GETBIT = defineCommand({
+  name: "getbit",
+  executes: "node",
+  arity: 3,
+  flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
+  family: "read",
+  order: "keys",
+  group: "string",
+  categories: ["bitmap"],
+  syntax: "key offset",
+  summary: "Returns a bit value by offset.",
+  run(context) {
+    const offset = parseBitOffset(context.arg(2));
+    if (offset === null) {
+      context.refuse(BIT_OFFSET_INVALID);
+      return;
+    }
+    const key = context.arg(1);
+    const at = Math.floor(offset / 8);
+    context.readKey(key, { type: "get-range", key, first: at, last: at }, BIT_FORMS[offset % 8] as ReplyForm);
   },
 });

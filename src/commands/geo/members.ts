@@ -32,22 +32,22 @@ export const GEOADD = defineCommand({
   replicates: VERBATIM,
   form: "scored",
   ...inSteps(
-    (call) => (call.args.length - 2) / 3,
-    function* (call) {
-      const { args } = call;
+    (context) => (context.args.length - 2) / 3,
+    function* (context) {
+      const { args } = context;
       const words = new Set<string>();
       let first = 2;
       for (; ["NX", "XX", "CH"].includes(args[first]?.toUpperCase() ?? ""); first++)
-        words.add(call.arg(first).toUpperCase());
+        words.add(context.arg(first).toUpperCase());
       const isIncomplete = first === args.length || (args.length - first) % 3 !== 0;
       if (isIncomplete || (words.has("NX") && words.has("XX"))) return SYNTAX_ERROR;
       const members: Member[] = [];
       for (let at = first; at < args.length; at += 3) {
-        const place = placeArguments(call.arg(at), call.arg(at + 1));
+        const place = placeArguments(context.arg(at), context.arg(at + 1));
         if (place instanceof ErrorReply) return place;
-        members.push([call.arg(at + 2), scoreOfPlace(place)]);
+        members.push([context.arg(at + 2), scoreOfPlace(place)]);
       }
-      return yield* addMany(call, members, {
+      return yield* addMany(context, members, {
         onlyNew: words.has("NX"),
         onlyPresent: words.has("XX"),
         onlyGreater: false,
@@ -68,14 +68,14 @@ export const GEODIST = defineCommand({
   syntax: "key member1 member2 [M|KM|FT|MI]",
   summary: "Returns the distance between two members of a geospatial index.",
   since: SINCE.collections,
-  run(call): Reply {
-    const { args } = call;
-    const unit = args.length === 4 ? 1 : unitArgument(call.arg(4));
+  run(context): Reply {
+    const { args } = context;
+    const unit = args.length === 4 ? 1 : unitArgument(context.arg(4));
     if (args.length > 5) return SYNTAX_ERROR;
     if (unit instanceof ErrorReply) return unit;
-    const set = call.find(call.arg(1), sortedSetKind);
+    const set = context.find(context.arg(1), sortedSetKind);
     if (set === undefined || set instanceof ErrorReply) return set ?? null;
-    const [from, to] = [set.get(call.arg(2)), set.get(call.arg(3))];
+    const [from, to] = [set.get(context.arg(2)), set.get(context.arg(3))];
     if (from === undefined || to === undefined) return null;
     return toldDistance(distanceBetween(placeOfScore(from), placeOfScore(to)) / unit);
   },
@@ -91,10 +91,10 @@ export const GEOHASH = defineCommand({
   syntax: "key [member [member ...]]",
   summary: "Returns members from a geospatial index as geohash strings.",
   since: SINCE.collections,
-  run(call): Reply {
-    const set = call.find(call.arg(1), sortedSetKind);
+  run(context): Reply {
+    const set = context.find(context.arg(1), sortedSetKind);
     if (set instanceof ErrorReply) return set;
-    return call.args.slice(2).map((member) => {
+    return context.args.slice(2).map((member) => {
       const score = set?.get(member);
       return score === undefined ? null : geohashOf(placeOfScore(score));
     });
@@ -112,10 +112,10 @@ export const GEOPOS = defineCommand({
   summary: "Returns the longitude and latitude of members from a geospatial index.",
   since: SINCE.collections,
   form: "places",
-  run(call): Reply {
-    const set = call.find(call.arg(1), sortedSetKind);
+  run(context): Reply {
+    const set = context.find(context.arg(1), sortedSetKind);
     if (set instanceof ErrorReply) return set;
-    return call.args.slice(2).map((member) => {
+    return context.args.slice(2).map((member) => {
       const score = set?.get(member);
       return score === undefined ? null : toldPlace(score);
     });

@@ -5,7 +5,7 @@ import { events } from "../../shard/effects/key-events.ts";
 import { BY_VALUE } from "../../shard/effects/replication.ts";
 import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
 import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { nameSteps, STEPS_PER_CHANGED } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
@@ -79,8 +79,8 @@ export const GEOSEARCHSTORE = defineCommand({
   notifies: events("zset", "geosearchstore"),
   replicates: BY_VALUE,
   ...inSteps(
-    (call) => placesLookedAt(call, call.arg(2), SEARCH_STORE),
-    (call) => searchInto(call, call.arg(1), call.arg(2), SEARCH_STORE),
+    (context) => placesLookedAt(context, context.arg(2), SEARCH_STORE),
+    (context) => searchInto(context, context.arg(1), context.arg(2), SEARCH_STORE),
   ),
 });
 
@@ -97,8 +97,8 @@ function searching(command: SearchCommand, arity: number, syntax: string, summar
     since: SINCE.collections,
     form: "places",
     ...inSteps(
-      (call) => placesLookedAt(call, call.arg(1), command),
-      (call) => searchInto(call, null, call.arg(1), command),
+      (context) => placesLookedAt(context, context.arg(1), command),
+      (context) => searchInto(context, null, context.arg(1), command),
     ),
   });
 }
@@ -131,11 +131,11 @@ function storingRadius(name: string, optionsAt: number, syntax: string, summary:
     replicates: BY_VALUE,
     form: "places",
     ...inSteps(
-      (call) => placesLookedAt(call, call.arg(1), command),
-      (call) => {
-        const storeAt = storeKeyAt(call.args, optionsAt);
+      (context) => placesLookedAt(context, context.arg(1), command),
+      (context) => {
+        const storeAt = storeKeyAt(context.args, optionsAt);
         // A query carries what stores nothing; whatever else comes is malformed.
-        return searchInto(call, storeAt === null ? null : call.arg(storeAt), call.arg(1), command);
+        return searchInto(context, storeAt === null ? null : context.arg(storeAt), context.arg(1), command);
       },
     ),
   });
@@ -159,11 +159,11 @@ interface Found {
 }
 
 /** How many places a search looks at; 0 if it will refuse. */
-function placesLookedAt(call: ShardCall, source: string, command: SearchCommand): number {
-  const set = call.find(source, sortedSetKind);
+function placesLookedAt(context: ShardContext, source: string, command: SearchCommand): number {
+  const set = context.find(source, sortedSetKind);
   if (set === undefined || set instanceof ErrorReply || set.size * EFFORT_OF_MEMBER <= EFFORT_AT_ONCE_MAX)
     return 0;
-  const search = new GeoSearchReader({ ...command, name: call.arg(0) }, call.args, set).read();
+  const search = new GeoSearchReader({ ...command, name: context.arg(0) }, context.args, set).read();
   if (search instanceof ErrorReply || search.shape === null) return 0;
   let looked = 0;
   for (const cell of cellsOver(search.shape)) {
@@ -175,16 +175,16 @@ function placesLookedAt(call: ShardCall, source: string, command: SearchCommand)
 
 /** Reply: how many members `target` has now; or those that were found, if there is none. */
 function* searchInto(
-  call: ShardCall,
+  context: ShardContext,
   target: string | null,
   source: string,
   command: SearchCommand,
 ): Work<Reply> {
-  const set = call.find(source, sortedSetKind);
+  const set = context.find(source, sortedSetKind);
   if (set instanceof ErrorReply) return set;
-  const search = new GeoSearchReader({ ...command, name: call.arg(0) }, call.args, set).read();
+  const search = new GeoSearchReader({ ...command, name: context.arg(0) }, context.args, set).read();
   if (search instanceof ErrorReply) return search;
-  const found = yield* findPlaces(call, set, search);
+  const found = yield* findPlaces(context, set, search);
   if (found instanceof ErrorReply) return found;
   if (target === null) {
     const told: Reply[] = [];
@@ -199,21 +199,21 @@ function* searchInto(
     members.names.push(name);
     members.scores.push(search.storesDistances ? distance / search.unit : score);
   }
-  const refused = call.spend(members.names.length * STEPS_PER_CHANGED + nameSteps(members.names));
+  const refused = context.spend(members.names.length * STEPS_PER_CHANGED + nameSteps(members.names));
   if (refused !== null) return refused;
-  const stored = call.create(sortedSetKind);
+  const stored = context.create(sortedSetKind);
   yield* stored.fill(yield* inOrder(members));
-  return call.store(target, sortedSetKind, stored) ?? BigInt(stored.size);
+  return context.store(target, sortedSetKind, stored) ?? BigInt(stored.size);
 }
 
 function* findPlaces(
-  call: ShardCall,
+  context: ShardContext,
   set: SortedSet | undefined,
   search: GeoSearch,
 ): Work<readonly Found[] | ErrorReply> {
   const { shape, count, any, order } = search;
   if (set === undefined || shape === null) return [];
-  const found = yield* placesIn(call, set, shape, any ? count : Number.POSITIVE_INFINITY);
+  const found = yield* placesIn(context, set, shape, any ? count : Number.POSITIVE_INFINITY);
   if (found instanceof ErrorReply) return found;
   if (order === "none") return count === 0 ? found : found.slice(0, count);
   const sign = order === "farthest" ? -1 : 1;
@@ -225,7 +225,7 @@ function* findPlaces(
 
 /** Up to `limit` members, cell by cell. */
 function* placesIn(
-  call: ShardCall,
+  context: ShardContext,
   set: SortedSet,
   shape: GeoShape,
   limit: number,
@@ -237,7 +237,7 @@ function* placesIn(
     const [from, last] = [set.countBelow(first, false), set.countBelow(end, false)];
     looked += last - from;
     if (looked > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
-    const refused = call.spend(STEPS_PER_CELL + (last - from) * STEPS_PER_CHANGED);
+    const refused = context.spend(STEPS_PER_CELL + (last - from) * STEPS_PER_CHANGED);
     if (refused !== null) return refused;
     for (let at = from; at < last && found.length < limit; at += PIECE_MEMBERS) {
       set.visit(at, Math.min(at + PIECE_MEMBERS, last), (name, score) => {

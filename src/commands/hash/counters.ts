@@ -24,16 +24,16 @@ export const HINCRBY = defineCommand({
   since: SINCE.collections,
   notifies: events("hash", "hincrby"),
   replicates: VERBATIM,
-  run(call) {
-    const by = parseInt64(call.arg(3));
+  run(context) {
+    const by = parseInt64(context.arg(3));
     if (by === null) return FAULTS["not-an-integer"];
-    const hash = call.openOrCreate(call.arg(1), hashKind);
+    const hash = context.openOrCreate(context.arg(1), hashKind);
     if (hash instanceof ErrorReply) return hash;
-    const old = parseInt64(hash.value.get(call.arg(2)) ?? "0");
+    const old = parseInt64(hash.value.get(context.arg(2)) ?? "0");
     if (old === null) return refusal("ERR hash value is not an integer");
     const sum = addInt64(old, by);
     if (sum === null) return FAULTS["increment-overflow"];
-    hash.value.set(call.arg(2), sum.toString());
+    hash.value.set(context.arg(2), sum.toString());
     hash.save();
     return sum;
   },
@@ -53,20 +53,20 @@ export const HINCRBYFLOAT = defineCommand({
   since: SINCE.collections,
   notifies: events("hash", "hincrbyfloat"),
   replicates: ([, key = "", field = ""], sum) => [onKey("HSET", key, field, String(sum))],
-  run(call) {
-    const by = parseDecimal(call.arg(3));
+  run(context) {
+    const by = parseDecimal(context.arg(3));
     if (by === null) return FAULTS["not-a-float"];
     if (by === "infinite") return refusal("ERR value is NaN or Infinity");
-    const hash = call.openOrCreate(call.arg(1), hashKind);
+    const hash = context.openOrCreate(context.arg(1), hashKind);
     if (hash instanceof ErrorReply) return hash;
-    const text = hash.value.get(call.arg(2)) ?? "0";
-    const refused = call.spend(decimalSteps(text) + decimalSteps(call.arg(3)));
+    const text = hash.value.get(context.arg(2)) ?? "0";
+    const refused = context.spend(decimalSteps(text) + decimalSteps(context.arg(3)));
     if (refused !== null) return refused;
     const old = parseDecimal(text);
     if (old === null) return refusal("ERR hash value is not a float");
     const sum = old === "infinite" ? null : addDecimals(old, by);
     if (sum === null) return FAULTS["increment-nan"];
-    hash.value.set(call.arg(2), sum);
+    hash.value.set(context.arg(2), sum);
     hash.save();
     return sum;
   },

@@ -7,18 +7,18 @@ import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { integerArgument, wrongArguments } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, FAULTS, type Reply, refusal, replyBytes } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { forEachMember, tellEach } from "../shared/each-member.ts";
+import { forEachMember, lookUpEach } from "../shared/each-member.ts";
 
 const SETTING = forEachMember({
   kind: hashKind,
   creates: true,
   width: 2,
-  change: (hash, call, at) => hash.set(call.arg(at), call.arg(at + 1)),
+  change: (hash, context, at) => hash.set(context.arg(at), context.arg(at + 1)),
   changesAlways: true,
 });
 
@@ -53,12 +53,12 @@ export const HMSET = defineCommand({
   replicates: VERBATIM,
   form: "status",
   effort: fieldEffort,
-  *work(call) {
-    const added = yield* SETTING.work(call);
+  *work(context) {
+    const added = yield* SETTING.work(context);
     return added instanceof ErrorReply ? added : "OK";
   },
-  run(call) {
-    const added = setFields(call);
+  run(context) {
+    const added = setFields(context);
     return added instanceof ErrorReply ? added : "OK";
   },
 });
@@ -75,11 +75,11 @@ export const HSETNX = defineCommand({
   since: SINCE.collections,
   notifies: events("hash", "hset"),
   replicates: VERBATIM,
-  run(call) {
-    const hash = call.openOrCreate(call.arg(1), hashKind);
+  run(context) {
+    const hash = context.openOrCreate(context.arg(1), hashKind);
     if (hash instanceof ErrorReply) return hash;
-    if (hash.value.has(call.arg(2))) return 0;
-    hash.value.set(call.arg(2), call.arg(3));
+    if (hash.value.has(context.arg(2))) return 0;
+    hash.value.set(context.arg(2), context.arg(3));
     hash.save();
     return 1;
   },
@@ -101,7 +101,7 @@ export const HDEL = defineCommand({
     kind: hashKind,
     creates: false,
     width: 1,
-    change: (hash, call, at) => hash.delete(call.arg(at)),
+    change: (hash, context, at) => hash.delete(context.arg(at)),
   }),
 });
 
@@ -121,7 +121,7 @@ export const HGETDEL = defineCommand({
   since: SINCE.commandsOfVersion3,
   notifies: events("hash", "hdel"),
   replicates: (args) => [onKeyWith("HDEL", args[1] as string, args.slice(FIELDS_AT))],
-  ...inSteps((call) => call.args.length - FIELDS_AT, takeFields),
+  ...inSteps((context) => context.args.length - FIELDS_AT, takeFields),
 });
 
 export const HGET = defineCommand({
@@ -134,9 +134,9 @@ export const HGET = defineCommand({
   syntax: "key field",
   summary: "Returns the value of a field in a hash.",
   since: SINCE.collections,
-  run(call) {
-    const hash = call.find(call.arg(1), hashKind);
-    return hash instanceof ErrorReply ? hash : (hash?.get(call.arg(2)) ?? null);
+  run(context) {
+    const hash = context.find(context.arg(1), hashKind);
+    return hash instanceof ErrorReply ? hash : (hash?.get(context.arg(2)) ?? null);
   },
 });
 
@@ -150,7 +150,7 @@ export const HMGET = defineCommand({
   syntax: "key field [field ...]",
   summary: "Returns the values of all fields in a hash.",
   since: SINCE.collections,
-  ...tellEach(hashKind, (hash, field) => hash?.get(field) ?? null),
+  ...lookUpEach(hashKind, (hash, field) => hash?.get(field) ?? null),
 });
 
 export const HEXISTS = defineCommand({
@@ -163,9 +163,9 @@ export const HEXISTS = defineCommand({
   syntax: "key field",
   summary: "Determines whether a field exists in a hash.",
   since: SINCE.collections,
-  run(call) {
-    const hash = call.find(call.arg(1), hashKind);
-    return hash instanceof ErrorReply ? hash : Number(hash?.has(call.arg(2)) ?? false);
+  run(context) {
+    const hash = context.find(context.arg(1), hashKind);
+    return hash instanceof ErrorReply ? hash : Number(hash?.has(context.arg(2)) ?? false);
   },
 });
 
@@ -179,30 +179,30 @@ export const HSTRLEN = defineCommand({
   syntax: "key field",
   summary: "Returns the length of the value of a field.",
   since: SINCE.collections,
-  run(call) {
-    const hash = call.find(call.arg(1), hashKind);
-    return hash instanceof ErrorReply ? hash : (hash?.get(call.arg(2))?.length ?? 0);
+  run(context) {
+    const hash = context.find(context.arg(1), hashKind);
+    return hash instanceof ErrorReply ? hash : (hash?.get(context.arg(2))?.length ?? 0);
   },
 });
 
 /** One that will be refused takes none. */
-function fieldEffort(call: ShardCall): number {
-  return call.args.length % 2 === 0 ? SETTING.effort(call) : 0;
+function fieldEffort(context: ShardContext): number {
+  return context.args.length % 2 === 0 ? SETTING.effort(context) : 0;
 }
 
-function setFields(call: ShardCall): Reply {
-  if (call.args.length % 2 !== 0) return wrongArguments(call.arg(0).toLowerCase());
-  return SETTING.run(call);
+function setFields(context: ShardContext): Reply {
+  if (context.args.length % 2 !== 0) return wrongArguments(context.arg(0).toLowerCase());
+  return SETTING.run(context);
 }
 
-function* takeFields(call: ShardCall): Work<Reply> {
-  const hash = call.open(call.arg(1), hashKind);
+function* takeFields(context: ShardContext): Work<Reply> {
+  const hash = context.open(context.arg(1), hashKind);
   if (hash instanceof ErrorReply) return hash;
-  const malformed = fieldListError(call.args);
+  const malformed = fieldListError(context.args);
   if (malformed !== null) return malformed;
   const taken = new Map<string, string>();
   const values: (string | null)[] = [];
-  for (const field of call.args.slice(FIELDS_AT)) {
+  for (const field of context.args.slice(FIELDS_AT)) {
     // A field that is named twice is gone the second time.
     const value = taken.has(field) ? undefined : hash?.value.get(field);
     if (value !== undefined) taken.set(field, value);

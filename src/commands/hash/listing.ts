@@ -8,7 +8,7 @@ import {
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
@@ -26,8 +26,8 @@ export const HLEN = defineCommand({
   syntax: "key",
   summary: "Returns the number of fields in a hash.",
   since: SINCE.collections,
-  run(call) {
-    const hash = call.find(call.arg(1), hashKind);
+  run(context) {
+    const hash = context.find(context.arg(1), hashKind);
     return hash instanceof ErrorReply ? hash : (hash?.size ?? 0);
   },
 });
@@ -84,16 +84,16 @@ export const HRANDFIELD = defineCommand({
   differences: RANDOM_COUNT_LIMIT,
   since: SINCE.collections,
   form: (args) => (args.length === 4 ? "pairs" : "plain"),
-  ...inSteps(drawnCount, function* (call) {
-    const { args } = call;
+  ...inSteps(drawnCount, function* (context) {
+    const { args } = context;
     const withValues = args.length > 3;
-    const count = args.length === 2 ? null : drawCount(call.arg(2), withValues);
+    const count = args.length === 2 ? null : drawCount(context.arg(2), withValues);
     if (count instanceof ErrorReply) return count;
-    if (args.length > 4 || (withValues && call.arg(3).toUpperCase() !== "WITHVALUES")) return SYNTAX_ERROR;
-    const hash = call.find(call.arg(1), hashKind);
+    if (args.length > 4 || (withValues && context.arg(3).toUpperCase() !== "WITHVALUES")) return SYNTAX_ERROR;
+    const hash = context.find(context.arg(1), hashKind);
     if (hash instanceof ErrorReply) return hash;
-    if (count === null) return hash?.draw(call.random)[0] ?? null;
-    const drawn = hash === undefined ? [] : yield* drawMembers(call, hash, count);
+    if (count === null) return hash?.draw(context.random)[0] ?? null;
+    const drawn = hash === undefined ? [] : yield* drawMembers(context, hash, count);
     if (drawn instanceof ErrorReply) return drawn;
     return withValues ? drawn : drawn.filter((_, at) => at % 2 === 0);
   }),
@@ -110,26 +110,26 @@ export const HSCAN = defineCommand({
   summary: "Iterates over fields and values of a hash.",
   differences: SCAN_LIMIT,
   since: SINCE.collections,
-  run: (call) => scanTable(call, hashKind),
+  run: (context) => scanTable(context, hashKind),
 });
 
-function sizeOfHash(call: ShardCall): number {
-  const hash = call.find(call.arg(1), hashKind);
+function sizeOfHash(context: ShardContext): number {
+  const hash = context.find(context.arg(1), hashKind);
   return hash === undefined || hash instanceof ErrorReply ? 0 : hash.size;
 }
 
 /** How many fields HRANDFIELD will draw, at most. */
-function drawnCount(call: ShardCall): number {
-  const count = call.args.length > 2 ? drawCount(call.arg(2), false) : 1;
+function drawnCount(context: ShardContext): number {
+  const count = context.args.length > 2 ? drawCount(context.arg(2), false) : 1;
   if (count instanceof ErrorReply) return 0;
-  return count < 0 ? -count : Math.min(count, sizeOfHash(call));
+  return count < 0 ? -count : Math.min(count, sizeOfHash(context));
 }
 
 function telling(what: "names" | "values" | "both"): ReturnType<typeof inSteps> {
   return inSteps(
     sizeOfHash,
-    function* (call) {
-      const hash = call.find(call.arg(1), hashKind);
+    function* (context) {
+      const hash = context.find(context.arg(1), hashKind);
       if (hash === undefined || hash instanceof ErrorReply) return hash ?? [];
       return hash.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* hash.collecting(what);
     },

@@ -3,7 +3,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { BY_VALUE, VERBATIM } from "../../shard/effects/replication.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import {
@@ -46,17 +46,17 @@ export const PFADD = defineCommand({
     const bytes = Math.max(valueBytes(shard, key), EMPTY_BYTES) + (args.length - 2) * MEMBER_BYTES;
     return { key, bytes: bytes > SPARSE_BYTES_MAX ? DENSE_BYTES : bytes };
   },
-  run(call): Reply {
-    const key = call.arg(1);
-    const found = find(call, key);
+  run(context): Reply {
+    const key = context.arg(1);
+    const found = find(context, key);
     if (found instanceof ErrorReply) return found;
-    const members = call.args.slice(2);
-    if (members.length > 0 && members.length <= FEW_MEMBERS_MAX) return addFew(call, key, found, members);
-    const registers = unionOf(call, [key]);
+    const members = context.args.slice(2);
+    if (members.length > 0 && members.length <= FEW_MEMBERS_MAX) return addFew(context, key, found, members);
+    const registers = unionOf(context, [key]);
     if (registers instanceof ErrorReply) return registers;
     let isChanged = found === undefined;
     for (const member of members) if (registers.add(member)) isChanged = true;
-    return isChanged ? (call.put(key, String(registers), true) ?? 1) : 0;
+    return isChanged ? (context.put(key, String(registers), true) ?? 1) : 0;
   },
 });
 
@@ -70,8 +70,8 @@ export const PFCOUNT = defineCommand({
   syntax: "key [key ...]",
   summary: "Returns the approximated cardinality of the set(s) observed by the HyperLogLog key(s).",
   since: SINCE.collections,
-  run(call) {
-    const union = unionOf(call, call.args.slice(1));
+  run(context) {
+    const union = unionOf(context, context.args.slice(1));
     return union instanceof ErrorReply ? union : union.count();
   },
 });
@@ -90,45 +90,50 @@ export const PFMERGE = defineCommand({
   replicates: BY_VALUE,
   form: "status",
   makes: (_, args) => ({ key: args[1] as string, bytes: DENSE_BYTES }),
-  run(call) {
-    const union = unionOf(call, call.args.slice(1));
-    return union instanceof ErrorReply ? union : (call.put(call.arg(1), String(union), true) ?? "OK");
+  run(context) {
+    const union = unionOf(context, context.args.slice(1));
+    return union instanceof ErrorReply ? union : (context.put(context.arg(1), String(union), true) ?? "OK");
   },
 });
 
 /** Adds a few members, each by changing one register of the encoded form. */
-function addFew(call: ShardCall, key: string, found: string | undefined, members: readonly string[]): Reply {
+function addFew(
+  context: ShardContext,
+  key: string,
+  found: string | undefined,
+  members: readonly string[],
+): Reply {
   let changed = found === undefined ? EMPTY : undefined;
   for (const member of members) {
     const text = changed ?? found ?? EMPTY;
-    const refused = call.spend(isSparse(text) ? Math.min(text.length, REGISTERS) >>> 1 : 0);
+    const refused = context.spend(isSparse(text) ? Math.min(text.length, REGISTERS) >>> 1 : 0);
     if (refused !== null) return refused;
     const next = withMember(text, member);
     if (next === null) return DAMAGED;
     if (next === undefined) continue;
-    const tooMuch = call.spend(Math.min(next.length, SPARSE_BYTES_MAX) >>> 1);
+    const tooMuch = context.spend(Math.min(next.length, SPARSE_BYTES_MAX) >>> 1);
     if (tooMuch !== null) return tooMuch;
     changed = next;
   }
-  return changed === undefined ? 0 : (call.put(key, changed, true) ?? 1);
+  return changed === undefined ? 0 : (context.put(key, changed, true) ?? 1);
 }
 
-function unionOf(call: ShardCall, keys: readonly string[]): Registers | ErrorReply {
+function unionOf(context: ShardContext, keys: readonly string[]): Registers | ErrorReply {
   const union = new Registers();
-  const refused = call.spend(STEPS_PER_PASS);
+  const refused = context.spend(STEPS_PER_PASS);
   if (refused !== null) return refused;
   for (const key of new Set(keys)) {
-    const text = find(call, key);
+    const text = find(context, key);
     if (text === undefined) continue;
     if (text instanceof ErrorReply) return text;
-    const tooMuch = call.spend(Math.min(text.length, STEPS_PER_PASS));
+    const tooMuch = context.spend(Math.min(text.length, STEPS_PER_PASS));
     if (tooMuch !== null) return tooMuch;
     if (!union.merge(text)) return DAMAGED;
   }
   return union;
 }
 
-function find(call: ShardCall, key: string): string | undefined | ErrorReply {
-  const value = call.find(key, stringKind);
+function find(context: ShardContext, key: string): string | undefined | ErrorReply {
+  const value = context.find(key, stringKind);
   return typeof value === "string" && !isHyperLogLog(value) ? NOT_ONE : value;
 }

@@ -12,7 +12,7 @@ import { type ExpiryUnit, TTL_MS_MAX } from "./expiry-arguments.ts";
  * and this node remembers the chosen moment for a while.
  */
 export function writeUntil(
-  call: CommandContext,
+  context: CommandContext,
   key: string,
   command: Extract<LogOp, { readonly type: "set" | "expire" | "get-expire" }>,
   form: ReplyForm,
@@ -20,27 +20,27 @@ export function writeUntil(
   time: string,
 ): void {
   if (unit !== "EXAT" && unit !== "PXAT") {
-    call.writeKey(key, command, form);
+    context.writeKey(key, command, form);
     return;
   }
-  const { door, timeoutMs } = call;
+  const { shardApi, timeoutMs } = context;
   const atMs = Number(time) * (unit === "EXAT" ? 1_000 : 1);
-  const moment = storedMoment(call, atMs);
+  const moment = storedMoment(context, atMs);
   if (moment.momentMs !== undefined) {
-    call.writeKey(key, { ...command, ...moment }, form);
+    context.writeKey(key, { ...command, ...moment }, form);
     return;
   }
-  const sentMs = door.wallMs();
-  door.write(door.shardOf(key), command, timeoutMs, {
+  const sentMs = shardApi.wallMs();
+  shardApi.write(shardApi.shardOf(key), command, timeoutMs, {
     reply(value) {
-      if (!(value instanceof ErrorReply)) call.choosesMoment?.(key, atMs, sentMs);
-      call.answer(form, value);
+      if (!(value instanceof ErrorReply)) context.choosesMoment?.(key, atMs, sentMs);
+      context.answer(form, value);
     },
-    fail: (error) => call.fail(error),
+    fail: (error) => context.fail(error),
   });
 }
 
 /** The field that has a shard store `atMs` as a key's expiry time; empty if it cannot. */
-export function storedMoment({ door }: CommandContext, atMs: number): WithMoment {
-  return atMs > 0 && atMs <= TTL_MS_MAX && door.allows(SINCE.wallClockExpiry) ? { momentMs: atMs } : {};
+export function storedMoment({ shardApi }: CommandContext, atMs: number): WithMoment {
+  return atMs > 0 && atMs <= TTL_MS_MAX && shardApi.allows(SINCE.wallClockExpiry) ? { momentMs: atMs } : {};
 }

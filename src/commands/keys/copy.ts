@@ -29,18 +29,18 @@ export const COPY = defineCommand({
   resolve,
   makes: (shard, args) => ({ key: args[2] as string, bytes: valueBytes(shard, args[1] as string) }),
   /** A copy shares the pages of a collection. */
-  price(call) {
-    const value = call.valueOf(call.arg(1));
+  price(context) {
+    const value = context.valueOf(context.arg(1));
     return value === undefined || typeof value === "string"
       ? 0
       : affordableOnce(copySteps(plainBytesOf(value) / 16));
   },
-  run(call) {
-    const replaces = parseOptions(call.args);
+  run(context) {
+    const replaces = parseOptions(context.args);
     if (replaces instanceof ErrorReply) return replaces;
-    const [, from = "", to = ""] = call.args;
+    const [, from = "", to = ""] = context.args;
     if (from === to) return refusal("ERR source and destination objects are the same");
-    return call.copy(from, to, replaces);
+    return context.copy(from, to, replaces);
   },
 });
 

@@ -25,21 +25,21 @@ function deleteSpec(name: string, flags: readonly CommandFlag[], summary: string
     syntax: "key [key ...]",
     summary,
     differences: MULTI_KEY_WRITE,
-    run(call) {
-      if (call.args.length === 2) {
-        const key = call.arg(1);
-        call.writeKey(key, { type: "delete", keys: [key] }, integerForm);
+    run(context) {
+      if (context.args.length === 2) {
+        const key = context.arg(1);
+        context.writeKey(key, { type: "delete", keys: [key] }, integerForm);
         return;
       }
       let removed = 0;
       gatherByKey(
-        call,
-        keysOf(call.spec, call.args),
-        writing(call, (part) => ({ type: "delete", keys: part.keys })),
+        context,
+        keysOf(context.spec, context.args),
+        writing(context, (part) => ({ type: "delete", keys: part.keys })),
         (count) => {
           removed += Number(count);
         },
-        () => call.answer(integerForm, removed),
+        () => context.answer(integerForm, removed),
       );
     },
   });

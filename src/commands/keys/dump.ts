@@ -26,12 +26,12 @@ export const DUMP = defineCommand({
   differences: "Uses the format of Redis 7.0, without compression. A collection may take at most 16 MiB.",
   since: SINCE.collections,
   ...inSteps(
-    (call) => {
-      const value = call.valueOf(call.arg(1));
+    (context) => {
+      const value = context.valueOf(context.arg(1));
       return value === undefined ? 0 : plainBytesOf(value) / BYTES_PER_MEMBER;
     },
-    function* (call) {
-      const value = call.valueOf(call.arg(1));
+    function* (context) {
+      const value = context.valueOf(context.arg(1));
       if (value === undefined) return null;
       return typeof value !== "string" && plainBytesOf(value) > VALUE_BYTES_MAX
         ? TOO_LARGE

@@ -27,21 +27,21 @@ function existsSpec(name: string, summary: string): CommandSpec {
     syntax: "key [key ...]",
     summary,
     differences: MULTI_KEY_READ,
-    run(call) {
-      if (call.args.length === 2) {
-        const key = call.arg(1);
-        call.readKey(key, { type: "exists", keys: [key] }, integerForm);
+    run(context) {
+      if (context.args.length === 2) {
+        const key = context.arg(1);
+        context.readKey(key, { type: "exists", keys: [key] }, integerForm);
         return;
       }
       let found = 0;
       gatherByKey(
-        call,
-        keysOf(call.spec, call.args),
-        reading(call, (part) => ({ type: "exists", keys: part.keys })),
+        context,
+        keysOf(context.spec, context.args),
+        reading(context, (part) => ({ type: "exists", keys: part.keys })),
         (count) => {
           found += Number(count);
         },
-        () => call.answer(integerForm, found),
+        () => context.answer(integerForm, found),
       );
     },
   });

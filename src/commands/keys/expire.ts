@@ -1,4 +1,4 @@
-/** EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT: set when a key ends, under a condition on the expiry it has. */
+/** EXPIRE, its variants, and PERSIST. */
 
 import { SINCE } from "../../base/cluster-version.ts";
 import type { CommandSpec } from "../command-spec.ts";
@@ -45,26 +45,26 @@ function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpe
     syntax: `key ${WORDS[unit]} [NX|XX|GT|LT]`,
     summary,
     differences: `XX together with LT needs cluster version 2. ${TTL_LIMIT}${name.endsWith("at") ? " The time refers to the clock of the receiving node." : ""}`,
-    run(call) {
-      const condition = parseCondition(call.args);
+    run(context) {
+      const condition = parseCondition(context.args);
       if (!isCondition(condition)) {
-        call.refuse(condition);
+        context.refuse(condition);
         return;
       }
-      const { door } = call;
-      if (condition === "if-some-earlier" && !door.allows(SINCE.expireIfSomeEarlier)) {
-        call.refuse(XX_LT_REFUSED);
+      const { shardApi } = context;
+      if (condition === "if-some-earlier" && !shardApi.allows(SINCE.expireIfSomeEarlier)) {
+        context.refuse(XX_LT_REFUSED);
         return;
       }
-      const nowMs = door.wallMs();
-      const ttlMs = parseExpiry(call.arg(2), unit, nowMs, invalidExpireTime(name));
+      const nowMs = shardApi.wallMs();
+      const ttlMs = parseExpiry(context.arg(2), unit, nowMs, invalidExpireTime(name));
       if (typeof ttlMs === "string") {
-        call.refuse(ttlMs);
+        context.refuse(ttlMs);
         return;
       }
-      const key = call.arg(1);
+      const key = context.arg(1);
       const command = { type: "expire", key, ttlMs, condition } as const;
-      writeUntil(call, key, command, integerForm, unit, call.arg(2));
+      writeUntil(context, key, command, integerForm, unit, context.arg(2));
     },
   });
 }
@@ -95,3 +95,20 @@ const CONDITIONS = { NX: "if-none", XX: "if-some", GT: "if-later", LT: "if-earli
 function isCondition(text: Condition | string): text is Condition {
   return !text.startsWith("ERR ");
 }
+
+export const PERSIST = defineCommand({
+  name: "persist",
+  executes: "node",
+  arity: 2,
+  flags: ["write", "fast"],
+  keys: oneKey("RW update"),
+  family: "write",
+  order: "keys",
+  group: "generic",
+  syntax: "key",
+  summary: "Removes the expiration time of a key.",
+  run(context) {
+    const key = context.arg(1);
+    context.writeKey(key, { type: "persist", key }, integerForm);
+  },
+});

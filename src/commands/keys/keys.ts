@@ -36,26 +36,26 @@ export const KEYS = defineCommand({
   differences:
     "Refused if more than 1,000,000 keys or 64 MiB match. Examines 5,000 keys at a time, so the result is not a snapshot.",
   refusedInMulti: () => NOT_AT_ONE_MOMENT,
-  run(call) {
-    const walk = new KeysWalk(call, call.arg(1));
-    if (call.arg(1) !== "*") {
+  run(context) {
+    const walk = new KeysWalk(context, context.arg(1));
+    if (context.arg(1) !== "*") {
       walk.begin();
       return;
     }
     // All keys are counted sooner than listed.
-    const { door, consistency, timeoutMs } = call;
-    const count = inDatabase(call, { type: "count" });
+    const { shardApi, consistency, timeoutMs } = context;
+    const count = inDatabase(context, { type: "count" });
     gather(
-      call,
-      allShards(door),
-      (shard, sink) => door.read(shard, count, consistency, timeoutMs, sink),
+      context,
+      allShards(shardApi),
+      (shard, sink) => shardApi.read(shard, count, consistency, timeoutMs, sink),
       (counts) => (sumOf(counts) > KEYS_REPLY_MAX ? walk.refuse() : walk.begin()),
     );
   },
 });
 
 class KeysWalk implements ReplySink {
-  readonly #call: CommandContext;
+  readonly #context: CommandContext;
   readonly #pattern: string;
   readonly #keys: string[] = [];
   /** Found in the present shard, where it takes several steps: a key that is replaced meanwhile may be told again. */
@@ -65,43 +65,43 @@ class KeysWalk implements ReplySink {
   #shard: ShardId | null;
   #position = 0;
 
-  constructor(call: CommandContext, pattern: string) {
-    this.#call = call;
+  constructor(context: CommandContext, pattern: string) {
+    this.#context = context;
     this.#pattern = pattern;
-    this.#shard = call.door.shardMap.first;
+    this.#shard = context.shardApi.shardMap.first;
   }
 
   begin(): void {
-    const { door, consistency, timeoutMs } = this.#call;
-    const query = inDatabase(this.#call, {
+    const { shardApi, consistency, timeoutMs } = this.#context;
+    const query = inDatabase(this.#context, {
       type: "scan",
       position: this.#position,
       count: LOOKED_AT_ONCE,
       pattern: this.#pattern,
     });
-    door.read(this.#shard as ShardId, query, consistency, timeoutMs, this);
+    shardApi.read(this.#shard as ShardId, query, consistency, timeoutMs, this);
   }
 
   refuse(): void {
-    this.#call.refuse(`ERR more than ${KEYS_REPLY_MAX} keys match, use SCAN`);
+    this.#context.refuse(`ERR more than ${KEYS_REPLY_MAX} keys match, use SCAN`);
   }
 
   reply(value: Reply): void {
     if (value instanceof ErrorReply) {
-      this.#call.reply(value);
+      this.#context.reply(value);
       return;
     }
     const [position, keys] = replyArray(value);
     this.#take(replyArray(keys ?? []) as readonly string[], replyNumber(position));
     if (this.#keys.length > KEYS_REPLY_MAX) this.refuse();
     else if (this.#bytes > KEYS_REPLY_BYTES_MAX)
-      this.#call.refuse(`ERR the keys that match have more than ${KEYS_REPLY_BYTES_MAX} bytes, use SCAN`);
-    else if (this.#shard === null) this.#call.answer(plainForm, this.#keys);
-    else this.#call.later(() => this.begin());
+      this.#context.refuse(`ERR the keys that match have more than ${KEYS_REPLY_BYTES_MAX} bytes, use SCAN`);
+    else if (this.#shard === null) this.#context.answer(plainForm, this.#keys);
+    else this.#context.later(() => this.begin());
   }
 
   fail(error: CremaError): void {
-    this.#call.fail(error);
+    this.#context.fail(error);
   }
 
   /** `position`: where the next step begins; 0 at the end of the shard. */
@@ -117,7 +117,7 @@ class KeysWalk implements ReplySink {
     }
     this.#position = position;
     if (position !== 0) return;
-    this.#shard = this.#call.door.shardMap.next(this.#shard as ShardId);
+    this.#shard = this.#context.shardApi.shardMap.next(this.#shard as ShardId);
     this.#inShard.clear();
   }
 }

@@ -21,30 +21,30 @@ export const MOVE = defineCommand({
   syntax: "key db",
   summary: "Moves a key to another database.",
   since: SINCE.databases,
-  run(call) {
-    const { door, timeoutMs, database } = call;
-    const from = call.arg(1);
-    const target = databaseArgument(call.arg(2));
+  run(context) {
+    const { shardApi, timeoutMs, database } = context;
+    const from = context.arg(1);
+    const target = databaseArgument(context.arg(2));
     if (typeof target === "string") {
-      call.refuse(target);
+      context.refuse(target);
       return;
     }
     if (target === database) {
-      call.refuse(SAME_OBJECTS);
+      context.refuse(SAME_OBJECTS);
       return;
     }
     const tooLong = refusalOfKey(keyOf(from), target);
     if (tooLong !== null) {
-      call.refuse(tooLong);
+      context.refuse(tooLong);
       return;
     }
     const rename = { type: "rename", from, to: nameIn(target, keyOf(from)), onlyIfAbsent: true } as const;
-    door.write(door.shardOf(from), rename, timeoutMs, {
+    shardApi.write(shardApi.shardOf(from), rename, timeoutMs, {
       reply(value) {
         const isMissing = value instanceof ErrorReply && value.code === "no-such-key";
-        call.answer(integerForm, isMissing ? 0 : value);
+        context.answer(integerForm, isMissing ? 0 : value);
       },
-      fail: (error) => call.fail(error),
+      fail: (error) => context.fail(error),
     });
   },
 });

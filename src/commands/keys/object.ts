@@ -26,7 +26,7 @@ export const OBJECT = defineCommand({
   differences: "FREQ needs the policy `lfu` and a limit. IDLETIME needs `--idle-ttl`.",
   since: SINCE.collections,
   subcommands: () => SUBCOMMANDS,
-  run: (call) => runSubcommand(call, SUBCOMMANDS),
+  run: (context) => runSubcommand(context, SUBCOMMANDS),
 });
 
 const SUBCOMMANDS: Subcommands = {
@@ -34,52 +34,53 @@ const SUBCOMMANDS: Subcommands = {
     arity: 3,
     usage: "ENCODING <key>",
     summary: "Return the kind of internal representation that Redis would use for the value of a <key>.",
-    run: (call) => describe(call, ([encoding]) => call.answer(bulkForm, encoding ?? null)),
+    run: (context) => describe(context, ([encoding]) => context.answer(bulkForm, encoding ?? null)),
   },
   freq: {
     arity: 3,
     usage: "FREQ <key>",
     summary: "Return the access frequency of the <key>, from 0 to 7, under the LFU policy.",
-    run: (call) => describe(call, ([, , uses]) => answerCount(call, replyNumber(uses), NO_FREQUENCY)),
+    run: (context) =>
+      describe(context, ([, , uses]) => answerCount(context, replyNumber(uses), NO_FREQUENCY)),
   },
   idletime: {
     arity: 3,
     usage: "IDLETIME <key>",
     summary: "Return the seconds since the last access to the <key>.",
-    run: (call) =>
-      describe(call, ([, idleMs]) =>
-        answerCount(call, Math.floor(replyNumber(idleMs) / 1_000), NO_IDLE_TIME),
+    run: (context) =>
+      describe(context, ([, idleMs]) =>
+        answerCount(context, Math.floor(replyNumber(idleMs) / 1_000), NO_IDLE_TIME),
       ),
   },
   refcount: {
     arity: 3,
     usage: "REFCOUNT <key>",
     summary: "Return the number of references of the value of a <key>: always 1.",
-    run: (call) => describe(call, () => call.answer(integerForm, 1)),
+    run: (context) => describe(context, () => context.answer(integerForm, 1)),
   },
 };
 
 /** Gives `answer` what is known of the key; answers null by itself where there is none. */
-function describe(call: CommandContext, answer: (facts: readonly Reply[]) => void): void {
-  const { door, consistency, timeoutMs } = call;
-  const key = call.arg(2);
-  door.read(
-    door.shardOf(key),
-    { type: "object", key, limits: call.encodingLimits ?? null },
+function describe(context: CommandContext, answer: (facts: readonly Reply[]) => void): void {
+  const { shardApi, consistency, timeoutMs } = context;
+  const key = context.arg(2);
+  shardApi.read(
+    shardApi.shardOf(key),
+    { type: "object", key, limits: context.encodingLimits ?? null },
     consistency,
     timeoutMs,
     {
       reply(value) {
-        if (value === null || value instanceof ErrorReply) call.answer(bulkForm, value);
+        if (value === null || value instanceof ErrorReply) context.answer(bulkForm, value);
         else answer(replyArray(value));
       },
-      fail: (error) => call.fail(error),
+      fail: (error) => context.fail(error),
     },
   );
 }
 
 /** Negative: nobody counts. */
-function answerCount(call: CommandContext, count: number, refusal: string): void {
-  if (count < 0) call.refuse(refusal);
-  else call.answer(integerForm, count);
+function answerCount(context: CommandContext, count: number, refusal: string): void {
+  if (count < 0) context.refuse(refusal);
+  else context.answer(integerForm, count);
 }

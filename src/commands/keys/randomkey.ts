@@ -23,28 +23,29 @@ export const RANDOMKEY = defineCommand({
   syntax: "",
   summary: "Returns a random key name from the database.",
   refusedInMulti: () => NOT_AT_ONE_MOMENT,
-  run: (call) => draw(call, DRAWS_MAX),
+  run: (context) => draw(context, DRAWS_MAX),
 });
 
 /** Draws again when the shard that was drawn is empty by then: its keys may all have expired meanwhile. */
-function draw(call: CommandContext, draws: number): void {
-  const { door, consistency, timeoutMs } = call;
-  const count = inDatabase(call, { type: "count" });
+function draw(context: CommandContext, draws: number): void {
+  const { shardApi, consistency, timeoutMs } = context;
+  const count = inDatabase(context, { type: "count" });
   gather(
-    call,
-    allShards(door),
-    (shard, sink) => door.read(shard, count, consistency, timeoutMs, sink),
+    context,
+    allShards(shardApi),
+    (shard, sink) => shardApi.read(shard, count, consistency, timeoutMs, sink),
     (counts) => {
       const keys = sumOf(counts);
       if (keys === 0) {
-        call.answer(bulkForm, null);
+        context.answer(bulkForm, null);
         return;
       }
-      const shard = shardId(shardHolding(counts, door.randomU32() % keys));
-      const query = inDatabase(call, { type: "random-key", pick: door.randomU32() });
-      door.read(shard, query, consistency, timeoutMs, {
-        reply: (key) => (key === null && draws > 1 ? draw(call, draws - 1) : call.answer(bulkForm, key)),
-        fail: (error) => call.fail(error),
+      const shard = shardId(shardHolding(counts, shardApi.randomU32() % keys));
+      const query = inDatabase(context, { type: "random-key", pick: shardApi.randomU32() });
+      shardApi.read(shard, query, consistency, timeoutMs, {
+        reply: (key) =>
+          key === null && draws > 1 ? draw(context, draws - 1) : context.answer(bulkForm, key),
+        fail: (error) => context.fail(error),
       });
     },
   );

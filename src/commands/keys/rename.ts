@@ -32,11 +32,12 @@ function renameSpec(name: string, onlyIfAbsent: boolean, form: ReplyForm, summar
     summary,
     differences:
       "Strings can move to any shard. For other types, and inside `MULTI`, both keys must be on [one shard](#keys-values-and-requests).",
-    run(call) {
-      const from = call.arg(1);
-      const to = call.arg(2);
-      if (commonShard(call.door, [from, to]) === null) moveFar(call, { from, to, onlyIfAbsent, form });
-      else call.writeKey(from, { type: "rename", from, to, onlyIfAbsent }, form);
+    run(context) {
+      const from = context.arg(1);
+      const to = context.arg(2);
+      if (commonShard(context.shardApi, [from, to]) === null)
+        moveFar(context, { from, to, onlyIfAbsent, form });
+      else context.writeKey(from, { type: "rename", from, to, onlyIfAbsent }, form);
     },
   });
 }
@@ -49,24 +50,24 @@ interface Move {
 }
 
 /** Reads the value, and moves it if both keys are still the same then; else it begins again. */
-function moveFar(call: CommandContext, { from, to, onlyIfAbsent, form }: Move): void {
-  const { door, timeoutMs } = call;
-  const transact = transactOf(call);
+function moveFar(context: CommandContext, { from, to, onlyIfAbsent, form }: Move): void {
+  const { shardApi, timeoutMs } = context;
+  const transact = transactOf(context);
   if (transact === null) {
-    call.refuse(CROSS_SLOT);
+    context.refuse(CROSS_SLOT);
     return;
   }
-  const fail = (error: Parameters<CommandContext["fail"]>[0]): void => call.fail(error);
-  const source = door.shardOf(from);
-  const target = door.shardOf(to);
+  const fail = (error: Parameters<CommandContext["fail"]>[0]): void => context.fail(error);
+  const source = shardApi.shardOf(from);
+  const target = shardApi.shardOf(to);
   const move = (found: Reply, version: number): void => {
     if (found === null) {
-      call.refuse(NO_SUCH_KEY);
+      context.refuse(NO_SUCH_KEY);
       return;
     }
     const [value, foundVersion, remainingMs] = replyArray(found) as [string | null, number, number];
-    if (onlyIfAbsent && version !== 0) call.answer(form, 0);
-    else if (value === null) call.refuse(CROSS_SLOT);
+    if (onlyIfAbsent && version !== 0) context.answer(form, 0);
+    else if (value === null) context.refuse(CROSS_SLOT);
     else {
       const ttlMs = remainingMs < 0 ? NO_TTL : Math.max(1, Math.ceil(remainingMs));
       const set = { type: "set", key: to, value, ttlMs, condition: "always", expectedVersion: 0 } as const;
@@ -82,17 +83,17 @@ function moveFar(call: CommandContext, { from, to, onlyIfAbsent, form }: Move): 
         timeoutMs,
         {
           reply: (replies) => {
-            if (replies === null) call.later(() => moveFar(call, { from, to, onlyIfAbsent, form }));
-            else mergeUnlessRefused(call, replyArray(replies), () => call.answer(form, 1));
+            if (replies === null) context.later(() => moveFar(context, { from, to, onlyIfAbsent, form }));
+            else mergeUnlessRefused(context, replyArray(replies), () => context.answer(form, 1));
           },
           fail,
         },
       );
     }
   };
-  door.read(source, { type: "get-versioned", key: from }, "linearizable", timeoutMs, {
+  shardApi.read(source, { type: "get-versioned", key: from }, "linearizable", timeoutMs, {
     reply: (found) =>
-      door.read(target, { type: "versions", keys: [to] }, "linearizable", timeoutMs, {
+      shardApi.read(target, { type: "versions", keys: [to] }, "linearizable", timeoutMs, {
         reply: (versions) => move(found, Number(replyArray(versions)[0])),
         fail,
       }),

@@ -35,37 +35,37 @@ export const RESTORE = defineCommand({
   summary: "Creates a key from the serialized representation of a value.",
   differences: "Reads dumps of Redis 2.6 to 7.2, except module values. IDLETIME and FREQ are not kept.",
   since: SINCE.collections,
-  run(call) {
-    const options = parseOptions(call.args);
+  run(context) {
+    const options = parseOptions(context.args);
     if (typeof options === "string") {
-      call.refuse(options);
+      context.refuse(options);
       return;
     }
-    const key = call.arg(1);
-    const ttlMs = ttlOf(call, options.isAbsolute);
-    const restoring = restoringFrom(call.arg(3), (steps) => call.charge?.(steps));
-    read(call, restoring, (restored) => {
-      if (typeof ttlMs === "string") lookFirst(call, options, () => call.refuse(ttlMs));
+    const key = context.arg(1);
+    const ttlMs = ttlOf(context, options.isAbsolute);
+    const restoring = restoringFrom(context.arg(3), (steps) => context.charge?.(steps));
+    read(context, restoring, (restored) => {
+      if (typeof ttlMs === "string") lookFirst(context, options, () => context.refuse(ttlMs));
       else if (restored.type !== "value")
-        lookFirst(call, options, () => call.refuse(REFUSALS[restored.type]));
+        lookFirst(context, options, () => context.refuse(REFUSALS[restored.type]));
       else if (ttlMs === OVER && options.replaces)
-        call.writeKey(key, { type: "delete", keys: [key] }, okForm);
-      else if (ttlMs === OVER) lookFirst(call, options, () => call.ok());
-      else if (typeof restored.value !== "string" || call.valueFits(restored.value))
-        store(call, options, restored.value, ttlMs);
+        context.writeKey(key, { type: "delete", keys: [key] }, okForm);
+      else if (ttlMs === OVER) lookFirst(context, options, () => context.ok());
+      else if (typeof restored.value !== "string" || context.valueFits(restored.value))
+        store(context, options, restored.value, ttlMs);
     });
   },
 });
 
 /** Others have their turn while a long dump is read. */
-function read(call: CommandContext, work: Work<Restored>, then: (restored: Restored) => void): void {
+function read(context: CommandContext, work: Work<Restored>, then: (restored: Restored) => void): void {
   for (let pieces = 0; pieces < PIECES_PER_TURN; pieces++) {
     const { done, value } = work.next();
     if (done !== true) continue;
     then(value);
     return;
   }
-  call.later(() => read(call, work, then));
+  context.later(() => read(context, work, then));
 }
 
 const REFUSALS = Object.freeze({
@@ -107,49 +107,49 @@ function parseOptions(args: readonly string[]): RestoreOptions | string {
 }
 
 /** Milliseconds from now, {@link NO_TTL}, {@link OVER}, or the error to answer. */
-function ttlOf(call: CommandContext, isAbsolute: boolean): number | string {
-  const given = parseInteger(call.arg(2));
+function ttlOf(context: CommandContext, isAbsolute: boolean): number | string {
+  const given = parseInteger(context.arg(2));
   if (given === null) return NOT_AN_INTEGER;
   if (given < 0) return "ERR Invalid TTL value, must be >= 0";
   if (given === 0) return NO_TTL;
-  const ttlMs = clamped(given) - (isAbsolute ? Math.trunc(call.door.wallMs()) : 0);
+  const ttlMs = clamped(given) - (isAbsolute ? Math.trunc(context.shardApi.wallMs()) : 0);
   return ttlMs <= 0 ? OVER : Math.min(TTL_MS_MAX, ttlMs);
 }
 
 function store(
-  call: CommandContext,
+  context: CommandContext,
   { replaces, isAbsolute }: RestoreOptions,
   value: StoredValue,
   ttlMs: number,
 ): void {
-  const { door, timeoutMs } = call;
-  const key = call.arg(1);
+  const { shardApi, timeoutMs } = context;
+  const key = context.arg(1);
   const condition = replaces ? "always" : "if-absent";
-  const moment = isAbsolute ? storedMoment(call, Number(call.arg(2))) : {};
+  const moment = isAbsolute ? storedMoment(context, Number(context.arg(2))) : {};
   const command: LogOp =
     typeof value === "string"
       ? { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld: false, ...moment }
       : { type: "restore", key, value, from: 0, ttlMs, overwrites: replaces, ...moment };
-  door.write(door.shardOf(key), command, timeoutMs, {
+  shardApi.write(shardApi.shardOf(key), command, timeoutMs, {
     reply(version: Reply) {
-      if (version instanceof ErrorReply) call.reply(version);
-      else if (version === null) call.refuse(BUSY_KEY);
-      else call.ok();
+      if (version instanceof ErrorReply) context.reply(version);
+      else if (version === null) context.refuse(BUSY_KEY);
+      else context.ok();
     },
-    fail: (error) => call.fail(error),
+    fail: (error) => context.fail(error),
   });
 }
 
 /** Goes on with `step` unless the key is in the way: as Redis, which looks for it before it looks at time and value. */
-function lookFirst(call: CommandContext, { replaces }: RestoreOptions, step: () => void): void {
-  const { door, timeoutMs } = call;
-  const key = call.arg(1);
+function lookFirst(context: CommandContext, { replaces }: RestoreOptions, step: () => void): void {
+  const { shardApi, timeoutMs } = context;
+  const key = context.arg(1);
   if (replaces) {
     step();
     return;
   }
-  door.read(door.shardOf(key), { type: "exists", keys: [key] }, "linearizable", timeoutMs, {
-    reply: (count) => (count === 0 ? step() : call.refuse(BUSY_KEY)),
-    fail: (error) => call.fail(error),
+  shardApi.read(shardApi.shardOf(key), { type: "exists", keys: [key] }, "linearizable", timeoutMs, {
+    reply: (count) => (count === 0 ? step() : context.refuse(BUSY_KEY)),
+    fail: (error) => context.fail(error),
   });
 }

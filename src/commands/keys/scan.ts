@@ -40,20 +40,20 @@ export const SCAN = defineCommand({
   differences:
     "A cursor is valid on every node. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan ends regardless of writes, unless its requests go to different nodes after READONLY.",
   refusedInMulti: () => NOT_AT_ONE_MOMENT,
-  run(call) {
-    const cursor = parseCursor(call.arg(1));
+  run(context) {
+    const cursor = parseCursor(context.arg(1));
     if (cursor === null) {
-      call.refuse("ERR invalid cursor");
+      context.refuse("ERR invalid cursor");
       return;
     }
-    const options = parseScanOptions(call.args);
+    const options = parseScanOptions(context.args);
     if (typeof options === "string") {
-      call.refuse(options);
+      context.refuse(options);
       return;
     }
-    const start = call.door.shardMap.parseCursor(cursor);
-    if (start === null) call.refuse("ERR invalid cursor");
-    else new ScanWalk(call, options).ask(start.shard, start.position);
+    const start = context.shardApi.shardMap.parseCursor(cursor);
+    if (start === null) context.refuse("ERR invalid cursor");
+    else new ScanWalk(context, options).ask(start.shard, start.position);
   },
 });
 
@@ -97,7 +97,7 @@ function parseCursor(text: string): bigint | null {
 
 /** One call of SCAN: asks shard after shard until it has looked at enough, some thousand keys in each turn. */
 class ScanWalk implements ReplySink {
-  readonly #call: CommandContext;
+  readonly #context: CommandContext;
   readonly #options: ScanOptions;
   readonly #keys: Reply[] = [];
   #shard: ShardId;
@@ -108,35 +108,35 @@ class ScanWalk implements ReplySink {
   /** Keys looked at in this turn. */
   #looked = 0;
 
-  constructor(call: CommandContext, options: ScanOptions) {
-    this.#call = call;
+  constructor(context: CommandContext, options: ScanOptions) {
+    this.#context = context;
     this.#options = options;
-    this.#shard = call.door.shardMap.first;
+    this.#shard = context.shardApi.shardMap.first;
     this.#wanted = options.count;
   }
 
   ask(shard: ShardId, position: number): void {
-    const { door, consistency, timeoutMs } = this.#call;
+    const { shardApi, consistency, timeoutMs } = this.#context;
     const { pattern, kind } = this.#options;
     const count = Math.min(this.#wanted, LOOKED_AT_ONCE);
     this.#shard = shard;
     this.#wanted -= count;
     this.#looked += count;
     const scan = { type: "scan", position, count, pattern } as const;
-    const asksKind = kind !== null && door.allows(SINCE.collections);
-    const query = inDatabase(this.#call, asksKind ? { ...scan, kind } : scan);
-    door.read(shard, query, consistency, timeoutMs, this);
+    const asksKind = kind !== null && shardApi.allows(SINCE.collections);
+    const query = inDatabase(this.#context, asksKind ? { ...scan, kind } : scan);
+    shardApi.read(shard, query, consistency, timeoutMs, this);
   }
 
   reply(value: Reply): void {
     if (value instanceof ErrorReply) {
-      this.#call.reply(value);
+      this.#context.reply(value);
       return;
     }
     const [next, keys] = replyArray(value);
     const position = replyNumber(next);
     if (this.#findsAny) this.#take(replyArray(keys ?? []) as readonly string[]);
-    const shards = this.#call.door.shardMap;
+    const shards = this.#context.shardApi.shardMap;
     const nextShard = shards.next(this.#shard);
     const isFull = this.#keys.length >= this.#options.count || this.#bytes >= ANSWER_BYTES_MAX;
     if (position !== 0 && this.#wanted > 0 && this.#bytes < ANSWER_BYTES_MAX) {
@@ -156,7 +156,7 @@ class ScanWalk implements ReplySink {
   /** Until all members know of other values, strings are all there is. */
   get #findsAny(): boolean {
     const { kind } = this.#options;
-    return kind === null || kind === "string" || this.#call.door.allows(SINCE.collections);
+    return kind === null || kind === "string" || this.#context.shardApi.allows(SINCE.collections);
   }
 
   #take(keys: readonly string[]): void {
@@ -172,14 +172,14 @@ class ScanWalk implements ReplySink {
       return;
     }
     this.#looked = 0;
-    this.#call.later(() => this.ask(shard, position));
+    this.#context.later(() => this.ask(shard, position));
   }
 
   fail(error: CremaError): void {
-    this.#call.fail(error);
+    this.#context.fail(error);
   }
 
   #finish(cursor: string): void {
-    this.#call.answer(plainForm, [cursor, this.#keys]);
+    this.#context.answer(plainForm, [cursor, this.#keys]);
   }
 }

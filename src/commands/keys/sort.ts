@@ -13,7 +13,7 @@ import {
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { copySteps, nameSteps, STEPS_PER_RETURNED, scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { collectionKindOf } from "../../store/value-table.ts";
@@ -64,17 +64,17 @@ export const SORT = defineCommand({
   since: SINCE.collections,
   notifies: events("list", "sortstore"),
   replicates: BY_VALUE,
-  ...inSteps(elementCount, function* (call) {
-    const options = sortOptions(call.args);
+  ...inSteps(elementCount, function* (context) {
+    const options = sortOptions(context.args);
     if (options instanceof ErrorReply) return options;
-    const sorted = yield* sort(call, options);
+    const sorted = yield* sort(context, options);
     if (sorted instanceof ErrorReply || options.storeAt === null) return sorted;
-    const refused = call.spend(
+    const refused = context.spend(
       sorted.length * STEPS_PER_RETURNED,
       sorted.reduce((bytes, text) => bytes + (text?.length ?? 0), 0),
     );
     if (refused !== null) return refused;
-    const list = call.create(listKind);
+    const list = context.create(listKind);
     for (let at = 0; at < sorted.length; at += PIECE_MEMBERS) {
       list.pushAll(
         sorted.slice(at, at + PIECE_MEMBERS).map((text) => text ?? ""),
@@ -82,7 +82,7 @@ export const SORT = defineCommand({
       );
       yield;
     }
-    return call.store(call.arg(options.storeAt), listKind, list) ?? list.size;
+    return context.store(context.arg(options.storeAt), listKind, list) ?? list.size;
   }),
 });
 
@@ -99,10 +99,10 @@ export const SORT_RO = defineCommand({
   summary: "Returns the sorted elements of a list, a set, or a sorted set.",
   differences: SORT_ORDER,
   since: SINCE.collections,
-  ...inSteps(elementCount, function* (call) {
-    const options = sortOptions(call.args);
+  ...inSteps(elementCount, function* (context) {
+    const options = sortOptions(context.args);
     if (options instanceof ErrorReply) return options;
-    return options.storeAt === null ? yield* sort(call, options) : SYNTAX_ERROR;
+    return options.storeAt === null ? yield* sort(context, options) : SYNTAX_ERROR;
   }),
 });
 
@@ -117,24 +117,25 @@ function findPatterns(args: readonly string[]): readonly number[] {
 }
 
 /** What SORT has to go through. */
-function elementCount(call: ShardCall): number {
-  const value = call.valueOf(call.arg(1));
+function elementCount(context: ShardContext): number {
+  const value = context.valueOf(context.arg(1));
   return value === undefined || typeof value === "string" ? 0 : collectionKindOf(value).sizeOf(value);
 }
 
-function* sort(call: ShardCall, options: SortOptions): Work<readonly (string | null)[] | ErrorReply> {
-  const elements = yield* elementsOf(call);
+function* sort(context: ShardContext, options: SortOptions): Work<readonly (string | null)[] | ErrorReply> {
+  const elements = yield* elementsOf(context);
   if (elements instanceof ErrorReply) return elements;
-  const sorted = yield* sortedElements(call, elements, options);
+  const sorted = yield* sortedElements(context, elements, options);
   if (sorted instanceof ErrorReply) return sorted;
   const { offset, count, gets } = options;
   const wanted = sorted.slice(offset, count < 0 ? undefined : offset + count);
   if (gets.length === 0) return wanted;
-  const refused = call.spend(lookupSteps(wanted, gets), wanted.length * gets.length * VALUE_BYTES);
+  const refused = context.spend(lookupSteps(wanted, gets), wanted.length * gets.length * VALUE_BYTES);
   if (refused !== null) return refused;
   const values: (string | null)[] = [];
   for (const element of wanted) {
-    for (const pattern of gets) if (values.push(valueAt(call, pattern, element)) % PIECE_MEMBERS === 0) yield;
+    for (const pattern of gets)
+      if (values.push(valueAt(context, pattern, element)) % PIECE_MEMBERS === 0) yield;
   }
   return values;
 }
@@ -146,24 +147,24 @@ function lookupSteps(elements: readonly string[], patterns: readonly string[]): 
 }
 
 /** What can be sorted, in the order that it has. */
-function* elementsOf(call: ShardCall): Work<readonly string[] | ErrorReply> {
-  const key = call.arg(1);
-  if (elementCount(call) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
-  const list = call.find(key, listKind);
+function* elementsOf(context: ShardContext): Work<readonly string[] | ErrorReply> {
+  const key = context.arg(1);
+  if (elementCount(context) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+  const list = context.find(key, listKind);
   if (list === undefined) return [];
   if (!(list instanceof ErrorReply)) {
     if (!mayRead(list, 0, list.size - 1)) return FAULTS["value-too-large"];
-    return call.spend(unpackSteps(list, 0, list.size - 1)) ?? list.range(0, list.size - 1);
+    return context.spend(unpackSteps(list, 0, list.size - 1)) ?? list.range(0, list.size - 1);
   }
-  const sorted = call.find(key, sortedSetKind);
+  const sorted = context.find(key, sortedSetKind);
   if (sorted !== undefined && !(sorted instanceof ErrorReply))
     return (yield* sorted.range(0, sorted.size)).names;
-  const set = call.find(key, setKind);
+  const set = context.find(key, setKind);
   return set === undefined || set instanceof ErrorReply ? (set ?? []) : yield* set.collecting("names");
 }
 
 function* sortedElements(
-  call: ShardCall,
+  context: ShardContext,
   elements: readonly string[],
   options: SortOptions,
 ): Work<readonly string[] | ErrorReply> {
@@ -171,23 +172,23 @@ function* sortedElements(
   // A pattern that names no other keys means "leave them as they are". Members of a set have no order to be stored in, nor one that a
   // script could rely on.
   const keepsOrder = by !== null && !by.includes("*");
-  const isSet = keepsOrder && !(call.find(call.arg(1), setKind) instanceof ErrorReply);
-  const sortsTexts = isSet && (storeAt !== null || call.isScripted);
+  const isSet = keepsOrder && !(context.find(context.arg(1), setKind) instanceof ErrorReply);
+  const sortsTexts = isSet && (storeAt !== null || context.isScripted);
   if (keepsOrder && !sortsTexts) return descends && !isSet ? [...elements].reverse() : elements;
   const asTexts = options.asTexts || sortsTexts;
-  const refused = call.spend(by === null || sortsTexts ? 0 : lookupSteps(elements, [by]));
+  const refused = context.spend(by === null || sortsTexts ? 0 : lookupSteps(elements, [by]));
   if (refused !== null) return refused;
   const comparisons = 32 - Math.clz32(elements.length);
   // What they are compared by: texts, of which some may be missing, or numbers.
   const texts: (string | null)[] = [];
   const scores: number[] = [];
   for (const [at, element] of elements.entries()) {
-    const text = by === null || sortsTexts ? element : valueAt(call, by, element);
+    const text = by === null || sortsTexts ? element : valueAt(context, by, element);
     const bytes = (text?.length ?? 0) + (asTexts ? 0 : element.length);
     const tooLong =
       bytes <= SHORT_BYTES_MAX
         ? null
-        : call.spend((asTexts ? 0 : scanSteps(bytes)) + copySteps((bytes * comparisons) / 4));
+        : context.spend((asTexts ? 0 : scanSteps(bytes)) + copySteps((bytes * comparisons) / 4));
     if (tooLong !== null) return tooLong;
     const score = asTexts || text === null ? 0 : parseDouble(text);
     if (score === null) return refusal("ERR One or more scores can't be converted into double");
@@ -220,7 +221,7 @@ function compareTexts(left: string | null, right: string | null): number {
 }
 
 /** The value that `pattern` names for `element`; null when there is none. */
-function valueAt(call: ShardCall, pattern: string, element: string): string | null {
+function valueAt(context: ShardContext, pattern: string, element: string): string | null {
   if (pattern === "#") return element;
   const star = pattern.indexOf("*");
   if (star < 0) return null;
@@ -228,9 +229,9 @@ function valueAt(call: ShardCall, pattern: string, element: string): string | nu
   const isField = arrow >= 0 && arrow + 2 < pattern.length;
   const key = pattern.slice(0, star) + element + pattern.slice(star + 1, isField ? arrow : undefined);
   if (!isField) {
-    const value = call.find(key, stringKind);
+    const value = context.find(key, stringKind);
     return value instanceof ErrorReply ? null : (value ?? null);
   }
-  const hash = call.find(key, hashKind);
+  const hash = context.find(key, hashKind);
   return hash instanceof ErrorReply ? null : (hash?.get(pattern.slice(arrow + 2)) ?? null);
 }

@@ -30,9 +30,9 @@ function remainingSpec(name: string, unit: string, form: ReplyForm): CommandSpec
     group: "generic",
     syntax: "key",
     summary: `Returns the expiration time in ${unit} of a key.`,
-    run(call) {
-      const key = call.arg(1);
-      call.readKey(key, { type: "ttl", key }, form);
+    run(context) {
+      const key = context.arg(1);
+      context.readKey(key, { type: "ttl", key }, form);
     },
   });
 }
@@ -51,44 +51,52 @@ function momentSpec(name: string, unit: string, form: ReplyForm): CommandSpec {
     summary: `Returns the expiration time of a key as a Unix ${unit} timestamp.`,
     differences:
       "Returns exactly the time that was set. Before cluster version 3 it is computed from the clock of the receiving node.",
-    run(call) {
-      const { door, consistency, timeoutMs } = call;
-      const key = call.arg(1);
-      const type = door.allows(SINCE.wallClockExpiry) ? "expiry" : "ttl";
-      door.read(door.shardOf(key), { type, key }, consistency, timeoutMs, new MomentSink(call, form));
+    run(context) {
+      const { shardApi, consistency, timeoutMs } = context;
+      const key = context.arg(1);
+      const type = shardApi.allows(SINCE.wallClockExpiry) ? "expiry" : "ttl";
+      shardApi.read(
+        shardApi.shardOf(key),
+        { type, key },
+        consistency,
+        timeoutMs,
+        new MomentSink(context, form),
+      );
     },
   });
 }
 
 /** Passes on the stored moment. For a key without one, turns what remains into a moment by the wall clock. */
 class MomentSink implements ReplySink {
-  readonly #call: CommandContext;
+  readonly #context: CommandContext;
   readonly #form: ReplyForm;
   readonly #askedMs: number;
 
-  constructor(call: CommandContext, form: ReplyForm) {
-    this.#call = call;
+  constructor(context: CommandContext, form: ReplyForm) {
+    this.#context = context;
     this.#form = form;
-    this.#askedMs = call.door.wallMs();
+    this.#askedMs = context.shardApi.wallMs();
   }
 
   reply(value: Reply): void {
     if (value instanceof ErrorReply) {
-      this.#call.reply(value);
+      this.#context.reply(value);
       return;
     }
     if (Array.isArray(value)) {
-      this.#call.answer(this.#form, replyArray(value)[0] ?? null);
+      this.#context.answer(this.#form, replyArray(value)[0] ?? null);
       return;
     }
     const remainingMs = replyNumber(value);
     const moment =
-      remainingMs < 0 ? remainingMs : this.#call.momentOf(this.#call.arg(1), remainingMs, this.#askedMs);
-    this.#call.answer(this.#form, moment);
+      remainingMs < 0
+        ? remainingMs
+        : this.#context.momentOf(this.#context.arg(1), remainingMs, this.#askedMs);
+    this.#context.answer(this.#form, moment);
   }
 
   fail(error: CremaError): void {
-    this.#call.fail(error);
+    this.#context.fail(error);
   }
 }
 

@@ -13,8 +13,8 @@ export const TYPE = defineCommand({
   group: "generic",
   syntax: "key",
   summary: "Determines the type of value stored at a key.",
-  run(call) {
-    const key = call.arg(1);
-    call.readKey(key, { type: "type-of", key }, statusForm);
+  run(context) {
+    const key = context.arg(1);
+    context.readKey(key, { type: "type-of", key }, statusForm);
   },
 });

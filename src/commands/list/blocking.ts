@@ -5,7 +5,7 @@ import { keyOf } from "../../base/databases.ts";
 import { onKey } from "../../shard/effects/effect.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { countedKeys, SYNTAX_ERROR, secondsArgument, waitedMs } from "../../shard/execution/arguments.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ListEnd } from "../../store/collections/text-list.ts";
 import { listKind } from "../../store/values/list.ts";
@@ -32,7 +32,7 @@ export const BLMPOP = defineCommand({
   notifies: events("list", "lpop", "rpop"),
   replicates: asCountedPop(2),
   form: "list",
-  tellsKeys: "first",
+  keysInReply: "first",
   waits: {
     forMs: (args) => waitedMs(args[1]),
     ofKey: (args, key) => [...args.slice(0, 2), "1", key, ...args.slice(3 + countedKeys(args, 2).length)],
@@ -42,9 +42,9 @@ export const BLMPOP = defineCommand({
       return [end === "right" ? "rpush" : "lpush", key as string, ...[...(texts as string[])].reverse()];
     },
   },
-  run(call) {
-    const timeout = secondsArgument(call.arg(1));
-    return timeout instanceof ErrorReply ? timeout : popOfSome(call, 2);
+  run(context) {
+    const timeout = secondsArgument(context.arg(1));
+    return timeout instanceof ErrorReply ? timeout : popOfSome(context, 2);
   },
 });
 
@@ -74,17 +74,17 @@ function popping(name: string, end: ListEnd, which: string): CommandSpec {
     notifies: events("list", end === "left" ? "lpop" : "rpop"),
     replicates: asSinglePop(end === "left" ? "LPOP" : "RPOP"),
     form: "list",
-    tellsKeys: "first",
+    keysInReply: "first",
     waits: {
       forMs: (args) => waitedMs(args.at(-1)),
       ofKey: (_, key) => [name, key, "0"],
       isServed: hasList,
       undo: (_, [key, text]) => [end === "right" ? "rpush" : "lpush", key as string, text as string],
     },
-    run(call): Reply {
-      const timeout = secondsArgument(call.args.at(-1) ?? "");
+    run(context): Reply {
+      const timeout = secondsArgument(context.args.at(-1) ?? "");
       if (timeout instanceof ErrorReply) return timeout;
-      const popped = popOfFirst(call, call.args.slice(1, -1), 1, end);
+      const popped = popOfFirst(context, context.args.slice(1, -1), 1, end);
       return popped === null || popped instanceof ErrorReply ? popped : [popped[0], ...popped[1]];
     },
   });
@@ -119,21 +119,21 @@ function moving(
       keys: () => [1],
       ofKey: (args) => args,
       isServed: hasList,
-      moveBack(call, text) {
-        const [from, to] = ends(call.args);
-        if (from !== null && to !== null) moveBack(call, text, from, to);
+      moveBack(context, text) {
+        const [from, to] = ends(context.args);
+        if (from !== null && to !== null) moveBack(context, text, from, to);
       },
     },
-    run(call) {
-      const timeout = secondsArgument(call.args.at(-1) ?? "");
+    run(context) {
+      const timeout = secondsArgument(context.args.at(-1) ?? "");
       if (timeout instanceof ErrorReply) return timeout;
-      const [from, to] = ends(call.args);
-      return from === null || to === null ? SYNTAX_ERROR : move(call, from, to);
+      const [from, to] = ends(context.args);
+      return from === null || to === null ? SYNTAX_ERROR : move(context, from, to);
     },
   });
 }
 
-function hasList(call: ShardCall, key: string): boolean {
-  const list = call.find(key, listKind);
+function hasList(context: ShardContext, key: string): boolean {
+  const list = context.find(key, listKind);
   return list !== undefined && !(list instanceof ErrorReply);
 }

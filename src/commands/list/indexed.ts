@@ -14,7 +14,7 @@ import {
   within,
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { affordableOnce, copySteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { listKind } from "../../store/values/list.ts";
@@ -37,14 +37,14 @@ export const LINDEX = defineCommand({
   syntax: "key index",
   summary: "Returns an element from a list by its index.",
   since: SINCE.collections,
-  run(call) {
-    const list = call.find(call.arg(1), listKind);
+  run(context) {
+    const list = context.find(context.arg(1), listKind);
     if (list === undefined || list instanceof ErrorReply) return list ?? null;
-    const given = integerArgument(call.arg(2));
+    const given = integerArgument(context.arg(2));
     if (given instanceof ErrorReply) return given;
     const index = given < 0 ? given + list.size : given;
     if (index < 0 || index >= list.size) return null;
-    return call.spend(seekSteps(list, index)) ?? list.get(index);
+    return context.spend(seekSteps(list, index)) ?? list.get(index);
   },
 });
 
@@ -61,17 +61,17 @@ export const LSET = defineCommand({
   notifies: events("list", "lset"),
   replicates: VERBATIM,
   form: "status",
-  run(call) {
-    const list = call.open(call.arg(1), listKind);
+  run(context) {
+    const list = context.open(context.arg(1), listKind);
     if (list === undefined) return FAULTS["no-such-key"];
     if (list instanceof ErrorReply) return list;
-    const given = integerArgument(call.arg(2));
+    const given = integerArgument(context.arg(2));
     if (given instanceof ErrorReply) return given;
     const index = given < 0 ? given + list.value.size : given;
     if (index < 0 || index >= list.value.size) return refusal("ERR index out of range");
-    const refused = call.spend(seekSteps(list.value, index) + rewriteSteps(list.value));
+    const refused = context.spend(seekSteps(list.value, index) + rewriteSteps(list.value));
     if (refused !== null) return refused;
-    list.value.set(index, call.arg(3), call.packedBytesMax);
+    list.value.set(index, context.arg(3), context.packedBytesMax);
     list.save();
     return "OK";
   },
@@ -92,15 +92,15 @@ export const LINSERT = defineCommand({
   price: searchPrice,
   ...inSteps(
     sizeOfList,
-    function* (call) {
-      const where = call.arg(2).toUpperCase();
+    function* (context) {
+      const where = context.arg(2).toUpperCase();
       if (where !== "BEFORE" && where !== "AFTER") return SYNTAX_ERROR;
-      const list = call.open(call.arg(1), listKind);
+      const list = context.open(context.arg(1), listKind);
       if (list === undefined) return 0;
       if (list instanceof ErrorReply) return list;
       const { value } = list;
       const [pivot] = yield* value.search({
-        text: call.arg(3),
+        text: context.arg(3),
         from: "left",
         skipped: 0,
         countMax: 1,
@@ -108,8 +108,8 @@ export const LINSERT = defineCommand({
       });
       if (pivot === undefined) return -1;
       const index = where === "BEFORE" ? pivot : pivot + 1;
-      if (index === value.size) value.push(call.arg(4), "right", call.packedBytesMax);
-      else value.insert(index, call.arg(4), call.packedBytesMax);
+      if (index === value.size) value.push(context.arg(4), "right", context.packedBytesMax);
+      else value.insert(index, context.arg(4), context.packedBytesMax);
       list.save();
       return value.size;
     },
@@ -127,26 +127,26 @@ export const LRANGE = defineCommand({
   syntax: "key start stop:integer",
   summary: "Returns a range of elements from a list.",
   since: SINCE.collections,
-  effort(call) {
-    const list = call.find(call.arg(1), listKind);
+  effort(context) {
+    const list = context.find(context.arg(1), listKind);
     if (list === undefined || list instanceof ErrorReply || list.size + list.savedBytes <= EFFORT_AT_ONCE_MAX)
       return 0;
-    const range = rangeArguments(call.arg(2), call.arg(3));
+    const range = rangeArguments(context.arg(2), context.arg(3));
     if (range instanceof ErrorReply) return 0;
     const [first, last] = within(range, list.size);
     return last - first + list.savedBetween(first, last) * EFFORT_OF_LOOK;
   },
-  price(call) {
-    const list = call.find(call.arg(1), listKind);
-    const range = rangeArguments(call.arg(2), call.arg(3));
+  price(context) {
+    const list = context.find(context.arg(1), listKind);
+    const range = rangeArguments(context.arg(2), context.arg(3));
     if (list === undefined || list instanceof ErrorReply || range instanceof ErrorReply) return 0;
     const [first, last] = within(range, list.size);
     if (first > last || last - first >= MEMBERS_AT_ONCE_MAX || !mayRead(list, first, last)) return 0;
     return seekSteps(list, first) + (last - first) * STEPS_PER_RETURNED + unpackSteps(list, first, last);
   },
-  *work(call) {
-    const range = rangeArguments(call.arg(2), call.arg(3));
-    const list = call.find(call.arg(1), listKind);
+  *work(context) {
+    const range = rangeArguments(context.arg(2), context.arg(3));
+    const list = context.find(context.arg(1), listKind);
     if (range instanceof ErrorReply || list === undefined || list instanceof ErrorReply)
       return list instanceof ErrorReply ? list : [];
     const [first, last] = within(range, list.size);
@@ -159,10 +159,10 @@ export const LRANGE = defineCommand({
     }
     return texts;
   },
-  run(call) {
-    const range = rangeArguments(call.arg(2), call.arg(3));
+  run(context) {
+    const range = rangeArguments(context.arg(2), context.arg(3));
     if (range instanceof ErrorReply) return range;
-    const list = call.find(call.arg(1), listKind);
+    const list = context.find(context.arg(1), listKind);
     if (list === undefined || list instanceof ErrorReply) return list ?? [];
     const [first, last] = within(range, list.size);
     if (last - first >= MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
@@ -183,18 +183,18 @@ export const LTRIM = defineCommand({
   notifies: events("list", "ltrim"),
   replicates: VERBATIM,
   form: "status",
-  run(call) {
-    const range = rangeArguments(call.arg(2), call.arg(3));
+  run(context) {
+    const range = rangeArguments(context.arg(2), context.arg(3));
     if (range instanceof ErrorReply) return range;
-    const list = call.open(call.arg(1), listKind);
+    const list = context.open(context.arg(1), listKind);
     if (list === undefined) return "OK";
     if (list instanceof ErrorReply) return list;
     const [first, last] = within(range, list.value.size);
-    const refused = call.spend(
+    const refused = context.spend(
       seekSteps(list.value, first) + seekSteps(list.value, last) + 2 * repackSteps(list.value),
     );
     if (refused !== null) return refused;
-    list.value.keep(first, last, call.packedBytesMax);
+    list.value.keep(first, last, context.packedBytesMax);
     list.save();
     return "OK";
   },
@@ -215,22 +215,22 @@ export const LREM = defineCommand({
   price: searchPrice,
   ...inSteps(
     sizeOfList,
-    function* (call) {
-      const count = integerArgument(call.arg(2));
+    function* (context) {
+      const count = integerArgument(context.arg(2));
       if (count instanceof ErrorReply) return count;
-      const list = call.open(call.arg(1), listKind);
+      const list = context.open(context.arg(1), listKind);
       if (list === undefined) return 0;
       if (list instanceof ErrorReply) return list;
       const { value } = list;
       const places = yield* value.search({
-        text: call.arg(3),
+        text: context.arg(3),
         from: count < 0 ? "right" : "left",
         skipped: 0,
         countMax: count === 0 ? value.size : Math.abs(count),
         looksMax: value.size,
       });
       if (places.length === 0) return 0;
-      value.remove(count < 0 ? places.reverse() : places, call.packedBytesMax);
+      value.remove(count < 0 ? places.reverse() : places, context.packedBytesMax);
       list.save();
       return places.length;
     },
@@ -251,15 +251,15 @@ export const LPOS = defineCommand({
   price: searchPrice,
   ...inSteps(
     sizeOfList,
-    function* (call) {
-      const options = searchOptions(call.args);
+    function* (context) {
+      const options = searchOptions(context.args);
       if (options instanceof ErrorReply) return options;
       const { rank, count, lengthMax } = options;
-      const list = call.find(call.arg(1), listKind);
+      const list = context.find(context.arg(1), listKind);
       if (list instanceof ErrorReply) return list;
       if (list === undefined) return count === null ? null : [];
       const places = yield* list.search({
-        text: call.arg(2),
+        text: context.arg(2),
         from: rank < 0 ? "right" : "left",
         skipped: Math.abs(rank) - 1,
         countMax: count === 0 ? list.size : (count ?? 1),
@@ -272,8 +272,8 @@ export const LPOS = defineCommand({
 });
 
 /** Searching the whole list. Equal elements are compared to their end. */
-function searchPrice(call: ShardCall): number {
-  const list = call.find(call.arg(1), listKind);
+function searchPrice(context: ShardContext): number {
+  const list = context.find(context.arg(1), listKind);
   if (list === undefined || list instanceof ErrorReply) return 0;
   return affordableOnce(
     repackSteps(list) + list.size + Math.floor(list.savedBytes / 2) + copySteps(list.packedBytes / 4),
@@ -281,8 +281,8 @@ function searchPrice(call: ShardCall): number {
 }
 
 /** To unpack a byte takes as long as to look at a text. */
-function sizeOfList(call: ShardCall): number {
-  const list = call.find(call.arg(1), listKind);
+function sizeOfList(context: ShardContext): number {
+  const list = context.find(context.arg(1), listKind);
   return list === undefined || list instanceof ErrorReply ? 0 : list.size + list.savedBytes;
 }
 

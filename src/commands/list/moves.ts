@@ -4,7 +4,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { countedKeys, popArguments, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ListEnd } from "../../store/collections/text-list.ts";
 import { listKind } from "../../store/values/list.ts";
@@ -42,7 +42,7 @@ export const RPOPLPUSH = defineCommand({
   since: SINCE.collections,
   notifies: events("list", "rpop", "lpush"),
   replicates: VERBATIM,
-  run: (call) => move(call, "right", "left"),
+  run: (context) => move(context, "right", "left"),
 });
 
 export const LMPOP = defineCommand({
@@ -59,28 +59,28 @@ export const LMPOP = defineCommand({
   notifies: events("list", "lpop", "rpop"),
   replicates: asCountedPop(1),
   form: "list",
-  tellsKeys: "first",
-  run: (call) => popOfSome(call, 1),
+  keysInReply: "first",
+  run: (context) => popOfSome(context, 1),
 });
 
 /** LMPOP whose number of keys stands at `at`. */
-export function popOfSome(call: ShardCall, at: number): Reply {
-  const told = popArguments(call.args, at, endArgument);
-  return told instanceof ErrorReply ? told : popOfFirst(call, told.keys, told.count, told.end);
+export function popOfSome(context: ShardContext, at: number): Reply {
+  const told = popArguments(context.args, at, endArgument);
+  return told instanceof ErrorReply ? told : popOfFirst(context, told.keys, told.count, told.end);
 }
 
 /** Takes up to `count` texts from the first of `keys` that has a list: its key, and they. null: none has. */
 export function popOfFirst(
-  call: ShardCall,
+  context: ShardContext,
   keys: readonly string[],
   count: number,
   end: ListEnd,
 ): null | ErrorReply | readonly [key: string, texts: readonly string[]] {
   for (const key of keys) {
-    const list = call.open(key, listKind);
+    const list = context.open(key, listKind);
     if (list instanceof ErrorReply) return list;
     if (list === undefined) continue;
-    const texts = popMany(call, list.value, count, end);
+    const texts = popMany(context, list.value, count, end);
     if (texts instanceof ErrorReply) return texts;
     list.save(poppedFrom(end));
     return [key, texts];
@@ -89,22 +89,22 @@ export function popOfFirst(
 }
 
 /** LMOVE: which ends stands behind the keys. */
-export function moveBetweenEnds(call: ShardCall): Reply {
-  const from = endArgument(call.arg(3));
-  const to = endArgument(call.arg(4));
-  return from === null || to === null ? SYNTAX_ERROR : move(call, from, to);
+export function moveBetweenEnds(context: ShardContext): Reply {
+  const from = endArgument(context.arg(3));
+  const to = endArgument(context.arg(4));
+  return from === null || to === null ? SYNTAX_ERROR : move(context, from, to);
 }
 
 /** The first element of the source moves; null when there is none. */
-export function move(call: ShardCall, from: ListEnd, to: ListEnd): Reply {
-  const source = call.open(call.arg(1), listKind);
+export function move(context: ShardContext, from: ListEnd, to: ListEnd): Reply {
+  const source = context.open(context.arg(1), listKind);
   if (source === undefined || source instanceof ErrorReply) return source ?? null;
-  const isSame = call.arg(1) === call.arg(2);
-  const target = isSame ? source : call.openOrCreate(call.arg(2), listKind);
+  const isSame = context.arg(1) === context.arg(2);
+  const target = isSame ? source : context.openOrCreate(context.arg(2), listKind);
   if (target instanceof ErrorReply) return target;
   const text = source.value.pop(from);
   if (text === undefined) return null;
-  target.value.push(text, to, call.packedBytesMax);
+  target.value.push(text, to, context.packedBytesMax);
   if (!isSame) target.save(pushedTo(to));
   source.save(poppedFrom(from));
   return text;
@@ -121,16 +121,16 @@ function pushedTo(end: ListEnd): string {
 }
 
 /** Undoes {@link move}: `text` returns to the end that it came from. Nothing happens if it is not in the destination any more. */
-export function moveBack(call: ShardCall, text: string, from: ListEnd, to: ListEnd): void {
-  const target = call.open(call.arg(2), listKind);
+export function moveBack(context: ShardContext, text: string, from: ListEnd, to: ListEnd): void {
+  const target = context.open(context.arg(2), listKind);
   if (target === undefined || target instanceof ErrorReply) return;
   const { value } = target;
   const places = finish(value.search({ text, from: to, skipped: 0, countMax: 1, looksMax: value.size }));
-  const isSame = call.arg(1) === call.arg(2);
-  const source = isSame ? target : call.openOrCreate(call.arg(1), listKind);
+  const isSame = context.arg(1) === context.arg(2);
+  const source = isSame ? target : context.openOrCreate(context.arg(1), listKind);
   if (places.length === 0 || source instanceof ErrorReply) return;
-  value.remove(places, call.packedBytesMax);
-  source.value.push(text, from, call.packedBytesMax);
+  value.remove(places, context.packedBytesMax);
+  source.value.push(text, from, context.packedBytesMax);
   if (!isSame) target.save("lrem");
   source.save(pushedTo(from));
 }

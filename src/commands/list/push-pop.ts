@@ -12,7 +12,7 @@ import {
   wrongArguments,
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import type { OpenCollection, ShardContext } from "../../shard/execution/shard-context.ts";
 import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS } from "../../shard/reply.ts";
 import type { ListEnd, TextList } from "../../store/collections/text-list.ts";
@@ -57,8 +57,8 @@ export const LLEN = defineCommand({
   syntax: "key",
   summary: "Returns the length of a list.",
   since: SINCE.collections,
-  run(call) {
-    const list = call.find(call.arg(1), listKind);
+  run(context) {
+    const list = context.find(context.arg(1), listKind);
     return list instanceof ErrorReply ? list : (list?.size ?? 0);
   },
 });
@@ -70,7 +70,7 @@ export function mayRead(list: TextList, first: number, last: number): boolean {
 
 /** Takes up to `count` texts from an end of `list`; or none and a fault, if they are too large for an answer. */
 export function popMany(
-  call: ShardCall,
+  context: ShardContext,
   list: TextList,
   count: number,
   end: ListEnd,
@@ -80,21 +80,21 @@ export function popMany(
   if (taken > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const first = end === "left" ? 0 : size - taken;
   if (!mayRead(list, first, first + taken - 1)) return FAULTS["value-too-large"];
-  const refused = call.spend(taken * STEPS_PER_RETURNED + unpackSteps(list, first, first + taken - 1));
+  const refused = context.spend(taken * STEPS_PER_RETURNED + unpackSteps(list, first, first + taken - 1));
   if (refused !== null) return refused;
   const texts = list.range(first, first + taken - 1);
   if (end === "right") texts.reverse();
   if (!fitsAnswer(texts)) return FAULTS["value-too-large"];
   if (taken === 1) list.pop(end);
-  else if (end === "left") list.keep(taken, size - 1, call.packedBytesMax);
-  else list.keep(0, size - taken - 1, call.packedBytesMax);
+  else if (end === "left") list.keep(taken, size - 1, context.packedBytesMax);
+  else list.keep(0, size - taken - 1, context.packedBytesMax);
   return texts;
 }
 
 /** `creates`: an absent list is made. */
 function pushing(name: string, end: ListEnd, summary: string, creates = true): CommandSpec {
-  const open = (call: ShardCall): OpenCollection<TextList> | undefined | ErrorReply =>
-    creates ? call.openOrCreate(call.arg(1), listKind) : call.open(call.arg(1), listKind);
+  const open = (context: ShardContext): OpenCollection<TextList> | undefined | ErrorReply =>
+    creates ? context.openOrCreate(context.arg(1), listKind) : context.open(context.arg(1), listKind);
   return defineCommand({
     name,
     executes: "shard",
@@ -108,22 +108,22 @@ function pushing(name: string, end: ListEnd, summary: string, creates = true): C
     notifies: events("list", end === "left" ? "lpush" : "rpush"),
     replicates: VERBATIM,
     ...inSteps(
-      (call) => call.args.length - 2,
-      function* (call) {
-        const list = open(call);
+      (context) => context.args.length - 2,
+      function* (context) {
+        const list = open(context);
         if (list === undefined || list instanceof ErrorReply) return list ?? 0;
-        for (let from = 2; from < call.args.length; from += PIECE_MEMBERS) {
-          list.value.pushAll(call.args.slice(from, from + PIECE_MEMBERS), end, call.packedBytesMax);
+        for (let from = 2; from < context.args.length; from += PIECE_MEMBERS) {
+          list.value.pushAll(context.args.slice(from, from + PIECE_MEMBERS), end, context.packedBytesMax);
           yield;
         }
         list.save();
         return list.value.size;
       },
       EFFORT_OF_MEMBER,
-      (call) => {
-        const list = open(call);
+      (context) => {
+        const list = open(context);
         if (list === undefined || list instanceof ErrorReply) return list ?? 0;
-        list.value.pushAll(call.args.slice(2), end, call.packedBytesMax);
+        list.value.pushAll(context.args.slice(2), end, context.packedBytesMax);
         list.save();
         return list.value.size;
       },
@@ -145,15 +145,15 @@ function popping(name: string, end: ListEnd, summary: string): CommandSpec {
     notifies: events("list", name),
     replicates: VERBATIM,
     form: (args) => (args.length > 2 ? "list" : "plain"),
-    run(call) {
-      if (call.args.length > 3) return wrongArguments(name);
-      const count = call.args.length === 2 ? null : positiveArgument(call.arg(2));
+    run(context) {
+      if (context.args.length > 3) return wrongArguments(name);
+      const count = context.args.length === 2 ? null : positiveArgument(context.arg(2));
       if (count instanceof ErrorReply) return count;
-      const list = call.open(call.arg(1), listKind);
+      const list = context.open(context.arg(1), listKind);
       if (list === undefined) return null;
       if (list instanceof ErrorReply) return list;
       if (count === 0) return [];
-      const texts = popMany(call, list.value, count ?? 1, end);
+      const texts = popMany(context, list.value, count ?? 1, end);
       if (texts instanceof ErrorReply) return texts;
       list.save();
       return count === null ? (texts[0] ?? null) : texts;

@@ -18,14 +18,14 @@ export const DBSIZE = defineCommand({
   syntax: "",
   summary: "Returns the number of keys in the database.",
   differences: "Counts the shards one after another, not at one moment.",
-  run(call) {
-    const { door, consistency, timeoutMs } = call;
-    const query = inDatabase(call, { type: "count" });
+  run(context) {
+    const { shardApi, consistency, timeoutMs } = context;
+    const query = inDatabase(context, { type: "count" });
     gather(
-      call,
-      allShards(door),
-      (shard, sink) => door.read(shard, query, consistency, timeoutMs, sink),
-      (counts) => call.answer(integerForm, sumOf(counts)),
+      context,
+      allShards(shardApi),
+      (shard, sink) => shardApi.read(shard, query, consistency, timeoutMs, sink),
+      (counts) => context.answer(integerForm, sumOf(counts)),
     );
   },
 });

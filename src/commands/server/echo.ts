@@ -13,5 +13,5 @@ export const ECHO = defineCommand({
   group: "connection",
   syntax: "message",
   summary: "Returns the given string.",
-  run: (call) => call.answer(bulkForm, call.arg(1)),
+  run: (context) => context.answer(bulkForm, context.arg(1)),
 });

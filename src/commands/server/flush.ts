@@ -23,19 +23,19 @@ function flushSpec(name: string, summary: string): CommandSpec {
     syntax: "[ASYNC|SYNC]",
     summary,
     differences: "Atomic per shard. OK means that every shard was flushed.",
-    run(call) {
-      const option = call.args[1]?.toUpperCase();
-      if (call.args.length > 2 || (option !== undefined && option !== "ASYNC" && option !== "SYNC")) {
-        call.refuse(SYNTAX_ERROR);
+    run(context) {
+      const option = context.args[1]?.toUpperCase();
+      if (context.args.length > 2 || (option !== undefined && option !== "ASYNC" && option !== "SYNC")) {
+        context.refuse(SYNTAX_ERROR);
         return;
       }
-      const { door, timeoutMs } = call;
-      const command = clearing(door, name === "flushdb" ? call.database : null);
+      const { shardApi, timeoutMs } = context;
+      const command = clearing(shardApi, name === "flushdb" ? context.database : null);
       gather(
-        call,
-        allShards(door),
-        (shard, sink) => door.write(shard, command, timeoutMs, sink),
-        () => call.ok(),
+        context,
+        allShards(shardApi),
+        (shard, sink) => shardApi.write(shard, command, timeoutMs, sink),
+        () => context.ok(),
       );
     },
   });

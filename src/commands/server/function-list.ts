@@ -7,10 +7,10 @@ import { type ReplyForm, replyArray } from "../replies/reply-forms.ts";
 import type { ReplyWriter } from "../replies/reply-writer.ts";
 
 /** Gives the libraries to `take`, as the query `libraries` tells them. */
-type ReadLibraries = (call: CommandContext, take: (libraries: readonly Reply[]) => void) => void;
+type ReadLibraries = (context: CommandContext, take: (libraries: readonly Reply[]) => void) => void;
 
-export function listLibraries(call: CommandContext, read: ReadLibraries): void {
-  const options = call.args.slice(2);
+export function listLibraries(context: CommandContext, read: ReadLibraries): void {
+  const options = context.args.slice(2);
   let glob: Glob | null = null;
   let withCode = false;
   for (let at = 0; at < options.length; at++) {
@@ -19,28 +19,28 @@ export function listLibraries(call: CommandContext, read: ReadLibraries): void {
     else if (glob === null && option.toLowerCase() === "libraryname") {
       const pattern = options[++at];
       if (pattern === undefined) {
-        call.refuse("ERR library name argument was not given");
+        context.refuse("ERR library name argument was not given");
         return;
       }
       glob = new Glob(pattern);
     } else {
-      call.refuse(`ERR Unknown argument ${option}`);
+      context.refuse(`ERR Unknown argument ${option}`);
       return;
     }
   }
-  read(call, (libraries) => {
+  read(context, (libraries) => {
     const wanted = libraries.filter((library) => glob?.matches(String(replyArray(library)[0])) ?? true);
-    call.answer(withCode ? codeForm : listForm, wanted);
+    context.answer(withCode ? codeForm : listForm, wanted);
   });
 }
 
-export function tellStatistics(call: CommandContext, read: ReadLibraries): void {
-  read(call, (libraries) => {
+export function tellStatistics(context: CommandContext, read: ReadLibraries): void {
+  read(context, (libraries) => {
     const functions = libraries.reduce<number>(
       (sum, library) => sum + replyArray(replyArray(library)[2] ?? null).length,
       0,
     );
-    call.answer(statisticsForm, [libraries.length, functions]);
+    context.answer(statisticsForm, [libraries.length, functions]);
   });
 }
 

@@ -32,7 +32,7 @@ export const FUNCTION = defineCommand({
   differences: "See [functions](#functions). KILL never finds a running function.",
   since: SINCE.functions,
   subcommands: () => SUBCOMMANDS,
-  run: (call) => runSubcommand(call, SUBCOMMANDS),
+  run: (context) => runSubcommand(context, SUBCOMMANDS),
 });
 
 const SUBCOMMANDS: Subcommands = {
@@ -41,16 +41,16 @@ const SUBCOMMANDS: Subcommands = {
     usage: "DELETE <library name>",
     summary: "Delete a library and its functions.",
     writes: true,
-    run: (call) => change(call, { removed: [call.arg(2)] }, () => call.ok()),
+    run: (context) => change(context, { removed: [context.arg(2)] }, () => context.ok()),
   },
   dump: {
     arity: 2,
     usage: "DUMP",
     summary: "Return a serialized copy of all libraries for FUNCTION RESTORE.",
-    run: (call) =>
-      read(call, (libraries) => {
+    run: (context) =>
+      read(context, (libraries) => {
         const sources = libraries.map((library) => String(replyArray(library)[1]));
-        call.answer(bulkForm, dumpOfLibraries(sources));
+        context.answer(bulkForm, dumpOfLibraries(sources));
       }),
   },
   flush: {
@@ -65,13 +65,13 @@ const SUBCOMMANDS: Subcommands = {
     usage: "KILL",
     summary: "Kill the function that is running.",
     // As a script, a function runs within one turn of each replica.
-    run: (call) => call.refuse("NOTBUSY No scripts in execution right now."),
+    run: (context) => context.refuse("NOTBUSY No scripts in execution right now."),
   },
   list: {
     arity: -2,
     usage: "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
     summary: "Return the libraries, their functions and optionally their code.",
-    run: (call) => listLibraries(call, read),
+    run: (context) => listLibraries(context, read),
   },
   load: {
     arity: -3,
@@ -93,7 +93,7 @@ const SUBCOMMANDS: Subcommands = {
     arity: 2,
     usage: "STATS",
     summary: "Return the number of libraries and functions.",
-    run: (call) => tellStatistics(call, read),
+    run: (context) => tellStatistics(context, read),
   },
 };
 
@@ -101,21 +101,21 @@ type Wanted = Partial<Omit<ChangeLibrariesOp, "type">>;
 
 /** Changes the libraries of all shards, and calls `done` with the names of those that came. */
 function change(
-  call: CommandContext,
+  context: CommandContext,
   wanted: Wanted,
   done: (names: readonly Reply[]) => void,
-  refused: (fault: ErrorReply) => void = (fault) => call.reply(fault),
+  refused: (fault: ErrorReply) => void = (fault) => context.reply(fault),
 ): void {
-  const { door, timeoutMs } = call;
+  const { shardApi, timeoutMs } = context;
   const command = { type: "change-libraries", removed: [], added: [], replaces: false, ...wanted } as const;
-  const shards = allShards(door);
-  const transact = transactOf(call);
+  const shards = allShards(shardApi);
+  const transact = transactOf(context);
   if (transact === null) {
     // All that a transaction asks for happens at one moment anyway.
     gather(
-      call,
+      context,
       shards,
-      (shard, sink) => door.write(shard, command, timeoutMs, sink),
+      (shard, sink) => shardApi.write(shard, command, timeoutMs, sink),
       ([names]) => done(replyArray(names ?? null)),
     );
     return;
@@ -127,38 +127,38 @@ function change(
       if (names instanceof ErrorReply) refused(names);
       else done(replyArray(names));
     },
-    fail: (error) => call.fail(error),
+    fail: (error) => context.fail(error),
   });
 }
 
 /** Gives the libraries to `take`, as the query `libraries` tells them. */
-function read(call: CommandContext, take: (libraries: readonly Reply[]) => void): void {
-  const { door, consistency, timeoutMs } = call;
-  door.read(shardId(0), { type: "libraries" }, consistency, timeoutMs, {
-    reply: (value) => (value instanceof ErrorReply ? call.reply(value) : take(replyArray(value))),
-    fail: (error) => call.fail(error),
+function read(context: CommandContext, take: (libraries: readonly Reply[]) => void): void {
+  const { shardApi, consistency, timeoutMs } = context;
+  shardApi.read(shardId(0), { type: "libraries" }, consistency, timeoutMs, {
+    reply: (value) => (value instanceof ErrorReply ? context.reply(value) : take(replyArray(value))),
+    fail: (error) => context.fail(error),
   });
 }
 
-function load(call: CommandContext): void {
-  const given = call.args.slice(2);
+function load(context: CommandContext): void {
+  const given = context.args.slice(2);
   const source = given.pop() ?? "";
   const unknown = given.find((option) => option.toLowerCase() !== "replace");
-  if (unknown !== undefined) call.refuse(`ERR Unknown option given: ${unknown}`);
+  if (unknown !== undefined) context.refuse(`ERR Unknown option given: ${unknown}`);
   else
-    change(call, { added: [source], replaces: given.length > 0 }, ([name]) =>
-      call.answer(bulkForm, name ?? null),
+    change(context, { added: [source], replaces: given.length > 0 }, ([name]) =>
+      context.answer(bulkForm, name ?? null),
     );
 }
 
-function restore(call: CommandContext): void {
-  const [, , dump = "", given, ...more] = call.args;
+function restore(context: CommandContext): void {
+  const [, , dump = "", given, ...more] = context.args;
   const policy = given?.toLowerCase() ?? "append";
   const sources = librariesFrom(dump);
-  if (more.length > 0) call.refuse(wrongNumber(call));
+  if (more.length > 0) context.refuse(wrongNumber(context));
   else if (!["flush", "append", "replace"].includes(policy))
-    call.refuse("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
-  else if (sources === null) call.refuse("ERR DUMP payload version or checksum are wrong");
+    context.refuse("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+  else if (sources === null) context.refuse("ERR DUMP payload version or checksum are wrong");
   else {
     const wanted = {
       removed: policy === "flush" ? null : [],
@@ -167,19 +167,19 @@ function restore(call: CommandContext): void {
     };
     // Here Redis names a library without quotes.
     const refused = ({ text }: ErrorReply): void =>
-      call.refuse(text.replace(/^ERR Library '(.*)'/, "ERR Library $1"));
-    change(call, wanted, () => call.ok(), refused);
+      context.refuse(text.replace(/^ERR Library '(.*)'/, "ERR Library $1"));
+    change(context, wanted, () => context.ok(), refused);
   }
 }
 
-function flush(call: CommandContext): void {
-  const [, , option, ...more] = call.args;
-  if (more.length > 0) call.refuse(wrongNumber(call));
+function flush(context: CommandContext): void {
+  const [, , option, ...more] = context.args;
+  if (more.length > 0) context.refuse(wrongNumber(context));
   else if (option !== undefined && !/^(?:a?sync)$/i.test(option))
-    call.refuse("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-  else change(call, { removed: null }, () => call.ok());
+    context.refuse("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+  else change(context, { removed: null }, () => context.ok());
 }
 
-function wrongNumber(call: CommandContext): string {
-  return `ERR unknown subcommand or wrong number of arguments for '${call.arg(1)}'. Try FUNCTION HELP.`;
+function wrongNumber(context: CommandContext): string {
+  return `ERR unknown subcommand or wrong number of arguments for '${context.arg(1)}'. Try FUNCTION HELP.`;
 }

@@ -13,9 +13,9 @@ export const PING = defineCommand({
   group: "connection",
   syntax: "[message]",
   summary: "Returns the server's liveliness response.",
-  run(call) {
-    if (call.args.length > 2) call.refuseArity();
-    else if (call.args.length === 2) call.answer(bulkForm, call.arg(1));
-    else call.answer(statusForm, "PONG");
+  run(context) {
+    if (context.args.length > 2) context.refuseArity();
+    else if (context.args.length === 2) context.answer(bulkForm, context.arg(1));
+    else context.answer(statusForm, "PONG");
   },
 });

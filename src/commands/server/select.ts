@@ -23,18 +23,18 @@ export const SELECT = defineCommand({
     const database = databaseArgument(args[1] as string);
     return typeof database === "string" ? database : null;
   },
-  run(call) {
-    const database = databaseArgument(call.arg(1));
-    const isKnown = database === 0 || call.door.allows(SINCE.databases);
-    call.select(typeof database === "number" && isKnown ? database : null);
+  run(context) {
+    const database = databaseArgument(context.arg(1));
+    const isKnown = database === 0 || context.shardApi.allows(SINCE.databases);
+    context.select(typeof database === "number" && isKnown ? database : null);
     if (typeof database === "string") {
-      call.refuse(database);
+      context.refuse(database);
     } else if (isKnown) {
-      call.ok();
+      context.ok();
     } else {
       // Throws while the node has no cluster, and so cannot know what the members run.
-      call.door.shardOf("");
-      call.refuse(needsRelease("databases other than 0 need", SINCE.databases));
+      context.shardApi.shardOf("");
+      context.refuse(needsRelease("databases other than 0 need", SINCE.databases));
     }
   },
 });

@@ -26,34 +26,34 @@ export const SWAPDB = defineCommand({
   summary: "Swaps two Redis databases.",
   differences: SEE_DATABASES,
   since: SINCE.databases,
-  run(call) {
-    const { door, timeoutMs } = call;
-    const which = parseInteger(call.arg(1)) === null ? "first" : "second";
-    if (which === "first" || parseInteger(call.arg(2)) === null) {
-      call.refuse(`ERR invalid ${which} DB index`);
+  run(context) {
+    const { shardApi, timeoutMs } = context;
+    const which = parseInteger(context.arg(1)) === null ? "first" : "second";
+    if (which === "first" || parseInteger(context.arg(2)) === null) {
+      context.refuse(`ERR invalid ${which} DB index`);
       return;
     }
-    const first = databaseArgument(call.arg(1));
-    const second = databaseArgument(call.arg(2));
+    const first = databaseArgument(context.arg(1));
+    const second = databaseArgument(context.arg(2));
     if (typeof first === "string" || typeof second === "string") {
-      call.refuse(DATABASE_OUT_OF_RANGE);
+      context.refuse(DATABASE_OUT_OF_RANGE);
       return;
     }
     const command = { type: "swap-databases", first, second } as const;
-    const shards = allShards(door);
-    const transact = transactOf(call);
+    const shards = allShards(shardApi);
+    const transact = transactOf(context);
     if (transact === null) {
-      const ask = (shard: ShardId, sink: ReplySink): void => door.write(shard, command, timeoutMs, sink);
-      gather(call, shards, ask, () => call.ok());
+      const ask = (shard: ShardId, sink: ReplySink): void => shardApi.write(shard, command, timeoutMs, sink);
+      gather(context, shards, ask, () => context.ok());
       return;
     }
     const steps = shards.map((shard) => ({ shard, command, query: null }));
     transact(steps, [], timeoutMs, {
       reply: (value) =>
         value instanceof ErrorReply
-          ? call.reply(value)
-          : mergeUnlessRefused(call, replyArray(value), () => call.ok()),
-      fail: (error) => call.fail(error),
+          ? context.reply(value)
+          : mergeUnlessRefused(context, replyArray(value), () => context.ok()),
+      fail: (error) => context.fail(error),
     });
   },
 });

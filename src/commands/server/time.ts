@@ -14,9 +14,9 @@ export const TIME = defineCommand({
   syntax: "",
   summary: "Returns the server time.",
   differences: "Uses the clock of the receiving node.",
-  run(call) {
-    const nowMs = call.door.wallMs();
+  run(context) {
+    const nowMs = context.shardApi.wallMs();
     const seconds = Math.floor(nowMs / 1_000);
-    call.answer(plainForm, [String(seconds), String(Math.floor((nowMs - seconds * 1_000) * 1_000))]);
+    context.answer(plainForm, [String(seconds), String(Math.floor((nowMs - seconds * 1_000) * 1_000))]);
   },
 });

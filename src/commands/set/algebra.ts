@@ -12,7 +12,7 @@ import {
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, refusal } from "../../shard/reply.ts";
 import { NamePlaces } from "../../store/collections/name-places.ts";
 import type { TextTable } from "../../store/collections/text-table.ts";
@@ -49,20 +49,20 @@ export const SINTERCARD = defineCommand({
   syntax: "numkeys:integer key [key ...] [LIMIT limit:integer]",
   summary: "Returns the number of members of the intersect of multiple sets.",
   since: SINCE.collections,
-  price: (call) =>
+  price: (context) =>
     algebraPrice(
-      call,
+      context,
       "inter",
-      countedKeys(call.args, 1).map((at) => call.arg(at)),
+      countedKeys(context.args, 1).map((at) => context.arg(at)),
     ),
-  ...inSteps(membersFrom(2), function* (call) {
-    const { args } = call;
+  ...inSteps(membersFrom(2), function* (context) {
+    const { args } = context;
     const keys = keyCountArgument(args, 1);
     if (keys instanceof ErrorReply) return keys;
     if (keys > args.length - 2) return refusal("ERR Number of keys can't be greater than number of args");
     const limit = limitOption(args.slice(keys + 2));
     if (limit instanceof ErrorReply) return limit;
-    const sets = setsOf(call, args.slice(2, keys + 2));
+    const sets = setsOf(context, args.slice(2, keys + 2));
     const shared = sets instanceof ErrorReply ? sets : yield* intersection(sets, limit);
     return shared instanceof ErrorReply ? shared : shared.length;
   }),
@@ -81,9 +81,9 @@ function combining(operation: SetOperation, summary: string): CommandSpec {
     summary,
     since: SINCE.collections,
     form: "set",
-    price: (call) => algebraPrice(call, operation, call.args.slice(1)),
-    ...inSteps(membersFrom(1), function* (call) {
-      const sets = setsOf(call, call.args.slice(1));
+    price: (context) => algebraPrice(context, operation, context.args.slice(1)),
+    ...inSteps(membersFrom(1), function* (context) {
+      const sets = setsOf(context, context.args.slice(1));
       return sets instanceof ErrorReply ? sets : yield* combine(sets);
     }),
   });
@@ -104,23 +104,23 @@ function storing(operation: SetOperation, summary: string): CommandSpec {
     since: SINCE.collections,
     notifies: events("set", `s${operation}store`),
     replicates: VERBATIM,
-    price: (call) => algebraPrice(call, operation, call.args.slice(2)),
-    ...inSteps(membersFrom(2), function* (call) {
-      const sets = setsOf(call, call.args.slice(2));
+    price: (context) => algebraPrice(context, operation, context.args.slice(2)),
+    ...inSteps(membersFrom(2), function* (context) {
+      const sets = setsOf(context, context.args.slice(2));
       if (sets instanceof ErrorReply) return sets;
       const members = yield* combine(sets);
       if (members instanceof ErrorReply) return members;
-      const result = call.create(setKind);
+      const result = context.create(setKind);
       yield* result.fill(members);
-      return call.store(call.arg(1), setKind, result) ?? result.size;
+      return context.store(context.arg(1), setKind, result) ?? result.size;
     }),
   });
 }
 
-function setsOf(call: ShardCall, keys: readonly string[]): Sets | ErrorReply {
+function setsOf(context: ShardContext, keys: readonly string[]): Sets | ErrorReply {
   const sets: (TextTable | undefined)[] = [];
   for (const key of keys) {
-    const set = call.find(key, setKind);
+    const set = context.find(key, setKind);
     if (set instanceof ErrorReply) return set;
     sets.push(set);
   }
@@ -128,11 +128,11 @@ function setsOf(call: ShardCall, keys: readonly string[]): Sets | ErrorReply {
 }
 
 /** How many members the sets at `at` and behind it have together. What is no key there has none, nearly always. */
-function membersFrom(at: number): (call: ShardCall) => number {
-  return (call) => {
+function membersFrom(at: number): (context: ShardContext) => number {
+  return (context) => {
     let members = 0;
-    for (const key of call.args.slice(at)) {
-      const set = call.find(key, setKind);
+    for (const key of context.args.slice(at)) {
+      const set = context.find(key, setKind);
       if (set instanceof ErrorReply) return members;
       members += set?.size ?? 0;
     }

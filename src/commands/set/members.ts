@@ -13,14 +13,14 @@ import {
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_MEMBER, EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { removalSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
 import { setKind } from "../../store/values/set.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
-import { forEachMember, tellEach } from "../shared/each-member.ts";
+import { forEachMember, lookUpEach } from "../shared/each-member.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
 
@@ -40,7 +40,7 @@ export const SADD = defineCommand({
     kind: setKind,
     creates: true,
     width: 1,
-    change: (set, call, at) => set.set(call.arg(at)),
+    change: (set, context, at) => set.set(context.arg(at)),
   }),
 });
 
@@ -60,7 +60,7 @@ export const SREM = defineCommand({
     kind: setKind,
     creates: false,
     width: 1,
-    change: (set, call, at) => set.delete(call.arg(at)),
+    change: (set, context, at) => set.delete(context.arg(at)),
   }),
 });
 
@@ -76,12 +76,12 @@ export const SMOVE = defineCommand({
   since: SINCE.collections,
   notifies: events("set", "srem", "sadd"),
   replicates: VERBATIM,
-  run(call) {
-    const member = call.arg(3);
-    const source = call.open(call.arg(1), setKind);
+  run(context) {
+    const member = context.arg(3);
+    const source = context.open(context.arg(1), setKind);
     if (source === undefined || source instanceof ErrorReply) return source ?? 0;
-    if (call.arg(1) === call.arg(2)) return Number(source.value.has(member));
-    const target = call.openOrCreate(call.arg(2), setKind);
+    if (context.arg(1) === context.arg(2)) return Number(source.value.has(member));
+    const target = context.openOrCreate(context.arg(2), setKind);
     if (target instanceof ErrorReply) return target;
     if (!source.value.delete(member)) return 0;
     source.save("srem");
@@ -100,8 +100,8 @@ export const SCARD = defineCommand({
   syntax: "key",
   summary: "Returns the number of members in a set.",
   since: SINCE.collections,
-  run(call) {
-    const set = call.find(call.arg(1), setKind);
+  run(context) {
+    const set = context.find(context.arg(1), setKind);
     return set instanceof ErrorReply ? set : (set?.size ?? 0);
   },
 });
@@ -116,9 +116,9 @@ export const SISMEMBER = defineCommand({
   syntax: "key member",
   summary: "Determines whether a member belongs to a set.",
   since: SINCE.collections,
-  run(call) {
-    const set = call.find(call.arg(1), setKind);
-    return set instanceof ErrorReply ? set : Number(set?.has(call.arg(2)) ?? false);
+  run(context) {
+    const set = context.find(context.arg(1), setKind);
+    return set instanceof ErrorReply ? set : Number(set?.has(context.arg(2)) ?? false);
   },
 });
 
@@ -132,7 +132,7 @@ export const SMISMEMBER = defineCommand({
   syntax: "key member [member ...]",
   summary: "Determines whether multiple members belong to a set.",
   since: SINCE.collections,
-  ...tellEach(setKind, (set, member) => Number(set?.has(member) ?? false)),
+  ...lookUpEach(setKind, (set, member) => Number(set?.has(member) ?? false)),
 });
 
 export const SMEMBERS = defineCommand({
@@ -148,8 +148,8 @@ export const SMEMBERS = defineCommand({
   form: "set",
   ...inSteps(
     sizeOfFirst,
-    function* (call) {
-      const set = call.find(call.arg(1), setKind);
+    function* (context) {
+      const set = context.find(context.arg(1), setKind);
       if (set === undefined || set instanceof ErrorReply) return set ?? [];
       return set.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* set.collecting("names");
     },
@@ -171,18 +171,18 @@ export const SPOP = defineCommand({
   notifies: events("set", "spop"),
   replicates: replicateSpop,
   form: (args) => (args.length > 2 ? "set" : "plain"),
-  ...inSteps(poppedCount, popMany, EFFORT_OF_MEMBER, (call) => {
-    if (call.args.length > 3) return SYNTAX_ERROR;
-    const count = call.args.length === 2 ? null : positiveArgument(call.arg(2));
+  ...inSteps(poppedCount, popMany, EFFORT_OF_MEMBER, (context) => {
+    if (context.args.length > 3) return SYNTAX_ERROR;
+    const count = context.args.length === 2 ? null : positiveArgument(context.arg(2));
     if (count instanceof ErrorReply) return count;
-    const set = call.open(call.arg(1), setKind);
+    const set = context.open(context.arg(1), setKind);
     if (set instanceof ErrorReply) return set;
     if (set === undefined) return count === null ? null : [];
     if (count === 0) return [];
-    const members = finish(drawMembers(call, set.value, count ?? 1));
+    const members = finish(drawMembers(context, set.value, count ?? 1));
     if (members instanceof ErrorReply) return members;
     if (!fitsAnswer(members)) return FAULTS["value-too-large"];
-    const refused = call.spend(removalSteps(members));
+    const refused = context.spend(removalSteps(members));
     if (refused !== null) return refused;
     for (const member of members) set.value.delete(member);
     set.save();
@@ -201,14 +201,14 @@ export const SRANDMEMBER = defineCommand({
   summary: "Get one or multiple random members from a set",
   differences: RANDOM_COUNT_LIMIT,
   since: SINCE.collections,
-  ...inSteps(drawnCount, function* (call) {
-    if (call.args.length > 3) return SYNTAX_ERROR;
-    const count = call.args.length === 2 ? null : drawCount(call.arg(2), false);
+  ...inSteps(drawnCount, function* (context) {
+    if (context.args.length > 3) return SYNTAX_ERROR;
+    const count = context.args.length === 2 ? null : drawCount(context.arg(2), false);
     if (count instanceof ErrorReply) return count;
-    const set = call.find(call.arg(1), setKind);
+    const set = context.find(context.arg(1), setKind);
     if (set instanceof ErrorReply) return set;
     if (set === undefined) return count === null ? null : [];
-    const members = yield* drawMembers(call, set, count ?? 1);
+    const members = yield* drawMembers(context, set, count ?? 1);
     if (members instanceof ErrorReply) return members;
     return count === null ? (members[0] ?? null) : members;
   }),
@@ -225,42 +225,42 @@ export const SSCAN = defineCommand({
   summary: "Iterates over members of a set.",
   differences: SCAN_LIMIT,
   since: SINCE.collections,
-  run: (call) => scanTable(call, setKind),
+  run: (context) => scanTable(context, setKind),
 });
 
-function sizeOfFirst(call: ShardCall): number {
-  const set = call.find(call.arg(1), setKind);
+function sizeOfFirst(context: ShardContext): number {
+  const set = context.find(context.arg(1), setKind);
   return set === undefined || set instanceof ErrorReply ? 0 : set.size;
 }
 
 /** How many members SPOP will take; 0 if it will refuse. */
-function poppedCount(call: ShardCall): number {
-  const count = call.args.length === 3 ? positiveArgument(call.arg(2)) : 1;
-  return count instanceof ErrorReply ? 0 : Math.min(count, sizeOfFirst(call));
+function poppedCount(context: ShardContext): number {
+  const count = context.args.length === 3 ? positiveArgument(context.arg(2)) : 1;
+  return count instanceof ErrorReply ? 0 : Math.min(count, sizeOfFirst(context));
 }
 
 /** How many members SRANDMEMBER will draw; 0 if it will refuse. */
-function drawnCount(call: ShardCall): number {
-  const count = call.args.length === 3 ? drawCount(call.arg(2), false) : 1;
+function drawnCount(context: ShardContext): number {
+  const count = context.args.length === 3 ? drawCount(context.arg(2), false) : 1;
   if (count instanceof ErrorReply) return 0;
-  return count < 0 ? -count : Math.min(count, sizeOfFirst(call));
+  return count < 0 ? -count : Math.min(count, sizeOfFirst(context));
 }
 
 /** As SPOP does it with many members. */
-function* popMany(call: ShardCall): Work<Reply> {
-  const set = call.find(call.arg(1), setKind);
+function* popMany(context: ShardContext): Work<Reply> {
+  const set = context.find(context.arg(1), setKind);
   if (set === undefined || set instanceof ErrorReply) return set ?? [];
-  const members = yield* drawMembers(call, set, poppedCount(call));
+  const members = yield* drawMembers(context, set, poppedCount(context));
   if (members instanceof ErrorReply) return members;
   if (!fitsAnswer(members)) return FAULTS["value-too-large"];
-  const refused = call.spend(removalSteps(members));
+  const refused = context.spend(removalSteps(members));
   if (refused !== null) return refused;
-  const left = members.length === set.size ? call.create(setKind) : setKind.freeze(set);
+  const left = members.length === set.size ? context.create(setKind) : setKind.freeze(set);
   for (const [at, member] of left.size === 0 ? [] : members.entries()) {
     left.delete(member);
     if (at % PIECE_MEMBERS === 0) yield;
   }
-  call.replace(call.arg(1), setKind, left);
+  context.replace(context.arg(1), setKind, left);
   return members;
 }
 

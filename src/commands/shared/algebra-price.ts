@@ -1,8 +1,9 @@
 /** The price of combining sets or sorted sets. A key counts as often as it is named. */
+
+import { MEMBERS_AT_ONCE_MAX } from "../../shard/execution/arguments.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { STEPS_PER_CHANGED, STEPS_PER_LOOKUP, scanSteps } from "../../shard/metering/prices.ts";
 import { collectionKindOf } from "../../store/value-table.ts";
-import { MEMBERS_AT_ONCE_MAX } from "../../shard/execution/arguments.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
 
 export type SetOperation = "union" | "inter" | "diff";
 
@@ -16,9 +17,13 @@ const EMPTY: Extent = Object.freeze({ size: 0, bytes: 0 });
 /** Each member of the result is collected, then sorted or stored. */
 const STEPS_PER_RESULT = 2 * STEPS_PER_CHANGED;
 
-export function algebraPrice(call: ShardCall, operation: SetOperation, keys: readonly string[]): number {
+export function algebraPrice(
+  context: ShardContext,
+  operation: SetOperation,
+  keys: readonly string[],
+): number {
   const inputs = keys.map((key): Extent => {
-    const value = call.valueOf(key);
+    const value = context.valueOf(key);
     if (value === undefined || typeof value === "string") return EMPTY;
     const kind = collectionKindOf(value);
     return { size: kind.sizeOf(value), bytes: kind.bytesOf(value) };

@@ -2,14 +2,18 @@
 
 import { wrongArguments } from "../../shard/execution/arguments.ts";
 import { arityAllows, type KeyFlags } from "../../shard/execution/command-metadata.ts";
-import type { CallMember, CallMembers, ShardExecution } from "../../shard/execution/shard-command.ts";
+import type {
+  ShardExecution,
+  ShardSubcommand,
+  ShardSubcommands,
+} from "../../shard/execution/shard-command.ts";
 import { type ErrorReply, refusal } from "../../shard/reply.ts";
 import type { Keys } from "../define-command.ts";
 
 /** The fields of a declaration that follow from its subcommands. `unknownFlags` apply to a request with an unknown subcommand. */
 export function withSubcommands(
   name: string,
-  members: CallMembers,
+  members: ShardSubcommands,
   unknownFlags: KeyFlags,
 ): ShardExecution & { readonly arity: number; readonly keys: Keys; readonly syntax: string } {
   return {
@@ -21,13 +25,13 @@ export function withSubcommands(
     syntax: "",
     subcommands: members,
     form: (args) => memberOf(members, args)?.form ?? "plain",
-    run(call) {
-      const member = memberOf(members, call.args);
+    run(context) {
+      const member = memberOf(members, context.args);
       if (member === undefined)
-        return refusal(`ERR unknown subcommand '${call.arg(1)}'. Try ${name.toUpperCase()} HELP.`);
-      return arityAllows(member.arity, call.args.length)
-        ? member.run(call)
-        : wrongArguments(`${name}|${call.arg(1).toLowerCase()}`);
+        return refusal(`ERR unknown subcommand '${context.arg(1)}'. Try ${name.toUpperCase()} HELP.`);
+      return arityAllows(member.arity, context.args.length)
+        ? member.run(context)
+        : wrongArguments(`${name}|${context.arg(1).toLowerCase()}`);
     },
   };
 }
@@ -38,7 +42,7 @@ export function unknownMember(family: string, member: string): ErrorReply {
   return refusal(`ERR unknown subcommand or wrong number of arguments for '${member}'. Try ${name} HELP.`);
 }
 
-function memberOf(members: CallMembers, args: readonly string[]): CallMember | undefined {
+function memberOf(members: ShardSubcommands, args: readonly string[]): ShardSubcommand | undefined {
   const name = args[1]?.toLowerCase() ?? "";
   return Object.hasOwn(members, name) ? members[name] : undefined;
 }

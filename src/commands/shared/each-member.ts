@@ -1,7 +1,7 @@
 /** Calls that do the same with each member that they name, which may be very many. */
 
 import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import type { OpenCollection, ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { CollectionKind } from "../../store/value-kind.ts";
 import type { Collection } from "../../store/value-table.ts";
@@ -14,7 +14,7 @@ interface EachMember<Value extends Collection> {
   /** Arguments of a member. */
   readonly width: 1 | 2;
   /** Whether the collection has now one more or one less. */
-  readonly change: (value: Value, call: ShardCall, at: number) => boolean;
+  readonly change: (value: Value, context: ShardContext, at: number) => boolean;
   /** Whether the collection has changed if none came and none went. */
   readonly changesAlways?: true;
 }
@@ -22,11 +22,11 @@ interface EachMember<Value extends Collection> {
 /** Reply: how many have come or gone. The members stand behind the key. */
 export function forEachMember<Value extends Collection>(each: EachMember<Value>): ReturnType<typeof inSteps> {
   const { width } = each;
-  const open = (call: ShardCall): OpenCollection<Value> | undefined | ErrorReply =>
-    each.creates ? call.openOrCreate(call.arg(1), each.kind) : call.open(call.arg(1), each.kind);
-  const changeSome = (value: Value, call: ShardCall, from: number, end: number): number => {
+  const open = (context: ShardContext): OpenCollection<Value> | undefined | ErrorReply =>
+    each.creates ? context.openOrCreate(context.arg(1), each.kind) : context.open(context.arg(1), each.kind);
+  const changeSome = (value: Value, context: ShardContext, from: number, end: number): number => {
     let changed = 0;
-    for (let at = from; at < end; at += width) if (each.change(value, call, at)) changed++;
+    for (let at = from; at < end; at += width) if (each.change(value, context, at)) changed++;
     return changed;
   };
   const save = (opened: OpenCollection<Value>, changed: number): Reply => {
@@ -34,47 +34,52 @@ export function forEachMember<Value extends Collection>(each: EachMember<Value>)
     return changed;
   };
   return inSteps(
-    (call) => (call.args.length - 2) / width,
-    function* (call) {
-      const opened = open(call);
+    (context) => (context.args.length - 2) / width,
+    function* (context) {
+      const opened = open(context);
       if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
       let changed = 0;
-      for (let from = 2; from < call.args.length; from += PIECE_MEMBERS) {
-        changed += changeSome(opened.value, call, from, Math.min(from + PIECE_MEMBERS, call.args.length));
+      for (let from = 2; from < context.args.length; from += PIECE_MEMBERS) {
+        changed += changeSome(
+          opened.value,
+          context,
+          from,
+          Math.min(from + PIECE_MEMBERS, context.args.length),
+        );
         yield;
       }
       return save(opened, changed);
     },
     EFFORT_OF_MEMBER,
-    (call) => {
-      const opened = open(call);
+    (context) => {
+      const opened = open(context);
       if (opened === undefined || opened instanceof ErrorReply) return opened ?? 0;
-      return save(opened, changeSome(opened.value, call, 2, call.args.length));
+      return save(opened, changeSome(opened.value, context, 2, context.args.length));
     },
   );
 }
 
-/** Reply: what `tell` says of each name behind the key. `value`: undefined where the key is absent. */
-export function tellEach<Value extends Collection>(
+/** Reply: what `lookUp` says of each name behind the key. `value`: undefined where the key is absent. */
+export function lookUpEach<Value extends Collection>(
   kind: CollectionKind<Value>,
-  tell: (value: Value | undefined, name: string) => Reply,
+  lookUp: (value: Value | undefined, name: string) => Reply,
 ): ReturnType<typeof inSteps> {
   return inSteps(
-    (call) => call.args.length - 2,
-    function* (call) {
-      const value = call.find(call.arg(1), kind);
+    (context) => context.args.length - 2,
+    function* (context) {
+      const value = context.find(context.arg(1), kind);
       if (value instanceof ErrorReply) return value;
-      const told: Reply[] = [];
-      for (let at = 2; at < call.args.length; at++) {
-        told.push(tell(value, call.arg(at)));
+      const replies: Reply[] = [];
+      for (let at = 2; at < context.args.length; at++) {
+        replies.push(lookUp(value, context.arg(at)));
         if (at % PIECE_MEMBERS === 0) yield;
       }
-      return told;
+      return replies;
     },
     EFFORT_OF_MEMBER,
-    (call) => {
-      const value = call.find(call.arg(1), kind);
-      return value instanceof ErrorReply ? value : call.args.slice(2).map((name) => tell(value, name));
+    (context) => {
+      const value = context.find(context.arg(1), kind);
+      return value instanceof ErrorReply ? value : context.args.slice(2).map((name) => lookUp(value, name));
     },
   );
 }

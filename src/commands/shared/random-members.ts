@@ -2,7 +2,7 @@
 
 import type { Random } from "../../base/random.ts";
 import { MEMBERS_AT_ONCE_MAX, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { scanSteps } from "../../shard/metering/prices.ts";
 import type { ErrorReply } from "../../shard/reply.ts";
 import { NamePlaces } from "../../store/collections/name-places.ts";
@@ -16,11 +16,15 @@ const DRAWN_PART_MAX = 1 / 3;
  * `count` members with their values, flat. Of a positive count none comes twice, and there are no more than the table
  * has. Of a negative one each is drawn from all.
  */
-export function* drawMembers(call: ShardCall, table: TextTable, count: number): Work<string[] | ErrorReply> {
-  const { random } = call;
+export function* drawMembers(
+  context: ShardContext,
+  table: TextTable,
+  count: number,
+): Work<string[] | ErrorReply> {
+  const { random } = context;
   if (Math.min(count, table.size) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const looksAtAll = Math.abs(count) > table.size * DRAWN_PART_MAX && table.size <= MEMBERS_AT_ONCE_MAX;
-  if (!looksAtAll) return yield* drawn(call, table, count);
+  if (!looksAtAll) return yield* drawn(context, table, count);
   const members = yield* table.collecting("both");
   if (count >= table.size) return members;
   const { width } = table.shape;
@@ -34,15 +38,15 @@ export function* drawMembers(call: ShardCall, table: TextTable, count: number): 
   return chosen;
 }
 
-function* drawn(call: ShardCall, table: TextTable, count: number): Work<string[] | ErrorReply> {
-  const { random } = call;
+function* drawn(context: ShardContext, table: TextTable, count: number): Work<string[] | ErrorReply> {
+  const { random } = context;
   const members: string[] = [];
   const names = new NamePlaces();
   for (let done = 0, tries = 0; done < Math.abs(count); tries++) {
     const member = table.draw(random);
     if (tries % (PIECE_MEMBERS / 4) === 0) yield;
     // Finding out whether a member was drawn before hashes it.
-    const refused = count > 0 ? call.spend(scanSteps((member[0] as string).length)) : null;
+    const refused = count > 0 ? context.spend(scanSteps((member[0] as string).length)) : null;
     if (refused !== null) return refused;
     if (count > 0 && names.placeOf(member[0] as string, tries) !== tries) continue;
     members.push(...member);

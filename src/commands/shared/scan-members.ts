@@ -2,7 +2,7 @@
 
 import { Glob } from "../../base/glob.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { CollectionKind } from "../../store/value-kind.ts";
@@ -28,22 +28,22 @@ interface Scannable {
 
 /** Reply: [next cursor, members with their values]. */
 export function scanTable<Value extends Collection & Scannable>(
-  call: ShardCall,
+  context: ShardContext,
   kind: CollectionKind<Value>,
 ): Reply {
-  if (!/^[0-9]{1,20}$/.test(call.arg(2))) return refusal("ERR invalid cursor");
-  const table = call.find(call.arg(1), kind);
+  if (!/^[0-9]{1,20}$/.test(context.arg(2))) return refusal("ERR invalid cursor");
+  const table = context.find(context.arg(1), kind);
   if (table === undefined) return ["0", []];
   if (table instanceof ErrorReply) return table;
-  const options = scanOptions(call.args);
+  const options = scanOptions(context.args);
   if (options instanceof ErrorReply) return options;
   const members: string[] = [];
-  const refused = call.spend(
+  const refused = context.spend(
     Math.min(table.size, Math.max(options.count, SMALL_MEMBERS)) * table.shape.width * STEPS_PER_RETURNED,
   );
   if (refused !== null) return refused;
-  const next = table.scan(Number(call.arg(2)), options.count, members);
-  const found = matching(call, members, table.shape.width, options.glob);
+  const next = table.scan(Number(context.arg(2)), options.count, members);
+  const found = matching(context, members, table.shape.width, options.glob);
   return found instanceof ErrorReply ? found : [String(next), found];
 }
 
@@ -72,14 +72,14 @@ function scanOptions(args: readonly string[]): ScanOptions | ErrorReply {
 }
 
 function matching(
-  call: ShardCall,
+  context: ShardContext,
   members: readonly string[],
   width: number,
   glob: Glob | null,
 ): readonly string[] | ErrorReply {
   if (glob === null) return members;
   const found: string[] = [];
-  const pay = (steps: number, bytes: number): ErrorReply | null => call.spend(steps, bytes);
+  const pay = (steps: number, bytes: number): ErrorReply | null => context.spend(steps, bytes);
   for (let at = 0; at < members.length; at += width) {
     const matches = glob.matchesPaying(members[at] as string, pay);
     if (matches instanceof ErrorReply) return matches;

@@ -36,11 +36,11 @@ export interface KeyWork {
 }
 
 /** Groups the keys from `first` up to `end` by shard, in order of first mention. */
-function splitByShard(door: ShardApi, keys: NamedKeys, first: number, end: number): readonly ShardPart[] {
+function splitByShard(shardApi: ShardApi, keys: NamedKeys, first: number, end: number): readonly ShardPart[] {
   const parts = new Map<ShardId, { shard: ShardId; keys: string[]; positions: number[] }>();
   for (let position = first; position < end; position++) {
     const key = keys.keyAt(position);
-    const shard = door.shardOf(key);
+    const shard = shardApi.shardOf(key);
     let part = parts.get(shard);
     if (part === undefined) {
       part = { shard, keys: [], positions: [] };
@@ -53,17 +53,17 @@ function splitByShard(door: ShardApi, keys: NamedKeys, first: number, end: numbe
 }
 
 /** The shard that all of `keys` share, or null when they do not. */
-export function commonShard(door: ShardApi, keys: readonly string[]): ShardId | null {
+export function commonShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
   const [first, ...rest] = keys;
   if (first === undefined) return null;
-  const shard = door.shardOf(first);
-  return rest.every((key) => door.shardOf(key) === shard) ? shard : null;
+  const shard = shardApi.shardOf(first);
+  return rest.every((key) => shardApi.shardOf(key) === shard) ? shard : null;
 }
 
 /** The shard that all of `keys` share; null when they do not, or nobody knows it yet. */
-export function knownShard(door: ShardApi, keys: readonly string[]): ShardId | null {
+export function knownShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
   try {
-    return commonShard(door, keys);
+    return commonShard(shardApi, keys);
   } catch {
     // The node is no member yet, which the request itself will be told.
     return null;
@@ -71,15 +71,15 @@ export function knownShard(door: ShardApi, keys: readonly string[]): ShardId | n
 }
 
 /** The same for the keys of a call, whose arity is right. */
-export function shardOfCall({ door, spec, args }: CommandContext): ShardId | null {
+export function shardOfCall({ shardApi, spec, args }: CommandContext): ShardId | null {
   const keys: string[] = [];
   forEachKey(spec, args, (key) => keys.push(key));
-  return knownShard(door, keys);
+  return knownShard(shardApi, keys);
 }
 
 /** Every shard of the cluster. */
-export function allShards(door: ShardApi): readonly ShardId[] {
-  return door.shardMap.ids;
+export function allShards(shardApi: ShardApi): readonly ShardId[] {
+  return shardApi.shardMap.ids;
 }
 
 /**
@@ -88,7 +88,7 @@ export function allShards(door: ShardApi): readonly ShardId[] {
  * `keys` is not empty.
  */
 export function gatherByKey(
-  call: CommandContext,
+  context: CommandContext,
   keys: NamedKeys,
   work: KeyWork,
   take: (answer: Reply, part: ShardPart) => void,
@@ -96,22 +96,22 @@ export function gatherByKey(
 ): void {
   const step = (first: number): void => {
     const end = Math.min(keys.count, first + KEYS_AT_ONCE_MAX);
-    const parts = splitByShard(call.door, keys, first, end);
+    const parts = splitByShard(context.shardApi, keys, first, end);
     const merge = (answers: readonly Reply[]): void => {
       for (const [index, part] of parts.entries()) take(answers[index] ?? null, part);
-      if (call.settled) return;
+      if (context.settled) return;
       if (end === keys.count) done();
-      else call.later(() => step(end));
+      else context.later(() => step(end));
     };
     const { askAll } = work;
     if (parts.length === 1 || askAll === null)
-      gather(call, parts, (part, sink) => work.ask(part, sink), merge, first > 0);
+      gather(context, parts, (part, sink) => work.ask(part, sink), merge, first > 0);
     else
       gather(
-        call,
+        context,
         [parts],
         askAll,
-        ([answers = null]) => mergeUnlessRefused(call, replyArray(answers), merge, first > 0),
+        ([answers = null]) => mergeUnlessRefused(context, replyArray(answers), merge, first > 0),
         first > 0,
       );
   };
@@ -120,35 +120,35 @@ export function gatherByKey(
 
 /** Calls `merge` unless one of the `answers` of a transaction is a fault. `hasBegun`: earlier steps of the request were applied. */
 export function mergeUnlessRefused(
-  call: CommandContext,
+  context: CommandContext,
   answers: readonly Reply[],
   merge: (answers: readonly Reply[]) => void,
   hasBegun = false,
 ): void {
   const fault = answers.find((answer) => answer instanceof ErrorReply);
   if (fault === undefined) merge(answers);
-  else refuse(call, fault, hasBegun || answers.some((answer) => !(answer instanceof ErrorReply)));
+  else refuse(context, fault, hasBegun || answers.some((answer) => !(answer instanceof ErrorReply)));
 }
 
 /** A plain error reply means that nothing changed, so a write that other shards have applied fails as ambiguous instead. */
-function refuse(call: CommandContext, fault: ErrorReply, othersAnswered: boolean): void {
-  if (othersAnswered && call.spec.flags.includes("write"))
-    call.fail(mayHaveChanged(new CremaError("CREMA_CAPACITY", faultText(fault))));
-  else call.reply(fault);
+function refuse(context: CommandContext, fault: ErrorReply, othersAnswered: boolean): void {
+  if (othersAnswered && context.spec.flags.includes("write"))
+    context.fail(mayHaveChanged(new CremaError("CREMA_CAPACITY", faultText(fault))));
+  else context.reply(fault);
 }
 
 /**
  * Asks `targets` side by side through `ask`, then calls `merge` with their answers in the order of `targets`; or fails
- * or refuses `call` when one of them did. `targets` is not empty. `hasBegun`: others have answered before.
+ * or refuses `context` when one of them did. `targets` is not empty. `hasBegun`: others have answered before.
  */
 export function gather<Target>(
-  call: CommandContext,
+  context: CommandContext,
   targets: readonly Target[],
   ask: (target: Target, sink: ReplySink) => void,
   merge: (values: readonly Reply[]) => void,
   hasBegun = false,
 ): void {
-  const state = new Gathering(call, targets.length, merge, hasBegun);
+  const state = new Gathering(context, targets.length, merge, hasBegun);
   for (const [index, target] of targets.entries()) ask(target, new GatheringPart(state, index));
 }
 
@@ -160,7 +160,7 @@ export function sumOf(values: readonly Reply[]): number {
 }
 
 class Gathering {
-  readonly #call: CommandContext;
+  readonly #context: CommandContext;
   readonly #merge: (values: readonly Reply[]) => void;
   readonly #values: Reply[];
   #left: number;
@@ -170,13 +170,13 @@ class Gathering {
   #answered: boolean;
 
   constructor(
-    call: CommandContext,
+    context: CommandContext,
     parts: number,
     merge: (values: readonly Reply[]) => void,
     hasBegun: boolean,
   ) {
     this.#answered = hasBegun;
-    this.#call = call;
+    this.#context = context;
     this.#merge = merge;
     this.#values = new Array<Reply>(parts).fill(null);
     this.#left = parts;
@@ -196,14 +196,14 @@ class Gathering {
 
   #ended(): void {
     if (--this.#left > 0) return;
-    if (this.#failure !== null) this.#call.fail(this.#partial(this.#failure));
-    else if (this.#fault !== null) refuse(this.#call, this.#fault, this.#answered);
+    if (this.#failure !== null) this.#context.fail(this.#partial(this.#failure));
+    else if (this.#fault !== null) refuse(this.#context, this.#fault, this.#answered);
     else this.#merge(this.#values);
   }
 
   /** The failure of a part as the failure of the whole: a write that other shards took has happened in part. */
   #partial(error: CremaError): CremaError {
-    if (error.ambiguous || !this.#answered || !this.#call.spec.flags.includes("write")) return error;
+    if (error.ambiguous || !this.#answered || !this.#context.spec.flags.includes("write")) return error;
     return new CremaError(error.code, `${error.message}; other shards of this request answered`, {
       ambiguous: true,
       cause: error,

@@ -5,7 +5,7 @@ import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { integerArgument, SYNTAX_ERROR, wrongArguments } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
 import type { OrderedMember } from "../../store/collections/ordered-page.ts";
@@ -48,20 +48,20 @@ export const XADD = defineCommand({
   notifies: events("stream", "xadd", "xtrim"),
   replicates: replicateXadd,
   isTimed: true,
-  run(call) {
-    const options = trimOptions(call.args, true);
+  run(context) {
+    const options = trimOptions(context.args, true);
     if (options instanceof ErrorReply) return options;
     const { trimming, isExistingOnly, end } = options;
-    const given = call.args[end] ?? "*";
-    const idOf = idMaker(given, call.nowMs);
+    const given = context.args[end] ?? "*";
+    const idOf = idMaker(given, context.nowMs);
     if (idOf instanceof ErrorReply) return idOf;
-    const fields = call.args.slice(end + 1);
+    const fields = context.args.slice(end + 1);
     if (fields.length === 0 || fields.length % 2 === 1) return wrongArguments("xadd");
     if (given !== "*" && !given.endsWith("-*") && idOf(FIRST_ID) === FIRST_ID)
       return refusal("ERR The ID specified in XADD must be greater than 0-0");
     const stream = isExistingOnly
-      ? call.open(call.arg(1), streamKind)
-      : call.openOrCreate(call.arg(1), streamKind);
+      ? context.open(context.arg(1), streamKind)
+      : context.openOrCreate(context.arg(1), streamKind);
     if (stream === undefined) return null;
     if (stream instanceof ErrorReply) return stream;
     const { value } = stream;
@@ -69,12 +69,12 @@ export const XADD = defineCommand({
       return refusal("ERR The stream has exhausted the last possible ID, unable to add more items");
     const id = idOf(value.lastId);
     if (id === null || id <= value.lastId) return NOT_GREATER;
-    const refused = call.spend(trimming === null ? 0 : trimSteps(value, trimming));
+    const refused = context.spend(trimming === null ? 0 : trimSteps(value, trimming));
     if (refused !== null) return refused;
     value.add(id, fields);
     const trimmed = trimming === null ? 0 : value.trim(trimming);
     stream.save();
-    if (trimmed > 0) call.note(call.arg(1), "xtrim");
+    if (trimmed > 0) context.note(context.arg(1), "xtrim");
     return idText(id);
   },
 });
@@ -91,13 +91,13 @@ export const XTRIM = defineCommand({
   since: SINCE.collections,
   notifies: events("stream", "xtrim"),
   replicates: replicateXtrim,
-  run(call) {
-    const options = trimOptions(call.args, false);
+  run(context) {
+    const options = trimOptions(context.args, false);
     if (options instanceof ErrorReply) return options;
-    const stream = call.open(call.arg(1), streamKind);
+    const stream = context.open(context.arg(1), streamKind);
     if (stream === undefined || options.trimming === null) return 0;
     if (stream instanceof ErrorReply) return stream;
-    const refused = call.spend(trimSteps(stream.value, options.trimming));
+    const refused = context.spend(trimSteps(stream.value, options.trimming));
     if (refused !== null) return refused;
     const removed = stream.value.trim(options.trimming);
     if (removed > 0) stream.save();
@@ -118,12 +118,12 @@ export const XDEL = defineCommand({
   notifies: events("stream", "xdel"),
   replicates: VERBATIM,
   ...inSteps(
-    (call) => call.args.length - 2,
-    function* (call) {
-      const stream = call.open(call.arg(1), streamKind);
+    (context) => context.args.length - 2,
+    function* (context) {
+      const stream = context.open(context.arg(1), streamKind);
       if (stream === undefined) return 0;
       if (stream instanceof ErrorReply) return stream;
-      const ids = idArguments(call.args.slice(2));
+      const ids = idArguments(context.args.slice(2));
       if (ids instanceof ErrorReply) return ids;
       let removed = 0;
       for (const [at, id] of ids.entries()) {
@@ -146,8 +146,8 @@ export const XLEN = defineCommand({
   syntax: "key",
   summary: "Return the number of messages in a stream.",
   since: SINCE.collections,
-  run(call) {
-    const stream = call.find(call.arg(1), streamKind);
+  run(context) {
+    const stream = context.find(context.arg(1), streamKind);
     return stream instanceof ErrorReply ? stream : (stream?.length ?? 0);
   },
 });
@@ -164,7 +164,7 @@ export const XRANGE = defineCommand({
   since: SINCE.collections,
   form: "list",
   price: chargedByPiece,
-  ...inSteps(entriesTold, (call) => range(call, call.arg(2), call.arg(3), false)),
+  ...inSteps(entriesTold, (context) => range(context, context.arg(2), context.arg(3), false)),
 });
 
 export const XREVRANGE = defineCommand({
@@ -179,7 +179,7 @@ export const XREVRANGE = defineCommand({
   since: SINCE.collections,
   form: "list",
   price: chargedByPiece,
-  ...inSteps(entriesTold, (call) => range(call, call.arg(3), call.arg(2), true)),
+  ...inSteps(entriesTold, (context) => range(context, context.arg(3), context.arg(2), true)),
 });
 
 export const XSETID = defineCommand({
@@ -233,32 +233,32 @@ function trimSteps({ length }: Stream, { keep, groupOf, limit }: Trimming): numb
 }
 
 /** How many entries XRANGE and XREVRANGE may tell: `COUNT` says it, or nothing. */
-function entriesTold(call: ShardCall): number {
-  const stream = call.find(call.arg(1), streamKind);
+function entriesTold(context: ShardContext): number {
+  const stream = context.find(context.arg(1), streamKind);
   if (stream === undefined || stream instanceof ErrorReply) return 0;
-  const count = call.args.length > 5 ? integerArgument(call.arg(5)) : stream.length;
+  const count = context.args.length > 5 ? integerArgument(context.arg(5)) : stream.length;
   return count instanceof ErrorReply ? 0 : Math.min(count, stream.length);
 }
 
-function* range(call: ShardCall, from: string, to: string, isReversed: boolean): Work<Reply> {
+function* range(context: ShardContext, from: string, to: string, isReversed: boolean): Work<Reply> {
   const start = startArgument(from);
   if (start instanceof ErrorReply) return start;
   const end = endArgument(to);
   if (end instanceof ErrorReply) return end;
   let count = Number.POSITIVE_INFINITY;
-  for (let at = 4; at < call.args.length; at += 2) {
-    if (call.arg(at).toUpperCase() !== "COUNT" || at + 1 === call.args.length) return SYNTAX_ERROR;
-    const given = integerArgument(call.arg(at + 1));
+  for (let at = 4; at < context.args.length; at += 2) {
+    if (context.arg(at).toUpperCase() !== "COUNT" || at + 1 === context.args.length) return SYNTAX_ERROR;
+    const given = integerArgument(context.arg(at + 1));
     if (given instanceof ErrorReply) return given;
     count = Math.max(0, given);
   }
-  const stream = call.find(call.arg(1), streamKind);
+  const stream = context.find(context.arg(1), streamKind);
   if (stream instanceof ErrorReply) return stream;
   const found: Reply[] = [];
   if (stream === undefined) return found;
   if (count === 0) return null;
   const tooMuch = isReversed
-    ? call.spend(Math.min(LAST_ENTRY_STEPS, stream.length * STEPS_PER_RECORD))
+    ? context.spend(Math.min(LAST_ENTRY_STEPS, stream.length * STEPS_PER_RECORD))
     : null;
   if (tooMuch !== null) return tooMuch;
   // The next piece begins at the entry that was told last, which is passed over.
@@ -280,22 +280,22 @@ function* range(call: ShardCall, from: string, to: string, isReversed: boolean):
     };
     if (isReversed) stream.entries.descend(last ?? end, take);
     else stream.entries.ascend(last ?? start, take);
-    const refused = call.spend((found.length - before) * STEPS_PER_RECORD + fields * STEPS_PER_FIELD);
+    const refused = context.spend((found.length - before) * STEPS_PER_RECORD + fields * STEPS_PER_FIELD);
     if (refused !== null) return refused;
     yield;
   }
   return found;
 }
 
-function setId(call: ShardCall): Reply {
-  const { args } = call;
-  const id = idArgument(call.arg(2));
+function setId(context: ShardContext): Reply {
+  const { args } = context;
+  const id = idArgument(context.arg(2));
   if (id instanceof ErrorReply) return id;
   let added: number | null = null;
   let deletedId = FIRST_ID;
   for (let at = 3; at < args.length; at += 2) {
     const value = args[at + 1];
-    const option = call.arg(at).toUpperCase();
+    const option = context.arg(at).toUpperCase();
     if (value !== undefined && option === "ENTRIESADDED") {
       const given = integerArgument(value);
       if (given instanceof ErrorReply) return given;
@@ -311,13 +311,13 @@ function setId(call: ShardCall): Reply {
       return SYNTAX_ERROR;
     }
   }
-  const stream = call.open(call.arg(1), streamKind);
+  const stream = context.open(context.arg(1), streamKind);
   if (stream === undefined) return FAULTS["no-such-key"];
   if (stream instanceof ErrorReply) return stream;
   const { value } = stream;
   if (id < value.maxDeletedId)
     return refusal("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
-  const refused = call.spend(Math.min(LAST_ENTRY_STEPS, value.length * STEPS_PER_RECORD));
+  const refused = context.spend(Math.min(LAST_ENTRY_STEPS, value.length * STEPS_PER_RECORD));
   if (refused !== null) return refused;
   if (value.length > 0) {
     if (id < (value.entries.lastUpTo(LAST_ID)?.key ?? FIRST_ID))

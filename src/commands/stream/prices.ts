@@ -1,6 +1,6 @@
 /** Prices of commands on streams. The names of a group and a consumer are part of the key of each pending entry, so their length counts. */
 
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { copySteps } from "../../shard/metering/prices.ts";
 import type { ErrorReply } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
@@ -21,9 +21,9 @@ export function pendingSteps(count: number, nameBytes: number): number {
 }
 
 /** Charges the assignment of up to `count` pending entries to a consumer. Short names are never refused for growth: a full node must let consumers drain it. */
-export function chargeDeliveries(call: ShardCall, count: number, nameBytes: number): ErrorReply | null {
+export function chargeDeliveries(context: ShardContext, count: number, nameBytes: number): ErrorReply | null {
   const bytes = nameBytes <= SHORT_NAMES_BYTES_MAX ? 0 : 2 * count * nameBytes;
-  return call.spend(pendingSteps(count, nameBytes), bytes) ?? call.refusalOfGrowth(bytes);
+  return context.spend(pendingSteps(count, nameBytes), bytes) ?? context.refusalOfGrowth(bytes);
 }
 
 /** The price of reading up to `count` records of the groups of `stream`. */

@@ -3,7 +3,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import type { OpenCollection, ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal, replyMemoryBytes } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import type { PendingEntry, StreamGroup } from "../../store/collections/stream-groups.ts";
@@ -56,19 +56,19 @@ export const XCLAIM = defineCommand({
   notifies: events("stream", "xgroup-createconsumer"),
   replicates: replicateClaim,
   isTimed: true,
-  run(call) {
-    const open = openGroup(call);
+  run(context) {
+    const open = openGroup(context);
     if (open instanceof ErrorReply) return open;
-    const options = claimOptions(call);
+    const options = claimOptions(context);
     if (options instanceof ErrorReply) return options;
-    const refused = chargeClaims(call, open, options.ids, options.tellsIds);
+    const refused = chargeClaims(context, open, options.ids, options.tellsIds);
     if (refused !== null) return refused;
     const { groups } = open.stream.value;
     if (options.lastId > open.group.lastId) {
       open.group.lastId = options.lastId;
       groups.save(open.group);
     }
-    const claim = new Claim(call, open, options);
+    const claim = new Claim(context, open, options);
     for (const id of options.ids) claim.take(id, groups.findPending(open.group.name, id));
     claim.end();
     return claim.taken;
@@ -90,20 +90,20 @@ export const XAUTOCLAIM = defineCommand({
   notifies: events("stream", "xgroup-createconsumer"),
   replicates: replicateClaim,
   isTimed: true,
-  run(call) {
-    const idleMs = integerArgument(call.arg(4));
+  run(context) {
+    const idleMs = integerArgument(context.arg(4));
     if (idleMs instanceof ErrorReply) return refusal("ERR Invalid min-idle-time argument for XAUTOCLAIM");
-    const from = startArgument(call.arg(5));
+    const from = startArgument(context.arg(5));
     if (from instanceof ErrorReply) return from;
-    const options = autoclaimOptions(call.args);
+    const options = autoclaimOptions(context.args);
     if (options instanceof ErrorReply) return options;
-    const open = openGroup(call);
+    const open = openGroup(context);
     if (open instanceof ErrorReply) return open;
     const { count, tellsIds } = options;
-    const terms = { idleMs, deliveredMs: call.nowMs, deliveries: null, tellsIds, isForced: false };
-    const refused = chargeAutoclaim(call, open, from, count, terms);
+    const terms = { idleMs, deliveredMs: context.nowMs, deliveries: null, tellsIds, isForced: false };
+    const refused = chargeAutoclaim(context, open, from, count, terms);
     if (refused !== null) return refused;
-    const claim = new Claim(call, open, terms);
+    const claim = new Claim(context, open, terms);
     const { groups } = open.stream.value;
     let attempts = count * ATTEMPTS_PER_ENTRY;
     let next = groups.firstPending(open.group.name, from);
@@ -133,11 +133,11 @@ class Claim {
   readonly #nowMs: number;
   readonly #consumer;
 
-  constructor(call: ShardCall, open: OpenGroup, terms: ClaimTerms) {
+  constructor(context: ShardContext, open: OpenGroup, terms: ClaimTerms) {
     this.#open = open;
     this.#terms = terms;
-    this.#nowMs = call.nowMs;
-    this.#consumer = openConsumer(open.stream.value, open.group.name, call.arg(3), call.nowMs);
+    this.#nowMs = context.nowMs;
+    this.#consumer = openConsumer(open.stream.value, open.group.name, context.arg(3), context.nowMs);
   }
 
   take(id: StreamId, pending: PendingEntry | undefined): void {
@@ -172,25 +172,25 @@ class Claim {
 
 /** Charges the claim of `ids`. An id may come many times, and the reply has its entry each time. */
 function chargeClaims(
-  call: ShardCall,
+  context: ShardContext,
   { stream, group }: OpenGroup,
   ids: readonly StreamId[],
   tellsIds: boolean,
 ): ErrorReply | null {
   for (const id of ids) {
     const fields = stream.value.entries.get(id) ?? [];
-    const refused = call.spend(
+    const refused = context.spend(
       STEPS_PER_RECORD + 2 * fields.length * STEPS_PER_FIELD,
       tellsIds ? 0 : replyMemoryBytes(fields),
     );
     if (refused !== null) return refused;
   }
-  return chargeDeliveries(call, ids.length, group.name.length + call.arg(3).length);
+  return chargeDeliveries(context, ids.length, group.name.length + context.arg(3).length);
 }
 
 /** Charges the search of XAUTOCLAIM, and the claim of the first `count` pending entries that are idle long enough. */
 function chargeAutoclaim(
-  call: ShardCall,
+  context: ShardContext,
   open: OpenGroup,
   from: StreamId,
   count: number,
@@ -198,25 +198,25 @@ function chargeAutoclaim(
 ): ErrorReply | null {
   const stream = open.stream.value;
   let attempts = count * ATTEMPTS_PER_ENTRY;
-  const refused = call.spend(4 * groupRecordSteps(stream, attempts));
+  const refused = context.spend(4 * groupRecordSteps(stream, attempts));
   if (refused !== null) return refused;
   const ids: StreamId[] = [];
   stream.groups.visitPending(open.group.name, { from }, ({ id, deliveredMs }) => {
-    if (call.nowMs - deliveredMs >= idleMs) ids.push(id);
+    if (context.nowMs - deliveredMs >= idleMs) ids.push(id);
     return --attempts > 0 && ids.length < count;
   });
-  return chargeClaims(call, open, ids, tellsIds);
+  return chargeClaims(context, open, ids, tellsIds);
 }
 
-function openGroup(call: ShardCall): OpenGroup | ErrorReply {
-  const stream = call.open(call.arg(1), streamKind);
+function openGroup(context: ShardContext): OpenGroup | ErrorReply {
+  const stream = context.open(context.arg(1), streamKind);
   if (stream instanceof ErrorReply) return stream;
-  const group = stream?.value.groups.find(call.arg(2));
-  if (stream === undefined || group === undefined) return noSuchGroup(call.arg(1), call.arg(2));
+  const group = stream?.value.groups.find(context.arg(2));
+  if (stream === undefined || group === undefined) return noSuchGroup(context.arg(1), context.arg(2));
   return { stream, group };
 }
 
-function claimOptions({ args, nowMs }: ShardCall): ClaimOptions | ErrorReply {
+function claimOptions({ args, nowMs }: ShardContext): ClaimOptions | ErrorReply {
   const idleMs = integerArgument(args[4] as string);
   if (idleMs instanceof ErrorReply) return refusal("ERR Invalid min-idle-time argument for XCLAIM");
   const ids: StreamId[] = [];

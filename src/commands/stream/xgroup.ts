@@ -5,8 +5,8 @@ import { UNTOLD } from "../../shard/change.ts";
 import { events, NO_EVENTS } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { integerArgument } from "../../shard/execution/arguments.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
-import type { CallMembers } from "../../shard/execution/shard-command.ts";
+import type { ShardSubcommands } from "../../shard/execution/shard-command.ts";
+import type { OpenCollection, ShardContext } from "../../shard/execution/shard-context.ts";
 import { affordableOnce } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
@@ -23,7 +23,7 @@ const NEEDS_KEY = refusal(
 
 const CONSUMER_MADE = "xgroup-createconsumer";
 
-const XGROUP_MEMBERS: CallMembers = {
+const XGROUP_MEMBERS: ShardSubcommands = {
   create: {
     arity: -5,
     keyFlags: "RW insert",
@@ -37,12 +37,15 @@ const XGROUP_MEMBERS: CallMembers = {
     keyFlags: "RW insert",
     usage: "CREATECONSUMER key group consumer",
     summary: "Creates a consumer in a consumer group.",
-    run(call) {
-      const stream = openWithGroup(call);
+    run(context) {
+      const stream = openWithGroup(context);
       if (stream instanceof ErrorReply) return stream;
       const { groups } = stream.value;
-      if (groups.findConsumer(call.arg(3), call.arg(4)) !== undefined) return 0;
-      groups.saveConsumer(call.arg(3), openConsumer(stream.value, call.arg(3), call.arg(4), call.nowMs));
+      if (groups.findConsumer(context.arg(3), context.arg(4)) !== undefined) return 0;
+      groups.saveConsumer(
+        context.arg(3),
+        openConsumer(stream.value, context.arg(3), context.arg(4), context.nowMs),
+      );
       stream.save(CONSUMER_MADE);
       return 1;
     },
@@ -52,17 +55,20 @@ const XGROUP_MEMBERS: CallMembers = {
     keyFlags: "RW delete",
     usage: "DELCONSUMER key group consumer",
     summary: "Deletes a consumer from a consumer group.",
-    run(call) {
-      const stream = openWithGroup(call);
+    run(context) {
+      const stream = openWithGroup(context);
       if (stream instanceof ErrorReply) return stream;
-      const refused = call.spend(
+      const refused = context.spend(
         affordableOnce(
-          groupRecordSteps(stream.value, 2 * stream.value.groups.pendingCount(call.arg(3), call.arg(4))),
+          groupRecordSteps(
+            stream.value,
+            2 * stream.value.groups.pendingCount(context.arg(3), context.arg(4)),
+          ),
         ),
       );
       if (refused !== null) return refused;
-      const isThere = stream.value.groups.findConsumer(call.arg(3), call.arg(4)) !== undefined;
-      const removed = stream.value.groups.deleteConsumer(call.arg(3), call.arg(4));
+      const isThere = stream.value.groups.findConsumer(context.arg(3), context.arg(4)) !== undefined;
+      const removed = stream.value.groups.deleteConsumer(context.arg(3), context.arg(4));
       stream.save(isThere ? "xgroup-delconsumer" : UNTOLD);
       return removed;
     },
@@ -72,11 +78,11 @@ const XGROUP_MEMBERS: CallMembers = {
     keyFlags: "RW delete",
     usage: "DESTROY key group",
     summary: "Destroys a consumer group.",
-    run(call) {
-      const stream = call.open(call.arg(2), streamKind);
+    run(context) {
+      const stream = context.open(context.arg(2), streamKind);
       if (stream === undefined) return NEEDS_KEY;
       if (stream instanceof ErrorReply) return stream;
-      if (!stream.value.groups.delete(call.arg(3))) return 0;
+      if (!stream.value.groups.delete(context.arg(3))) return 0;
       stream.save("xgroup-destroy");
       return 1;
     },
@@ -87,14 +93,14 @@ const XGROUP_MEMBERS: CallMembers = {
     usage: "SETID key group (id|$) [ENTRIESREAD entries-read:integer]",
     summary: "Sets the last-delivered ID of a consumer group.",
     form: "status",
-    run(call) {
-      const options = groupOptions(call, false);
+    run(context) {
+      const options = groupOptions(context, false);
       if (options instanceof ErrorReply) return options;
-      const stream = openWithGroup(call);
+      const stream = openWithGroup(context);
       if (stream instanceof ErrorReply) return stream;
-      const id = call.arg(4) === "$" ? stream.value.lastId : edgeArgument(call.arg(4));
+      const id = context.arg(4) === "$" ? stream.value.lastId : edgeArgument(context.arg(4));
       if (id instanceof ErrorReply) return id;
-      stream.value.groups.save({ name: call.arg(3), lastId: id, entriesRead: options.entriesRead });
+      stream.value.groups.save({ name: context.arg(3), lastId: id, entriesRead: options.entriesRead });
       stream.save("xgroup-setid");
       return "OK";
     },
@@ -127,17 +133,17 @@ export const XACK = defineCommand({
   since: SINCE.collections,
   notifies: NO_EVENTS,
   replicates: VERBATIM,
-  run(call) {
-    const stream = call.open(call.arg(1), streamKind);
+  run(context) {
+    const stream = context.open(context.arg(1), streamKind);
     if (stream instanceof ErrorReply) return stream;
     const groups = stream?.value.groups;
-    if (stream === undefined || groups?.find(call.arg(2)) === undefined) return 0;
-    const ids = idArguments(call.args.slice(3));
+    if (stream === undefined || groups?.find(context.arg(2)) === undefined) return 0;
+    const ids = idArguments(context.args.slice(3));
     if (ids instanceof ErrorReply) return ids;
-    const refused = call.spend(Math.ceil(pendingSteps(ids.length, call.arg(2).length) / 3));
+    const refused = context.spend(Math.ceil(pendingSteps(ids.length, context.arg(2).length) / 3));
     if (refused !== null) return refused;
     let removed = 0;
-    for (const id of ids) if (groups.deletePending(call.arg(2), id)) removed++;
+    for (const id of ids) if (groups.deletePending(context.arg(2), id)) removed++;
     if (removed > 0) stream.save(UNTOLD);
     return removed;
   },
@@ -155,11 +161,11 @@ export function openConsumer({ groups }: Stream, group: string, name: string, no
   return consumer;
 }
 
-function createGroup(call: ShardCall): Reply {
-  const options = groupOptions(call, true);
+function createGroup(context: ShardContext): Reply {
+  const options = groupOptions(context, true);
   if (options instanceof ErrorReply) return options;
-  const [key, name, text] = [call.arg(2), call.arg(3), call.arg(4)];
-  const found = options.makesStream ? call.openOrCreate(key, streamKind) : call.open(key, streamKind);
+  const [key, name, text] = [context.arg(2), context.arg(3), context.arg(4)];
+  const found = options.makesStream ? context.openOrCreate(key, streamKind) : context.open(key, streamKind);
   if (found === undefined) return NEEDS_KEY;
   if (found instanceof ErrorReply) return found;
   const id = text === "$" ? found.value.lastId : idArgument(text);
@@ -176,7 +182,7 @@ interface GroupOptions {
   readonly entriesRead: number | null;
 }
 
-function groupOptions({ args }: ShardCall, creates: boolean): GroupOptions | ErrorReply {
+function groupOptions({ args }: ShardContext, creates: boolean): GroupOptions | ErrorReply {
   let makesStream = false;
   let entriesRead: number | null = null;
   for (let at = 5; at < args.length; at++) {
@@ -196,9 +202,9 @@ function groupOptions({ args }: ShardCall, creates: boolean): GroupOptions | Err
 }
 
 /** The stream of a member that needs its group. */
-function openWithGroup(call: ShardCall): OpenCollection<Stream> | ErrorReply {
-  const [key, name] = [call.arg(2), call.arg(3)];
-  const stream = call.open(key, streamKind);
+function openWithGroup(context: ShardContext): OpenCollection<Stream> | ErrorReply {
+  const [key, name] = [context.arg(2), context.arg(3)];
+  const stream = context.open(key, streamKind);
   if (stream === undefined) return NEEDS_KEY;
   if (stream instanceof ErrorReply || stream.value.groups.find(name) !== undefined) return stream;
   return refusal(`NOGROUP No such consumer group '${name}' for key name '${key}'`);

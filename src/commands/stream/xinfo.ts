@@ -2,8 +2,8 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { integerArgument } from "../../shard/execution/arguments.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
-import type { CallMembers } from "../../shard/execution/shard-command.ts";
+import type { ShardSubcommands } from "../../shard/execution/shard-command.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
 import type { OrderedMember } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
@@ -19,25 +19,25 @@ import { entrySteps, groupRecordSteps, LAST_ENTRY_STEPS, summarySteps } from "./
 /** Entries and pending entries that FULL tells if nothing else is said. */
 const COUNT_DEFAULT = 10;
 
-const XINFO_MEMBERS: CallMembers = {
+const XINFO_MEMBERS: ShardSubcommands = {
   consumers: {
     arity: 4,
     keyFlags: "RO access",
     usage: "CONSUMERS key group",
     summary: "Returns a list of the consumers in a consumer group.",
     form: "infos",
-    run(call) {
-      const [key, group] = [call.arg(2), call.arg(3)];
-      const stream = existing(call);
+    run(context) {
+      const [key, group] = [context.arg(2), context.arg(3)];
+      const stream = existing(context);
       if (stream instanceof ErrorReply) return stream;
       const { groups } = stream;
       if (groups.find(group) === undefined)
         return refusal(`NOGROUP No such consumer group '${group}' for key name '${key}'`);
-      const refused = call.spend(summarySteps(stream, group));
+      const refused = context.spend(summarySteps(stream, group));
       if (refused !== null) return refused;
       return groups.consumersOf(group).map(({ name, seenMs, activeMs }) => {
-        const idle = Math.max(0, call.nowMs - seenMs);
-        const inactive = activeMs === null ? -1 : Math.max(0, call.nowMs - activeMs);
+        const idle = Math.max(0, context.nowMs - seenMs);
+        const inactive = activeMs === null ? -1 : Math.max(0, context.nowMs - activeMs);
         return [
           "name",
           name,
@@ -57,10 +57,10 @@ const XINFO_MEMBERS: CallMembers = {
     usage: "GROUPS key",
     summary: "Returns a list of the consumer groups of a stream.",
     form: "infos",
-    run(call) {
-      const stream = existing(call);
+    run(context) {
+      const stream = existing(context);
       if (stream instanceof ErrorReply) return stream;
-      const refused = call.spend(summarySteps(stream, null));
+      const refused = context.spend(summarySteps(stream, null));
       if (refused !== null) return refused;
       return stream.groups
         .all()
@@ -86,19 +86,19 @@ const XINFO_MEMBERS: CallMembers = {
     usage: "STREAM key [FULL [COUNT count]]",
     summary: "Returns information about a stream.",
     form: "info",
-    run(call) {
-      const stream = existing(call);
+    run(context) {
+      const stream = existing(context);
       if (stream instanceof ErrorReply) return stream;
-      if (call.args.length === 3)
+      if (context.args.length === 3)
         return (
-          call.spend(LAST_ENTRY_STEPS + entrySteps(stream, 2) + stream.groups.table.pages.length) ?? [
+          context.spend(LAST_ENTRY_STEPS + entrySteps(stream, 2) + stream.groups.table.pages.length) ?? [
             ...factsOf(stream),
             ...edgesOf(stream),
           ]
         );
-      const count = fullCount(call.args);
+      const count = fullCount(context.args);
       if (count instanceof ErrorReply) return count;
-      return call.spend(fullSteps(stream, count)) ?? [...factsOf(stream), ...everythingOf(stream, count)];
+      return context.spend(fullSteps(stream, count)) ?? [...factsOf(stream), ...everythingOf(stream, count)];
     },
   },
 };
@@ -115,8 +115,8 @@ export const XINFO = defineCommand({
   isTimed: true,
 });
 
-function existing(call: ShardCall): Stream | ErrorReply {
-  return call.find(call.arg(2), streamKind) ?? FAULTS["no-such-key"];
+function existing(context: ShardContext): Stream | ErrorReply {
+  return context.find(context.arg(2), streamKind) ?? FAULTS["no-such-key"];
 }
 
 function factsOf(stream: Stream): Reply[] {

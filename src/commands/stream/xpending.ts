@@ -23,17 +23,17 @@ export const XPENDING = defineCommand({
   since: SINCE.collections,
   form: (args) => (args.length === 3 ? "pending" : "plain"),
   isTimed: true,
-  run(call) {
-    const options = call.args.length === 3 ? null : pendingOptions(call.args);
+  run(context) {
+    const options = context.args.length === 3 ? null : pendingOptions(context.args);
     if (options instanceof ErrorReply) return options;
-    const stream = call.find(call.arg(1), streamKind);
+    const stream = context.find(context.arg(1), streamKind);
     if (stream instanceof ErrorReply) return stream;
-    const group = call.arg(2);
-    if (stream?.groups.find(group) === undefined) return noSuchGroup(call.arg(1), group);
-    if (options === null) return call.spend(summarySteps(stream, group)) ?? summaryOf(stream, group);
+    const group = context.arg(2);
+    if (stream?.groups.find(group) === undefined) return noSuchGroup(context.arg(1), group);
+    if (options === null) return context.spend(summarySteps(stream, group)) ?? summaryOf(stream, group);
     const { to, count, idleMs } = options;
     // With IDLE any number of entries may be passed over.
-    const refused = call.spend(
+    const refused = context.spend(
       affordableOnce(groupRecordSteps(stream, idleMs > 0 ? stream.groups.pendingCount(group) : count)),
     );
     if (refused !== null) return refused;
@@ -41,7 +41,7 @@ export const XPENDING = defineCommand({
     if (count === 0) return found;
     stream.groups.visitPending(group, options, ({ id, consumer, deliveredMs, deliveries }) => {
       if (id > to) return false;
-      const idle = Math.max(0, call.nowMs - deliveredMs);
+      const idle = Math.max(0, context.nowMs - deliveredMs);
       if (idle < idleMs) return true;
       return found.push([idText(id), consumer, idle, deliveries]) < count;
     });

@@ -33,34 +33,34 @@ export const XREAD = defineCommand({
     "With BLOCK all keys must be on [one shard](#keys-values-and-requests). Without it, shards are read one after another.",
   since: SINCE.collections,
   form: "streams",
-  tellsKeys: "every-other",
+  keysInReply: "every-other",
   ofKeys: argumentsOfStreams,
   waits: {
     forMs: blockedMs,
     ofKey: argumentsOfStream,
-    isServed(call, key) {
-      const stream = call.find(key, streamKind);
-      const after = idArgument(call.args.at(-1) ?? "");
+    isServed(context, key) {
+      const stream = context.find(key, streamKind);
+      const after = idArgument(context.args.at(-1) ?? "");
       if (stream === undefined || stream instanceof ErrorReply || after instanceof ErrorReply) return false;
       return hasEntriesAfter(stream, after);
     },
     /** `$` is the last entry of the moment at which the call came. */
-    kept(call) {
-      const keys = streamPositions(call.args);
-      return call.args.map((arg, at) => {
+    kept(context) {
+      const keys = streamPositions(context.args);
+      return context.args.map((arg, at) => {
         if (arg !== "$" || at < (keys[0] ?? 0) + keys.length) return arg;
-        const stream = call.find(call.arg(at - keys.length), streamKind);
+        const stream = context.find(context.arg(at - keys.length), streamKind);
         return idText(stream === undefined || stream instanceof ErrorReply ? FIRST_ID : stream.lastId);
       });
     },
   },
-  run(call) {
-    const options = readOptions(call.args);
+  run(context) {
+    const options = readOptions(context.args);
     if (options instanceof ErrorReply) return options;
     const allowance = new ReadBudget();
     const found: Reply[] = [];
     for (const { key, id } of options.streams) {
-      const stream = call.find(key, streamKind);
+      const stream = context.find(key, streamKind);
       if (stream instanceof ErrorReply) return stream;
       if (id === ">")
         return refusal(
@@ -70,7 +70,7 @@ export const XREAD = defineCommand({
       if (after instanceof ErrorReply) return after;
       const entries = stream === undefined ? [] : entriesAfter(stream, after, options.count, allowance);
       // The allowance has limited the search; the reply is not built yet.
-      const refused = call.spend(readSteps(entries));
+      const refused = context.spend(readSteps(entries));
       if (refused !== null) return refused;
       if (entries.length > 0) found.push(key, entries.map(entryReply));
     }

@@ -2,7 +2,7 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { events } from "../../shard/effects/key-events.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { Fields } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
@@ -42,29 +42,29 @@ export const XREADGROUP = defineCommand({
   notifies: events("stream", "xgroup-createconsumer"),
   replicates: replicateXreadgroup,
   form: "streams",
-  tellsKeys: "every-other",
+  keysInReply: "every-other",
   isTimed: true,
   waits: {
     forMs: blockedMs,
     ofKey: argumentsOfStream,
     /** That the stream or the group is gone is an answer, too. */
-    isServed(call, key) {
-      const stream = call.find(key, streamKind);
-      const options = readOptions(call.args);
+    isServed(context, key) {
+      const stream = context.find(key, streamKind);
+      const options = readOptions(context.args);
       if (stream === undefined || stream instanceof ErrorReply || options instanceof ErrorReply) return true;
       const group = stream.groups.find(options.group);
       return group === undefined || hasEntriesAfter(stream, group.lastId);
     },
   },
-  run(call) {
-    const options = readOptions(call.args);
+  run(context) {
+    const options = readOptions(context.args);
     if (options instanceof ErrorReply) return options;
-    const refused = refusalOfStreams(call, options) ?? chargeReads(call, options);
+    const refused = refusalOfStreams(context, options) ?? chargeReads(context, options);
     if (refused !== null) return refused;
     const allowance = new ReadBudget();
     const found: Reply[] = [];
     for (const { key, id } of options.streams) {
-      const entries = readAsConsumer(call, key, id, options, allowance);
+      const entries = readAsConsumer(context, key, id, options, allowance);
       if (entries instanceof ErrorReply) return entries;
       if (entries.length > 0 || !isForNew(id)) found.push(key, entries);
     }
@@ -73,9 +73,9 @@ export const XREADGROUP = defineCommand({
 });
 
 /** Why not all streams can be read, before any of them is. */
-function refusalOfStreams(call: ShardCall, { group, streams }: ReadOptions): ErrorReply | null {
+function refusalOfStreams(context: ShardContext, { group, streams }: ReadOptions): ErrorReply | null {
   for (const { key, id } of streams) {
-    const stream = call.find(key, streamKind);
+    const stream = context.find(key, streamKind);
     if (stream instanceof ErrorReply) return stream;
     if (stream?.groups.find(group) === undefined)
       return refusal(
@@ -92,40 +92,40 @@ function refusalOfStreams(call: ShardCall, { group, streams }: ReadOptions): Err
 }
 
 /** Charges all streams before the first one is changed. The entries are counted by reading them, which the allowance limits. */
-function chargeReads(call: ShardCall, options: ReadOptions): ErrorReply | null {
+function chargeReads(context: ShardContext, options: ReadOptions): ErrorReply | null {
   const { group, consumer, count, streams } = options;
   const allowance = new ReadBudget();
   let deliveries = 0;
   for (const { key, id } of streams) {
-    const stream = call.find(key, streamKind) as Stream;
+    const stream = context.find(key, streamKind) as Stream;
     const entries = isForNew(id)
       ? entriesAfter(stream, (stream.groups.find(group) as StreamGroup).lastId, count, allowance)
       : pendingAfter(stream, idArgument(id) as StreamId, options, allowance).map(
           ({ pending, fields = [] }) => ({ key: pending.id, fields }),
         );
-    const refused = call.spend(2 * readSteps(entries) + pendingSteps(1, group.length + consumer.length));
+    const refused = context.spend(2 * readSteps(entries) + pendingSteps(1, group.length + consumer.length));
     if (refused !== null) return refused;
     deliveries += entries.length;
   }
   // A stream that is named twice delivers further entries the second time.
   const isRepeated = streams.length > 1 && new Set(streams.map(({ key }) => key)).size < streams.length;
-  return chargeDeliveries(call, isRepeated ? ENTRIES_MAX : deliveries, group.length + consumer.length);
+  return chargeDeliveries(context, isRepeated ? ENTRIES_MAX : deliveries, group.length + consumer.length);
 }
 
 function readAsConsumer(
-  call: ShardCall,
+  context: ShardContext,
   key: string,
   id: string,
   options: ReadOptions,
   allowance: ReadBudget,
 ): readonly Reply[] | ErrorReply {
-  const open = call.open(key, streamKind);
+  const open = context.open(key, streamKind);
   if (open === undefined || open instanceof ErrorReply) return open ?? [];
   const stream = open.value;
-  const consumer = openConsumer(stream, options.group, options.consumer, call.nowMs);
+  const consumer = openConsumer(stream, options.group, options.consumer, context.nowMs);
   const found = isForNew(id)
-    ? deliver(stream, consumer, options, allowance, call.nowMs)
-    : deliverAgain(stream, idArgument(id) as StreamId, options, allowance, call.nowMs);
+    ? deliver(stream, consumer, options, allowance, context.nowMs)
+    : deliverAgain(stream, idArgument(id) as StreamId, options, allowance, context.nowMs);
   const event = consumerEvent(stream, options.group, consumer);
   stream.groups.saveConsumer(options.group, consumer);
   open.save(event);

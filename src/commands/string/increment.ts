@@ -1,11 +1,12 @@
-/** INCR, DECR, INCRBY and DECRBY: 64-bit counters. */
-
+/** Counters: INCR, DECR, INCRBY and DECRBY on 64-bit integers, and INCRBYFLOAT. */
+import { FAULTS } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { NOT_AN_INTEGER } from "../replies/error-text.ts";
-import { integerForm } from "../replies/reply-forms.ts";
-import { narrowed, parseInteger } from "../shared/number-arguments.ts";
+import { faultText, NOT_A_FLOAT, NOT_AN_INTEGER } from "../replies/error-text.ts";
+import { bulkForm, integerForm } from "../replies/reply-forms.ts";
+import { FLOAT_PRECISION } from "../shared/differences.ts";
+import { narrowed, parseFloat64, parseInteger } from "../shared/number-arguments.ts";
 
 const FLAGS = ["write", "denyoom", "fast"] as const;
 const INT64_MIN = -(2n ** 63n);
@@ -33,10 +34,10 @@ export const INCRBY = defineCommand({
   syntax: "key increment",
   summary:
     "Increments the integer value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
-  run(call) {
-    const by = parseInteger(call.arg(2));
-    if (by === null) call.refuse(NOT_AN_INTEGER);
-    else increment(call, by);
+  run(context) {
+    const by = parseInteger(context.arg(2));
+    if (by === null) context.refuse(NOT_AN_INTEGER);
+    else increment(context, by);
   },
 });
 
@@ -52,11 +53,11 @@ export const DECRBY = defineCommand({
   syntax: "key decrement",
   summary:
     "Decrements a number from the integer value of a key. Uses 0 as initial value if the key doesn't exist.",
-  run(call) {
-    const by = parseInteger(call.arg(2));
-    if (by === null) call.refuse(NOT_AN_INTEGER);
-    else if (by === INT64_MIN) call.refuse("ERR decrement would overflow");
-    else increment(call, typeof by === "number" ? 0 - by : narrowed(-by));
+  run(context) {
+    const by = parseInteger(context.arg(2));
+    if (by === null) context.refuse(NOT_AN_INTEGER);
+    else if (by === INT64_MIN) context.refuse("ERR decrement would overflow");
+    else increment(context, typeof by === "number" ? 0 - by : narrowed(-by));
   },
 });
 
@@ -72,11 +73,39 @@ function stepSpec(name: string, by: number, summary: string): CommandSpec {
     group: "string",
     syntax: "key",
     summary,
-    run: (call) => increment(call, by),
+    run: (context) => increment(context, by),
   });
 }
 
-function increment(call: CommandContext, by: number | bigint): void {
-  const key = call.arg(1);
-  call.writeKey(key, { type: "increment", key, by }, integerForm);
+function increment(context: CommandContext, by: number | bigint): void {
+  const key = context.arg(1);
+  context.writeKey(key, { type: "increment", key, by }, integerForm);
 }
+
+export const INCRBYFLOAT = defineCommand({
+  name: "incrbyfloat",
+  executes: "node",
+  arity: 3,
+  flags: ["write", "denyoom", "fast"],
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
+  group: "string",
+  syntax: "key increment:double",
+  summary:
+    "Increment the floating point value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
+  differences: FLOAT_PRECISION,
+  run(context) {
+    const by = parseFloat64(context.arg(2));
+    if (by === null) {
+      context.refuse(NOT_A_FLOAT);
+      return;
+    }
+    if (!Number.isFinite(by)) {
+      context.refuse(faultText(FAULTS["increment-nan"]));
+      return;
+    }
+    const key = context.arg(1);
+    context.writeKey(key, { type: "increment-float", key, by }, bulkForm);
+  },
+});

@@ -28,17 +28,17 @@ export const LCS = defineCommand({
   syntax: "key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
   summary: "Finds the longest common substring.",
   differences: "The product of the two lengths is at most 16,777,216.",
-  run(call) {
-    const { door, consistency, timeoutMs } = call;
+  run(context) {
+    const { shardApi, consistency, timeoutMs } = context;
     gather(
-      call,
-      [call.arg(1), call.arg(2)],
+      context,
+      [context.arg(1), context.arg(2)],
       (key, sink) =>
-        door.read(door.shardOf(key), { type: "get", key }, consistency, timeoutMs, {
+        shardApi.read(shardApi.shardOf(key), { type: "get", key }, consistency, timeoutMs, {
           reply: (value) => sink.reply(value instanceof ErrorReply ? NO_STRINGS : value),
           fail: (error) => sink.fail(error),
         }),
-      ([left, right]) => compare(call, String(left ?? ""), String(right ?? "")),
+      ([left, right]) => compare(context, String(left ?? ""), String(right ?? "")),
     );
   },
 });
@@ -74,37 +74,37 @@ function parseWanted(args: readonly string[]): Wanted | string {
   return wanted;
 }
 
-function compare(call: CommandContext, left: string, right: string): void {
-  const wanted = parseWanted(call.args);
+function compare(context: CommandContext, left: string, right: string): void {
+  const wanted = parseWanted(context.args);
   if (typeof wanted === "string") {
-    call.refuse(wanted);
+    context.refuse(wanted);
     return;
   }
   if ((left.length + 1) * (right.length + 1) > CELLS_MAX) {
-    call.refuse(`ERR the product of both lengths is too large: at most ${CELLS_MAX} bytes are allowed`);
+    context.refuse(`ERR the product of both lengths is too large: at most ${CELLS_MAX} bytes are allowed`);
     return;
   }
-  call.charge?.(Math.ceil(((left.length + 1) * (right.length + 1)) / CELLS_PER_STEP));
+  context.charge?.(Math.ceil(((left.length + 1) * (right.length + 1)) / CELLS_PER_STEP));
   const common = new LongestCommon(left, right);
   const goOn = (): void => {
-    if (common.goOn(CELLS_PER_TURN)) call.later(goOn);
-    else answer(call, common, wanted);
+    if (common.goOn(CELLS_PER_TURN)) context.later(goOn);
+    else answer(context, common, wanted);
   };
   goOn();
 }
 
 function answer(
-  call: CommandContext,
+  context: CommandContext,
   common: LongestCommon,
   { answer, lengthMin, withLengths }: Wanted,
 ): void {
   if (answer === "length") {
-    call.answer(integerForm, common.length);
+    context.answer(integerForm, common.length);
     return;
   }
   const { text, ranges } = common.trace();
   if (answer === "text") {
-    call.answer(bulkForm, text);
+    context.answer(bulkForm, text);
     return;
   }
   const matches: Reply[] = [];
@@ -113,5 +113,5 @@ function answer(
     if (length < lengthMin) continue;
     matches.push(withLengths ? [range.left, range.right, length] : [range.left, range.right]);
   }
-  call.answer(mapForm, ["matches", matches, "len", common.length]);
+  context.answer(mapForm, ["matches", matches, "len", common.length]);
 }

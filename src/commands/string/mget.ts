@@ -23,14 +23,14 @@ export const MGET = defineCommand({
   syntax: "key [key ...]",
   summary: "Atomically returns the string values of one or more keys.",
   differences: MULTI_KEY_READ,
-  run(call) {
-    const keys = keysOf(call.spec, call.args);
+  run(context) {
+    const keys = keysOf(context.spec, context.args);
     const values = new Array<Reply>(keys.count).fill(null);
     let bytes = 0;
     gatherByKey(
-      call,
+      context,
       keys,
-      reading(call, (part) => ({ type: "get-many", keys: part.keys })),
+      reading(context, (part) => ({ type: "get-many", keys: part.keys })),
       (answer, part) => {
         const found = replyArray(answer);
         for (const [at, position] of part.positions.entries()) {
@@ -39,12 +39,12 @@ export const MGET = defineCommand({
           if (typeof value === "string") bytes += value.length;
         }
         if (bytes > ANSWER_BYTES_MAX) {
-          call.refuse(
+          context.refuse(
             `ERR the values have more than ${ANSWER_BYTES_MAX} bytes, ask for fewer keys at a time`,
           );
         }
       },
-      () => call.answer(plainForm, values),
+      () => context.answer(plainForm, values),
     );
   },
 });

@@ -27,17 +27,17 @@ export const MSET = defineCommand({
   syntax: "key value [key value ...]",
   summary: "Atomically creates or modifies the string values of one or more keys.",
   differences: MULTI_KEY_WRITE,
-  run(call) {
-    if (!pairsFit(call)) return;
+  run(context) {
+    if (!pairsFit(context)) return;
     gatherByKey(
-      call,
-      keysOf(call.spec, call.args),
-      writing(call, ({ positions }) => {
-        const pairs = positions.map((position) => pairAt(call, position));
+      context,
+      keysOf(context.spec, context.args),
+      writing(context, ({ positions }) => {
+        const pairs = positions.map((position) => pairAt(context, position));
         return { type: "set-many", pairs, onlyIfAllAbsent: false };
       }),
       () => {},
-      () => call.ok(),
+      () => context.ok(),
     );
   },
 });
@@ -51,53 +51,53 @@ export const MSETNX = defineCommand({
   summary: "Atomically modifies the string values of one or more keys only when all keys don't exist.",
   differences:
     "Atomic across shards, but inside `MULTI` all keys must be on [one shard](#keys-values-and-requests). Takes at most 10,000 pairs.",
-  run(call) {
-    if (!pairsFit(call)) return;
-    const { count } = keysOf(call.spec, call.args);
+  run(context) {
+    if (!pairsFit(context)) return;
+    const { count } = keysOf(context.spec, context.args);
     if (count > KEYS_AT_ONCE_MAX) {
-      call.refuse(`ERR MSETNX takes up to ${KEYS_AT_ONCE_MAX} keys`);
+      context.refuse(`ERR MSETNX takes up to ${KEYS_AT_ONCE_MAX} keys`);
       return;
     }
-    const pairs = Array.from({ length: count }, (_, position) => pairAt(call, position));
+    const pairs = Array.from({ length: count }, (_, position) => pairAt(context, position));
     const keys = pairs.map(([key]) => key);
-    if (commonShard(call.door, keys) === null) storeOnMany(call, pairs);
-    else call.writeKey(call.arg(1), { type: "set-many", pairs, onlyIfAllAbsent: true }, integerForm);
+    if (commonShard(context.shardApi, keys) === null) storeOnMany(context, pairs);
+    else context.writeKey(context.arg(1), { type: "set-many", pairs, onlyIfAllAbsent: true }, integerForm);
   },
 });
 
 /** All or nothing over several shards: the condition is that every key is absent. */
-function storeOnMany(call: CommandContext, pairs: readonly Pair[]): void {
-  const transact = transactOf(call);
+function storeOnMany(context: CommandContext, pairs: readonly Pair[]): void {
+  const transact = transactOf(context);
   if (transact === null) {
-    call.refuse(CROSS_SLOT);
+    context.refuse(CROSS_SLOT);
     return;
   }
-  const { door, timeoutMs } = call;
-  const conditions = pairs.map(([key]) => ({ shard: door.shardOf(key), key, version: 0 }));
+  const { shardApi, timeoutMs } = context;
+  const conditions = pairs.map(([key]) => ({ shard: shardApi.shardOf(key), key, version: 0 }));
   const steps = pairs.map((pair) => {
     const command = { type: "set-many", pairs: [pair], onlyIfAllAbsent: false } as const;
-    return { shard: door.shardOf(pair[0]), command, query: null };
+    return { shard: shardApi.shardOf(pair[0]), command, query: null };
   });
   transact(steps, conditions, timeoutMs, {
     reply: (replies) => {
-      if (replies === null) call.answer(integerForm, 0);
-      else mergeUnlessRefused(call, replyArray(replies), () => call.answer(integerForm, 1));
+      if (replies === null) context.answer(integerForm, 0);
+      else mergeUnlessRefused(context, replyArray(replies), () => context.answer(integerForm, 1));
     },
-    fail: (error) => call.fail(error),
+    fail: (error) => context.fail(error),
   });
 }
 
-function pairAt(call: CommandContext, position: number): Pair {
-  return [call.arg(1 + 2 * position), call.arg(2 + 2 * position)];
+function pairAt(context: CommandContext, position: number): Pair {
+  return [context.arg(1 + 2 * position), context.arg(2 + 2 * position)];
 }
 
 /** Whether each key has a value, and one that may be stored; refuses the request otherwise. */
-function pairsFit(call: CommandContext): boolean {
-  const { args } = call;
+function pairsFit(context: CommandContext): boolean {
+  const { args } = context;
   if (args.length % 2 === 0) {
-    call.refuseArity();
+    context.refuseArity();
     return false;
   }
-  for (let at = 2; at < args.length; at += 2) if (!call.valueFits(call.arg(at))) return false;
+  for (let at = 2; at < args.length; at += 2) if (!context.valueFits(context.arg(at))) return false;
   return true;
 }

@@ -19,12 +19,12 @@ export const SETNX = defineCommand({
   group: "string",
   syntax: "key value",
   summary: "Set the string value of a key only when the key doesn't exist.",
-  run(call) {
-    const value = call.arg(2);
-    if (!call.valueFits(value)) return;
-    const key = call.arg(1);
+  run(context) {
+    const value = context.arg(2);
+    if (!context.valueFits(value)) return;
+    const key = context.arg(1);
     const condition = "if-absent";
-    call.writeKey(
+    context.writeKey(
       key,
       { type: "set", key, value, ttlMs: NO_TTL, condition, expectedVersion: 0, returnOld: false },
       presenceForm,
@@ -47,26 +47,26 @@ function expiringSet(name: string, unit: ExpiryUnit, unitName: string): CommandS
     group: "string",
     syntax: `key ${unitName} value`,
     summary: `Sets the string value and expiration time in ${unitName} of a key.`,
-    run: (call) => setExpiring(call, unit),
+    run: (context) => setExpiring(context, unit),
   });
 }
 
-function setExpiring(call: CommandContext, unit: ExpiryUnit): void {
-  const key = call.arg(1);
-  const time = call.arg(2);
-  const value = call.arg(3);
-  const invalid = invalidExpireTime(call.spec.name);
-  const ttlMs = parseExpiry(time, unit, call.door.wallMs(), invalid);
+function setExpiring(context: CommandContext, unit: ExpiryUnit): void {
+  const key = context.arg(1);
+  const time = context.arg(2);
+  const value = context.arg(3);
+  const invalid = invalidExpireTime(context.spec.name);
+  const ttlMs = parseExpiry(time, unit, context.shardApi.wallMs(), invalid);
   if (typeof ttlMs === "string") {
-    call.refuse(ttlMs);
+    context.refuse(ttlMs);
     return;
   }
   if (!isPositive(time)) {
-    call.refuse(invalid);
+    context.refuse(invalid);
     return;
   }
-  if (!call.valueFits(value)) return;
-  call.writeKey(
+  if (!context.valueFits(value)) return;
+  context.writeKey(
     key,
     { type: "set", key, value, ttlMs, condition: "always", expectedVersion: 0, returnOld: false },
     okForm,

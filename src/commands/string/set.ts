@@ -22,21 +22,21 @@ export const SET = defineCommand({
     "key value [NX|XX] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
   summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
   differences: TTL_LIMIT,
-  run(call) {
-    if (!call.valueFits(call.arg(2))) return;
-    if (call.args.length === 3) {
-      sendSet(call, NO_TTL, PLAIN);
+  run(context) {
+    if (!context.valueFits(context.arg(2))) return;
+    if (context.args.length === 3) {
+      sendSet(context, NO_TTL, PLAIN);
       return;
     }
-    const options = parseSetOptions(call.args);
+    const options = parseSetOptions(context.args);
     if (options === null) {
-      call.refuse(SYNTAX_ERROR);
+      context.refuse(SYNTAX_ERROR);
       return;
     }
-    const ttlMs = ttlOf(call, options);
-    if (typeof ttlMs === "string") call.refuse(ttlMs);
-    else if (ttlMs < KEEP_TTL || (ttlMs <= 0 && options.unit !== null)) sendExpiredSet(call, options);
-    else sendSet(call, ttlMs, options);
+    const ttlMs = ttlOf(context, options);
+    if (typeof ttlMs === "string") context.refuse(ttlMs);
+    else if (ttlMs < KEEP_TTL || (ttlMs <= 0 && options.unit !== null)) sendExpiredSet(context, options);
+    else sendSet(context, ttlMs, options);
   },
 });
 
@@ -89,37 +89,37 @@ const PLAIN: SetOptions = Object.freeze({
 const CONDITIONS = { NX: "if-absent", XX: "if-present" } as const;
 
 /** Milliseconds, or the error to answer. Zero or less with a unit means that the time has passed. */
-function ttlOf(call: CommandContext, options: SetOptions): number | string {
+function ttlOf(context: CommandContext, options: SetOptions): number | string {
   if (options.unit === null) return options.keepTtl ? KEEP_TTL : NO_TTL;
   const invalid = invalidExpireTime("set");
-  const ttlMs = parseExpiry(options.time, options.unit, call.door.wallMs(), invalid);
+  const ttlMs = parseExpiry(options.time, options.unit, context.shardApi.wallMs(), invalid);
   if (typeof ttlMs === "string") return ttlMs;
   return isPositive(options.time) ? ttlMs : invalid;
 }
 
 function sendSet(
-  call: CommandContext,
+  context: CommandContext,
   ttlMs: number,
   { condition, returnOld, unit, time }: SetOptions,
 ): void {
   const form = returnOld ? oldValueForm : condition === "always" ? okForm : okOrNullForm;
-  const key = call.arg(1);
-  const value = call.arg(2);
+  const key = context.arg(1);
+  const value = context.arg(2);
   const command = { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld } as const;
-  writeUntil(call, key, command, form, unit, time);
+  writeUntil(context, key, command, form, unit, time);
 }
 
 /** A value that has expired before it is stored: what is left of SET is the removal of the key, under its condition. */
-function sendExpiredSet(call: CommandContext, options: SetOptions): void {
-  const key = call.arg(1);
+function sendExpiredSet(context: CommandContext, options: SetOptions): void {
+  const key = context.arg(1);
   if (options.condition === "if-absent") {
-    if (options.returnOld) call.readKey(key, { type: "get", key }, bulkForm);
-    else call.readKey(key, { type: "exists", keys: [key] }, okUnlessFoundForm);
+    if (options.returnOld) context.readKey(key, { type: "get", key }, bulkForm);
+    else context.readKey(key, { type: "exists", keys: [key] }, okUnlessFoundForm);
   } else if (options.returnOld) {
-    call.writeKey(key, { type: "get-delete", key }, bulkForm);
+    context.writeKey(key, { type: "get-delete", key }, bulkForm);
   } else {
     const form = options.condition === "always" ? okForm : okIfFoundForm;
-    call.writeKey(key, { type: "delete", keys: [key] }, form);
+    context.writeKey(key, { type: "delete", keys: [key] }, form);
   }
 }
 

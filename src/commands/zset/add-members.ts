@@ -1,6 +1,6 @@
 /** Adds members to a sorted set, or gives them other scores, under the conditions of ZADD. */
 
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import type { OpenCollection, ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { SortedSet } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
@@ -20,8 +20,8 @@ export interface AddOptions {
 type Outcome = "added" | "changed" | "same" | "refused";
 
 /** Reply: how many are new, or changed as well if that is asked for. */
-export function addMembers(call: ShardCall, members: readonly Member[], options: AddOptions): Reply {
-  const set = openFor(call, options);
+export function addMembers(context: ShardContext, members: readonly Member[], options: AddOptions): Reply {
+  const set = openFor(context, options);
   if (set === undefined || set instanceof ErrorReply) return set ?? 0n;
   const adding = new Adding(set, options);
   adding.add(members, 0, members.length);
@@ -29,8 +29,12 @@ export function addMembers(call: ShardCall, members: readonly Member[], options:
 }
 
 /** Likewise, a piece at a time. */
-export function* addMany(call: ShardCall, members: readonly Member[], options: AddOptions): Work<Reply> {
-  const set = openFor(call, options);
+export function* addMany(
+  context: ShardContext,
+  members: readonly Member[],
+  options: AddOptions,
+): Work<Reply> {
+  const set = openFor(context, options);
   if (set === undefined || set instanceof ErrorReply) return set ?? 0n;
   const adding = new Adding(set, options);
   for (let from = 0; from < members.length; from += PIECE_MEMBERS / 4) {
@@ -69,8 +73,8 @@ class Adding {
 }
 
 /** Adds to the score of a member. Reply: the new one, or null when `options` forbid it. */
-export function incrementMember(call: ShardCall, [name, by]: Member, options: AddOptions): Reply {
-  const set = openFor(call, options);
+export function incrementMember(context: ShardContext, [name, by]: Member, options: AddOptions): Reply {
+  const set = openFor(context, options);
   if (set === undefined || set instanceof ErrorReply) return set ?? null;
   const sum = (set.value.get(name) ?? 0) + by;
   if (Number.isNaN(sum)) return refusal("ERR resulting score is not a number (NaN)");
@@ -80,11 +84,11 @@ export function incrementMember(call: ShardCall, [name, by]: Member, options: Ad
 }
 
 function openFor(
-  call: ShardCall,
+  context: ShardContext,
   { onlyPresent }: AddOptions,
 ): OpenCollection<SortedSet> | undefined | ErrorReply {
-  const key = call.arg(1);
-  return onlyPresent ? call.open(key, sortedSetKind) : call.openOrCreate(key, sortedSetKind);
+  const key = context.arg(1);
+  return onlyPresent ? context.open(key, sortedSetKind) : context.openOrCreate(key, sortedSetKind);
 }
 
 function addMember(set: SortedSet, member: string, score: number, options: AddOptions): Outcome {

@@ -12,7 +12,7 @@ import {
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, refusal } from "../../shard/reply.ts";
 import { NamePlaces } from "../../store/collections/name-places.ts";
 import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
@@ -45,8 +45,8 @@ export const ZINTERCARD = defineCommand({
   summary: "Returns the number of members of the intersect of multiple sorted sets.",
   since: SINCE.collections,
   price: priceAt(1, "inter"),
-  ...inSteps(membersAt(1), function* (call) {
-    const inputs = inputsOf(call, 1);
+  ...inSteps(membersAt(1), function* (context) {
+    const inputs = inputsOf(context, 1);
     if (inputs instanceof ErrorReply) return inputs;
     const [word, text, ...others] = inputs.options;
     let limit: number | ErrorReply = 0;
@@ -78,8 +78,8 @@ function combining(operation: Operation, summary: string): CommandSpec {
     since: SINCE.collections,
     form: (args) => (withScores(args.slice(2 + countedKeys(args, 1).length)) ? "scores" : "plain"),
     price: priceAt(1, operation),
-    ...inSteps(membersAt(1), function* (call) {
-      const inputs = inputsOf(call, 1);
+    ...inSteps(membersAt(1), function* (context) {
+      const inputs = inputsOf(context, 1);
       if (inputs instanceof ErrorReply) return inputs;
       const tellsScores = withScores(inputs.options);
       const options = inputs.options.filter((word) => word.toUpperCase() !== "WITHSCORES");
@@ -112,17 +112,17 @@ function storing(operation: Operation, summary: string): CommandSpec {
     // Redis may round sums of scores differently.
     replicates: operation === "diff" ? VERBATIM : BY_VALUE,
     price: priceAt(2, operation),
-    ...inSteps(membersAt(2), function* (call) {
-      const inputs = inputsOf(call, 2);
+    ...inSteps(membersAt(2), function* (context) {
+      const inputs = inputsOf(context, 2);
       if (inputs instanceof ErrorReply) return inputs;
       const { sets, options } = inputs;
       const how = operation === "diff" ? noOptions(options) : mergeOptions(options, sets.length);
       if (how instanceof ErrorReply) return how;
       const found = yield* combine(operation, sets, how);
       if (found instanceof ErrorReply) return found;
-      const result = call.create(sortedSetKind);
+      const result = context.create(sortedSetKind);
       yield* result.fill(yield* inOrder(found));
-      return call.store(call.arg(1), sortedSetKind, result) ?? result.size;
+      return context.store(context.arg(1), sortedSetKind, result) ?? result.size;
     }),
   });
 }
@@ -137,45 +137,45 @@ interface Input {
 const NOTHING: Input = { size: 0, members: () => withScore([], 1), scoreOf: () => undefined };
 
 /** How many members the sets behind the number of keys at `at` have together. */
-function membersAt(at: number): (call: ShardCall) => number {
-  return (call) => {
-    const inputs = inputsOf(call, at);
+function membersAt(at: number): (context: ShardContext) => number {
+  return (context) => {
+    const inputs = inputsOf(context, at);
     return inputs instanceof ErrorReply ? 0 : inputs.sets.reduce((sum, { size }) => sum + size, 0);
   };
 }
 
 /** The price of combining the sets behind the number of keys at `at`. */
-function priceAt(at: number, operation: Operation): (call: ShardCall) => number {
-  return (call) =>
+function priceAt(at: number, operation: Operation): (context: ShardContext) => number {
+  return (context) =>
     algebraPrice(
-      call,
+      context,
       operation,
-      countedKeys(call.args, at).map((key) => call.arg(key)),
+      countedKeys(context.args, at).map((key) => context.arg(key)),
     );
 }
 
 /** `numkeys key [key ...]` at `at`, and what follows. */
 function inputsOf(
-  call: ShardCall,
+  context: ShardContext,
   at: number,
 ): { readonly sets: readonly Input[]; readonly options: readonly string[] } | ErrorReply {
-  const { args } = call;
-  const count = integerArgument(call.arg(at));
+  const { args } = context;
+  const count = integerArgument(context.arg(at));
   if (count instanceof ErrorReply) return count;
   if (count < 1)
-    return refusal(`ERR at least 1 input key is needed for '${call.arg(0).toLowerCase()}' command`);
+    return refusal(`ERR at least 1 input key is needed for '${context.arg(0).toLowerCase()}' command`);
   if (count > args.length - at - 1) return SYNTAX_ERROR;
   const sets: Input[] = [];
   for (const key of args.slice(at + 1, at + 1 + count)) {
-    const input = inputOf(call, key);
+    const input = inputOf(context, key);
     if (input instanceof ErrorReply) return input;
     sets.push(input);
   }
   return { sets, options: args.slice(at + 1 + count) };
 }
 
-function inputOf(call: ShardCall, key: string): Input | ErrorReply {
-  const sorted = call.find(key, sortedSetKind);
+function inputOf(context: ShardContext, key: string): Input | ErrorReply {
+  const sorted = context.find(key, sortedSetKind);
   if (sorted === undefined) return NOTHING;
   if (!(sorted instanceof ErrorReply)) {
     return {
@@ -184,7 +184,7 @@ function inputOf(call: ShardCall, key: string): Input | ErrorReply {
       scoreOf: (name) => sorted.get(name),
     };
   }
-  const set = call.find(key, setKind);
+  const set = context.find(key, setKind);
   if (set === undefined || set instanceof ErrorReply) return set ?? NOTHING;
   return {
     size: set.size,

@@ -3,7 +3,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { countedKeys, secondsArgument, waitedMs } from "../../shard/execution/arguments.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import type { CommandSpec } from "../command-spec.ts";
@@ -30,16 +30,16 @@ export const BZMPOP = defineCommand({
   notifies: events("zset", "zpopmin", "zpopmax"),
   replicates: asCountedPop(2),
   form: "scored-list",
-  tellsKeys: "first",
+  keysInReply: "first",
   waits: {
     forMs: (args) => waitedMs(args[1]),
     ofKey: (args, key) => [...args.slice(0, 2), "1", key, ...args.slice(3 + countedKeys(args, 2).length)],
     isServed: hasSortedSet,
     undo: (_, [key, members]) => adding(key, members as readonly Member[]),
   },
-  run(call) {
-    const timeout = secondsArgument(call.arg(1));
-    return timeout instanceof ErrorReply ? timeout : popOfSome(call, 2);
+  run(context) {
+    const timeout = secondsArgument(context.arg(1));
+    return timeout instanceof ErrorReply ? timeout : popOfSome(context, 2);
   },
 });
 
@@ -58,17 +58,17 @@ function popping(name: string, isLast: boolean, which: string): CommandSpec {
     notifies: events("zset", isLast ? "zpopmax" : "zpopmin"),
     replicates: asSinglePop(isLast ? "ZPOPMAX" : "ZPOPMIN"),
     form: "scored-list",
-    tellsKeys: "first",
+    keysInReply: "first",
     waits: {
       forMs: (args) => waitedMs(args.at(-1)),
       ofKey: (_, key) => [name, key, "0"],
       isServed: hasSortedSet,
       undo: (_, [key, member, score]) => adding(key, [[member as string, score as number]]),
     },
-    run(call): Reply {
-      const timeout = secondsArgument(call.args.at(-1) ?? "");
+    run(context): Reply {
+      const timeout = secondsArgument(context.args.at(-1) ?? "");
       if (timeout instanceof ErrorReply) return timeout;
-      const popped = popOfFirst(call, call.args.slice(1, -1), 1, isLast);
+      const popped = popOfFirst(context, context.args.slice(1, -1), 1, isLast);
       return popped === null || popped instanceof ErrorReply ? popped : [popped[0], ...popped[1].flat()];
     },
   });
@@ -79,7 +79,7 @@ function adding(key: Reply | undefined, members: readonly Member[]): readonly st
   return ["zadd", key as string, "NX", ...members.flatMap(([name, score]) => [String(score), name])];
 }
 
-function hasSortedSet(call: ShardCall, key: string): boolean {
-  const set = call.find(key, sortedSetKind);
+function hasSortedSet(context: ShardContext, key: string): boolean {
+  const set = context.find(key, sortedSetKind);
   return set !== undefined && !(set instanceof ErrorReply);
 }

@@ -5,11 +5,11 @@ import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_MEMBER } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { forEachMember, tellEach } from "../shared/each-member.ts";
+import { forEachMember, lookUpEach } from "../shared/each-member.ts";
 import { type AddOptions, addMany, addMembers, incrementMember } from "./add-members.ts";
 import { scoreArgument } from "./score-arguments.ts";
 import type { Member } from "./scored-members.ts";
@@ -28,12 +28,12 @@ export const ZADD = defineCommand({
   notifies: events("zset", "zadd", "zincr"),
   replicates: VERBATIM,
   form: "scored",
-  effort: (call) => (call.args.length - 2) * (EFFORT_OF_MEMBER / 2),
-  *work(call) {
-    const given = givenMembers(call, false);
-    return given instanceof ErrorReply ? given : yield* addMany(call, given.members, given.options);
+  effort: (context) => (context.args.length - 2) * (EFFORT_OF_MEMBER / 2),
+  *work(context) {
+    const given = givenMembers(context, false);
+    return given instanceof ErrorReply ? given : yield* addMany(context, given.members, given.options);
   },
-  run: (call) => addScored(call, false),
+  run: (context) => addScored(context, false),
 });
 
 export const ZINCRBY = defineCommand({
@@ -49,7 +49,7 @@ export const ZINCRBY = defineCommand({
   notifies: events("zset", "zincr"),
   replicates: VERBATIM,
   form: "scored",
-  run: (call) => addScored(call, true),
+  run: (context) => addScored(context, true),
 });
 
 export const ZREM = defineCommand({
@@ -69,7 +69,7 @@ export const ZREM = defineCommand({
     kind: sortedSetKind,
     creates: false,
     width: 1,
-    change: (set, call, at) => set.delete(call.arg(at)),
+    change: (set, context, at) => set.delete(context.arg(at)),
   }),
 });
 
@@ -83,8 +83,8 @@ export const ZCARD = defineCommand({
   syntax: "key",
   summary: "Returns the number of members in a sorted set.",
   since: SINCE.collections,
-  run(call) {
-    const set = call.find(call.arg(1), sortedSetKind);
+  run(context) {
+    const set = context.find(context.arg(1), sortedSetKind);
     return set instanceof ErrorReply ? set : (set?.size ?? 0);
   },
 });
@@ -100,9 +100,9 @@ export const ZSCORE = defineCommand({
   summary: "Returns the score of a member in a sorted set.",
   since: SINCE.collections,
   form: "scored",
-  run(call) {
-    const set = call.find(call.arg(1), sortedSetKind);
-    return set instanceof ErrorReply ? set : (set?.get(call.arg(2)) ?? null);
+  run(context) {
+    const set = context.find(context.arg(1), sortedSetKind);
+    return set instanceof ErrorReply ? set : (set?.get(context.arg(2)) ?? null);
   },
 });
 
@@ -117,31 +117,31 @@ export const ZMSCORE = defineCommand({
   summary: "Returns the score of one or more members in a sorted set.",
   since: SINCE.collections,
   form: "scored",
-  ...tellEach(sortedSetKind, (set, member) => set?.get(member) ?? null),
+  ...lookUpEach(sortedSetKind, (set, member) => set?.get(member) ?? null),
 });
 
 /** `[options] score member [score member ...]` behind the key. */
-function addScored(call: ShardCall, increments: boolean): Reply {
-  const given = givenMembers(call, increments);
+function addScored(context: ShardContext, increments: boolean): Reply {
+  const given = givenMembers(context, increments);
   if (given instanceof ErrorReply) return given;
   const { members, options } = given;
   const [first] = members;
   return options.increments && first !== undefined
-    ? incrementMember(call, first, options)
-    : addMembers(call, members, options);
+    ? incrementMember(context, first, options)
+    : addMembers(context, members, options);
 }
 
 function givenMembers(
-  call: ShardCall,
+  context: ShardContext,
   increments: boolean,
 ): { readonly members: readonly Member[]; readonly options: GivenOptions } | ErrorReply {
-  const options = addOptions(call.args, increments);
+  const options = addOptions(context.args, increments);
   if (options instanceof ErrorReply) return options;
   const members: Member[] = [];
-  for (let at = options.at; at < call.args.length; at += 2) {
-    const score = scoreArgument(call.arg(at));
+  for (let at = options.at; at < context.args.length; at += 2) {
+    const score = scoreArgument(context.arg(at));
     if (score instanceof ErrorReply) return score;
-    members.push([call.arg(at + 1), score]);
+    members.push([context.arg(at + 1), score]);
   }
   return { members, options };
 }

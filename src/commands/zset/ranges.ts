@@ -5,7 +5,7 @@ import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
 import { EFFORT_AT_ONCE_MAX, inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { nameSteps, STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { ScoredMembers, SortedSet } from "../../store/collections/sorted-set.ts";
@@ -86,20 +86,20 @@ export const ZRANGESTORE = defineCommand({
   notifies: events("zset", "zrangestore"),
   replicates: VERBATIM,
   ...inSteps(
-    (call) => {
-      const range = rangeOptions(call.args.slice(3), BY_OPTIONS, false);
-      return range instanceof ErrorReply ? 0 : countMembers(call, call.arg(2), range);
+    (context) => {
+      const range = rangeOptions(context.args.slice(3), BY_OPTIONS, false);
+      return range instanceof ErrorReply ? 0 : countMembers(context, context.arg(2), range);
     },
-    function* (call) {
-      const range = rangeOptions(call.args.slice(3), BY_OPTIONS, false);
+    function* (context) {
+      const range = rangeOptions(context.args.slice(3), BY_OPTIONS, false);
       if (range instanceof ErrorReply) return range;
-      const found = yield* findMany(call, call.arg(2), range);
+      const found = yield* findMany(context, context.arg(2), range);
       if (found instanceof ErrorReply) return found;
-      const refused = call.spend(nameSteps(found.names));
+      const refused = context.spend(nameSteps(found.names));
       if (refused !== null) return refused;
-      const stored = call.create(sortedSetKind);
+      const stored = context.create(sortedSetKind);
       yield* stored.fill(found);
-      return call.store(call.arg(1), sortedSetKind, stored) ?? stored.size;
+      return context.store(context.arg(1), sortedSetKind, stored) ?? stored.size;
     },
   ),
 });
@@ -118,22 +118,22 @@ function ranging(name: string, fixed: FixedRange, syntax: string, summary: strin
     since: SINCE.collections,
     form: (args) =>
       args.some((arg, at) => at > 3 && arg.toUpperCase() === "WITHSCORES") ? "scores" : "plain",
-    effort(call) {
-      const set = call.find(call.arg(1), sortedSetKind);
+    effort(context) {
+      const set = context.find(context.arg(1), sortedSetKind);
       if (set === undefined || set instanceof ErrorReply || set.size <= EFFORT_AT_ONCE_MAX) return 0;
-      const range = rangeOptions(call.args.slice(2), fixed, true);
-      return range instanceof ErrorReply ? 0 : countMembers(call, call.arg(1), range);
+      const range = rangeOptions(context.args.slice(2), fixed, true);
+      return range instanceof ErrorReply ? 0 : countMembers(context, context.arg(1), range);
     },
-    *work(call) {
-      const range = rangeOptions(call.args.slice(2), fixed, true);
+    *work(context) {
+      const range = rangeOptions(context.args.slice(2), fixed, true);
       if (range instanceof ErrorReply) return range;
-      const found = yield* findMany(call, call.arg(1), range);
+      const found = yield* findMany(context, context.arg(1), range);
       return found instanceof ErrorReply ? found : yield* toldMany(found, range.withScores, range.isReverse);
     },
-    run(call): Reply {
-      const range = rangeOptions(call.args.slice(2), fixed, true);
+    run(context): Reply {
+      const range = rangeOptions(context.args.slice(2), fixed, true);
       if (range instanceof ErrorReply) return range;
-      const found = findMembers(call, call.arg(1), range);
+      const found = findMembers(context, context.arg(1), range);
       return found instanceof ErrorReply ? found : toldMembers(found, range.withScores);
     },
   });
@@ -190,25 +190,25 @@ function rangeOptions(
     : { find, isReverse: isReverse ?? false, limit: isByRank ? null : limit, withScores };
 }
 
-function findMembers(call: ShardCall, key: string, range: AskedRange): readonly Member[] | ErrorReply {
-  const set = call.find(key, sortedSetKind);
+function findMembers(context: ShardContext, key: string, range: AskedRange): readonly Member[] | ErrorReply {
+  const set = context.find(key, sortedSetKind);
   if (set === undefined || set instanceof ErrorReply) return set ?? [];
   const ranks = ranksIn(set, range);
   // The effort, and so the price, leaves out small sets.
   const unpriced = set.size <= EFFORT_AT_ONCE_MAX ? Math.min(ranks.end, set.size) - ranks.from : 0;
-  return call.spend(Math.max(0, unpriced) * STEPS_PER_RETURNED) ?? membersOf(set, ranks, range.isReverse);
+  return context.spend(Math.max(0, unpriced) * STEPS_PER_RETURNED) ?? membersOf(set, ranks, range.isReverse);
 }
 
-function countMembers(call: ShardCall, key: string, range: AskedRange): number {
-  const set = call.find(key, sortedSetKind);
+function countMembers(context: ShardContext, key: string, range: AskedRange): number {
+  const set = context.find(key, sortedSetKind);
   if (set === undefined || set instanceof ErrorReply) return 0;
   const { from, end } = ranksIn(set, range);
   return Math.min(end, set.size) - from;
 }
 
 /** In their order, whatever `range` says of it. */
-function* findMany(call: ShardCall, key: string, range: AskedRange): Work<ScoredMembers | ErrorReply> {
-  const set = call.find(key, sortedSetKind);
+function* findMany(context: ShardContext, key: string, range: AskedRange): Work<ScoredMembers | ErrorReply> {
+  const set = context.find(key, sortedSetKind);
   if (set === undefined || set instanceof ErrorReply) return set ?? { names: [], scores: [] };
   const { from, end } = ranksIn(set, range);
   if (Math.min(end, set.size) - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;

@@ -37,16 +37,16 @@ function ranking(name: string, isReverse: boolean, order: string): CommandSpec {
     summary: `Returns the index of a member in a sorted set ordered by ${order} scores.`,
     since: SINCE.collections,
     form: (args) => (args.length > 3 ? "scored-list" : "plain"),
-    run(call): Reply {
-      const { args } = call;
+    run(context): Reply {
+      const { args } = context;
       if (args.length > 4) return wrongArguments(name);
-      if (args.length === 4 && call.arg(3).toUpperCase() !== "WITHSCORE") return SYNTAX_ERROR;
-      const set = call.find(call.arg(1), sortedSetKind);
+      if (args.length === 4 && context.arg(3).toUpperCase() !== "WITHSCORE") return SYNTAX_ERROR;
+      const set = context.find(context.arg(1), sortedSetKind);
       if (set instanceof ErrorReply) return set;
-      const before = set?.rankOf(call.arg(2));
+      const before = set?.rankOf(context.arg(2));
       if (set === undefined || before === undefined) return null;
       const rank = isReverse ? set.size - 1 - before : before;
-      return args.length === 4 ? [BigInt(rank), set.get(call.arg(2)) ?? null] : rank;
+      return args.length === 4 ? [BigInt(rank), set.get(context.arg(2)) ?? null] : rank;
     },
   });
 }
@@ -63,10 +63,10 @@ function counting(name: string, kind: RangeKind, syntax: string, summary: string
     summary,
     differences: kind === "name" ? LEX_ORDER : undefined,
     since: SINCE.collections,
-    run(call): Reply {
-      const find = rangeFinder(kind, call.arg(2), call.arg(3));
+    run(context): Reply {
+      const find = rangeFinder(kind, context.arg(2), context.arg(3));
       if (find instanceof ErrorReply) return find;
-      const set = call.find(call.arg(1), sortedSetKind);
+      const set = context.find(context.arg(1), sortedSetKind);
       if (set === undefined || set instanceof ErrorReply) return set ?? 0;
       const { from, end } = find(set);
       return Math.max(0, end - from);

@@ -13,7 +13,7 @@ import {
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_MEMBER, inSteps } from "../../shard/execution/incremental.ts";
-import type { OpenCollection, ShardCall } from "../../shard/execution/shard-call.ts";
+import type { OpenCollection, ShardContext } from "../../shard/execution/shard-context.ts";
 import { removalSteps, STEPS_PER_CHANGED, scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
 import type { SortedSet } from "../../store/collections/sorted-set.ts";
@@ -46,14 +46,14 @@ export const ZMPOP = defineCommand({
   notifies: events("zset", "zpopmin", "zpopmax"),
   replicates: asCountedPop(1),
   form: "scored-list",
-  tellsKeys: "first",
-  run: (call) => popOfSome(call, 1),
+  keysInReply: "first",
+  run: (context) => popOfSome(context, 1),
 });
 
 /** ZMPOP whose number of keys stands at `at`. */
-export function popOfSome(call: ShardCall, at: number): Reply {
-  const told = popArguments(call.args, at, isHighest);
-  return told instanceof ErrorReply ? told : popOfFirst(call, told.keys, told.count, told.end);
+export function popOfSome(context: ShardContext, at: number): Reply {
+  const told = popArguments(context.args, at, isHighest);
+  return told instanceof ErrorReply ? told : popOfFirst(context, told.keys, told.count, told.end);
 }
 
 /** null: the word names no end. */
@@ -64,18 +64,18 @@ function isHighest(word: string): boolean | null {
 
 /** Takes up to `count` members from an end of the first of `keys` that has a sorted set: its key, and they. null: none has. */
 export function popOfFirst(
-  call: ShardCall,
+  context: ShardContext,
   keys: readonly string[],
   count: number,
   isLast: boolean,
 ): null | ErrorReply | readonly [key: string, members: readonly Member[]] {
   for (const key of keys) {
-    const set = call.open(key, sortedSetKind);
+    const set = context.open(key, sortedSetKind);
     if (set instanceof ErrorReply) return set;
     if (set === undefined) continue;
     const members =
-      call.spend(Math.min(count, set.value.size, MEMBERS_AT_ONCE_MAX) * STEPS_PER_CHANGED) ??
-      pop(call, set, count, isLast);
+      context.spend(Math.min(count, set.value.size, MEMBERS_AT_ONCE_MAX) * STEPS_PER_CHANGED) ??
+      pop(context, set, count, isLast);
     return members instanceof ErrorReply ? members : [key, members];
   }
   return null;
@@ -96,19 +96,19 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
     notifies: events("zset", name),
     replicates: VERBATIM,
     ...inSteps(
-      (call) => {
-        const set = call.find(call.arg(1), sortedSetKind);
-        const find = rangeFinder(kind, call.arg(2), call.arg(3));
+      (context) => {
+        const set = context.find(context.arg(1), sortedSetKind);
+        const find = rangeFinder(kind, context.arg(2), context.arg(3));
         return find instanceof ErrorReply || set === undefined || set instanceof ErrorReply
           ? 0
           : removed(set, find(set));
       },
-      (call) => removeMany(call, kind),
+      (context) => removeMany(context, kind),
       EFFORT_OF_MEMBER,
-      (call) => {
-        const find = rangeFinder(kind, call.arg(2), call.arg(3));
+      (context) => {
+        const find = rangeFinder(kind, context.arg(2), context.arg(3));
         if (find instanceof ErrorReply) return find;
-        const set = call.open(call.arg(1), sortedSetKind);
+        const set = context.open(context.arg(1), sortedSetKind);
         if (set === undefined || set instanceof ErrorReply) return set ?? 0;
         const { size } = set.value;
         const { from, end } = find(set.value);
@@ -118,7 +118,7 @@ function removing(name: string, kind: RangeKind, syntax: string, what: string): 
         } else {
           const members = membersOf(set.value, { from, end });
           if (members instanceof ErrorReply) return members;
-          const refused = call.spend(removalSteps(members.map(([name]) => name)));
+          const refused = context.spend(removalSteps(members.map(([name]) => name)));
           if (refused !== null) return refused;
           for (const [name] of members) set.value.delete(name);
         }
@@ -144,22 +144,22 @@ function popping(name: string, isLast: boolean, which: string): CommandSpec {
     replicates: VERBATIM,
     form: (args) => (args.length > 2 ? "scores" : "scored"),
     ...inSteps(
-      (call) => {
-        const set = call.find(call.arg(1), sortedSetKind);
-        const count = call.args.length === 3 ? positiveArgument(call.arg(2)) : 1;
+      (context) => {
+        const set = context.find(context.arg(1), sortedSetKind);
+        const count = context.args.length === 3 ? positiveArgument(context.arg(2)) : 1;
         if (count instanceof ErrorReply || set === undefined || set instanceof ErrorReply) return 0;
         const { from, end } = endOf(set, count, isLast);
         return end - from;
       },
-      (call) => popMany(call, isLast),
+      (context) => popMany(context, isLast),
       EFFORT_OF_MEMBER,
-      (call) => {
-        if (call.args.length > 3) return SYNTAX_ERROR;
-        const count = call.args.length === 2 ? 1 : positiveArgument(call.arg(2));
+      (context) => {
+        if (context.args.length > 3) return SYNTAX_ERROR;
+        const count = context.args.length === 2 ? 1 : positiveArgument(context.arg(2));
         if (count instanceof ErrorReply) return count;
-        const set = call.open(call.arg(1), sortedSetKind);
+        const set = context.open(context.arg(1), sortedSetKind);
         if (set === undefined || set instanceof ErrorReply) return set ?? [];
-        const members = pop(call, set, count, isLast);
+        const members = pop(context, set, count, isLast);
         return members instanceof ErrorReply ? members : toldMembers(members, true);
       },
     ),
@@ -168,7 +168,7 @@ function popping(name: string, isLast: boolean, which: string): CommandSpec {
 
 /** Takes up to `count` members from an end; or none and a fault, if they are too large for an answer. */
 function pop(
-  call: ShardCall,
+  context: ShardContext,
   set: OpenCollection<SortedSet>,
   count: number,
   isLast: boolean,
@@ -177,7 +177,7 @@ function pop(
   if (members instanceof ErrorReply || members.length === 0) return members;
   const names = members.map(([name]) => name);
   if (!fitsAnswer(names)) return FAULTS["value-too-large"];
-  const refused = call.spend(removalSteps(names));
+  const refused = context.spend(removalSteps(names));
   if (refused !== null) return refused;
   for (const name of names) set.value.delete(name);
   set.save(isLast ? "zpopmax" : "zpopmin");
@@ -195,31 +195,31 @@ function removed({ size }: SortedSet, { from, end }: RankRange): number {
 }
 
 /** As ZREMRANGEBYRANK and its like do it with many members. */
-function* removeMany(call: ShardCall, kind: RangeKind): Work<Reply> {
-  const find = rangeFinder(kind, call.arg(2), call.arg(3));
+function* removeMany(context: ShardContext, kind: RangeKind): Work<Reply> {
+  const find = rangeFinder(kind, context.arg(2), context.arg(3));
   if (find instanceof ErrorReply) return find;
-  const set = call.find(call.arg(1), sortedSetKind);
+  const set = context.find(context.arg(1), sortedSetKind);
   if (set === undefined || set instanceof ErrorReply) return set ?? 0;
   const { from, end } = find(set);
   if (end - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
-  const refused = call.spend(Math.floor((scanSteps(set.bytes) * (end - from)) / set.size));
+  const refused = context.spend(Math.floor((scanSteps(set.bytes) * (end - from)) / set.size));
   if (refused !== null) return refused;
-  call.replace(call.arg(1), sortedSetKind, yield* set.without(from, end));
+  context.replace(context.arg(1), sortedSetKind, yield* set.without(from, end));
   return end - from;
 }
 
 /** As ZPOPMIN and ZPOPMAX do it with many members. */
-function* popMany(call: ShardCall, isLast: boolean): Work<Reply> {
-  const count = positiveArgument(call.arg(2));
+function* popMany(context: ShardContext, isLast: boolean): Work<Reply> {
+  const count = positiveArgument(context.arg(2));
   if (count instanceof ErrorReply) return count;
-  const set = call.find(call.arg(1), sortedSetKind);
+  const set = context.find(context.arg(1), sortedSetKind);
   if (set === undefined || set instanceof ErrorReply) return set ?? [];
   const { from, end } = endOf(set, count, isLast);
   if (end - from > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
   const members = yield* set.range(from, end);
   if (!fitsAnswer(members.names)) return FAULTS["value-too-large"];
-  const refused = call.spend(removalSteps(members.names));
+  const refused = context.spend(removalSteps(members.names));
   if (refused !== null) return refused;
-  call.replace(call.arg(1), sortedSetKind, yield* set.without(from, end));
+  context.replace(context.arg(1), sortedSetKind, yield* set.without(from, end));
   return yield* toldMany(members, true, isLast);
 }

@@ -9,7 +9,7 @@ import {
   TOO_MANY_MEMBERS,
 } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import type { ShardCall } from "../../shard/execution/shard-call.ts";
+import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import type { ScoredMembers } from "../../store/collections/sorted-set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
@@ -31,18 +31,18 @@ export const ZRANDMEMBER = defineCommand({
   differences: RANDOM_COUNT_LIMIT,
   since: SINCE.collections,
   form: (args) => (args.length > 3 ? "scores" : "plain"),
-  ...inSteps(drawnCount, function* (call) {
-    const { args } = call;
+  ...inSteps(drawnCount, function* (context) {
+    const { args } = context;
     const withScores = args.length > 3;
-    const count = args.length === 2 ? null : drawCount(call.arg(2), withScores);
+    const count = args.length === 2 ? null : drawCount(context.arg(2), withScores);
     if (count instanceof ErrorReply) return count;
-    if (args.length > 4 || (withScores && call.arg(3).toUpperCase() !== "WITHSCORES")) return SYNTAX_ERROR;
-    const set = call.find(call.arg(1), sortedSetKind);
+    if (args.length > 4 || (withScores && context.arg(3).toUpperCase() !== "WITHSCORES")) return SYNTAX_ERROR;
+    const set = context.find(context.arg(1), sortedSetKind);
     if (set instanceof ErrorReply) return set;
     if (set === undefined) return count === null ? null : [];
     if (Math.min(count ?? 1, set.size) > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
     const drawn: ScoredMembers = { names: [], scores: [] };
-    for (const [at, rank] of drawRanks(set.size, count ?? 1, call.random).entries()) {
+    for (const [at, rank] of drawRanks(set.size, count ?? 1, context.random).entries()) {
       set.visit(rank, rank + 1, (name, score) => {
         drawn.names.push(name);
         drawn.scores.push(score);
@@ -64,13 +64,13 @@ export const ZSCAN = defineCommand({
   summary: "Iterates over members and scores of a sorted set.",
   differences: SCAN_LIMIT,
   since: SINCE.collections,
-  run: (call) => scanTable(call, sortedSetKind),
+  run: (context) => scanTable(context, sortedSetKind),
 });
 
 /** How many members ZRANDMEMBER will draw, at most. */
-function drawnCount(call: ShardCall): number {
-  const count = call.args.length > 2 ? drawCount(call.arg(2), false) : 1;
-  const set = call.find(call.arg(1), sortedSetKind);
+function drawnCount(context: ShardContext): number {
+  const count = context.args.length > 2 ? drawCount(context.arg(2), false) : 1;
+  const set = context.find(context.arg(1), sortedSetKind);
   if (count instanceof ErrorReply || set === undefined || set instanceof ErrorReply) return 0;
   return count < 0 ? -count : Math.min(count, set.size);
 }

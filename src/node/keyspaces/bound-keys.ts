@@ -6,7 +6,7 @@ import { CremaError } from "../../base/errors.ts";
 import { NO_SHARD, type ShardId } from "../../base/ids.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
 import type { ShardMap } from "../../placement/shard-map.ts";
-import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
 import type { Query } from "../../shard/query.ts";
 import { type Reply, refusal } from "../../shard/reply.ts";
@@ -86,7 +86,13 @@ export class BoundKeys implements RequestApi {
     else this.#door.readAcrossShards(questions, timeoutMs, sink);
   }
 
-  wait(shard: ShardId, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+  wait(
+    shard: ShardId,
+    call: CommandInvocation,
+    forMs: number,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall {
     if (shard !== NO_SHARD) return this.#door.wait(shard, call, forMs, timeoutMs, sink);
     sink.reply(REFUSED);
     return { stop: () => {}, leave: () => true };

@@ -4,7 +4,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { isRepeatable, isReversible } from "../../shard/blocking/blocked-clients.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
-import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { NO_WAIT, type ReplySink, type WaitingCall } from "../../shard/shard-api.ts";
 
@@ -25,7 +25,7 @@ export interface WaitingLine {
 }
 
 export class BlockedClient implements WaitingCall, ReplySink {
-  readonly call: CallArguments;
+  readonly call: CommandInvocation;
   /** For the shard to answer. */
   readonly timeoutMs: number;
   ticket = 0;
@@ -42,7 +42,7 @@ export class BlockedClient implements WaitingCall, ReplySink {
   #timer: Timer | null = null;
   #end: "none" | "time" | "left" | "answered" = "none";
 
-  constructor(line: WaitingLine, call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink) {
+  constructor(line: WaitingLine, call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink) {
     this.#line = line;
     this.call = call;
     this.timeoutMs = timeoutMs;
@@ -113,7 +113,7 @@ export class BlockedClient implements WaitingCall, ReplySink {
   }
 }
 
-function droppedError(commands: ShardCommands, { args }: CallArguments): CremaError {
+function droppedError(commands: ShardCommands, { args }: CommandInvocation): CremaError {
   const ambiguous = !isReversible(commands, args);
   const advice = ambiguous ? "entries may be pending for this consumer" : "entries may have been added since";
   return new CremaError(

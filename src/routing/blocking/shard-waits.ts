@@ -13,7 +13,7 @@ import type { Clock, Timer } from "../../ports/clock.ts";
 import { SILENCE_MS as DROPPED_AFTER_MS } from "../../replica/long-polls.ts";
 import { isReversible, UNKNOWN_TICKET, undoing } from "../../shard/blocking/blocked-clients.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
-import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
@@ -73,7 +73,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#putBacks = new UndoQueue(shard, writes, clock);
   }
 
-  wait(call: CallArguments, forMs: number, timeoutMs: number, sink: ReplySink): BlockedClient {
+  wait(call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink): BlockedClient {
     const client = new BlockedClient(this, call, forMs, timeoutMs, sink);
     this.begin(client);
     return client;

@@ -21,14 +21,14 @@ export class SlotCount implements ReplySink {
   constructor(request: Request, slot: number) {
     this.#request = request;
     this.#slot = slot;
-    this.#shard = request.door.shardMap.first;
+    this.#shard = request.shardApi.shardMap.first;
   }
 
   /** Answers the request, sooner or later. */
   begin(): void {
-    const { door, consistency, timeoutMs } = this.#request;
+    const { shardApi, consistency, timeoutMs } = this.#request;
     const query = { type: "scan", position: this.#position, count: LOOKED_AT_ONCE, pattern: "*" } as const;
-    door.read(this.#shard, query, consistency, timeoutMs, this);
+    shardApi.read(this.#shard, query, consistency, timeoutMs, this);
   }
 
   reply(value: Reply): void {
@@ -40,7 +40,7 @@ export class SlotCount implements ReplySink {
     for (const key of replyArray(keys ?? []) as readonly string[])
       if (slotOf(key) === this.#slot) this.#found.add(key);
     this.#position = replyNumber(position);
-    const next = this.#position === 0 ? this.#request.door.shardMap.next(this.#shard) : this.#shard;
+    const next = this.#position === 0 ? this.#request.shardApi.shardMap.next(this.#shard) : this.#shard;
     if (next === null) {
       this.#request.answer(integerForm, this.#found.size);
       return;

@@ -58,7 +58,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
 };
 
 function load(request: Request): void {
-  const { door, timeoutMs, client } = request;
+  const { shardApi, timeoutMs, client } = request;
   const source = request.arg(2);
   if (source.length > SCRIPT_BYTES_MAX) {
     request.refuse(
@@ -70,22 +70,22 @@ function load(request: Request): void {
   const command = { type: "load-script", name, source } as const;
   gather(
     request,
-    allShards(door),
-    (shard, sink) => door.write(shard, command, timeoutMs, sink),
+    allShards(shardApi),
+    (shard, sink) => shardApi.write(shard, command, timeoutMs, sink),
     () => request.answer(bulkForm, name),
   );
 }
 
 /** A script exists when it runs for all keys: each shard knows it, or would be told by this node. */
 function tellKnown(request: Request): void {
-  const { door, consistency, timeoutMs, client } = request;
+  const { shardApi, consistency, timeoutMs, client } = request;
   const { scripts } = client.services;
   const names = request.args.slice(2).map((name) => name.toLowerCase());
-  const shards = allShards(door);
+  const shards = allShards(shardApi);
   gather(
     request,
     shards,
-    (shard, sink) => door.read(shard, { type: "known-scripts", names }, consistency, timeoutMs, sink),
+    (shard, sink) => shardApi.read(shard, { type: "known-scripts", names }, consistency, timeoutMs, sink),
     (answers) => {
       const known = answers.map(replyArray);
       const runs = (name: string, at: number): boolean =>
@@ -104,12 +104,12 @@ function forget(request: Request): void {
     request.refuse("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     return;
   }
-  const { door, timeoutMs, client } = request;
+  const { shardApi, timeoutMs, client } = request;
   client.services.scripts.clear();
   gather(
     request,
-    allShards(door),
-    (shard, sink) => door.write(shard, { type: "forget-scripts" }, timeoutMs, sink),
+    allShards(shardApi),
+    (shard, sink) => shardApi.write(shard, { type: "forget-scripts" }, timeoutMs, sink),
     () => request.ok(),
   );
 }

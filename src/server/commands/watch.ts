@@ -27,7 +27,7 @@ export const WATCH = defineCommand<Request>({
   differences: `Watches at most 10,000 keys. ${SEE_TRANSACTIONS}`,
   since: SINCE.transactions,
   run(request) {
-    const { client, door, timeoutMs, args } = request;
+    const { client, shardApi, timeoutMs, args } = request;
     const { watched } = client;
     const added = new Set(args.slice(1).filter((key) => !watched.has(key)));
     if (client.transaction !== null) {
@@ -39,13 +39,13 @@ export const WATCH = defineCommand<Request>({
       return;
     }
     // While its version is not known, a key counts as changed: the client may send on without looking at a failure.
-    for (const key of added) watched.set(key, { shard: door.shardOf(key), key, version: NO_VERSION });
+    for (const key of added) watched.set(key, { shard: shardApi.shardOf(key), key, version: NO_VERSION });
     gatherByKey(
       request,
       keysOf(request.spec, args),
       {
         ask: ({ shard, keys }, sink) =>
-          door.read(shard, { type: "versions", keys, withExpiry: true }, "linearizable", timeoutMs, sink),
+          shardApi.read(shard, { type: "versions", keys, withExpiry: true }, "linearizable", timeoutMs, sink),
         // EXEC compares them.
         askAll: null,
       },

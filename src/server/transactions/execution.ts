@@ -23,7 +23,7 @@ export class Execution implements RequestOwner, ReplySink {
 
   constructor(exec: Request, commands: readonly QueuedCommand[]) {
     this.#exec = exec;
-    const steps = new RecordedSteps(exec.door);
+    const steps = new RecordedSteps(exec.shardApi);
     this.#steps = steps;
     const nowMs = performance.now();
     this.#requests = commands.map((command) => new QueuedRequest(exec.client, command, nowMs, this, steps));

@@ -5,21 +5,21 @@ import { Request, type RequestOwner } from "../request.ts";
 import type { QueuedCommand } from "./transaction.ts";
 
 export class QueuedRequest extends Request {
-  readonly #door: ShardApi;
+  readonly #shardApi: ShardApi;
 
   constructor(
     client: Client,
     { entry, args, database }: QueuedCommand,
     startedMs: number,
     owner: RequestOwner,
-    door: ShardApi,
+    shardApi: ShardApi,
   ) {
     super(client, entry, args, startedMs, owner);
-    this.#door = door;
+    this.#shardApi = shardApi;
     this.enter(database);
   }
 
-  override get door(): ShardApi {
-    return this.#door;
+  override get shardApi(): ShardApi {
+    return this.#shardApi;
   }
 }

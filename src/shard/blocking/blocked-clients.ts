@@ -10,8 +10,8 @@ import type { BootNonce } from "../../base/ids.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
-import { ShardCall } from "../execution/shard-call.ts";
 import type { ShardCommand, Waiting } from "../execution/shard-command.ts";
+import { ShardContext } from "../execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { NewsWanted, WaitLine, WaitRecord } from "./wait-line.ts";
@@ -61,7 +61,7 @@ export class BlockedClients implements WaitLine {
     if (spec instanceof ErrorReply) return spec;
     const { waits } = spec;
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
-    const call = new ShardCall(this.#shard, { args, atMs }, true);
+    const call = new ShardContext(this.#shard, { args, atMs }, true);
     const answer = this.#recorded(args, runCall(this.#shard, spec, { args, atMs }, true));
     if (answer !== null) return answer;
     const sinceMs = this.#shard.machineTimeMs;
@@ -188,10 +188,10 @@ export class BlockedClients implements WaitLine {
   }
 
   /** What `waiter` asks of `key` now. */
-  #callOf({ record, waiting }: Waiter, key: string, writes: boolean): ShardCall {
+  #callOf({ record, waiting }: Waiter, key: string, writes: boolean): ShardContext {
     const { args, sinceMs } = record;
     const atMs = record.atMs === 0 ? 0 : record.atMs + Math.floor(this.#shard.machineTimeMs - sinceMs);
-    return new ShardCall(this.#shard, { args: waiting.ofKey(args, key), atMs }, writes);
+    return new ShardContext(this.#shard, { args: waiting.ofKey(args, key), atMs }, writes);
   }
 
   #end(name: string): WaitRecord | undefined {
@@ -211,13 +211,16 @@ export class BlockedClients implements WaitLine {
       if (record === undefined) continue;
       const { args, answer } = record;
       if (typeof answer === "string") {
-        waitingOf(this.#shard.commands, args)?.moveBack?.(new ShardCall(this.#shard, { args }, true), answer);
+        waitingOf(this.#shard.commands, args)?.moveBack?.(
+          new ShardContext(this.#shard, { args }, true),
+          answer,
+        );
         this.#shard.effects?.applied(null, null);
       }
       const undo = undoing(this.#shard.commands, args, answer);
       const spec = undo === null ? null : checkedCommand(this.#shard.commands, undo);
       if (undo === null || spec === null || spec instanceof ErrorReply) continue;
-      this.#recorded(undo, spec.run(new ShardCall(this.#shard, { args: undo }, true)));
+      this.#recorded(undo, spec.run(new ShardContext(this.#shard, { args: undo }, true)));
     }
   }
 

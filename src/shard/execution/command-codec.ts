@@ -6,9 +6,9 @@ import { listFor } from "../../base/short-list.ts";
 import type { Payload } from "../log-op-spec.ts";
 import { keyPositions } from "./command-metadata.ts";
 import type { ShardCommands } from "./command-table.ts";
-import type { CallArguments } from "./shard-call.ts";
+import type { CommandInvocation } from "./shard-context.ts";
 
-export function writeArguments(writer: FieldWriter, call: CallArguments): void {
+export function writeArguments(writer: FieldWriter, call: CommandInvocation): void {
   const { args, atMs = 0, packedBytesMax, compressDepth } = call;
   const isPlain = packedBytesMax === undefined && compressDepth === undefined;
   writer.varint(atMs);
@@ -21,13 +21,13 @@ export function writeArguments(writer: FieldWriter, call: CallArguments): void {
   for (const arg of args) writeValue(writer, arg);
 }
 
-export function readArguments(reader: FieldReader): CallArguments {
+export function readArguments(reader: FieldReader): CommandInvocation {
   const { type: _, ...call } = readCall(reader);
   return call;
 }
 
 /** The same as a command or query. Every replica does this for each call, and to spread an object would take longest. */
-export function readCall(reader: FieldReader): CallArguments & { readonly type: "call" } {
+export function readCall(reader: FieldReader): CommandInvocation & { readonly type: "call" } {
   const atMs = reader.varint();
   const both = reader.varint();
   const packing = both % 2 === 0 ? null : readPacking(reader);
@@ -38,7 +38,7 @@ export function readCall(reader: FieldReader): CallArguments & { readonly type: 
   return packing === null ? call : { ...call, ...packing };
 }
 
-function readPacking(reader: FieldReader): Pick<CallArguments, "packedBytesMax" | "compressDepth"> {
+function readPacking(reader: FieldReader): Pick<CommandInvocation, "packedBytesMax" | "compressDepth"> {
   const packedBytesMax = reader.varint();
   const compressDepth = reader.varint();
   if (compressDepth > LIST_DEPTH_MAX) reader.fail(`invalid list compression depth ${compressDepth}`);
@@ -49,7 +49,7 @@ function readPacking(reader: FieldReader): Pick<CallArguments, "packedBytesMax" 
 }
 
 /** Names the keys among `args`, and everything else as values. */
-export function carryCall(args: readonly string[], payload: Payload, commands: ShardCommands): void {
+export function carryInvocation(args: readonly string[], payload: Payload, commands: ShardCommands): void {
   const spec = commands.find(args[0] ?? "");
   const keys = spec === undefined ? [] : keyPositions(spec, args);
   let next = 0;

@@ -2,12 +2,12 @@
 
 import type { LogOp } from "../log-op.ts";
 import type { Step } from "../transactions/step.ts";
-import type { CallArguments } from "./shard-call.ts";
+import type { CommandInvocation } from "./shard-context.ts";
 
 /** Not frozen: V8 walks frozen lists slowly. */
-const NONE: readonly CallArguments[] = [];
+const NONE: readonly CommandInvocation[] = [];
 
-export function callsIn(command: LogOp): readonly CallArguments[] {
+export function callsIn(command: LogOp): readonly CommandInvocation[] {
   switch (command.type) {
     case "call":
       return [command];
@@ -22,8 +22,8 @@ export function callsIn(command: LogOp): readonly CallArguments[] {
   }
 }
 
-function callsAmong(steps: readonly Step[]): readonly CallArguments[] {
-  let calls: CallArguments[] | null = null;
+function callsAmong(steps: readonly Step[]): readonly CommandInvocation[] {
+  let calls: CommandInvocation[] | null = null;
   for (const { command, query } of steps) {
     const called = command ?? query;
     if (called?.type !== "call") continue;

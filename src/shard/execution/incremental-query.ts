@@ -11,7 +11,7 @@ import { keyPositions } from "./command-metadata.ts";
 import { isLong } from "./effort.ts";
 import { ReadView } from "./read-view.ts";
 import { priceOf } from "./run-command.ts";
-import { ShardCall } from "./shard-call.ts";
+import { ShardContext } from "./shard-context.ts";
 
 export class IncrementalQuery {
   /** Of the last entry that it shows. */
@@ -34,9 +34,9 @@ export class IncrementalQuery {
     const keys = keyPositions(spec, args).map((at) => args[at] as string);
     if (lookUpMany(shard, keys, nowMs) instanceof ExpiredFirst) return null;
     const charges = new DeferredCharges(shard.entryMeter);
-    if (charges.spend(priceOf(spec, new ShardCall(shard, query, false)), 0) !== null) return null;
+    if (charges.spend(priceOf(spec, new ShardContext(shard, query, false)), 0) !== null) return null;
     const view = new ReadView(shard, keys, (spec.findPatterns?.(args).length ?? 0) > 0);
-    const call = new ShardCall(shard, query, false, charges);
+    const call = new ShardContext(shard, query, false, charges);
     call.enter(view);
     return new IncrementalQuery(shard.appliedIndex, spec.work(call), view);
   }

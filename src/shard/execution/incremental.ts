@@ -2,8 +2,8 @@
 
 import { finish, type Work } from "../../store/work.ts";
 import type { Reply } from "../reply.ts";
-import type { ShardCall } from "./shard-call.ts";
 import type { ShardCommand } from "./shard-command.ts";
+import type { ShardContext } from "./shard-context.ts";
 
 /** What takes more is done a piece at a time where that is possible: this is a few milliseconds. */
 export const EFFORT_AT_ONCE_MAX = 8_192;
@@ -18,16 +18,16 @@ type LongCall = Required<Pick<ShardCommand, "effort" | "run" | "work">>;
  * there are few: a replica may choose it or not, so both must have the same result.
  */
 export function inSteps(
-  members: (call: ShardCall) => number,
-  work: (call: ShardCall) => Work<Reply>,
+  members: (context: ShardContext) => number,
+  work: (context: ShardContext) => Work<Reply>,
   weight = EFFORT_OF_MEMBER,
-  brief?: (call: ShardCall) => Reply,
+  brief?: (context: ShardContext) => Reply,
 ): LongCall {
-  const effort = (call: ShardCall): number => members(call) * weight;
+  const effort = (context: ShardContext): number => members(context) * weight;
   return {
     effort,
     work,
-    run: (call) =>
-      brief !== undefined && effort(call) <= EFFORT_AT_ONCE_MAX ? brief(call) : finish(work(call)),
+    run: (context) =>
+      brief !== undefined && effort(context) <= EFFORT_AT_ONCE_MAX ? brief(context) : finish(work(context)),
   };
 }

@@ -12,7 +12,12 @@ import type { Work } from "../../store/work.ts";
 import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
 import { ErrorReply, type Reply, replyMemoryBytes } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { type CallArguments, type CallStage, type PlannedChange, ShardCall } from "./shard-call.ts";
+import {
+  type CommandInvocation,
+  type ExecutionStage,
+  type PlannedChange,
+  ShardContext,
+} from "./shard-context.ts";
 
 /** The entry that a call belongs to, and what earlier calls of it will have done. */
 export interface ComingEntry {
@@ -35,11 +40,11 @@ interface Look {
   readonly version: number | Planned;
 }
 
-export class Precomputation implements CallStage {
+export class Precomputation implements ExecutionStage {
   /** What the call has charged while it ran. */
   readonly charges: DeferredCharges;
   readonly #shard: ShardState;
-  readonly #call: CallArguments;
+  readonly #call: CommandInvocation;
   readonly #entry: ComingEntry;
   readonly #looks = new Map<string, Look>();
   readonly #changes: (readonly [PlannedChange, Planned])[] = [];
@@ -47,7 +52,7 @@ export class Precomputation implements CallStage {
   #seeds = 0;
   #reply: Reply = null;
 
-  constructor(shard: ShardState, call: CallArguments, entry: ComingEntry) {
+  constructor(shard: ShardState, call: CommandInvocation, entry: ComingEntry) {
     this.charges = new DeferredCharges(shard.entryMeter);
     this.#shard = shard;
     this.#call = call;
@@ -105,7 +110,7 @@ export class Precomputation implements CallStage {
     }
     charges.spend(steps, bytes);
     shard.skipSeeds(this.#seeds);
-    const call = new ShardCall(shard, this.#call, true);
+    const call = new ShardContext(shard, this.#call, true);
     for (const [change, planned] of this.#changes) {
       const refused = this.#change(call, change);
       if (refused instanceof ErrorReply) return refused;
@@ -114,7 +119,7 @@ export class Precomputation implements CallStage {
     return this.#reply;
   }
 
-  #change(call: ShardCall, { key, value, isNew, event }: PlannedChange): ErrorReply | null | undefined {
+  #change(call: ShardContext, { key, value, isNew, event }: PlannedChange): ErrorReply | null | undefined {
     if (typeof value === "string") return call.put(key, value);
     if (value === null) call.remove(key);
     else if (isNew) return call.store(key, collectionKindOf(value), value);

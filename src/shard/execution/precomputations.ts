@@ -19,7 +19,7 @@ import { EFFORT_AT_ONCE_MAX, EFFORT_OF_MEMBER } from "./incremental.ts";
 import { type ComingEntry, Precomputation } from "./precomputation.ts";
 import type { PrecomputedResults } from "./precomputed-results.ts";
 import { priceOf } from "./run-command.ts";
-import { ShardCall } from "./shard-call.ts";
+import { ShardContext } from "./shard-context.ts";
 
 /** What holds keys or waits for them, which the end of a transaction carries out. */
 export interface WaitingCalls {
@@ -140,7 +140,7 @@ export class Precomputations implements PrecomputedResults {
       const { work, run } = spec;
       if (work === undefined) continue;
       const precomputation = new Precomputation(this.#shard, each, entry);
-      const call = new ShardCall(this.#shard, each, false, precomputation.charges);
+      const call = new ShardContext(this.#shard, each, false, precomputation.charges);
       call.enter(precomputation);
       const isLongCall = (spec.effort?.(call) ?? 0) > EFFORT_AT_ONCE_MAX;
       if (!isLongCall && !takesAll) continue;

@@ -7,10 +7,10 @@ import { assert } from "../../base/assert.ts";
 import type { Entry, Keyspace } from "../../store/keyspace.ts";
 import { kindOf, type StoredValue } from "../../store/value-table.ts";
 import type { PreImageKeeper, ShardState } from "../shard-state.ts";
-import type { CallStage } from "./shard-call.ts";
+import type { ExecutionStage } from "./shard-context.ts";
 
 /** Close it: until then it may slow every change down a little. */
-export class ReadView implements CallStage, PreImageKeeper {
+export class ReadView implements ExecutionStage, PreImageKeeper {
   readonly #shard: ShardState;
   readonly #keyspace: Keyspace;
   readonly #revision: number;

@@ -5,24 +5,29 @@ import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { MEMBERS_AT_ONCE_MAX } from "./arguments.ts";
 import { EFFORT_OF_MEMBER } from "./incremental.ts";
-import { type CallArguments, ShardCall } from "./shard-call.ts";
 import type { ShardCommand } from "./shard-command.ts";
+import { type CommandInvocation, ShardContext } from "./shard-context.ts";
 
 /** The steps that a command is charged before it starts. It may charge more while it runs. */
-export function priceOf(spec: ShardCommand, call: ShardCall): number {
+export function priceOf(spec: ShardCommand, call: ShardContext): number {
   if (spec.price !== undefined) return spec.price(call);
   // Commands refuse more members than this by themselves, with an error that names the alternative.
   return Math.min(spec.effort?.(call) ?? 0, MEMBERS_AT_ONCE_MAX * EFFORT_OF_MEMBER) * STEPS_PER_RETURNED;
 }
 
-/** `writes`: as in {@link ShardCall}. Uses the result that was computed in advance if there is one and it still holds. */
-export function runCall(shard: ShardState, spec: ShardCommand, given: CallArguments, writes: boolean): Reply {
+/** `writes`: as in {@link ShardContext}. Uses the result that was computed in advance if there is one and it still holds. */
+export function runCall(
+  shard: ShardState,
+  spec: ShardCommand,
+  given: CommandInvocation,
+  writes: boolean,
+): Reply {
   const charges = new MeteredCharges(shard.entryMeter, given.args.length, spec.work !== undefined);
   if (spec.effort !== undefined || spec.price !== undefined) {
-    const refused = charges.spend(priceOf(spec, new ShardCall(shard, given, false)), 0);
+    const refused = charges.spend(priceOf(spec, new ShardContext(shard, given, false)), 0);
     if (refused !== null) return refused;
   }
   const computed =
     shard.precomputed.count === 0 ? undefined : shard.precomputed.carryOut(given.args, charges);
-  return computed === undefined ? spec.run(new ShardCall(shard, given, writes, charges)) : computed;
+  return computed === undefined ? spec.run(new ShardContext(shard, given, writes, charges)) : computed;
 }

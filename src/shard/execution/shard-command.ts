@@ -5,7 +5,7 @@ import { BY_VALUE, type CommandReplication } from "../effects/replication.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { CommandMetadata, KeyFlags } from "./command-metadata.ts";
-import type { ShardCall } from "./shard-call.ts";
+import type { ShardContext } from "./shard-context.ts";
 
 /**
  * How an answer is written, as far as its value does not tell. `plain`: strings, numbers, null and lists as they are. `list`: the same, but
@@ -15,7 +15,7 @@ import type { ShardCall } from "./shard-call.ts";
  * `scored`: as `plain`, but a number is a double, and a bigint a whole number;
  * `scored-list`: as that, with null as in `list`; `scores`: as that, in pairs; `places`: as that, with null for a place that there is not.
  */
-export type CallForm =
+export type ReplyShape =
   | "plain"
   | "list"
   | "set"
@@ -45,14 +45,14 @@ export interface Waiting {
   readonly keys?: (args: readonly string[]) => readonly number[];
   /** The same call for one of these keys. */
   readonly ofKey: (args: readonly string[], key: string) => readonly string[];
-  /** Whether `call`, which is for `key` alone, would find something to answer. Changes nothing. */
-  readonly isServed: (call: ShardCall, key: string) => boolean;
+  /** Whether `context`, which is for `key` alone, would find something to answer. Changes nothing. */
+  readonly isServed: (context: ShardContext, key: string) => boolean;
   /** Its arguments as they mean the same later. Default: as they are. */
-  readonly kept?: (call: ShardCall) => readonly string[];
+  readonly kept?: (context: ShardContext) => readonly string[];
   /** The call that puts back what its answer took. Left out: nothing has left the shard. */
   readonly undo?: (args: readonly string[], answer: readonly Reply[]) => readonly string[];
   /** Of a call that moves a text within the shard: moves it back, unless somebody has taken it from there. */
-  readonly moveBack?: (call: ShardCall, text: string) => void;
+  readonly moveBack?: (context: ShardContext, text: string) => void;
 }
 
 /** What every write declares about its changes. */
@@ -74,11 +74,11 @@ export interface ShardExecution {
   /** Its arguments without a database that they choose for a key, which gets its name there instead; or why they are refused. */
   readonly resolve?: (args: readonly string[]) => readonly string[] | ErrorReply;
   /** Where its answer names keys: it begins with one, or every other item is one. Left out: nowhere. */
-  readonly tellsKeys?: "first" | "every-other";
+  readonly keysInReply?: "first" | "every-other";
   /** Default: plain. */
-  readonly form?: CallForm | ((args: readonly string[]) => CallForm);
+  readonly form?: ReplyShape | ((args: readonly string[]) => ReplyShape);
   /** Of a family: what follows the name chooses one of these. */
-  readonly subcommands?: CallMembers;
+  readonly subcommands?: ShardSubcommands;
   /** It has to know the time, which comes with it so that all replicas have the same. */
   readonly isTimed?: boolean;
   /**
@@ -94,29 +94,29 @@ export interface ShardExecution {
   readonly asQuery?: (args: readonly string[]) => readonly string[] | null;
   readonly waits?: Waiting;
   /** How long it will take, told by the members that it goes through. Changes nothing, and takes little itself. Left out: never long. @see in-steps.ts */
-  readonly effort?: (call: ShardCall) => number;
+  readonly effort?: (context: ShardContext) => number;
   /**
    * Steps that the meter is charged before the command starts. Left out: they follow from {@link ShardExecution.effort}. A command without either calls
-   * {@link ShardCall.spend} before any work that is not proportional to its arguments.
+   * {@link ShardContext.spend} before any work that is not proportional to its arguments.
    */
-  readonly price?: (call: ShardCall) => number;
-  /** The same as {@link ShardExecution.run} a piece at a time. It finds all keys through `call`, and changes nothing before its last piece. */
-  readonly work?: (call: ShardCall) => Work<Reply>;
+  readonly price?: (context: ShardContext) => number;
+  /** The same as {@link ShardExecution.run} a piece at a time. It finds all keys through `context`, and changes nothing before its last piece. */
+  readonly work?: (context: ShardContext) => Work<Reply>;
   /** What it does, in the same way on every replica. A refused call changes nothing. */
-  readonly run: (call: ShardCall) => Reply;
+  readonly run: (context: ShardContext) => Reply;
 }
 
 /** One member of a family; what it does not say is as its family has it. */
-export interface CallMember {
+export interface ShardSubcommand {
   /** Arguments with both names; -n means at least n. */
   readonly arity: number;
   /** How to call it: its name in capitals, then as `ShardCommand.syntax`. */
   readonly usage: string;
   readonly summary: string;
   readonly keyFlags: KeyFlags;
-  readonly form?: CallForm;
-  readonly run: (call: ShardCall) => Reply;
+  readonly form?: ReplyShape;
+  readonly run: (context: ShardContext) => Reply;
 }
 
 /** By name in lower case. */
-export type CallMembers = Readonly<Record<string, CallMember>>;
+export type ShardSubcommands = Readonly<Record<string, ShardSubcommand>>;

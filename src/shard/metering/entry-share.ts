@@ -5,7 +5,7 @@
 
 import { checkedCommand } from "../execution/command-table.ts";
 import { priceOf } from "../execution/run-command.ts";
-import { ShardCall } from "../execution/shard-call.ts";
+import { ShardContext } from "../execution/shard-context.ts";
 import { isSingle, type LogOp } from "../log-op.ts";
 import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
 import { ErrorReply } from "../reply.ts";
@@ -56,5 +56,5 @@ function workOf(shard: ShardState, command: LogOp): number {
     return Math.max(rewritten, (spec.price?.(shard, command) ?? 0) * BYTES_PER_STEP);
   const called = checkedCommand(shard.commands, command.args);
   if (called instanceof ErrorReply || called.price === undefined) return rewritten;
-  return Math.max(rewritten, priceOf(called, new ShardCall(shard, command, false)) * BYTES_PER_STEP);
+  return Math.max(rewritten, priceOf(called, new ShardContext(shard, command, false)) * BYTES_PER_STEP);
 }

@@ -4,7 +4,7 @@ import type { BootNonce } from "../../base/ids.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { readArguments, writeArguments } from "../execution/command-codec.ts";
-import type { CallArguments } from "../execution/shard-call.ts";
+import type { CommandInvocation } from "../execution/shard-context.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { callOp } from "./call.ts";
@@ -13,7 +13,7 @@ import { callOp } from "./call.ts";
  * A call that waits if it finds nothing. Reply: that of the call, or null: then it waits under its ticket, and `wait-news` tells when it has its
  * answer. Needs `SINCE.blocking`.
  */
-export interface WaitOp extends CallArguments {
+export interface WaitOp extends CommandInvocation {
   readonly type: "wait";
   /** The life of the node that asks. */
   readonly owner: BootNonce;

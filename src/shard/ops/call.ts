@@ -3,13 +3,13 @@ import { overheadOf } from "../../store/memory-cost.ts";
 import { bytesOf, type StoredValue } from "../../store/value-table.ts";
 import { setKind } from "../../store/values/set.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
-import { carryCall, readCall, writeArguments } from "../execution/command-codec.ts";
+import { carryInvocation, readCall, writeArguments } from "../execution/command-codec.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
 import { effortOf } from "../execution/effort.ts";
 import { runCall } from "../execution/run-command.ts";
-import type { CallArguments } from "../execution/shard-call.ts";
 import type { MadeValue, ShardCommand } from "../execution/shard-command.ts";
+import type { CommandInvocation } from "../execution/shard-context.ts";
 import { growthOfValue, NO_GROWTH } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { ErrorReply } from "../reply.ts";
@@ -19,7 +19,7 @@ import type { ShardState } from "../shard-state.ts";
  * One of Redis' commands on collections, with its own arguments, name first. Reply: as it declares, or a fault. Needs
  * `SINCE.collections`.
  */
-export interface CallOp extends CallArguments {
+export interface CallOp extends CommandInvocation {
   readonly type: "call";
 }
 
@@ -46,7 +46,7 @@ export const callOp: LogOpSpec<CallOp> = {
     writeArguments(writer, op);
   },
   read: readCall,
-  carry: ({ args }, payload, commands) => carryCall(args, payload, commands),
+  carry: ({ args }, payload, commands) => carryInvocation(args, payload, commands),
   mayGrow,
   /** At most: who gives a member another value may add less. */
   growth(shard, op) {

@@ -1,8 +1,8 @@
-import { carryCall, readCall, writeArguments } from "../execution/command-codec.ts";
+import { carryInvocation, readCall, writeArguments } from "../execution/command-codec.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
-import type { CallArguments } from "../execution/shard-call.ts";
+import type { CommandInvocation } from "../execution/shard-context.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUpMany } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
@@ -12,7 +12,7 @@ import { ErrorReply, refusal } from "../reply.ts";
  * One of Redis' commands on collections that only read, with its own arguments, name first. Reply: as it declares, or a
  * fault. Needs `SINCE.collections`.
  */
-export interface CallQuery extends CallArguments {
+export interface CallQuery extends CommandInvocation {
   readonly type: "call";
 }
 
@@ -22,7 +22,7 @@ export const callQuery: QuerySpec<CallQuery> = {
   uses: true,
   write: writeArguments,
   read: readCall,
-  carry: ({ args }, payload, commands) => carryCall(args, payload, commands),
+  carry: ({ args }, payload, commands) => carryInvocation(args, payload, commands),
   answer({ shard }, query, nowMs) {
     const { args } = query;
     const spec = checkedCommand(shard.commands, args);

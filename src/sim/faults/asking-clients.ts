@@ -1,7 +1,7 @@
 /** Clients of one node that ask for one thing after the other, as the books that check their answers draw it. */
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
-import type { CallArguments } from "../../shard/execution/shard-call.ts";
+import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import { ErrorReply as Refusal, type Reply } from "../../shard/reply.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { FleetLife } from "../machine.ts";
@@ -65,7 +65,7 @@ export type Answer = Reply | "refused" | "unknown";
 /** Does a call whose key is its second argument, or where `keyAt` says. */
 export async function ask(
   { node: { router } }: FleetLife,
-  call: CallArguments,
+  call: CommandInvocation,
   how: "read" | "write",
   timeoutMs: number,
   keyAt = 1,

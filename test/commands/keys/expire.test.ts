@@ -57,3 +57,10 @@ describe("EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT", () => {
     expect(use.door.asked).toEqual([]);
   });
 });
+
+test("PERSIST removes an expiry and says whether there was one", async () => {
+  await use.ask("SET k v EX 100");
+  expect(await use.ask("PERSIST k")).toBe(1);
+  expect(await use.ask("PERSIST k")).toBe(0);
+  expect(await use.ask("TTL k")).toBe(-1);
+});

@@ -35,3 +35,15 @@ describe("counters", () => {
     expect(await use.ask("DECRBY n -9223372036854775808")).toEqual(refusal("ERR decrement would overflow"));
   });
 });
+
+test("INCRBYFLOAT answers the sum as the shortest decimal text", async () => {
+  expect(await use.ask("INCRBYFLOAT f 10.5")).toBe("10.5");
+  expect(await use.ask("INCRBYFLOAT f -0.5")).toBe("10");
+  expect(await use.ask("INCRBYFLOAT f 5.0e3")).toBe("5010");
+});
+
+test("INCRBYFLOAT refuses what is no finite number", async () => {
+  expect(await use.ask("INCRBYFLOAT f x")).toEqual(refusal("ERR value is not a valid float"));
+  expect(await use.ask("INCRBYFLOAT f nan")).toEqual(refusal("ERR value is not a valid float"));
+  expect(await use.ask("INCRBYFLOAT f -inf")).toEqual(refusal("ERR increment would produce NaN or Infinity"));
+});

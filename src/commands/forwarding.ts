@@ -3,7 +3,7 @@
 import { SINCE } from "../base/cluster-version.ts";
 import type { ShardId } from "../base/ids.ts";
 import { keyPositions } from "../shard/execution/command-metadata.ts";
-import type { CallForm, CallMembers, ShardCommand } from "../shard/execution/shard-command.ts";
+import type { ReplyShape, ShardCommand, ShardSubcommands } from "../shard/execution/shard-command.ts";
 import type { CallOp } from "../shard/ops/call.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { ShardApi } from "../shard/shard-api.ts";
@@ -33,7 +33,7 @@ import { commonShard, gather } from "./shared/scatter-gather.ts";
 import { withGroupsOf } from "./stream/arguments.ts";
 import { runSubcommand } from "./subcommands.ts";
 
-const FORMS: Readonly<Record<CallForm, ReplyForm>> = Object.freeze({
+const FORMS: Readonly<Record<ReplyShape, ReplyForm>> = Object.freeze({
   info: infoForm,
   infos: infosForm,
   list: listForm,
@@ -53,7 +53,7 @@ const FORMS: Readonly<Record<CallForm, ReplyForm>> = Object.freeze({
 /** Adds the node's part to a command that executes in the shard. */
 export function forwardedToShard(spec: ShardCommand): CommandSpec {
   const { subcommands: members, waits, ...metadata } = spec;
-  const run = (call: CommandContext): void => runCall(call, spec);
+  const run = (context: CommandContext): void => forward(context, spec);
   const subcommands = members === undefined ? null : subcommandsOf(members, run);
   return {
     ...metadata,
@@ -62,12 +62,12 @@ export function forwardedToShard(spec: ShardCommand): CommandSpec {
     // The keys that a pattern matches are not known in advance, so later writes of the same client must wait.
     order: spec.findPatterns === undefined ? "keys" : "alone",
     ...(waits === undefined ? {} : { mayWait: (args) => waits.forMs(args) !== null }),
-    run: subcommands === null ? run : (call) => runSubcommand(call, subcommands),
+    run: subcommands === null ? run : (context) => runSubcommand(context, subcommands),
     inShard: spec,
   };
 }
 
-function subcommandsOf(members: CallMembers, run: (call: CommandContext) => void): Subcommands {
+function subcommandsOf(members: ShardSubcommands, run: (context: CommandContext) => void): Subcommands {
   const all = Object.entries(members).map(([name, { arity, usage, summary }]): [string, Subcommand] => [
     name,
     { arity, usage, summary, run },
@@ -75,11 +75,11 @@ function subcommandsOf(members: CallMembers, run: (call: CommandContext) => void
   return Object.fromEntries(all);
 }
 
-function runCall(call: CommandContext, spec: ShardCommand): void {
-  const { door } = call;
-  const args = spec.resolve?.(call.args) ?? trimmingArguments(call, spec) ?? call.args;
+function forward(context: CommandContext, spec: ShardCommand): void {
+  const { shardApi } = context;
+  const args = spec.resolve?.(context.args) ?? trimmingArguments(context, spec) ?? context.args;
   if (args instanceof ErrorReply) {
-    call.reply(args);
+    context.reply(args);
     return;
   }
   const positions = keyPositions(spec, args);
@@ -87,30 +87,30 @@ function runCall(call: CommandContext, spec: ShardCommand): void {
   const patterns = (spec.findPatterns?.(args) ?? []).map((at) => args[at] as string);
   // One that is malformed may name no key. Any shard can say so.
   const [first = ""] = keys;
-  const form = formOf(call, spec);
+  const form = formOf(context, spec);
   const waitsMs = spec.waits?.forMs(args) ?? null;
-  if (keys.length > 1 && commonShard(door, keys) === null) {
-    if (spec.ofKeys === undefined || waitsMs !== null) call.refuse(CROSS_SLOT);
-    else readApart(call, spec.ofKeys, positions, form);
+  if (keys.length > 1 && commonShard(shardApi, keys) === null) {
+    if (spec.ofKeys === undefined || waitsMs !== null) context.refuse(CROSS_SLOT);
+    else readApart(context, spec.ofKeys, positions, form);
     return;
   }
-  if (patterns.some((pattern) => !staysOn(door, first, pattern))) {
-    call.refuse(PATTERN_ELSEWHERE);
+  if (patterns.some((pattern) => !staysOn(shardApi, first, pattern))) {
+    context.refuse(PATTERN_ELSEWHERE);
     return;
   }
-  const atMs = spec.isTimed ? Math.floor(door.wallMs()) : null;
-  if (waitsMs !== null && door.wait !== null && door.allows(SINCE.blocking)) {
-    call.waitForKey(first, atMs === null ? { args } : { args, atMs }, waitsMs, form);
+  const atMs = spec.isTimed ? Math.floor(shardApi.wallMs()) : null;
+  if (waitsMs !== null && shardApi.wait !== null && shardApi.allows(SINCE.blocking)) {
+    context.waitForKey(first, atMs === null ? { args } : { args, atMs }, waitsMs, form);
     return;
   }
   const asked = spec.flags.includes("write") ? (spec.asQuery?.(args) ?? null) : args;
-  if (asked === null) call.writeKey(first, withCompression(callOf(args, atMs), call, spec), form);
-  else if (call.isScripted === true && spec.findPatterns !== undefined)
-    call.readKey(first, { ...callOf(asked, atMs), isScripted: true }, form);
-  else call.readKey(first, callOf(asked, atMs), form);
+  if (asked === null) context.writeKey(first, withCompression(callOp(args, atMs), context, spec), form);
+  else if (context.isScripted === true && spec.findPatterns !== undefined)
+    context.readKey(first, { ...callOp(asked, atMs), isScripted: true }, form);
+  else context.readKey(first, callOp(asked, atMs), form);
 }
 
-function callOf(args: readonly string[], atMs: number | null): CallOp {
+function callOp(args: readonly string[], atMs: number | null): CallOp {
   return atMs === null ? { type: "call", args } : { type: "call", args, atMs };
 }
 
@@ -133,27 +133,27 @@ function trimmingArguments(
 /** How the answer is written. In another database than 0 the shard knows keys by names that the client does not. */
 function formOf({ args, database }: CommandContext, spec: ShardCommand): ReplyForm {
   const form = FORMS[typeof spec.form === "function" ? spec.form(args) : (spec.form ?? "plain")];
-  const { tellsKeys } = spec;
-  if (database === 0 || tellsKeys === undefined) return form;
-  return (writer, value) => form(writer, withKeys(value, tellsKeys));
+  const { keysInReply } = spec;
+  if (database === 0 || keysInReply === undefined) return form;
+  return (writer, value) => form(writer, withKeys(value, keysInReply));
 }
 
 /** Asks each shard for its own keys, and puts the answers together in the order of all keys. */
 function readApart(
-  call: CommandContext,
+  context: CommandContext,
   ofKeys: NonNullable<ShardCommand["ofKeys"]>,
   positions: readonly number[],
   form: ReplyForm,
 ): void {
-  const { args, door, consistency, timeoutMs } = call;
-  const shardOf = (at: number): ShardId => door.shardOf(call.arg(at));
+  const { args, shardApi, consistency, timeoutMs } = context;
+  const shardOf = (at: number): ShardId => shardApi.shardOf(context.arg(at));
   const shards = [...new Set(positions.map(shardOf))];
   gather(
-    call,
+    context,
     shards,
     (shard, sink) => {
       const own = positions.filter((at) => shardOf(at) === shard);
-      door.read(shard, { type: "call", args: ofKeys(args, own) }, consistency, timeoutMs, sink);
+      shardApi.read(shard, { type: "call", args: ofKeys(args, own) }, consistency, timeoutMs, sink);
     },
     (answers) => {
       const left = new Map<ShardId, Reply[]>();
@@ -161,16 +161,16 @@ function readApart(
       const all: Reply[] = [];
       for (const at of positions) {
         const own = left.get(shardOf(at)) ?? [];
-        if (own[0] === call.arg(at)) all.push(...own.splice(0, 2));
+        if (own[0] === context.arg(at)) all.push(...own.splice(0, 2));
       }
-      call.answer(form, all.length === 0 ? null : all);
+      context.answer(form, all.length === 0 ? null : all);
     },
   );
 }
 
 /** Whether all keys of `pattern` are on the shard of `key`: there is no other, or a hash tag in front of the asterisk says so. */
-function staysOn(door: ShardApi, key: string, pattern: string): boolean {
-  if (door.shardMap.count === 1) return true;
+function staysOn(shardApi: ShardApi, key: string, pattern: string): boolean {
+  if (shardApi.shardMap.count === 1) return true;
   const tag = /^[^{*]*\{([^}*]+)\}/.exec(pattern);
-  return tag !== null && door.shardOf(pattern) === door.shardOf(key);
+  return tag !== null && shardApi.shardOf(pattern) === shardApi.shardOf(key);
 }

@@ -1,4 +1,4 @@
-/** One call on its way through a shard: its arguments, and the keys as it may see and change them. */
+/** What a command that executes in the shard runs with: its arguments, and the keys that it may read and change. */
 
 import { assert } from "../../base/assert.ts";
 import { Random } from "../../base/random.ts";
@@ -14,8 +14,8 @@ import { ErrorReply, FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { refusalOfValue, store } from "../store-value.ts";
 
-/** What a call brings along. */
-export interface CallArguments {
+/** A command and its arguments, as the log carries them. */
+export interface CommandInvocation {
   /** Name first. */
   readonly args: readonly string[];
   /** When it was made, in whole milliseconds since 1970. Left out unless the call is timed. */
@@ -32,7 +32,7 @@ export interface CallArguments {
 }
 
 /** Where a call that pauses finds what it reads, as it was when the call began, and what becomes of its changes. */
-export interface CallStage {
+export interface ExecutionStage {
   valueOf(key: string): StoredValue | undefined;
   nextSeed(): number;
   change(change: PlannedChange): void;
@@ -48,26 +48,26 @@ export interface PlannedChange {
   readonly event?: string | undefined;
 }
 
-export class ShardCall {
+export class ShardContext {
   /** Name first. */
   readonly args: readonly string[];
   /** Milliseconds since 1970, for calls that are timed. */
   readonly nowMs: number;
-  /** As {@link CallArguments.isScripted}. */
+  /** As {@link CommandInvocation.isScripted}. */
   readonly isScripted: boolean;
-  /** {@link CallArguments.packedBytesMax}, or the default. */
+  /** {@link CommandInvocation.packedBytesMax}, or the default. */
   readonly packedBytesMax: number;
   readonly #shard: ShardState;
   readonly #writes: boolean;
   readonly #compressDepth: number;
   readonly #charges: Charges | null;
   #random: Random | null = null;
-  #stage: CallStage | null = null;
+  #stage: ExecutionStage | null = null;
 
   /** `writes`: it is part of an entry that is being applied. Otherwise it changes nothing. `charges`: null if the call is only inspected, or undoes another. */
   constructor(
     shard: ShardState,
-    { args, atMs = 0, isScripted, packedBytesMax = PACKED_BYTES_MAX, compressDepth = 0 }: CallArguments,
+    { args, atMs = 0, isScripted, packedBytesMax = PACKED_BYTES_MAX, compressDepth = 0 }: CommandInvocation,
     writes: boolean,
     charges: Charges | null = null,
   ) {
@@ -82,7 +82,7 @@ export class ShardCall {
   }
 
   /** From now on it may pause: what it reads and changes goes through `stage`. */
-  enter(stage: CallStage): void {
+  enter(stage: ExecutionStage): void {
     this.#stage = stage;
   }
 
@@ -148,7 +148,7 @@ export class ShardCall {
     return { value, save: (event) => this.#stage?.change({ key, value, isNew, event }) };
   }
 
-  /** An empty collection, for {@link ShardCall.store}. */
+  /** An empty collection, for {@link ShardContext.store}. */
   create<Value extends Collection>(kind: CollectionKind<Value>): Value {
     return kind.create(this.#nextSeed(), this.#compressDepth);
   }

@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { CremaError } from "../../../src/base/errors.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { BlockedClient, type WaitingLine } from "../../../src/routing/blocking/blocked-client.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
@@ -7,6 +8,7 @@ const TAKEN = ["list", "element"];
 
 function waiting() {
   const line = {
+    commands: SHARD_COMMANDS,
     clock: new VirtualClock(),
     begin: vi.fn(),
     fetch: vi.fn(),

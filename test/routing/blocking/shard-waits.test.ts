@@ -1,7 +1,9 @@
 /** What becomes of an element that was taken for a client which has gone. */
+
 import { expect, it } from "vitest";
 import { CremaError } from "../../../src/base/errors.ts";
 import { shardId } from "../../../src/base/ids.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { ShardWaits } from "../../../src/routing/blocking/shard-waits.ts";
 import type { ShardWrites } from "../../../src/routing/transactions/shard-writes.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
@@ -31,7 +33,13 @@ class AwayShard {
         else process.setTimer(Math.min(untilMs, 30_000), () => sink.fail(error));
       },
     };
-    this.waits = new ShardWaits(SHARD, {} as never, writes as unknown as ShardWrites, process);
+    this.waits = new ShardWaits(
+      SHARD,
+      {} as never,
+      writes as unknown as ShardWrites,
+      process,
+      SHARD_COMMANDS,
+    );
   }
 
   async pass(ms: number): Promise<void> {
@@ -76,7 +84,13 @@ it("is not denied to a client whose time is over while nobody knows whether it w
     replicas: () => [],
     channel: () => null,
   };
-  const waits = new ShardWaits(SHARD, nowhere as never, writes as unknown as ShardWrites, clock.process());
+  const waits = new ShardWaits(
+    SHARD,
+    nowhere as never,
+    writes as unknown as ShardWrites,
+    clock.process(),
+    SHARD_COMMANDS,
+  );
   const told: boolean[] = [];
   const client = {
     reply: () => told.push(false),
@@ -107,7 +121,13 @@ it("is put back when a fetch brings it after the call itself was overdue", async
     nowMs: 0,
     send: (_: unknown, command: LogOp, _ms: number, sink: ReplySink) => sent.push({ command, sink }),
   };
-  const waits = new ShardWaits(SHARD, {} as never, writes as unknown as ShardWrites, clock.process());
+  const waits = new ShardWaits(
+    SHARD,
+    {} as never,
+    writes as unknown as ShardWrites,
+    clock.process(),
+    SHARD_COMMANDS,
+  );
   waits.wait({ args: ["blpop", "jobs", "0"] }, 100, 1_000, { reply: () => {}, fail: () => {} });
   await clock.runUntil(() => sent.length === 2, 200);
   const [call, fetch] = sent;

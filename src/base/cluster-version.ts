@@ -64,7 +64,7 @@ export const SINCE = Object.freeze({
   skippedEntries: 3,
   /** Clock marks in log entries and snapshots, expiry times since 1970 in commands and snapshots, and the query `expiry`. */
   wallClockExpiry: 3,
-  /** The commands in `cache/locks`, the query `lock-news`, and the locks and tokens in snapshots. */
+  /** The commands in `shard/locks`, the query `lock-news`, and the locks and tokens in snapshots. */
   lockTable: 3,
   /** Rights of a script's caller that name subcommands and turn on the check of key patterns. */
   exactScriptRights: 3,

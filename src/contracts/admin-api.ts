@@ -1,5 +1,6 @@
 /**
- * What the doors (RESP, HTTP) need of a node, without promises on the way of a request.
+ * What the HTTP and Redis servers need of a node beyond data requests: status, administration and runtime
+ * configuration.
  */
 
 import type { AbortSignalLike } from "../base/abort-signal.ts";

@@ -1,9 +1,9 @@
 /**
- * Answers that wait for the link to one peer. They wait as what they are, references to what the shard holds, and not as bytes of a frame: a
- * hundred clients that read the same megabyte cost a hundred references, and the link never has much before it.
+ * Backpressure for responses to one peer. They wait as references to the shard's values, not as bytes of a frame, so a
+ * hundred reads of one megabyte cost a hundred references and the link's buffer stays short.
  *
- * A read for which too much waits, or that waited too long, is told to come back. Its asker is about to give up, and what is sent to nobody
- * makes all others late. What a write answers waits for as long as it takes: it is done, and nobody can be told otherwise.
+ * A read is refused as busy if too much is queued or it has waited too long: its caller is about to time out, and
+ * sending it would delay the others. The response to a write always waits, because the write has been applied.
  */
 import { BoundedQueue } from "../base/bounded-queue.ts";
 import type { ShardId } from "../base/ids.ts";

@@ -1,8 +1,8 @@
 /**
- * One client's socket: bytes to requests, answers to bytes, and no more of either than the limits allow. Reading stops
- * while too much is pending or the client does not read its answers; answers of one turn leave in one write.
+ * One client's socket: bytes to requests, and replies to bytes. It applies backpressure: reading stops while too many
+ * requests are pending or the client does not read its replies. The replies of one turn leave in one write.
  *
- * Nothing a client sends makes anything here throw: what cannot be understood is answered, counted and closed.
+ * No input makes this code throw. A protocol error is answered and counted, and closes the connection.
  */
 import type { Socket } from "node:net";
 import { CremaError } from "../base/errors.ts";
@@ -34,8 +34,8 @@ const SENT_PER_TURN_MAX = 4 * 1024 * 1024;
 const WITHHELD_BYTES_MAX = 4 * 1024;
 
 /** A request that is this large has to come from somebody known, as in Redis: strangers could fill the memory. */
-const STRANGER_ARGUMENTS_MAX = 10;
-const STRANGER_BULK_BYTES_MAX = 16_384;
+const UNAUTHENTICATED_ARGUMENTS_MAX = 10;
+const UNAUTHENTICATED_BULK_BYTES_MAX = 16_384;
 
 /** What the server does for its connections. */
 export interface ConnectionOwner {
@@ -284,7 +284,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
     if (!this.outputFull) this.#queue.beginTurn();
     if (this.#awaitingRoom.length > 0 && !this.#socketFull)
       for (const goOn of this.#awaitingRoom.splice(0)) goOn();
-    this.#regulate();
+    this.#applyBackpressure();
     if (this.#finishing && this.#queue.size === 0 && this.#writer.length === 0 && !this.#hasMore) this.#end();
   }
 
@@ -333,21 +333,21 @@ export class RespConnection implements RequestHandler, ClientConnection {
     if (this.#finishing) return;
     this.#arrivedMs = performance.now();
     this.client.lastRequestAtMs = services.door.wallMs();
-    const error = this.#parser.push(chunk) ?? this.#strangerError();
+    const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
     if (error !== null && !this.#finishing) this.#rejectProtocol(error);
-    this.#regulate();
+    this.#applyBackpressure();
   }
 
   /** Nobody knows who sends, nor has any answer to wait for that could change this. */
-  #strangerError(): string | null {
+  #unauthenticatedSizeError(): string | null {
     const isTooMuch =
-      this.#isStranger &&
+      this.#isUnauthenticated &&
       this.#queue.size === 0 &&
-      this.#parser.expectsMoreThan(STRANGER_ARGUMENTS_MAX, STRANGER_BULK_BYTES_MAX);
+      this.#parser.expectsMoreThan(UNAUTHENTICATED_ARGUMENTS_MAX, UNAUTHENTICATED_BULK_BYTES_MAX);
     return isTooMuch ? "Protocol error: a request of this size needs authentication first" : null;
   }
 
-  get #isStranger(): boolean {
+  get #isUnauthenticated(): boolean {
     return this.client.user === this.#owner.services.users.nobody;
   }
 
@@ -404,14 +404,14 @@ export class RespConnection implements RequestHandler, ClientConnection {
     this.finish();
   }
 
-  #regulate(): void {
+  #applyBackpressure(): void {
     const { limits } = this.#owner;
     const wanted =
       this.#queue.size < limits.pendingRequestsMax &&
       this.#pendingBytes < limits.pendingBytesMax &&
       !this.outputFull &&
       // A stranger has every answer before more is read.
-      (this.#queue.size === 0 || !this.#isStranger);
+      (this.#queue.size === 0 || !this.#isUnauthenticated);
     if (wanted === this.#reading || this.#dead) return;
     this.#reading = wanted;
     if (wanted) this.#socket.resume();

@@ -1,8 +1,8 @@
 /**
- * The state machine of one shard: log entries in, replies out. Given the same entries in the same order,
- * every replica reaches the same state. Time comes from the entries, and nothing here is random.
+ * The state machine of one shard: log entries in, replies out. Given the same entries in the same order, every replica
+ * reaches the same state. Time comes from the entries, and nothing here is random.
  *
- * This is the public face of the room. Nothing in it knows about Raft, sockets or clients.
+ * This is the public interface of the module. It knows nothing of Raft, sockets or clients.
  */
 
 import { assert } from "../base/assert.ts";

@@ -4,7 +4,7 @@
  * batch when it applies it.
  *
  * A session command consists of session, sequence, low water (varints), a tag, and the fields that the
- * command declares for this tag in `cache/commands/`. The format is part of the log and of the protocol.
+ * command declares for this tag in `shard/ops`. The format is part of the log and of the protocol.
  */
 import { SINCE } from "../base/cluster-version.ts";
 import { listFor } from "../base/short-list.ts";

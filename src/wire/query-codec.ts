@@ -1,6 +1,6 @@
 /**
  * The encoding of queries, for reads that are forwarded to another node: a tag, and the fields that the query
- * declares in `cache/queries/`.
+ * declares in `shard/queries`.
  */
 import type { Query } from "../shard/query.ts";
 import { querySpec, querySpecOfTag } from "../shard/query-table.ts";

@@ -16,6 +16,7 @@ import { DOCUMENTS } from "../docs/markdown.ts";
 import { ROUTES } from "../docs/routes.ts";
 import { withCommandTables } from "./commands-page.ts";
 import { ROOT, readSource } from "./imports.ts";
+import { MODULES } from "./modules.ts";
 import { optionsPage } from "./options-page.ts";
 
 const readme = readSource("README.md");
@@ -105,6 +106,18 @@ describe("CONTRIBUTING.md", () => {
       /^## Continuous integration$[\s\S]*?^## /m.exec(readSource("CONTRIBUTING.md")) ?? [];
     expect(steps).toContain("npm test");
     expect([...section.matchAll(/^\| `([^`]+)`/gm)].map(([, step]) => step)).toEqual(steps);
+  });
+});
+
+describe("docs/architecture.md", () => {
+  it("draws the folders of src in the order of the module list, with their purity", () => {
+    const drawn = [...readSource("docs/architecture.md").matchAll(/^(\w+)\/ .*?(pure|system)?$/gm)];
+    const folders = Object.keys(MODULES).filter(
+      (name) => existsSync(join(ROOT, "src", name)) && name !== "adapters",
+    );
+    expect(drawn.map(([, name, purity = "deterministic"]) => [name, purity])).toEqual(
+      folders.map((name) => [name, MODULES[name].purity]),
+    );
   });
 });
 

@@ -1,6 +1,6 @@
 /**
  * Redis' commands on hashes, lists, sets, sorted sets and streams, for programs: arguments in, a promise of the shard's reply out. What they mean
- * stands in `cache/calls`.
+ * stands in `src/commands`.
  */
 
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";

@@ -1,12 +1,14 @@
 /**
- * `getOrSet` and `getOrSetMany`: values that are loaded once for all callers in the cluster. Callers in one process share a flight. A call is
- * never given a value that was invalidated before it began: if the flight cannot vouch for that, the call starts over.
+ * `getOrSet` and `getOrSetMany`: cache stampede protection. A missing value is loaded once for all callers in the
+ * cluster, and callers in one process share one load. A call never returns a value that was invalidated before it
+ * began: if the load cannot prove that, the call starts over.
  * @see docs/decisions/0046-computed-values.md
  */
+
+import type { DataSource } from "../data-source.ts";
 import { ComputedCall, gaveUp, isOutage } from "./computed-call.ts";
 import { type Look, look, lookNear, type Place } from "./computed-lookup.ts";
 import { type GetOrSetOptions, type Load, type LoadMany, termsOf } from "./computed-options.ts";
-import type { DataSource } from "../data-source.ts";
 import { LoadBatch } from "./load-batch.ts";
 import { LoadFlight, type Outcome } from "./load-flight.ts";
 import { LoadRequests } from "./load-requests.ts";

@@ -1,11 +1,13 @@
 /**
- * One transaction over several shards, from the node that was asked. Every shard but the lowest prepares: it holds the keys and has changed
- * nothing. Then the lowest one decides, and the others end what they have prepared.
+ * The coordinator of two-phase commit, on the node that received a cross-shard transaction. Every shard but the lowest
+ * prepares: it locks its keys and changes nothing. The lowest shard then decides, and the others commit or abort.
  *
- * All are asked to prepare at once, without waiting for keys that others hold. If that fails they are asked one after the other, from the
- * highest down, and wait. So whoever waits for a shard holds only higher ones, and no two ever wait for each other.
+ * All participants first prepare at once, without waiting for locks. If that fails, they prepare one after the other
+ * from the highest shard down, and wait. A waiting transaction therefore holds only higher shards, which rules out
+ * deadlock.
  *
- * If all that prepare can foretell what they will answer, the caller is answered when the transaction is decided, and not when all is done.
+ * If all participants can predict their replies, the caller is answered at the decision instead of after the last
+ * commit.
  * @see docs/decisions/0033-transactions.md
  */
 import { CremaError } from "../../base/errors.ts";

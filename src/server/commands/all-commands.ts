@@ -1,4 +1,4 @@
-/** Every command that needs a connection, or the node. Those about data are in `redis/commands/`. */
+/** Every command that needs a connection, or the node. Those about data are in `src/commands`. */
 export { ACL } from "./acl.ts";
 export { AUTH } from "./auth.ts";
 export { BGREWRITEAOF } from "./bgrewriteaof.ts";

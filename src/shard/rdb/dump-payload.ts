@@ -1,6 +1,6 @@
 /**
- * Values as DUMP and RESTORE carry them from one Redis to another: the kind of value, the value, the version of the format, and a checksum. Written
- * is the form of Redis 7.0 that has the fewest parts; read is every form since Redis 2.6.
+ * The payload of DUMP and RESTORE: a value in the RDB format, the format version, and a checksum. Writes the simplest
+ * encodings of Redis 7.0, and reads every encoding since Redis 2.6.
  */
 
 import { SortedSet } from "../../store/collections/sorted-set.ts";

@@ -1,4 +1,4 @@
-/** Lengths and strings as a dump has them. Nothing is packed: a dump may also hold a string as it is. */
+/** Writes lengths and strings in the RDB format, without compression. */
 import type { Whole } from "../../store/collections/number-text.ts";
 
 export function lengthText(length: Whole): string {

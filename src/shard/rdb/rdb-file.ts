@@ -1,6 +1,6 @@
 /**
- * The file that Redis starts from and sends to its replicas, in the form of Redis 7.0: a head, libraries and keys in any order,
- * an end with a checksum. Values stand in it as in a dump.
+ * Writes the RDB file that Redis loads and sends to its replicas, in the format of Redis 7.0: a header, function
+ * libraries and keys in any order, and an end marker with a checksum. Values are encoded as in a DUMP payload.
  */
 import { databaseOf, keyOf } from "../../base/databases.ts";
 import type { SnapshotEntry } from "../snapshot/snapshot-record.ts";

@@ -1,6 +1,6 @@
 /**
- * The parts that a dump consists of: numbers of several widths, lengths, and strings. Whatever it claims is compared with what there is before
- * anything is made of it, for a dump comes from anybody.
+ * Reads the primitives of the RDB format: integers, lengths and strings. The input is untrusted, so each length is
+ * checked against the remaining bytes before anything is allocated.
  */
 
 import { narrowInt64 } from "../../base/integer-text.ts";

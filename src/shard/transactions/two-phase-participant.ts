@@ -1,7 +1,8 @@
 /**
- * The part that one shard has in transactions over several: what is prepared here and waits for its decision, what waits behind that, and what
- * was decided here and is not done everywhere yet. All of it is state that replicas share, moved by log entries alone.
- * @see docs/decisions/0033-transactions.md for why nothing is lost, done twice or seen by half
+ * A shard's side of two-phase commit: the transactions that are prepared here, the operations that wait for their key
+ * locks, and the decisions that have not reached all participants. All of it is replicated state, changed only by log
+ * entries.
+ * @see docs/decisions/0033-transactions.md
  */
 
 import { assert } from "../../base/assert.ts";

@@ -2,6 +2,9 @@
  * The cache as programs use it, whether they are a member of the cluster or a client of it. Everything that is built on keys is here once, for
  * both.
  */
+
+import type { CacheStats } from "./api/cache-api.ts";
+import type { CacheValue, Versioned } from "./api/cache-values.ts";
 import type { CollectionOptions } from "./api/collections/collection.ts";
 import { Hash } from "./api/collections/hash.ts";
 import { List } from "./api/collections/list.ts";
@@ -10,20 +13,18 @@ import { Stream } from "./api/collections/stream.ts";
 import { ValueSet } from "./api/collections/value-set.ts";
 import type { GetOrSetOptions, LoadMany } from "./api/computed/computed-options.ts";
 import { ComputedValues, type Load, type Place } from "./api/computed/computed-values.ts";
+import { invalidateTag } from "./api/computed/tags.ts";
 import type { DataSource } from "./api/data-source.ts";
 import { Election, type ElectionOptions } from "./api/locks/election.ts";
 import { Lock, type LockOptions, type TryLockOptions } from "./api/locks/lock.ts";
 import { Namespace, type NamespaceOptions } from "./api/namespace.ts";
 import { NearCaches } from "./api/near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./api/rate-limit.ts";
-import { invalidateTag } from "./api/computed/tags.ts";
-import type { CacheStats } from "./api/cache-api.ts";
-import type { CacheValue, Versioned } from "./api/cache-values.ts";
-import type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
-import type { Tracer } from "./contracts/tracing.ts";
 import type { Operation, ResultsOf } from "./api/transaction-operations.ts";
 import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
 import type { Watches } from "./changes/watches.ts";
+import type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
+import type { Tracer } from "./contracts/tracing.ts";
 
 /** What answers the calls. */
 export interface CacheSource extends DataSource {

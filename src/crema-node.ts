@@ -87,12 +87,12 @@ export class CremaNode extends CremaCache {
 
   /** The address of the Redis port, or null if it is closed. */
   get respAddress(): Address | null {
-    return this.#running.doors.respAddress;
+    return this.#running.servers.respAddress;
   }
 
   /** The address of the HTTP port, or null if it is closed. */
   get httpAddress(): Address | null {
-    return this.#running.doors.httpAddress;
+    return this.#running.servers.httpAddress;
   }
 
   /**

@@ -16,8 +16,8 @@ import {
 } from "@opentelemetry/api";
 import type { CremaError } from "./base/errors.ts";
 import type { NodeId, ShardId } from "./base/ids.ts";
-import type { CremaCache } from "./crema-cache.ts";
 import type { RequestSpan, ServedSpan, Tracer } from "./contracts/tracing.ts";
+import type { CremaCache } from "./crema-cache.ts";
 
 /** Options of {@link traceCalls}. */
 export interface TracingOptions {

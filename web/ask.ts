@@ -1,9 +1,10 @@
 /**
  * Asks the node that the page came from. The browser adds the password that it was given for the page.
  */
-import type { ClusterStatus, NodeEvent, RebalanceStatus } from "../src/index.ts";
+
 import type { HistoryAnswer } from "../src/http/history-answer.ts";
 import type { KeyList, KeyValue } from "../src/http/key-answers.ts";
+import type { ClusterStatus, NodeEvent, RebalanceStatus } from "../src/index.ts";
 
 const TIMEOUT_MS = 8_000;
 

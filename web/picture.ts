@@ -1,9 +1,10 @@
 /**
  * What the page knows, and who is told when that changes.
  */
-import type { ClusterStatus, RebalanceStatus } from "../src/index.ts";
+
 import type { HistoryAnswer } from "../src/http/history-answer.ts";
 import type { KeyList, KeyValue } from "../src/http/key-answers.ts";
+import type { ClusterStatus, RebalanceStatus } from "../src/index.ts";
 
 export type View = "cluster" | "load" | "keys";
 

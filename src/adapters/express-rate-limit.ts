@@ -1,8 +1,9 @@
 /**
  * A store for express-rate-limit, backed by a node or client.
  */
-import type { CremaCache } from "../crema-cache.ts";
+
 import { checkOptions } from "../contracts/call-options.ts";
+import type { CremaCache } from "../crema-cache.ts";
 import { type Count, CountedWindows } from "./counted-windows.ts";
 
 /** Options of {@link CremaRateLimitStore}. */

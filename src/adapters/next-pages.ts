@@ -1,8 +1,9 @@
 /**
  * The `cacheHandler` of Next.js: pages, responses of routes and fetched data, shared by all servers of a site.
  */
-import type { CremaCache } from "../crema-cache.ts";
+
 import type { Namespace } from "../api/namespace.ts";
+import type { CremaCache } from "../crema-cache.ts";
 import { type BuiltPages, buildIdOf, builtPagesOf, type NextServerContext } from "./next-build.ts";
 import { type Connect, type NextCacheOptions, NextSite, type SiteConnection } from "./next-site.ts";
 import type { Durations, Stamp } from "./next-tags.ts";

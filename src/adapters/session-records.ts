@@ -1,9 +1,10 @@
 /**
  * Sessions of web servers as keys: JSON, so that programs in other languages read them, too, and for as long as their cookies last.
  */
-import type { CremaCache } from "../crema-cache.ts";
+
 import type { Namespace } from "../api/namespace.ts";
 import { checkOptions } from "../contracts/call-options.ts";
+import type { CremaCache } from "../crema-cache.ts";
 
 /** Options of the session stores. */
 export interface SessionStoreOptions {

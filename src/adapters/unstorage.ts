@@ -1,8 +1,9 @@
 /**
  * A driver for unstorage, backed by a node or client.
  */
-import type { CremaCache } from "../crema-cache.ts";
+
 import { checkOptions } from "../contracts/call-options.ts";
+import type { CremaCache } from "../crema-cache.ts";
 
 /** Options of {@link cremaDriver}. */
 export interface CremaDriverOptions {

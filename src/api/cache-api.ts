@@ -78,17 +78,17 @@ export class CacheApi {
   /** Are told which key a caller is about to hear of that it was written; null: all of them. Keys are binary. */
   readonly writeListeners = new Set<(key: string | null) => void>();
   readonly collections: CollectionCommands;
-  readonly #door: EmbeddedApi;
+  readonly #shardApi: EmbeddedApi;
   /** Of a call that names none. */
   readonly requestTimeoutMs: number;
   readonly defaultTtlMs: number;
 
   constructor(
-    door: EmbeddedApi,
+    shardApi: EmbeddedApi,
     defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
   ) {
-    this.#door = door;
-    this.collections = new CollectionCommands(door, defaults.requestTimeoutMs);
+    this.#shardApi = shardApi;
+    this.collections = new CollectionCommands(shardApi, defaults.requestTimeoutMs);
     this.requestTimeoutMs = defaults.requestTimeoutMs;
     this.defaultTtlMs = defaults.defaultTtlMs;
   }
@@ -189,7 +189,7 @@ export class CacheApi {
   lookUpHere(key: string): StoredValue | null | undefined {
     const binaryKey = binaryFromText(key);
     const query: Query = { type: "get-versioned", key: binaryKey };
-    const reply = this.#door.readHere(this.#shardOf(binaryKey), query);
+    const reply = this.#shardApi.readHere(this.#shardOf(binaryKey), query);
     return reply === undefined ? undefined : storedOrNull(reply);
   }
 
@@ -269,10 +269,10 @@ export class CacheApi {
     const steps = operations.map((operation) =>
       stepOf(operation, this.defaultTtlMs, (key) => this.#shardOf(key)),
     );
-    const guards = removesGuards(this.#door) ? guardRemovals(steps) : [];
+    const guards = removesGuards(this.#shardApi) ? guardRemovals(steps) : [];
     const conditions = conditionsOf(options.ifVersions ?? {}, (key) => this.#shardOf(key));
     const reply = await promisedReply(
-      (sink) => this.#door.transact([...steps, ...further, ...guards], conditions, timeoutMs, sink),
+      (sink) => this.#shardApi.transact([...steps, ...further, ...guards], conditions, timeoutMs, sink),
       options.signal,
     );
     if (reply === null) return null;
@@ -305,10 +305,10 @@ export class CacheApi {
 
   /** Removes every key of the cluster but those in other databases of Redis clients than 0, shard by shard (not atomic over shards). Answers how many there were. */
   async clear(options: CallOptions = NO_OPTIONS): Promise<number> {
-    const command = clearing(this.#door, 0);
+    const command = clearing(this.#shardApi, 0);
     const removed = await allWrites(
       this.#askEveryShard(
-        (shard, sink) => this.#door.write(shard, command, this.#timeoutMs(options), sink),
+        (shard, sink) => this.#shardApi.write(shard, command, this.#timeoutMs(options), sink),
         options,
       ),
     ).finally(() => this.#tellWritten(null));
@@ -319,7 +319,7 @@ export class CacheApi {
   async entryCount(options: CallOptions = NO_OPTIONS): Promise<number> {
     const counts = await this.#everyShard(
       (shard, sink) =>
-        this.#door.read(shard, { type: "count" }, "linearizable", this.#timeoutMs(options), sink),
+        this.#shardApi.read(shard, { type: "count" }, "linearizable", this.#timeoutMs(options), sink),
       options,
     );
     return counts.reduce<number>((sum, count) => sum + (count as number), 0);
@@ -328,7 +328,7 @@ export class CacheApi {
   async stats(options: CallOptions = NO_OPTIONS): Promise<CacheStats> {
     const replies = await this.#everyShard(
       (shard, sink) =>
-        this.#door.read(shard, { type: "stats" }, "linearizable", this.#timeoutMs(options), sink),
+        this.#shardApi.read(shard, { type: "stats" }, "linearizable", this.#timeoutMs(options), sink),
       options,
     );
     const shards = replies.map((reply, shard) => {
@@ -355,7 +355,9 @@ export class CacheApi {
     ask: (shard: ShardId, sink: Parameters<RequestApi["write"]>[3]) => void,
     options: CallOptions,
   ): Promise<Reply>[] {
-    return this.#door.shardMap.ids.map((shard) => promisedReply((sink) => ask(shard, sink), options.signal));
+    return this.#shardApi.shardMap.ids.map((shard) =>
+      promisedReply((sink) => ask(shard, sink), options.signal),
+    );
   }
 
   /** `key`, here and below, is binary. What is wrong with it is thrown. */
@@ -370,7 +372,7 @@ export class CacheApi {
     const timeoutMs = this.#timeoutMs(options, known);
     const isHeard = this.writeListeners.size > 0;
     return promisedResult(
-      (sink) => writeWithGuard(this.#door, shard, command, timeoutMs, sink),
+      (sink) => writeWithGuard(this.#shardApi, shard, command, timeoutMs, sink),
       isHeard ? (reply) => this.#written(key, reply, resultOf) : resultOf,
       options.signal,
     );
@@ -389,7 +391,7 @@ export class CacheApi {
     const shard = this.#shardOf(key);
     const timeoutMs = this.#timeoutMs(options);
     return promisedReply(
-      (sink) => this.#door.read(shard, query, consistency, timeoutMs, sink),
+      (sink) => this.#shardApi.read(shard, query, consistency, timeoutMs, sink),
       options.signal,
     );
   }
@@ -403,7 +405,7 @@ export class CacheApi {
   #peek(key: string): Reply | undefined {
     const binaryKey = binaryFromText(key);
     const shard = this.#shardOf(binaryKey);
-    const reply = this.#door.readHere(shard, { type: "get", key: binaryKey });
+    const reply = this.#shardApi.readHere(shard, { type: "get", key: binaryKey });
     if (reply instanceof ErrorReply) throw faultError(reply);
     return reply;
   }
@@ -412,7 +414,7 @@ export class CacheApi {
   #shardOf(key: string): ShardId {
     const error = keyError(key);
     if (error !== null) throw error;
-    return this.#door.shardOf(key);
+    return this.#shardApi.shardOf(key);
   }
 
   #timeoutMs(options: CallOptions, known: object = CALL_OPTIONS): number {

@@ -27,18 +27,18 @@ export function guardRemovals(steps: readonly TransactionStep[]): TransactionSte
 
 /** As `door.write`, and removes the guard of a key that `command` sets or deletes. */
 export function writeWithGuard(
-  door: RequestApi,
+  shardApi: RequestApi,
   shard: ShardId,
   command: LogOp,
   timeoutMs: number,
   sink: ReplySink,
 ): void {
-  if (!removesGuards(door) || (command.type !== "set" && command.type !== "delete")) {
-    door.write(shard, command, timeoutMs, sink);
+  if (!removesGuards(shardApi) || (command.type !== "set" && command.type !== "delete")) {
+    shardApi.write(shard, command, timeoutMs, sink);
     return;
   }
   const step = { shard, command, query: null };
-  door.transact([step, ...guardRemovals([step])], [], timeoutMs, {
+  shardApi.transact([step, ...guardRemovals([step])], [], timeoutMs, {
     reply: (reply) => sink.reply(Array.isArray(reply) ? (reply[0] as Reply) : reply),
     fail: (error) => sink.fail(error),
   });

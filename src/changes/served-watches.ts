@@ -3,13 +3,13 @@
  * the watcher is told so when there is room again, and goes on after what it has seen.
  */
 import type { ShardId } from "../base/ids.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
 import type { Channel } from "../transport/channel.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_WATCH } from "../wire/frame-types.ts";
 import { readShardId } from "../wire/id-codec.ts";
 import { PrefixIndex } from "./prefix-index.ts";
-import type { Replicas } from "../replica/shard-service.ts";
 import { OP_CHANGE, OP_ENDED, OP_NOTE, OP_STARTED, writeChange } from "./watch-frames.ts";
 
 /** Watches served to other nodes over one link. */

@@ -13,13 +13,13 @@ import type { NodeEvent } from "./node-events.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./status.ts";
 
-/** What may be changed of a node while it runs. It holds until the process ends. */
+/** The settings that can change while a node runs. Changes last until the process ends. */
 export interface RuntimeConfig {
-  /** Accounted bytes of all replicas that the node may hold; 0: as many as come. */
+  /** Accounted bytes of all replicas that the node may hold; 0: no limit. */
   maxMemoryBytes: number;
-  /** What gives way at its limits. */
+  /** What is evicted at the limit. */
   evictionPolicy: "lru" | "lfu" | "none";
-  /** Settles when the nodes that lead its shards obey both, too, or do not answer. */
+  /** Settles when the leaders of this node's shards have both settings, or have timed out. */
   readonly limitKnown: Promise<void>;
   /** The limit leaves no room for even the smallest key. */
   readonly isFull: boolean;
@@ -31,7 +31,7 @@ export interface BackupSink {
   write(chunk: Uint8Array): void | Promise<void>;
 }
 
-/** What the operator's doors (HTTP, CLI) need beyond requests. Orders go to the log with who gave them (`by`): "over HTTP from 10.0.0.9:51234". */
+/** Status and administration. Each change is logged with its origin (`by`): "over HTTP from 10.0.0.9:51234". */
 export interface AdminApi {
   readonly nodeId: NodeId;
   /** null until the node belongs to a cluster. */
@@ -48,7 +48,7 @@ export interface AdminApi {
   /** By shard: who leads it, as far as this node knows. */
   leaders(): readonly (NodeId | null)[];
   metrics(): NodeMetrics;
-  /** What the HTTP door of `member` answers to `question` about its figures; null: it has none. @see MemberMetrics.ask */
+  /** The response of the HTTP server of `member` to a query for its metrics; null if it has none. @see MemberMetrics.ask */
   metricsOf(member: NodeId, question: unknown): Promise<unknown>;
   /** Calls `listener` for every event from now on; returns how to stop. */
   onEvent(listener: (event: NodeEvent) => void): () => void;
@@ -74,7 +74,7 @@ export interface AdminApi {
   /** Writes the section of one shard, as `wire/backup/backup-codec.ts` describes it. @see Backups.send */
   backupShard(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void>;
   /** All keys and their changes, for a replica of Redis. @see Feeds.open */
-  openFeed(wishes: FeedOptions): Feed;
+  openFeed(options: FeedOptions): Feed;
   /**
    * Stops or resumes moving replicas for the sake of balance; resolves once it is committed. What has begun is finished, and what
    * died is replaced all the same.
@@ -85,7 +85,7 @@ export interface AdminApi {
   setExpiring(isOn: boolean): Promise<void>;
   /** Has a node with a disk write its replicas there, so that a restart begins with them; false: it has none. */
   takeCheckpoints(): boolean;
-  /** Writes the replicas on this node and reads them again. Answers why not; null: it is done. @see debugging.ts */
+  /** Writes the replicas on this node and reads them again. Resolves with the reason for a failure, or null. @see replica/reload.ts */
   reloadReplicas(): Promise<string | null>;
 }
 

@@ -9,7 +9,7 @@ export interface FeedOptions {
   readonly onFailed: (error: Error) => void;
 }
 
-/** What a door asks of a feed. After a failure nothing more comes. */
+/** A feed, as the Redis server reads it. After a failure nothing more comes. */
 export interface Feed {
   /** False once it has failed, or was closed. */
   readonly isOpen: boolean;

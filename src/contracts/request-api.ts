@@ -35,7 +35,7 @@ export interface RequestApi extends ShardApi {
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
 }
 
-/** The door for a program in the same process, which can be answered within its call. */
+/** The API for a program in the same process, which can get a synchronous result. */
 export interface EmbeddedApi extends RequestApi {
   /**
    * What a `local` read of `shard` would be answered by this node's replica, now; undefined when there is none that was ever filled, or it is

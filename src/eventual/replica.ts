@@ -3,10 +3,10 @@
  * new id: what was written while the node was cut off is not lost with the node.
  */
 import type { BootNonce } from "../base/ids.ts";
-import { entryBytes, heapBytesOf } from "../store/memory-cost.ts";
 import { after, HybridClock } from "../crdt/hybrid-clock.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
 import { compareStamps, type Stamp } from "../crdt/stamp.ts";
+import { entryBytes, heapBytesOf } from "../store/memory-cost.ts";
 import { Collection, SETTINGS_ID } from "./collection.ts";
 import { decodeSettings, type KeyspaceRecord, NO_RECORD, withMarksOf } from "./settings.ts";
 

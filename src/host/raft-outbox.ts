@@ -5,9 +5,9 @@
  */
 import type { GroupId, NodeId } from "../base/ids.ts";
 import type { RaftMessage } from "../raft/messages.ts";
+import type { FrameManner } from "../transport/frame-stream.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { encodeRaftMessage } from "../wire/raft-codec.ts";
-import type { FrameManner } from "../transport/frame-stream.ts";
 
 export interface RaftFrames {
   /** Starts a raft frame to `node`; null when the link is down or congested: for one that is not `usual` much later. */

@@ -40,15 +40,17 @@ export interface PutBackResult {
  * more keys. What was written until then stays.
  */
 export function putBack(
-  door: RequestApi,
+  shardApi: RequestApi,
   entries: readonly BackupEntry[],
   options: PutBackOptions,
 ): Promise<PutBackResult> {
-  return new Promise((resolve, reject) => new BlockRestore(door, entries, options, resolve, reject).pump());
+  return new Promise((resolve, reject) =>
+    new BlockRestore(shardApi, entries, options, resolve, reject).pump(),
+  );
 }
 
 class BlockRestore {
-  readonly #door: RequestApi;
+  readonly #shardApi: RequestApi;
   readonly #entries: readonly BackupEntry[];
   readonly #options: PutBackOptions;
   readonly #resolve: (result: PutBackResult) => void;
@@ -64,13 +66,13 @@ class BlockRestore {
   #expired = 0;
 
   constructor(
-    door: RequestApi,
+    shardApi: RequestApi,
     entries: readonly BackupEntry[],
     options: PutBackOptions,
     resolve: (result: PutBackResult) => void,
     reject: (error: Error) => void,
   ) {
-    this.#door = door;
+    this.#shardApi = shardApi;
     this.#entries = entries;
     this.#options = options;
     this.#resolve = resolve;
@@ -114,8 +116,8 @@ class BlockRestore {
   }
 
   #send(entry: BackupEntry, ttlMs: number): void {
-    this.#door.write(
-      this.#door.shardOf(entry.key),
+    this.#shardApi.write(
+      this.#shardApi.shardOf(entry.key),
       this.#commandOf(entry, ttlMs),
       this.#options.requestTimeoutMs,
       { reply: (reply) => this.#answered(entry, reply), fail: (error) => this.#failed(entry, ttlMs, error) },

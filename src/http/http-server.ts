@@ -42,7 +42,7 @@ export interface HttpServerOptions {
   readonly host: string;
   /** 0 binds any free port. */
   readonly port: number;
-  readonly door: RequestApi;
+  readonly shardApi: RequestApi;
   readonly admin: AdminApi;
   /** The eventual keyspaces. Default: there are none. */
   readonly keyspaces?: KeyspaceApi;
@@ -94,7 +94,7 @@ const HEAD_BYTES_MAX = ENCODED_KEY_MAX + 16 * 1024;
 /** Opens the door. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken. */
 export async function openHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const services: HttpServices = {
-    door: options.door,
+    shardApi: options.shardApi,
     admin: options.admin,
     keyspaces: options.keyspaces ?? null,
     metrics: new MetricsPage(options.admin, options.respStats),

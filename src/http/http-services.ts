@@ -11,7 +11,7 @@ import type { FleetHistory } from "./fleet-history.ts";
 import type { MetricsPage } from "./metrics-page.ts";
 
 export interface HttpServices {
-  readonly door: RequestApi;
+  readonly shardApi: RequestApi;
   readonly admin: AdminApi;
   /** null: the node has none. */
   readonly keyspaces: KeyspaceApi | null;

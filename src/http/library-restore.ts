@@ -20,13 +20,13 @@ const IS_THERE = / already exists$/;
 
 /** Rejects with the cluster's failure once it lasts until the deadline. */
 export async function putBackLibraries(
-  door: RequestApi,
+  shardApi: RequestApi,
   sources: readonly string[],
   options: PutBackOptions,
 ): Promise<LibrariesResult> {
   let libraries = 0;
   for (const source of sources) {
-    const reply = await untilAnswered(door, source, options);
+    const reply = await untilAnswered(shardApi, source, options);
     if (!(reply instanceof ErrorReply)) libraries++;
     else if (!IS_THERE.test(reply.text))
       throw new CremaError("CREMA_INTERNAL", `failed to restore a library: ${reply.text}`);
@@ -34,10 +34,10 @@ export async function putBackLibraries(
   return { written: 0, skipped: 0, expired: 0, libraries };
 }
 
-async function untilAnswered(door: RequestApi, source: string, options: PutBackOptions): Promise<Reply> {
+async function untilAnswered(shardApi: RequestApi, source: string, options: PutBackOptions): Promise<Reply> {
   for (;;) {
     try {
-      return await load(door, source, options);
+      return await load(shardApi, source, options);
     } catch (error) {
       if (!passes(error, options)) throw error;
       await new Promise((resolve) => setTimeout(resolve, error.retryAfterMs ?? RETRY_MS));
@@ -47,13 +47,13 @@ async function untilAnswered(door: RequestApi, source: string, options: PutBackO
 
 /** What the first shard says; all say the same. */
 async function load(
-  door: RequestApi,
+  shardApi: RequestApi,
   source: string,
   { existing, requestTimeoutMs }: PutBackOptions,
 ): Promise<Reply> {
   const replaces = existing === "overwrite";
   const command = { type: "change-libraries", removed: [], added: [source], replaces } as const;
-  const steps = allShards(door).map((shard) => ({ shard, command, query: null }));
-  const replies = await promisedReply((sink) => door.transact(steps, [], requestTimeoutMs, sink));
+  const steps = allShards(shardApi).map((shard) => ({ shard, command, query: null }));
+  const replies = await promisedReply((sink) => shardApi.transact(steps, [], requestTimeoutMs, sink));
   return replyArray(replies)[0] ?? null;
 }

@@ -1,8 +1,8 @@
 /** The leader's duties for the locks of its shards: it ends expired leases, and drops the waiters of processes that are gone. */
 
 import { type ShardId, shardOfGroup } from "../base/ids.ts";
-import { SWEEP_ITEMS_MAX } from "../shard/locks/lock-table.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
+import { SWEEP_ITEMS_MAX } from "../shard/locks/lock-table.ts";
 import { ShardMachine } from "./shard-machine.ts";
 import type { ShardService } from "./shard-service.ts";
 

@@ -2,9 +2,10 @@
  * The local reads of this node to one shard that its replica could not answer at once: there is none, or it is behind what callers of this
  * node were told. One that holds what it has still to apply needs a moment, and less than asking anybody takes.
  */
+
+import type { Replicas } from "../replica/shard-service.ts";
 import type { PendingRequest } from "./pending-request.ts";
 import { ReadFloor } from "./read-floor.ts";
-import type { Replicas } from "../replica/shard-service.ts";
 
 export class LocalReads {
   /** How new a replica must be. */

@@ -3,10 +3,10 @@
  */
 import { assert } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
+import type { NodeOptions } from "../config/options.ts";
 import type { LinkCertificate } from "../net/secret/certified-links.ts";
 import { ClusterSecurity } from "../net/secret/cluster-security.ts";
 import { requirePreSharedKeys } from "../net/secret/psk-support.ts";
-import type { NodeOptions } from "../config/options.ts";
 import { CertificateFiles } from "./certificate-files.ts";
 import { FollowedFiles, warnIfOthersRead } from "./followed-files.ts";
 import type { NodeLog } from "./node-log.ts";

@@ -47,14 +47,14 @@ export interface RunningNodeHooks extends WorldHooks {
 }
 
 export class RunningNode {
-  readonly doors: Servers;
+  readonly servers: Servers;
   readonly shutdown: ShutdownRequests;
   /** Of the current instance. */
   readonly keyspaces: KeyspaceApi;
   readonly #lifecycle: Lifecycle;
   readonly #orders: OrderLog;
   readonly #world: World;
-  readonly #door: CurrentRequestApi;
+  readonly #shardApi: CurrentRequestApi;
   readonly #messages: CurrentPubSub;
   readonly #changes: ChangeTap;
   readonly #keyspaceEvents: KeyspaceEvents;
@@ -93,14 +93,14 @@ export class RunningNode {
     // An instance that is being opened would outlive the close.
     resources.defer(async () => void (await lives.change));
 
-    this.doors = servers;
+    this.servers = servers;
     this.shutdown = new ShutdownRequests({ lifecycle, current, closeServers: () => servers.closeInOrder() });
     this.keyspaces = new LocalKeyspaces(current);
     this.#lifecycle = lifecycle;
     this.#lives = lives;
     this.#world = world;
     this.#orders = new OrderLog(world.log);
-    this.#door = new CurrentRequestApi(first.router);
+    this.#shardApi = new CurrentRequestApi(first.router);
     this.#messages = new CurrentPubSub(first.messages);
     this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes, SHARD_COMMANDS);
     this.#keyspaceEvents.flags = keyspaceFlags(first.options.keyspaceEvents) ?? "";
@@ -220,7 +220,7 @@ export class RunningNode {
       if (!this.#isToldToLeave && !this.#lifecycle.isEnding) this.#orders.leavesOnOrderOfOthers();
       this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
     };
-    node.figures.tell = (question) => this.doors.figures(question);
+    node.figures.tell = (question) => this.servers.figures(question);
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
   }
 
@@ -255,20 +255,20 @@ export class RunningNode {
   }
 
   #begins(node: ClusterNode): void {
-    this.#door.current = node.router;
+    this.#shardApi.current = node.router;
     this.#messages.current = node.messages;
     this.#tuning.adopt(node);
     this.#listen(node);
-    this.#tellDoors(node);
+    this.#advertisePorts(node);
   }
 
   async #openServers(): Promise<void> {
     const { node } = this;
     const { options, groups } = node;
-    await this.doors.open({
+    await this.servers.open({
       world: this.#world,
       options,
-      door: this.#door,
+      shardApi: this.#shardApi,
       messages: this.#messages,
       changes: this.#changes,
       keyspaceEvents: this.#keyspaceEvents,
@@ -277,11 +277,11 @@ export class RunningNode {
       keyspaces: this.keyspaces,
       durable: groups.durable,
     });
-    this.#tellDoors(node);
+    this.#advertisePorts(node);
   }
 
-  #tellDoors(node: ClusterNode): void {
-    node.serversOpened(this.doors.respAddress?.port ?? 0, this.doors.httpAddress?.port ?? 0);
+  #advertisePorts(node: ClusterNode): void {
+    node.serversOpened(this.servers.respAddress?.port ?? 0, this.servers.httpAddress?.port ?? 0);
   }
 
   /** Waits for a cluster, through every life that this takes. */

@@ -26,7 +26,7 @@ import type { World } from "./world.ts";
 export interface ServersDeps {
   readonly world: World;
   readonly options: NodeOptions;
-  readonly door: RequestApi;
+  readonly shardApi: RequestApi;
   readonly messages: PubSubApi;
   readonly changes: ChangeApi;
   readonly keyspaceEvents: KeyspaceEvents;
@@ -55,7 +55,7 @@ export class Servers {
   async open({
     world,
     options,
-    door,
+    shardApi,
     messages,
     changes,
     keyspaceEvents,
@@ -72,7 +72,7 @@ export class Servers {
     const requests = this.#resources.add(new RequestLog(clock, (line) => log("warn", line)));
     const shared = {
       host,
-      door,
+      shardApi,
       admin,
       logger: lineLogger(log),
       requestTimeoutMs,
@@ -91,7 +91,7 @@ export class Servers {
       const bindings = options.eventualKeys.map(bindingOf);
       this.#resp = await openRespServer({
         ...shared,
-        door: bindings.length === 0 ? door : new BoundKeys(door, keyspaces, bindings),
+        shardApi: bindings.length === 0 ? shardApi : new BoundKeys(shardApi, keyspaces, bindings),
         ...(certificate === null ? {} : { certificate: certificate.current }),
         port: respPort,
         messages,

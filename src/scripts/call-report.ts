@@ -1,8 +1,8 @@
 /** What the commands of a script have come to. The node that was asked tells it in its figures, and to clients that watch. */
 
 import { COMMAND_BYTES_MAX } from "../base/limits.ts";
-import type { Reply } from "../shard/reply.ts";
 import { hasToldEnough } from "../commands/replies/script-reply.ts";
+import type { Reply } from "../shard/reply.ts";
 
 /** Errors of one script that are told apart. */
 const ERRORS_MAX = 100;

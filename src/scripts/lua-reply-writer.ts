@@ -1,9 +1,9 @@
 /** Turns the answer of a command into values of a script, as Redis does for RESP2 and RESP3. */
 
 import { scoreDigits } from "../base/double-text.ts";
+import type { ReplyWriter } from "../commands/replies/reply-writer.ts";
 import { RECORD_BYTES } from "../lua/runtime/prices.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
-import type { ReplyWriter } from "../commands/replies/reply-writer.ts";
 
 /** Of a value in a table. */
 export const VALUE_BYTES = 16;

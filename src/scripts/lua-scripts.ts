@@ -127,8 +127,8 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     };
     if (this.#rights.text !== order.rights) this.#rights = new ScriptRights(order.rights);
     const tools = this.#readyTools();
-    const door = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
-    const run = new ScriptRun(order, limits, door, this.#rights, this.#counts);
+    const shardApi = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
+    const run = new ScriptRun(order, limits, shardApi, this.#rights, this.#counts);
     this.#run = run;
     const result = new ScriptResult(run);
     const { interpreter } = tools.engine;

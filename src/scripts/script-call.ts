@@ -31,10 +31,10 @@ export class ScriptCall implements CommandContext {
   #steps: (() => void)[] | null = null;
 
   /** `args`: with the names that keys have in `database`. */
-  constructor(spec: CommandSpec, args: readonly string[], door: ScriptShardApi, database: number) {
+  constructor(spec: CommandSpec, args: readonly string[], shardApi: ScriptShardApi, database: number) {
     this.spec = spec;
     this.args = args;
-    this.shardApi = door;
+    this.shardApi = shardApi;
     this.database = database;
   }
 

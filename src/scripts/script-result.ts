@@ -1,9 +1,9 @@
 /** Turns what a script returns into a reply, by the rules of Redis. */
 import { COMMAND_BYTES_MAX } from "../base/limits.ts";
-import type { Reply } from "../shard/reply.ts";
+import type { ReplyLetter } from "../commands/replies/script-reply.ts";
 import { TableWalk } from "../lua/runtime/table-walk.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
-import type { ReplyLetter } from "../commands/replies/script-reply.ts";
+import type { Reply } from "../shard/reply.ts";
 import type { CallReport } from "./call-report.ts";
 import { oneLine } from "./script-error.ts";
 import type { ScriptRun } from "./script-run.ts";

@@ -79,13 +79,13 @@ export class ScriptRun {
   /** Its keys, once somebody asks. */
   #declared: ReadonlySet<string> | null = null;
   readonly #limits: RunLimits;
-  readonly #door: ScriptShardApi;
+  readonly #shardApi: ScriptShardApi;
   readonly #rights: ScriptRights;
 
   constructor(
     command: ScriptOrder,
     limits: RunLimits,
-    door: ScriptShardApi,
+    shardApi: ScriptShardApi,
     rights: ScriptRights,
     counts: CallCounts,
   ) {
@@ -94,17 +94,17 @@ export class ScriptRun {
     this.#database = command.database;
     this.#isUnbound = command.keys.length === 0;
     this.#limits = limits;
-    this.#door = door;
+    this.#shardApi = shardApi;
     this.#rights = rights;
   }
 
   /** Carries out a command, and answers a value or an error. */
   call(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
-    const { entryMeter } = this.#door.shard;
+    const { entryMeter } = this.#shardApi.shard;
     entryMeter.beginScriptCommand(COMMAND_STEPS);
     entryMeter.charge(argumentSteps(args));
     const name = args[0] as string;
-    const command = availableCommand(name, this.#door);
+    const command = availableCommand(name, this.#shardApi);
     const result =
       command === undefined
         ? this.#carryOutOther(name.toLowerCase(), args, interpreter)
@@ -137,8 +137,8 @@ export class ScriptRun {
     for (const arg of args) interpreter.allocate(arg.length);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
     interpreter.spend(searched);
-    this.#door.shard.entryMeter.prepay(searched);
-    const call = new ScriptCall(spec, command.writes ? named.map(storable) : named, this.#door, database);
+    this.#shardApi.shard.entryMeter.prepay(searched);
+    const call = new ScriptCall(spec, command.writes ? named.map(storable) : named, this.#shardApi, database);
     call.run(FURTHER_STEPS);
     if (call.errorText !== null) return new ScriptFailure(call.errorText, "failed");
     this.#database = call.selected ?? database;
@@ -223,7 +223,7 @@ export class ScriptRun {
 
   /** What a command may have to go through that is not quick on large collections. */
   #collectionBytes(spec: CommandSpec, args: readonly string[]): number {
-    const { keyspace } = this.#door.shard;
+    const { keyspace } = this.#shardApi.shard;
     let bytes = 0;
     forEachKey(spec, args, (key) => {
       const entry = keyspace.get(key);
@@ -235,7 +235,7 @@ export class ScriptRun {
   /** Whether the caller may run a command with these arguments; null: there is no such command. */
   mayRun(args: readonly string[]): boolean | null {
     const name = (args[0] as string).toLowerCase();
-    const command = availableCommand(name, this.#door);
+    const command = availableCommand(name, this.#shardApi);
     if (name === "publish" || name === "spublish" || name === "wait")
       return this.#denialOf(BUILT_IN_COMMANDS[name], [name, args[1] ?? ""]) === null;
     if (command === undefined) return isRedisCommand(name) ? this.#rights.mayAll : null;
@@ -252,7 +252,7 @@ export class ScriptRun {
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return READ_ONLY;
     if (!this.#limits.mayGrow && command.needsMemory) return SHORT_OF_MEMORY;
-    if (spec.family === "keyspace" && this.#door.shardMap.count > 1) {
+    if (spec.family === "keyspace" && this.#shardApi.shardMap.count > 1) {
       return `ERR ${spec.name} concerns all shards, and a script works on one`;
     }
     let refusal: string | null = null;
@@ -267,12 +267,12 @@ export class ScriptRun {
   /** Why a key cannot be used that lies elsewhere, or belongs to somebody; null when it can. */
   #refusalOfPlace(key: string): string | null {
     // Whoever was asked has found the shard by the keys that are declared.
-    if (key !== this.#command.keys[0] && this.#door.shardOf(key) !== this.#command.shard) {
-      if (this.#isUnbound) throw new WrongShard(this.#door.shardOf(key));
+    if (key !== this.#command.keys[0] && this.#shardApi.shardOf(key) !== this.#command.shard) {
+      if (this.#isUnbound) throw new WrongShard(this.#shardApi.shardOf(key));
       return ELSEWHERE;
     }
     this.#isUnbound = false;
-    const { shard } = this.#door;
+    const { shard } = this.#shardApi;
     // A script claims its whole shard, so every other claim that exists while it runs is queued behind it and holds nothing.
     if (shard.entryMeter.limits !== null) return null;
     return shard.isClaimed(key) && !this.#declares(key) ? CLAIMED : null;

@@ -32,9 +32,9 @@ export function admit(request: Request): void {
     client.tracking?.starts(request);
     entry.spec.run(request);
   }
-  const { monitors, door } = client.services;
+  const { monitors, shardApi } = client.services;
   // Who has left them by this request is not told of it.
-  if (monitors.size !== 0 && entry.index >= 0) monitors.tell(request, door.wallMs());
+  if (monitors.size !== 0 && entry.index >= 0) monitors.tell(request, shardApi.wallMs());
 }
 
 function refuse(request: Request, refusal: string): void {
@@ -60,7 +60,7 @@ function refusalOf(request: Request, database: number): string | null {
   if (misplaced !== null) return misplaced;
   if (client.wantsDatabase && (hasKeys(spec) || spec.family === "keyspace")) return IN_DATABASE;
   if (!arityAllows(spec.arity, args.length)) return wrongArguments(spec.name);
-  if (spec.since !== undefined && !client.services.door.allows(spec.since))
+  if (spec.since !== undefined && !client.services.shardApi.allows(spec.since))
     return notJoined(client.services.admin) ?? needsRelease("this command needs", spec.since);
   const refusal = hasKeys(spec) ? refusalOfKeys(spec, args, database) : null;
   return refusal ?? (isShortOfMemory(request) ? SHORT_OF_MEMORY : null);

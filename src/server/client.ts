@@ -105,7 +105,7 @@ export class Client {
     this.services = services;
     this.connection = connection;
     this.user = services.users.whoeverComes;
-    this.connectedAtMs = services.door.wallMs();
+    this.connectedAtMs = services.shardApi.wallMs();
     this.lastRequestAtMs = this.connectedAtMs;
     this.keepOrder(services.pipelineOrder);
   }
@@ -137,9 +137,9 @@ export class Client {
     denial: Denial,
     context: DenialContext = this.transaction === null ? "toplevel" : "multi",
   ): void {
-    const { accessLog, door, stats } = this.services;
+    const { accessLog, shardApi, stats } = this.services;
     stats.denied[denial.reason]++;
-    accessLog.note({ ...denial, context }, door.wallMs(), this.describe());
+    accessLog.note({ ...denial, context }, shardApi.wallMs(), this.describe());
   }
 
   readFrom(consistency: Consistency): void {
@@ -192,8 +192,8 @@ export class Client {
   }
 
   /** To the shards. */
-  get door(): RequestApi {
-    return this.#tracking?.door ?? this.services.door;
+  get shardApi(): RequestApi {
+    return this.#tracking?.shardApi ?? this.services.shardApi;
   }
 
   /** What it has asked for with CLIENT TRACKING; null: nothing. */
@@ -230,7 +230,7 @@ export class Client {
 
   /** One line in the form of CLIENT LIST. One text, not a list of fields: there may be ten thousand of them to write in a turn. */
   describe(): string {
-    const nowMs = this.services.door.wallMs();
+    const nowMs = this.services.shardApi.wallMs();
     const { remoteAddress, localAddress, pendingBytes, outputBytes } = this.connection;
     const ageSeconds = wholeSeconds(nowMs - this.connectedAtMs);
     const idleSeconds = wholeSeconds(nowMs - this.lastRequestAtMs);

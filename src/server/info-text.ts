@@ -130,9 +130,9 @@ function loadingFields(services: RespServices): readonly Field[] {
 }
 
 /** null: this node belongs to no cluster yet. */
-export function shardCountOf({ door }: RespServices): number | null {
+export function shardCountOf({ shardApi }: RespServices): number | null {
   try {
-    return door.shardMap.count;
+    return shardApi.shardMap.count;
   } catch (error) {
     if (error instanceof CremaError && error.code === "CREMA_NOT_READY") return null;
     throw error;
@@ -160,7 +160,7 @@ function serverFields(services: RespServices): readonly Field[] {
     ["arch_bits", 64],
     ["process_id", process.pid],
     ["tcp_port", services.port()],
-    ["server_time_usec", Math.floor(services.door.wallMs() * 1_000)],
+    ["server_time_usec", Math.floor(services.shardApi.wallMs() * 1_000)],
     ["uptime_in_seconds", uptimeSeconds],
     ["uptime_in_days", Math.floor(uptimeSeconds / 86_400)],
   ];

@@ -84,7 +84,7 @@ export class Request implements CommandContext {
   }
 
   get shardApi(): ShardApi {
-    return this.client.door;
+    return this.client.shardApi;
   }
 
   get consistency(): Consistency {
@@ -110,7 +110,7 @@ export class Request implements CommandContext {
   /** That of its command; but what is taken in steps runs beside nothing else. `wide`: it changes several shards at one moment. */
   get order(): Exclude<CommandOrder, "shard"> | "wide" {
     const { order, mayWait, mayMove } = this.entry.spec;
-    if (mayMove?.(this.args) === true && this.client.services.door.shardMap.count > 1) return "alone";
+    if (mayMove?.(this.args) === true && this.client.services.shardApi.shardMap.count > 1) return "alone";
     if (mayWait !== undefined && this.client.transaction === null && mayWait(this.args)) return "alone";
     if (order !== "keys" && order !== "shard") return order;
     if (this.args.length > KEYS_AT_ONCE_MAX) return "alone";
@@ -160,7 +160,7 @@ export class Request implements CommandContext {
 
   waitForKey(key: string, call: CommandInvocation, forMs: number, form: ReplyForm): void {
     const { client, timeoutMs } = this;
-    const { door } = client.services;
+    const { shardApi } = client.services;
     const beganMs = performance.now();
     client.unblockedWith = null;
     const ended = (answer: () => void): void => {
@@ -168,7 +168,7 @@ export class Request implements CommandContext {
       client.waitEnded(answer);
     };
     this.form = form;
-    const waiting = door.wait(door.shardOf(key), call, forMs, timeoutMs, {
+    const waiting = shardApi.wait(shardApi.shardOf(key), call, forMs, timeoutMs, {
       reply: (value) => {
         const { unblockedWith } = client;
         ended(() =>
@@ -194,16 +194,16 @@ export class Request implements CommandContext {
   }
 
   momentOf(key: string, remainingMs: number, askedMs: number): number {
-    const { door, moments } = this.client.services;
-    const nowMs = door.wallMs();
+    const { shardApi, moments } = this.client.services;
+    const nowMs = shardApi.wallMs();
     // A local replica counts from the newest entry that it has applied, which may be old.
     if (this.consistency === "local") return Math.floor(nowMs) + remainingMs;
     return moments.momentOf(key, remainingMs, askedMs, nowMs);
   }
 
   choosesMoment(key: string, atMs: number, sentMs: number): void {
-    const { door, moments } = this.client.services;
-    moments.choose(key, atMs, door.wallMs() - sentMs);
+    const { shardApi, moments } = this.client.services;
+    moments.choose(key, atMs, shardApi.wallMs() - sentMs);
   }
 
   /** Some step of it has thrown `error`, which becomes the answer. */

@@ -230,7 +230,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
 
   /** The answer of `request` is written late. It is not slow if it only waited for those before it, or for its client to read them. */
   #deliverLate(request: Request, nowMs: number): void {
-    const { door, requests, slowLog } = this.#owner.services;
+    const { shardApi, requests, slowLog } = this.#owner.services;
     const { entry, sent, answeredMs, startedMs, waitedMs } = request;
     const tookMs = (answeredMs === 0 ? nowMs : answeredMs) - startedMs - waitedMs;
     if (tookMs < slowLog.slowMs || entry.index < 0) return;
@@ -240,7 +240,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
       () => (arityAllows(entry.spec.arity, sent.length) ? shardOfCall(request) : null),
     );
     slowLog.keep({
-      atMs: door.wallMs(),
+      atMs: shardApi.wallMs(),
       tookMs,
       args: entry.spec.redact?.(sent) ?? sent,
       address: this.remoteAddress,
@@ -332,7 +332,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
     services.stats.bytesRead += chunk.length;
     if (this.#finishing) return;
     this.#arrivedMs = performance.now();
-    this.client.lastRequestAtMs = services.door.wallMs();
+    this.client.lastRequestAtMs = services.shardApi.wallMs();
     const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
     if (error !== null && !this.#finishing) this.#rejectProtocol(error);
     this.#applyBackpressure();

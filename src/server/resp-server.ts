@@ -43,7 +43,7 @@ export interface RespServerOptions {
   readonly host: string;
   /** 0 binds any free port. */
   readonly port: number;
-  readonly door: RequestApi;
+  readonly shardApi: RequestApi;
   readonly admin: AdminApi;
   readonly messages: PubSubApi;
   readonly changes: ChangeApi;
@@ -110,9 +110,9 @@ const SOCKETS = Object.freeze({
 
 /** Opens the door. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken. */
 export async function openRespServer(options: RespServerOptions): Promise<RespServer> {
-  const door = new RedisServer(options);
-  await door.open(options.host, options.port);
-  return door;
+  const shardApi = new RedisServer(options);
+  await shardApi.open(options.host, options.port);
+  return shardApi;
 }
 
 class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
@@ -148,9 +148,9 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     const users = options.users ?? new Users(rightsOf(COMMAND_SPECS));
     const trackingTable = new TrackingTable(options.changes, (id) => this.#clients.get(id)?.tracking ?? null);
     const turns = options.turns ?? NO_TURN_NOTES;
-    const latency = new LatencyEvents(turns, () => options.door.wallMs(), options.slowRequestMs);
+    const latency = new LatencyEvents(turns, () => options.shardApi.wallMs(), options.slowRequestMs);
     this.services = {
-      door: options.door,
+      shardApi: options.shardApi,
       admin: options.admin,
       tuning: options.tuning,
       messages: options.messages,

@@ -28,7 +28,7 @@ import type { TrackingTable } from "./tracking/tracking-table.ts";
 export const REDIS_VERSION = "7.0.15";
 
 export interface RespServices {
-  readonly door: RequestApi;
+  readonly shardApi: RequestApi;
   readonly admin: AdminApi;
   readonly tuning: RuntimeConfig;
   readonly messages: PubSubApi;

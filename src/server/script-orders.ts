@@ -105,13 +105,13 @@ function answerScript(request: Request, value: Reply, news: ScriptNews): void {
 
 /** Its commands were carried out by all replicas, and count at the node that was asked. */
 function noteCommands({ client, database }: Request, { counts, errors, calls }: ScriptNews): void {
-  const { commands, stats, monitors, scripts, door } = client.services;
+  const { commands, stats, monitors, scripts, shardApi } = client.services;
   for (const count of scripts.countsIn(counts)) {
     const entry = commands.find(count.name);
     if (entry !== undefined) stats.recordScripted(entry, count);
   }
   for (const word of errors) stats.recordError(word);
-  for (const args of calls) monitors.tellScripted(args, database, door.wallMs());
+  for (const args of calls) monitors.tellScripted(args, database, shardApi.wallMs());
 }
 
 /** What the script published goes out now: it is carried out, and only this node was told. */

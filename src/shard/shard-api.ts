@@ -1,4 +1,4 @@
-/** How shards are asked by whoever has a door to them: without promises on the way of a request. */
+/** How commands reach shards. Results go to sinks, so a request allocates no promise. */
 
 import type { VersionGate } from "../base/cluster-version.ts";
 import type { CremaError } from "../base/errors.ts";
@@ -104,11 +104,11 @@ export interface ShardApi extends VersionGate {
   /** Applies `command` exactly once on `shard`, wherever its leader is. `timeoutMs` covers every hop and retry. */
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void;
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void;
-  /** null: all that is asked through this door happens at one moment. */
+  /** null inside a script or transaction, where all requests are atomic already. */
   readonly transact: Transact | null;
-  /** null: likewise. */
+  /** null for the same reason. */
   readonly readAcrossShards: ReadAcrossShards | null;
-  /** null: nothing that is asked through this door waits. */
+  /** null where commands must not block. */
   readonly wait: Wait | null;
   /** Wall-clock milliseconds, for absolute expiry times. */
   wallMs(): number;

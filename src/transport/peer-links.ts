@@ -56,7 +56,7 @@ export class PeerLinks {
   #clients = 0;
   /** Asked for a sign of life, and not answered yet. */
   readonly #doubted = new Set<Channel>();
-  readonly #doors = new Map<Purpose, (channel: Channel) => void>();
+  readonly #handlers = new Map<Purpose, (channel: Channel) => void>();
   readonly #routes: (FrameRoute | undefined)[] = [];
   readonly #closeListeners: ((channel: Channel) => void)[] = [];
   #keepAliveTimer: Timer | null = null;
@@ -254,8 +254,8 @@ export class PeerLinks {
 
   /** Who serves incoming channels of `purpose`. Once per purpose; without it they are refused. */
   setChannelHandler(purpose: Exclude<Purpose, "link">, enter: (channel: Channel) => void): void {
-    assert(!this.#doors.has(purpose), "one door per purpose", { purpose });
-    this.#doors.set(purpose, enter);
+    assert(!this.#handlers.has(purpose), "one door per purpose", { purpose });
+    this.#handlers.set(purpose, enter);
   }
 
   /** Who hears frames of `type` instead of {@link PeerLinks.onFrame}. Once per type. */
@@ -316,7 +316,7 @@ export class PeerLinks {
   }
 
   #objection(purpose: Purpose): Objection | null {
-    if (purpose !== "link" && !this.#doors.has(purpose)) {
+    if (purpose !== "link" && !this.#handlers.has(purpose)) {
       return { code: "CREMA_NOT_READY", message: `this node does not accept ${purpose} connections yet` };
     }
     const { incomingMax, clientsMax } = this.options;
@@ -340,7 +340,7 @@ export class PeerLinks {
       this.#visitors.delete(channel);
       if (isClient) this.#clients--;
     };
-    this.#doors.get(purpose)?.(channel);
+    this.#handlers.get(purpose)?.(channel);
   }
 
   #admitLink(channel: Channel): void {

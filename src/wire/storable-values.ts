@@ -50,7 +50,6 @@ class Reduction {
     if (Array.isArray(value)) return this.#items(value, depth + 1);
     // These tests also recognise objects of another realm, such as the sandbox of a test runner.
     if (types.isUint8Array(value)) return new Uint8Array(value.buffer, value.byteOffset, value.length);
-    // biome-ignore lint/style/noRestrictedGlobals: copies a date and reads no clock.
     if (types.isDate(value)) return new Date(value.getTime());
     if (types.isMap(value)) return this.#tagged(MAP, value, depth);
     if (types.isSet(value)) return this.#tagged(SET, value, depth);

@@ -13,6 +13,10 @@ const FAMILIES: readonly (readonly [why: string, member: RegExp])[] = [
     /^src\/server\/(client|command-table|request|resp-services|resp-stats|start-rule|transactions\/transaction)\.ts$/,
   ],
   [
+    "a shard is given its commands, and these name its type",
+    /^src\/shard\/(effects\/(effect|replication)|execution\/(command-table|shard-command|shard-context)|key-lookup|shard-state|store-value)\.ts$/,
+  ],
+  [
     "the virtual network and what is bound to it",
     /^src\/sim\/(virtual-(datagrams|network|streams)|stream-pipe)\.ts$/,
   ],

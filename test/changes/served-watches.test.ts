@@ -1,11 +1,11 @@
 /** What a node tells the watchers on others, over a link that may be full. */
 import { beforeEach, expect, test } from "vitest";
 import { shardId } from "../../src/base/ids.ts";
+import { ServedWatches } from "../../src/changes/served-watches.ts";
+import { OP_CHANGE, OP_ENDED, OP_STARTED } from "../../src/changes/watch-frames.ts";
+import type { ShardService } from "../../src/replica/shard-service.ts";
 import type { Change } from "../../src/shard/change.ts";
 import type { Channel } from "../../src/transport/channel.ts";
-import { ServedWatches } from "../../src/changes/served-watches.ts";
-import type { ShardService } from "../../src/replica/shard-service.ts";
-import { OP_CHANGE, OP_ENDED, OP_STARTED } from "../../src/changes/watch-frames.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 

@@ -6,8 +6,8 @@ import { describe, expect, it } from "vitest";
 import { SINCE } from "../../src/base/cluster-version.ts";
 import { shardId } from "../../src/base/ids.ts";
 import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "../../src/cluster/cluster-codec.ts";
-import { encodeFoundingMessage, type FoundingValue } from "../../src/cluster/founding/founding.ts";
 import { decodeAcceptorState, encodeAcceptorState } from "../../src/cluster/founding/codec.ts";
+import { encodeFoundingMessage, type FoundingValue } from "../../src/cluster/founding/founding.ts";
 import type { MapCommand } from "../../src/cluster/map-command.ts";
 import { CLUSTER, identityOf, idOf, mapOf } from "./example-map.ts";
 

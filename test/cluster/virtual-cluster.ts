@@ -21,11 +21,11 @@ import {
   type GossipView,
 } from "../../src/cluster/control-situation.ts";
 import { planControl } from "../../src/cluster/controller.ts";
-import { withoutLost } from "../../src/cluster/rebalancing/electorate.ts";
 import { foundingMap } from "../../src/cluster/founding/initial-map.ts";
 import type { GroupReport } from "../../src/cluster/group-report.ts";
 import type { MapCommand } from "../../src/cluster/map-command.ts";
 import { MapMachine } from "../../src/cluster/map-machine.ts";
+import { withoutLost } from "../../src/cluster/rebalancing/electorate.ts";
 import type { ShardMemberState } from "../../src/cluster/rebalancing/shard-situation.ts";
 import { node, VirtualGroup, type World } from "./virtual-group.ts";
 

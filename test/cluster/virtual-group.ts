@@ -4,8 +4,8 @@
  */
 import { expect } from "vitest";
 import { groupId, logIndex, type NodeId, nodeId } from "../../src/base/ids.ts";
-import { isPair } from "../../src/cluster/rebalancing/electorate.ts";
 import type { GroupReport } from "../../src/cluster/group-report.ts";
+import { isPair } from "../../src/cluster/rebalancing/electorate.ts";
 import type { ShardMemberState, ShardSituation } from "../../src/cluster/rebalancing/shard-situation.ts";
 import { nextShardStep, type ShardStep } from "../../src/cluster/rebalancing/shard-steps.ts";
 import { type Configuration, configurationOf, isJoint } from "../../src/raft/configuration.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { groupId, logIndex, nodeId, term } from "../../src/base/ids.ts";
-import type { FrameManner } from "../../src/transport/frame-stream.ts";
 import { RaftOutbox } from "../../src/host/raft-outbox.ts";
 import type { RaftMessage } from "../../src/raft/messages.ts";
+import type { FrameManner } from "../../src/transport/frame-stream.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteSlab } from "../../src/wire/byte-slab.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { BULK_CHUNK_BYTES_MAX } from "../../src/transport/bulk-stream.ts";
 import { SliceCutter, SliceJoiner } from "../../src/host/slice-stream.ts";
+import { BULK_CHUNK_BYTES_MAX } from "../../src/transport/bulk-stream.ts";
 import { WireError } from "../../src/wire/wire-error.ts";
 
 function sourceOf(slices: readonly Uint8Array[]) {

@@ -31,7 +31,7 @@ export async function openHttpDoor(options: HttpFixtureOptions = {}): Promise<Ht
   const server = await openHttpServer({
     host: "127.0.0.1",
     port: 0,
-    door,
+    shardApi: door,
     admin,
     respStats: options.respStats ?? null,
     logger: { debug() {}, info() {}, warn, error: warn },

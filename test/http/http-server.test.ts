@@ -104,7 +104,7 @@ test("a taken port is named together with the flag that changes it", async () =>
   const second = openHttpServer({
     host: "127.0.0.1",
     port,
-    door: new FakeDoor(),
+    shardApi: new FakeDoor(),
     admin: new FakeAdmin(),
     respStats: null,
     logger: SILENT_LOGGER,

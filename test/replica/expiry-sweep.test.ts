@@ -3,9 +3,9 @@
  */
 import { beforeAll, expect, test } from "vitest";
 import type { ShardId } from "../../src/base/ids.ts";
+import { promisedReply } from "../../src/contracts/promised-reply.ts";
 import type { Query } from "../../src/shard/query.ts";
 import type { Reply } from "../../src/shard/reply.ts";
-import { promisedReply } from "../../src/contracts/promised-reply.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 /** More than a hundred removals, each of which is an entry. */

@@ -54,7 +54,11 @@ test.each(["terminate", "stop", "close"] as const)(
     const options = await durableOptions();
     const lines: string[] = [];
     const running = await RunningNode.open(options, { onLog: (_level, line) => void lines.push(line) });
-    const ports = [running.node.boundPort, running.doors.respAddress?.port, running.doors.httpAddress?.port];
+    const ports = [
+      running.node.boundPort,
+      running.servers.respAddress?.port,
+      running.servers.httpAddress?.port,
+    ];
     vi.spyOn(running.node.feeds, "close").mockImplementation(() => {
       throw new Error("cannot close");
     });

@@ -65,7 +65,7 @@ function turn(): void {
 }
 
 /** The queue looks at nothing else of a client: keys with other first letters are on other shards. */
-const CLIENT = { door: { shardOf: (key: string) => key.charCodeAt(0) } } as unknown as Client;
+const CLIENT = { shardApi: { shardOf: (key: string) => key.charCodeAt(0) } } as unknown as Client;
 
 function push(text: string): Request {
   const args = text.split(" ");

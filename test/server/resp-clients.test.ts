@@ -21,7 +21,7 @@ async function reopen(): Promise<void> {
   await fixture.server.close({ graceful: false });
   const server = await openRespServer({
     ...address,
-    door: fixture.door,
+    shardApi: fixture.door,
     admin: fixture.admin,
     tuning: fixture.tuning,
     ...loneMessages(fixture.door),

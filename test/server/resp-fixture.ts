@@ -48,7 +48,7 @@ export async function openRespDoor(options: RespFixtureOptions = {}): Promise<Re
   const server = await openRespServer({
     host: "127.0.0.1",
     port: options.port ?? 0,
-    door,
+    shardApi: door,
     admin,
     tuning,
     ...loneMessages(door),

@@ -119,7 +119,7 @@ describe("over several shards", () => {
     const script = "return {KEYS[1], 'loaded'}";
     expect(await fixture.ask("SCRIPT", "LOAD", script)).toBe(sha1(script));
     // Another node over the same shards.
-    const elsewhere = await openRespDoor({ more: { door: fixture.door } });
+    const elsewhere = await openRespDoor({ more: { shardApi: fixture.door } });
     for (const key of ["a", "b", "c", "d", "e", "f"]) {
       expect(await elsewhere.ask("EVALSHA", sha1(script), "1", key)).toEqual([key, "loaded"]);
     }
@@ -143,7 +143,7 @@ describe("over several shards", () => {
     const script = "return 'seen once'";
     expect(await fixture.ask("EVAL", script, "0")).toBe("seen once");
     expect(await fixture.ask("SCRIPT", "EXISTS", sha1(script), sha1("never seen"))).toEqual([1, 0]);
-    const elsewhere = await openRespDoor({ more: { door: fixture.door } });
+    const elsewhere = await openRespDoor({ more: { shardApi: fixture.door } });
     expect(await elsewhere.ask("SCRIPT", "EXISTS", sha1(script))).toEqual([0]);
     await elsewhere.close();
   });
@@ -166,7 +166,7 @@ test("names of scripts and functions are no keys, however they begin", async () 
     throw new Error("no keyspace is asked");
   });
   const bound = new BoundKeys(door, keyspaces, [{ prefix: "", keyspace: "all" }]);
-  const fixture = await openRespDoor({ more: { door: bound } });
+  const fixture = await openRespDoor({ more: { shardApi: bound } });
   const script = "return redis.call('time')[1] ~= nil";
   expect(await fixture.ask("EVAL", script, "0")).toBe(1);
   expect(await fixture.ask("EVALSHA", sha1(script), "0")).toBe(1);

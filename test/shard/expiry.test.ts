@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
-import { ExpiryIndex } from "../../src/store/expiry-index.ts";
 import type { Query } from "../../src/shard/query.ts";
+import { ExpiryIndex } from "../../src/store/expiry-index.ts";
 import { outside, ShardDriver } from "./shard-driver.ts";
 
 describe("expiry", () => {

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { guardKeyOf, TAG_MARK_MS, tagScoreOf } from "../../src/base/computed-keys.ts";
 import { logIndex } from "../../src/base/ids.ts";
 import type { CacheMachine } from "../../src/shard/cache-machine.ts";
-import { SortedSet } from "../../src/store/collections/sorted-set.ts";
 import { TagWalk } from "../../src/shard/tag-walk.ts";
+import { SortedSet } from "../../src/store/collections/sorted-set.ts";
 import { drained, restored, ShardDriver, setCommand } from "../shard/shard-driver.ts";
 
 const LIMITS = { bytesMax: 2 ** 40, keysMax: 2 ** 40 };

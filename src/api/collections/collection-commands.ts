@@ -23,11 +23,11 @@ import { binaryOf, type CacheValue } from "../cache-values.ts";
 export type { Reply };
 
 export class CollectionCommands {
-  readonly #door: RequestApi;
+  readonly #shardApi: RequestApi;
   readonly #defaultTimeoutMs: number;
 
-  constructor(door: RequestApi, defaultTimeoutMs: number) {
-    this.#door = door;
+  constructor(shardApi: RequestApi, defaultTimeoutMs: number) {
+    this.#shardApi = shardApi;
     this.#defaultTimeoutMs = defaultTimeoutMs;
   }
 
@@ -42,12 +42,13 @@ export class CollectionCommands {
     if (spec instanceof ErrorReply) throw faultError(spec);
     const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "", spec);
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
-    const call = spec.isTimed ? { args, atMs: Math.floor(this.#door.wallMs()) } : { args };
+    const call = spec.isTimed ? { args, atMs: Math.floor(this.#shardApi.wallMs()) } : { args };
     const waitsMs = spec.waits?.forMs(args) ?? null;
     if (waitsMs !== null) return this.#wait(shard, call, mayWait ? waitsMs : NO_WAIT, { timeoutMs, signal });
     return promisedReply((sink) => {
-      if (spec.flags.includes("write")) this.#door.write(shard, { type: "call", ...call }, timeoutMs, sink);
-      else this.#door.read(shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
+      if (spec.flags.includes("write"))
+        this.#shardApi.write(shard, { type: "call", ...call }, timeoutMs, sink);
+      else this.#shardApi.read(shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
     }, signal);
   }
 
@@ -57,7 +58,7 @@ export class CollectionCommands {
     forMs: number,
     { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: CallOptions["signal"] },
   ): Promise<Reply> {
-    const start = (sink: ReplySink): unknown => this.#door.wait(shard, call, forMs, timeoutMs, sink);
+    const start = (sink: ReplySink): unknown => this.#shardApi.wait(shard, call, forMs, timeoutMs, sink);
     if (signal === undefined) return promisedReply(start);
     if (signal.aborted) return promisedReply(start, signal);
     return promisedReply((sink) => {
@@ -73,7 +74,7 @@ export class CollectionCommands {
       // Before anybody else can abort: an answer that was given is not put back any more.
       const settled = (): void => signal.removeEventListener("abort", onAbort);
       signal.addEventListener("abort", onAbort);
-      const waiting = this.#door.wait(shard, call, forMs, timeoutMs, {
+      const waiting = this.#shardApi.wait(shard, call, forMs, timeoutMs, {
         reply(value) {
           settled();
           sink.reply(value);
@@ -90,8 +91,8 @@ export class CollectionCommands {
   #shardOf(key: string, { name, since = SINCE.collections }: ShardCommand): ShardId {
     const error = keyError(key);
     if (error !== null) throw error;
-    const shard = this.#door.shardOf(key);
-    if (this.#door.allows(since)) return shard;
+    const shard = this.#shardApi.shardOf(key);
+    if (this.#shardApi.allows(since)) return shard;
     const subject = since === SINCE.collections ? "hashes, lists, sets and streams need" : `${name} needs`;
     throw new CremaError(
       "CREMA_NOT_READY",

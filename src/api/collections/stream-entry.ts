@@ -1,7 +1,7 @@
 /** Entries of streams, as programs get them. */
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
-import type { Reply } from "./collection-commands.ts";
 import { type Collection, listOf, pairsOf, textOf } from "./collection.ts";
+import type { Reply } from "./collection-commands.ts";
 
 /** An entry of a stream. Redis clients see each of its fields, with strings as plain text. */
 export interface StreamEntry<Fields extends object> {

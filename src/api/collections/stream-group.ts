@@ -5,8 +5,8 @@
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { CremaError } from "../../base/errors.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
-import type { Reply } from "./collection-commands.ts";
 import { type Collection, listOf, textOf } from "./collection.ts";
+import type { Reply } from "./collection-commands.ts";
 import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
 
 /** Options of {@link Stream.group}. */

@@ -3,9 +3,9 @@
  * otherwise takes the guard, runs the loader of the call that began it, and stores the result.
  */
 import { CremaError } from "../../base/errors.ts";
+import { sleep } from "../data-source.ts";
 import type { ComputedCall } from "./computed-call.ts";
 import { type Look, look, type Place } from "./computed-lookup.ts";
-import { sleep } from "../data-source.ts";
 import type { Loaded } from "./load-batch.ts";
 import { LoadGuard, ValueKeys } from "./load-guard.ts";
 

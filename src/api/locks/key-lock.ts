@@ -3,14 +3,14 @@
  * @see shard/locks/key-leases.ts for how the table treats such holders after the upgrade
  */
 import { SINCE } from "../../base/cluster-version.ts";
-import { lineKeyOf } from "../../shard/locks/key-leases.ts";
 import type { TransactionOptions } from "../../contracts/call-options.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
+import { lineKeyOf } from "../../shard/locks/key-leases.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
+import { WaitingLine } from "./key-lock-queue.ts";
 import { Lease } from "./lease.ts";
 import type { LockTerms, LockWait } from "./lock-wait.ts";
-import { WaitingLine } from "./key-lock-queue.ts";
 
 /** The polling interval starts at the minimum and doubles, up to a limit for the first waiter and one for the others. */
 const POLL_MS_MIN = 20;

@@ -6,10 +6,10 @@
  * shard's leader, or from the replica here that tells the changes.
  */
 import type { LRUCache } from "lru-cache";
-import type { StoredValue } from "../cache-values.ts";
-import { type CallOptions, checkOptions } from "../../contracts/call-options.ts";
 import type { Change } from "../../changes/change-tap.ts";
+import { type CallOptions, checkOptions } from "../../contracts/call-options.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
+import type { StoredValue } from "../cache-values.ts";
 import type { WatchedSource } from "../data-source.ts";
 import { NearFeed, type NearShard } from "./near-feed.ts";
 

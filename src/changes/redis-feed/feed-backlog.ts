@@ -2,8 +2,9 @@
  * Effects that wait for their reader, and the bytes that he gets: requests of Redis' protocol, each with the number of its database in
  * front of the name. Those that belong together stand between {@link TOGETHER} and {@link TOGETHER_END}.
  */
-import { dumping } from "../../shard/rdb/dump-payload.ts";
+
 import { DUMP_AT, type Effect } from "../../shard/effects/effect.ts";
+import { dumping } from "../../shard/rdb/dump-payload.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 

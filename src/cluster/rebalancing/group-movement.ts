@@ -2,8 +2,8 @@
  * Whether a group is on its way to its wanted replicas, there, or unable to go anywhere.
  */
 import type { NodeId } from "../../base/ids.ts";
-import { isPair, withoutLost } from "./electorate.ts";
 import { type GroupReport, standbysOf } from "../group-report.ts";
+import { isPair, withoutLost } from "./electorate.ts";
 import type { MemberFacts } from "./member-facts.ts";
 
 /** `settled`: nothing that could be done is left. `stuck`: without a majority no change can be committed. */

@@ -3,11 +3,18 @@
  * which wait and for what. Judged as the system group's leader judges it, so that any node that has heard from the
  * groups' leaders can answer.
  */
-import { type GroupId, groupOfShard, type NodeId, type ShardId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
+import {
+  type GroupId,
+  groupOfShard,
+  type NodeId,
+  type ShardId,
+  SYSTEM_GROUP,
+  shardId,
+} from "../../base/ids.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
-import { groupMovement, replicasInPlace } from "./group-movement.ts";
 import type { GroupReport, LearnerProgress } from "../group-report.ts";
+import { groupMovement, replicasInPlace } from "./group-movement.ts";
 import { MemberFacts } from "./member-facts.ts";
 import { intended, placementPlan } from "./placement-moves.ts";
 import { sameSet } from "./replica-lists.ts";

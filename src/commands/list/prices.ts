@@ -1,6 +1,7 @@
 /** Prices of reaching and reading the elements of a list. */
-import type { TextList } from "../../store/collections/text-list.ts";
+
 import { copySteps } from "../../shard/metering/prices.ts";
+import type { TextList } from "../../store/collections/text-list.ts";
 
 /** Counting pages takes a step for this many bytes of elements. */
 const SEEK_BYTES_PER_STEP = 8 * 1024;

@@ -33,7 +33,7 @@ export const RESTORE_BLOCKS_MAX = 16;
 const BLOCK_TIMEOUT_MS = 30_000;
 
 export function backupRoutes(services: HttpServices): readonly Route[] {
-  const { door, admin } = services;
+  const { shardApi, admin } = services;
   return [
     {
       method: "GET",
@@ -41,7 +41,11 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       // A restore looks first whether anything is there.
       right: ["crema|backup", "crema|restore"],
       run: async () => ({
-        body: { clusterId: admin.clusterId, shardCount: door.shardMap.count, ...(await contents(services)) },
+        body: {
+          clusterId: admin.clusterId,
+          shardCount: shardApi.shardMap.count,
+          ...(await contents(services)),
+        },
       }),
     },
     {
@@ -69,8 +73,8 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
   ];
 }
 
-async function streamShard({ door, admin, logger }: HttpServices, request: HttpRequest): Promise<null> {
-  const shard = shardOf(request, door.shardMap);
+async function streamShard({ shardApi, admin, logger }: HttpServices, request: HttpRequest): Promise<null> {
+  const shard = shardOf(request, shardApi.shardMap);
   const reader = new AbortController();
   const sink = new ResponseSink(request.response, () => reader.abort());
   try {
@@ -87,7 +91,7 @@ async function streamShard({ door, admin, logger }: HttpServices, request: HttpR
 }
 
 function restoringSome(services: HttpServices): Route["run"] {
-  const { door, admin } = services;
+  const { shardApi, admin } = services;
   let restoring = 0;
   return async (request) => {
     checkCluster(request, admin.clusterId);
@@ -95,13 +99,13 @@ function restoringSome(services: HttpServices): Route["run"] {
     const block = blockIn(request.body);
     const sources = block.holdsLibraries ? checked(() => decodeBackupLibraries(block)) : null;
     const entries = sources === null ? checked(() => decodeBackupEntries(block)) : [];
-    if (sources !== null && !door.allows(SINCE.functions))
+    if (sources !== null && !shardApi.allows(SINCE.functions))
       throw badRequest(
         `function libraries need a cluster whose members all run ${firstRelease(SINCE.functions)}`,
       );
-    if (!door.allows(SINCE.collections) && entries.some(({ value }) => typeof value !== "string"))
+    if (!shardApi.allows(SINCE.collections) && entries.some(({ value }) => typeof value !== "string"))
       throw badRequest(`collections need a cluster whose members all run ${firstRelease(SINCE.collections)}`);
-    if (!door.allows(SINCE.databases) && entries.some(({ key }) => databaseOf(key) !== 0))
+    if (!shardApi.allows(SINCE.databases) && entries.some(({ key }) => databaseOf(key) !== 0))
       throw badRequest(
         `databases other than 0 need a cluster whose members all run ${firstRelease(SINCE.databases)}`,
       );
@@ -113,8 +117,8 @@ function restoringSome(services: HttpServices): Route["run"] {
     try {
       return {
         body: await (sources === null
-          ? putBack(door, entries, options)
-          : putBackLibraries(door, sources, options)),
+          ? putBack(shardApi, entries, options)
+          : putBackLibraries(shardApi, sources, options)),
       };
     } finally {
       restoring--;
@@ -124,17 +128,17 @@ function restoringSome(services: HttpServices): Route["run"] {
 
 /** Lets versions and fencing tokens continue above those of a backup, in every shard. False: the cluster version cannot. */
 async function raiseCounters(
-  { door, admin, requestTimeoutMs }: HttpServices,
+  { shardApi, admin, requestTimeoutMs }: HttpServices,
   request: HttpRequest,
 ): Promise<boolean> {
   checkCluster(request, admin.clusterId);
   const revision = naturalOf("revision", request.query("revision") ?? "");
   const wallMs = naturalOf("takenAtMs", request.query("takenAtMs") ?? "");
-  if (!door.allows(SINCE.lockTable)) return false;
+  if (!shardApi.allows(SINCE.lockTable)) return false;
   const command = { type: "raise-counters", revision, wallMs } as const;
   await Promise.all(
-    allShards(door).map((shard) =>
-      promisedReply((sink) => door.write(shard, command, requestTimeoutMs, sink)),
+    allShards(shardApi).map((shard) =>
+      promisedReply((sink) => shardApi.write(shard, command, requestTimeoutMs, sink)),
     ),
   );
   return true;
@@ -146,9 +150,14 @@ function naturalOf(name: string, text: string): number {
 }
 
 /** Keys, and bytes of keys and values, of the whole cluster; linearizable per shard. */
-async function contents({ door, requestTimeoutMs }: HttpServices): Promise<{ keys: number; bytes: number }> {
+async function contents({
+  shardApi,
+  requestTimeoutMs,
+}: HttpServices): Promise<{ keys: number; bytes: number }> {
   const replies = await Promise.all(
-    allShards(door).map((shard) => promisedReply((sink) => door.readStats(shard, requestTimeoutMs, sink))),
+    allShards(shardApi).map((shard) =>
+      promisedReply((sink) => shardApi.readStats(shard, requestTimeoutMs, sink)),
+    ),
   );
   let [keys, bytes] = [0, 0];
   for (const reply of replies) {

@@ -12,7 +12,7 @@ import type { HttpServices } from "../http-services.ts";
 import { order } from "./admin-routes.ts";
 
 export function eventualRoutes(services: HttpServices): readonly Route[] {
-  const doorOf = (): KeyspaceApi => {
+  const apiOf = (): KeyspaceApi => {
     if (services.keyspaces !== null) return services.keyspaces;
     throw new CremaError("CREMA_NOT_READY", "this node has no eventual keyspaces");
   };
@@ -24,7 +24,7 @@ export function eventualRoutes(services: HttpServices): readonly Route[] {
       right: "get",
       run: async (request) => {
         const [keyspace, key] = placeIn(request);
-        const value = await doorOf().get(keyspace, key, {});
+        const value = await apiOf().get(keyspace, key, {});
         if (value === null) throw new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
         return { body: Buffer.from(value, "latin1") };
       },
@@ -36,7 +36,7 @@ export function eventualRoutes(services: HttpServices): readonly Route[] {
       bodyBytesMax: VALUE_BYTES_MAX,
       run: async (request) => {
         const [keyspace, key] = placeIn(request);
-        await doorOf().put(keyspace, key, request.body.toString("latin1"), ttlOf(request), {});
+        await apiOf().put(keyspace, key, request.body.toString("latin1"), ttlOf(request), {});
         return { status: 204 };
       },
     },
@@ -46,7 +46,7 @@ export function eventualRoutes(services: HttpServices): readonly Route[] {
       right: "del",
       run: async (request) => {
         const [keyspace, key] = placeIn(request);
-        if (await doorOf().delete(keyspace, key, {})) return { status: 204 };
+        if (await apiOf().delete(keyspace, key, {})) return { status: 204 };
         throw new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
       },
     },
@@ -54,16 +54,16 @@ export function eventualRoutes(services: HttpServices): readonly Route[] {
       method: "GET",
       path: "/keyspaces",
       right: "crema|status",
-      run: async () => ({ body: await new Keyspaces(doorOf()).list() }),
+      run: async () => ({ body: await new Keyspaces(apiOf()).list() }),
     },
     order("/keyspaces/create", async ({ name, ...settings }) => {
-      await understood(() => new Keyspaces(doorOf()).create(String(name ?? ""), settings));
+      await understood(() => new Keyspaces(apiOf()).create(String(name ?? ""), settings));
       return { created: name };
     }),
     order("/keyspaces/drop", async ({ name }) => ({
-      dropped: await new Keyspaces(doorOf()).drop(String(name ?? "")),
+      dropped: await new Keyspaces(apiOf()).drop(String(name ?? "")),
     })),
-    order("/keyspaces/repair", async () => ({ compared: await new Keyspaces(doorOf()).repair() })),
+    order("/keyspaces/repair", async () => ({ compared: await new Keyspaces(apiOf()).repair() })),
   ];
 }
 

@@ -61,7 +61,7 @@ class KeyBrowser {
 
   /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
   async list(request: HttpRequest): Promise<KeyList> {
-    const { shardMap } = this.#services.door;
+    const { shardMap } = this.#services.shardApi;
     const match = request.query("match") ?? "*";
     const pattern = match === "*" ? null : binaryFromText(match);
     const found: string[] = [];
@@ -119,12 +119,12 @@ class KeyBrowser {
   }
 
   #askKey(key: string, query: Query): Promise<Reply> {
-    return this.#ask(this.#services.door.shardOf(key), query);
+    return this.#ask(this.#services.shardApi.shardOf(key), query);
   }
 
   #ask(shard: ShardId, query: Query): Promise<Reply> {
-    const { door, requestTimeoutMs } = this.#services;
-    return promisedReply((sink) => door.read(shard, query, "linearizable", requestTimeoutMs, sink));
+    const { shardApi, requestTimeoutMs } = this.#services;
+    return promisedReply((sink) => shardApi.read(shard, query, "linearizable", requestTimeoutMs, sink));
   }
 }
 

@@ -24,7 +24,7 @@ const TTL_HEADER = "crema-ttl-ms";
 
 export function keyRoutes(services: HttpServices): readonly Route[] {
   const values = new Values(services);
-  const shardOf = ({ parameter }: HttpRequest) => knownShard(services.door, [binaryFromText(parameter)]);
+  const shardOf = ({ parameter }: HttpRequest) => knownShard(services.shardApi, [binaryFromText(parameter)]);
   const route = { path: "/kv/*", shardOf };
   return [
     { ...route, method: "GET", right: "get", run: (request) => values.get(request) },
@@ -117,13 +117,15 @@ class Values {
   }
 
   #read(key: string, query: Query, consistency: Consistency): Promise<Reply> {
-    const { door, requestTimeoutMs } = this.#services;
-    return promisedReply((sink) => door.read(door.shardOf(key), query, consistency, requestTimeoutMs, sink));
+    const { shardApi, requestTimeoutMs } = this.#services;
+    return promisedReply((sink) =>
+      shardApi.read(shardApi.shardOf(key), query, consistency, requestTimeoutMs, sink),
+    );
   }
 
   #write(key: string, command: LogOp): Promise<Reply> {
-    const { door, requestTimeoutMs } = this.#services;
-    return promisedReply((sink) => door.write(door.shardOf(key), command, requestTimeoutMs, sink));
+    const { shardApi, requestTimeoutMs } = this.#services;
+    return promisedReply((sink) => shardApi.write(shardApi.shardOf(key), command, requestTimeoutMs, sink));
   }
 }
 

@@ -38,36 +38,36 @@ export function bindingOf(text: string): Binding {
 }
 
 export class BoundKeys implements RequestApi {
-  readonly #door: RequestApi;
+  readonly #shardApi: RequestApi;
   readonly #keyspaces: KeyspaceApi;
   readonly #bindings: readonly Binding[];
 
   /** Of two bindings that fit, the first counts. */
-  constructor(door: RequestApi, keyspaces: KeyspaceApi, bindings: readonly Binding[]) {
-    this.#door = door;
+  constructor(shardApi: RequestApi, keyspaces: KeyspaceApi, bindings: readonly Binding[]) {
+    this.#shardApi = shardApi;
     this.#keyspaces = keyspaces;
     this.#bindings = bindings;
   }
 
   get shardMap(): ShardMap {
-    return this.#door.shardMap;
+    return this.#shardApi.shardMap;
   }
 
   allows(needed: number): boolean {
-    return this.#door.allows(needed);
+    return this.#shardApi.allows(needed);
   }
 
   shardOf(key: string): ShardId {
-    return this.#keyspaceOf(key) === null ? this.#door.shardOf(key) : NO_SHARD;
+    return this.#keyspaceOf(key) === null ? this.#shardApi.shardOf(key) : NO_SHARD;
   }
 
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
-    if (shard !== NO_SHARD) this.#door.write(shard, command, timeoutMs, sink);
+    if (shard !== NO_SHARD) this.#shardApi.write(shard, command, timeoutMs, sink);
     else answer(this.#write(command, { timeoutMs }), sink);
   }
 
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
-    if (shard !== NO_SHARD) this.#door.read(shard, query, consistency, timeoutMs, sink);
+    if (shard !== NO_SHARD) this.#shardApi.read(shard, query, consistency, timeoutMs, sink);
     else answer(this.#read(query, { timeoutMs }), sink);
   }
 
@@ -78,12 +78,12 @@ export class BoundKeys implements RequestApi {
     sink: ReplySink,
   ): void {
     if ([...steps, ...conditions].some(isBound)) sink.fail(notAtOneMoment());
-    else this.#door.transact(steps, conditions, timeoutMs, sink);
+    else this.#shardApi.transact(steps, conditions, timeoutMs, sink);
   }
 
   readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
     if (questions.some(isBound)) sink.fail(notAtOneMoment());
-    else this.#door.readAcrossShards(questions, timeoutMs, sink);
+    else this.#shardApi.readAcrossShards(questions, timeoutMs, sink);
   }
 
   wait(
@@ -93,21 +93,21 @@ export class BoundKeys implements RequestApi {
     timeoutMs: number,
     sink: ReplySink,
   ): WaitingCall {
-    if (shard !== NO_SHARD) return this.#door.wait(shard, call, forMs, timeoutMs, sink);
+    if (shard !== NO_SHARD) return this.#shardApi.wait(shard, call, forMs, timeoutMs, sink);
     sink.reply(REFUSED);
     return { stop: () => {}, leave: () => true };
   }
 
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
-    this.#door.readStats(shard, timeoutMs, sink);
+    this.#shardApi.readStats(shard, timeoutMs, sink);
   }
 
   wallMs(): number {
-    return this.#door.wallMs();
+    return this.#shardApi.wallMs();
   }
 
   randomU32(): number {
-    return this.#door.randomU32();
+    return this.#shardApi.randomU32();
   }
 
   async #write(command: LogOp, wait: Wait): Promise<Reply> {

@@ -7,14 +7,14 @@ const NO_OPTIONS: EventualOptions = Object.freeze({});
 export class EventualCounter {
   readonly #keyspace: string;
   readonly #key: string;
-  readonly #door: KeyspaceApi;
+  readonly #api: KeyspaceApi;
   readonly #check: (options: EventualOptions) => void;
 
   /** `keyspace` and `key` are binary. `check` throws for options that are none. */
-  constructor(keyspace: string, key: string, door: KeyspaceApi, check: (options: EventualOptions) => void) {
+  constructor(keyspace: string, key: string, api: KeyspaceApi, check: (options: EventualOptions) => void) {
     this.#keyspace = keyspace;
     this.#key = key;
-    this.#door = door;
+    this.#api = api;
     this.#check = check;
   }
 
@@ -22,18 +22,18 @@ export class EventualCounter {
   async add(by = 1, options: EventualOptions = NO_OPTIONS): Promise<number> {
     this.#check(options);
     if (!Number.isSafeInteger(by)) throw new RangeError(`by must be an integer, got ${by}`);
-    return await this.#door.add(this.#keyspace, this.#key, by, options);
+    return await this.#api.add(this.#keyspace, this.#key, by, options);
   }
 
   /** Returns the known value of the counter. */
   async value(options: EventualOptions = NO_OPTIONS): Promise<number> {
     this.#check(options);
-    return await this.#door.count(this.#keyspace, this.#key, options);
+    return await this.#api.count(this.#keyspace, this.#key, options);
   }
 
   /** Resets the counter. A member that increments concurrently restores all of its own earlier increments. */
   async delete(options: EventualOptions = NO_OPTIONS): Promise<void> {
     this.#check(options);
-    await this.#door.forgetCounter(this.#keyspace, this.#key, options);
+    await this.#api.forgetCounter(this.#keyspace, this.#key, options);
   }
 }

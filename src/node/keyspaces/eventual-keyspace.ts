@@ -43,13 +43,13 @@ export class EventualKeyspace {
   /** The name of the keyspace. */
   readonly name: string;
   readonly #binaryName: string;
-  readonly #door: KeyspaceApi;
+  readonly #api: KeyspaceApi;
 
-  constructor(name: string, door: KeyspaceApi) {
+  constructor(name: string, api: KeyspaceApi) {
     if (typeof name !== "string") throw new TypeError("a keyspace name must be a string");
     this.name = name;
     this.#binaryName = checkedKey(name);
-    this.#door = door;
+    this.#api = api;
   }
 
   /**
@@ -60,7 +60,7 @@ export class EventualKeyspace {
     try {
       checkWait(options, PUT_OPTIONS);
       const ttlMs = options.ttlMs === undefined ? 0 : endOf(options.ttlMs);
-      return this.#door.put(this.#binaryName, checkedKey(key), checkedValue(value), ttlMs, options);
+      return this.#api.put(this.#binaryName, checkedKey(key), checkedValue(value), ttlMs, options);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -73,13 +73,13 @@ export class EventualKeyspace {
   ): Promise<void> {
     checkWait(options, PUT_OPTIONS);
     const checked = Array.from(entries, ([key, value]) => [checkedKey(key), checkedValue(value)] as const);
-    await this.#door.putMany(this.#binaryName, checked, endOf(options.ttlMs ?? 0), options);
+    await this.#api.putMany(this.#binaryName, checked, endOf(options.ttlMs ?? 0), options);
   }
 
   /** Deletes a key on all members. Returns whether this node knew it. */
   async delete(key: string, options: EventualOptions = NO_OPTIONS): Promise<boolean> {
     checkWait(options);
-    return await this.#door.delete(this.#binaryName, checkedKey(key), options);
+    return await this.#api.delete(this.#binaryName, checkedKey(key), options);
   }
 
   /** Returns the newest value known to this node and the required number of others, or null. */
@@ -97,7 +97,7 @@ export class EventualKeyspace {
   /** Yields all keys and values, in no particular order. Concurrent changes may or may not be seen. */
   async *entries(): AsyncGenerator<readonly [key: string, value: string], void, undefined> {
     for (let from: number | null = 0; from !== null; ) {
-      const page = await this.#door.entries(this.#binaryName, from);
+      const page = await this.#api.entries(this.#binaryName, from);
       for (const [key, value] of page.entries) yield [textFromBinary(key), textFromBinary(value)];
       from = page.next;
     }
@@ -112,23 +112,23 @@ export class EventualKeyspace {
     prefix = "",
     { signal = null }: { readonly signal?: AbortSignalLike | null } = {},
   ): AsyncGenerator<EventualChange, void, undefined> {
-    for await (const [key, value] of this.#door.watch(this.#binaryName, binaryFromText(prefix), signal))
+    for await (const [key, value] of this.#api.watch(this.#binaryName, binaryFromText(prefix), signal))
       yield { key: textFromBinary(key), value: value === null ? null : textFromBinary(value) };
   }
 
   /** Returns a counter that every member can add to. A counter, a set and a value with the same key are independent. */
   counter(key: string): EventualCounter {
-    return new EventualCounter(this.#binaryName, checkedKey(key), this.#door, checkWait);
+    return new EventualCounter(this.#binaryName, checkedKey(key), this.#api, checkWait);
   }
 
   /** Returns a set of strings that every member can change. An add wins over a concurrent removal. */
   set(key: string): EventualSet {
-    return new EventualSet(this.#binaryName, checkedKey(key), this.#door, checkWait);
+    return new EventualSet(this.#binaryName, checkedKey(key), this.#api, checkWait);
   }
 
   async #get(key: string, options: EventualOptions): Promise<string | null> {
     checkWait(options);
-    return await this.#door.get(this.#binaryName, checkedKey(key), options);
+    return await this.#api.get(this.#binaryName, checkedKey(key), options);
   }
 }
 

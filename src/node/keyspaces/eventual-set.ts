@@ -9,27 +9,27 @@ const NO_OPTIONS: EventualOptions = Object.freeze({});
 export class EventualSet {
   readonly #keyspace: string;
   readonly #key: string;
-  readonly #door: KeyspaceApi;
+  readonly #api: KeyspaceApi;
   readonly #check: (options: EventualOptions) => void;
 
   /** `keyspace` and `key` are binary. `check` throws for options that are none. */
-  constructor(keyspace: string, key: string, door: KeyspaceApi, check: (options: EventualOptions) => void) {
+  constructor(keyspace: string, key: string, api: KeyspaceApi, check: (options: EventualOptions) => void) {
     this.#keyspace = keyspace;
     this.#key = key;
-    this.#door = door;
+    this.#api = api;
     this.#check = check;
   }
 
   /** Adds members. */
   async add(members: string | readonly string[], options: EventualOptions = NO_OPTIONS): Promise<void> {
     this.#check(options);
-    await this.#door.include(this.#keyspace, this.#key, binaryMembers(members), options);
+    await this.#api.include(this.#keyspace, this.#key, binaryMembers(members), options);
   }
 
   /** Removes members. Returns how many of them this node knew. */
   async delete(members: string | readonly string[], options: EventualOptions = NO_OPTIONS): Promise<number> {
     this.#check(options);
-    return await this.#door.exclude(this.#keyspace, this.#key, binaryMembers(members), options);
+    return await this.#api.exclude(this.#keyspace, this.#key, binaryMembers(members), options);
   }
 
   /** Returns whether `member` is in the set. */
@@ -40,7 +40,7 @@ export class EventualSet {
   /** Returns all members, in no particular order. */
   async members(options: EventualOptions = NO_OPTIONS): Promise<readonly string[]> {
     this.#check(options);
-    const members = await this.#door.members(this.#keyspace, this.#key, options);
+    const members = await this.#api.members(this.#keyspace, this.#key, options);
     return members.map(textFromBinary);
   }
 }

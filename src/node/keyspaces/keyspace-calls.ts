@@ -79,14 +79,14 @@ const WATCH_WAIT_MS = 2_000;
 
 /** Answers clients, and whoever else asks by a call. */
 export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
-  const door = new LocalKeyspaces(() => node);
+  const api = new LocalKeyspaces(() => node);
   const streams = new ServedStreams(node.clock);
   calls.handle(METHOD_WATCH, (params) => {
     const [stream, keyspace, prefix] = Array.isArray(params) ? (params as readonly unknown[]) : [];
     if (typeof stream === "number") return streams.next(stream, WATCH_WAIT_MS);
     if (typeof keyspace !== "string" || typeof prefix !== "string")
       throw new CremaError("CREMA_PROTOCOL", "not a keyspace watch");
-    return streams.begin(door.watch(keyspace, prefix, null), WATCH_WAIT_MS);
+    return streams.begin(api.watch(keyspace, prefix, null), WATCH_WAIT_MS);
   });
   calls.handle(METHOD_KEYSPACES, async (params, _from, timeoutMs, speaks): Promise<KeyspaceAnswer> => {
     const [name, ...given] = Array.isArray(params) ? (params as readonly unknown[]) : [];
@@ -99,7 +99,7 @@ export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
       throw new CremaError("CREMA_BUSY", "this node was paused for longer than the call's timeout", {
         retryable: true,
       });
-    const answer = await answerOf(door, method, given);
+    const answer = await answerOf(api, method, given);
     return isLegacy
       ? answer
       : { ...answer, time: node.eventual.replica.clock.next(node.clock.wallMs(), null) };
@@ -107,13 +107,13 @@ export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
 }
 
 async function answerOf(
-  door: LocalKeyspaces,
+  api: LocalKeyspaces,
   method: Method,
   given: readonly unknown[],
 ): Promise<KeyspaceAnswer> {
   try {
-    const ask = door[method] as Ask;
-    const value = (await ask.apply(door, [...given])) ?? null;
+    const ask = api[method] as Ask;
+    const value = (await ask.apply(api, [...given])) ?? null;
     if (typeof value === "object" || (typeof value === "string" && value.length > FITS_BYTES))
       encodeValue(value);
     return { value };

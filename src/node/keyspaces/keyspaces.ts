@@ -7,10 +7,10 @@ import type { KeyspaceApi, KeyspaceStatus } from "./keyspace-api.ts";
 
 /** Manages eventual keyspaces. A keyspace needs no set-up: by default, every member holds all of it in memory. */
 export class Keyspaces {
-  readonly #door: KeyspaceApi;
+  readonly #api: KeyspaceApi;
 
-  constructor(door: KeyspaceApi) {
-    this.#door = door;
+  constructor(api: KeyspaceApi) {
+    this.#api = api;
   }
 
   /**
@@ -18,17 +18,17 @@ export class Keyspaces {
    * the change as soon as they are reachable. Rejects with `TypeError` or `RangeError` for invalid settings.
    */
   async create(name: string, settings: Partial<KeyspaceSettings> = {}): Promise<void> {
-    await this.#door.create(binaryName(name), resolveSettings(settings));
+    await this.#api.create(binaryName(name), resolveSettings(settings));
   }
 
   /** Removes a keyspace and everything written to it so far. Returns false if it did not exist. */
   async drop(name: string): Promise<boolean> {
-    return await this.#door.drop(binaryName(name));
+    return await this.#api.drop(binaryName(name));
   }
 
   /** Returns the keyspaces that have settings or data, sorted by name. */
   async list(): Promise<readonly KeyspaceStatus[]> {
-    return (await this.#door.list()).map((status) => ({ ...status, name: textFromBinary(status.name) }));
+    return (await this.#api.list()).map((status) => ({ ...status, name: textFromBinary(status.name) }));
   }
 
   /**
@@ -36,7 +36,7 @@ export class Keyspaces {
    * members that responded.
    */
   async repair(): Promise<number> {
-    return await this.#door.repair();
+    return await this.#api.repair();
   }
 }
 

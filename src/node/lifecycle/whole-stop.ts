@@ -4,8 +4,8 @@
  */
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
-import { quorumLoss } from "../../routing/group-quorum.ts";
 import type { Member } from "../../contracts/member.ts";
+import { quorumLoss } from "../../routing/group-quorum.ts";
 
 /** Also when there is no other member. Not when all others have died: one of them, or a new one, may still come. */
 export function isWholeStop(node: Member): boolean {

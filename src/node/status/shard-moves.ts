@@ -8,11 +8,11 @@
 import { type GroupId, type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
 import { sameSet } from "../../cluster/rebalancing/replica-lists.ts";
+import type { Member } from "../../contracts/member.ts";
 import { isJoint } from "../../raft/configuration.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { readShardId } from "../../wire/id-codec.ts";
-import type { Member } from "../../contracts/member.ts";
 
 const KEY_PREFIX = "move/";
 /** More voters than any stable configuration has. */

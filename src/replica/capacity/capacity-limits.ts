@@ -1,9 +1,10 @@
 /**
  * What a node may hold, over all replicas on it, and what happens beyond: options made into numbers to act upon.
  */
-import { USES_MAX } from "../../store/heat.ts";
-import type { Wanted } from "../../shard/eviction/victims.ts";
+
 import type { NodeOptions } from "../../config/options.ts";
+import type { Wanted } from "../../shard/eviction/victims.ts";
+import { USES_MAX } from "../../store/heat.ts";
 
 /** How much a node or a shard holds: accounted bytes and keys. */
 export interface Holding {

@@ -3,11 +3,11 @@
  * and the keys that the failed step touched are removed. One replica does this, and all others copy the result.
  */
 import { assert } from "../../base/assert.ts";
-import type { CacheMachine } from "../../shard/cache-machine.ts";
-import type { Background } from "../../scheduler/background.ts";
 import { inBackground } from "../../host/quarantine/rebuild.ts";
 import type { SkipRecord } from "../../host/quarantine/skip-record.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
+import type { Background } from "../../scheduler/background.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
 import { ShardMachine } from "../shard-machine.ts";
 import { commandsIn, doubtfulKeys } from "./failed-entry.ts";
 

@@ -24,7 +24,7 @@ export interface CrossShardReadDeps extends Pick<RequestApi, "read" | "transact"
 export type KnownEntries = Map<ShardId, number>;
 
 export class CrossShardRead {
-  readonly #door: CrossShardReadDeps;
+  readonly #shardApi: CrossShardReadDeps;
   readonly #known: KnownEntries;
   readonly #questions: readonly KeysQuestion[];
   readonly #deadlineMs: number;
@@ -32,13 +32,13 @@ export class CrossShardRead {
   #rounds = 0;
 
   constructor(
-    door: CrossShardReadDeps,
+    shardApi: CrossShardReadDeps,
     known: KnownEntries,
     questions: readonly KeysQuestion[],
     deadlineMs: number,
     sink: ReplySink,
   ) {
-    this.#door = door;
+    this.#shardApi = shardApi;
     this.#known = known;
     this.#questions = questions;
     this.#deadlineMs = deadlineMs;
@@ -62,7 +62,7 @@ export class CrossShardRead {
     for (const [at, { shard, query }] of this.#questions.entries()) {
       const before = known[at] ?? 0;
       const question = { type: MARKED[query.type], keys: query.keys };
-      this.#door.read(shard, question, "linearizable", this.#leftMs, {
+      this.#shardApi.read(shard, question, "linearizable", this.#leftMs, {
         reply: (reply) => {
           const [applied, changed, answer] = reply as readonly [number, number, Reply];
           answers[at] = answer;
@@ -81,14 +81,14 @@ export class CrossShardRead {
 
   #transact(): void {
     const steps = this.#questions.map(({ shard, query }) => ({ shard, command: null, query }));
-    this.#door.transact(steps, [], this.#leftMs, {
+    this.#shardApi.transact(steps, [], this.#leftMs, {
       reply: (replies) => this.#sink.reply(replies),
       fail: (error) => this.#sink.fail(error.ambiguous ? unanswered(error) : error),
     });
   }
 
   get #leftMs(): number {
-    return Math.max(1, this.#deadlineMs - this.#door.nowMs());
+    return Math.max(1, this.#deadlineMs - this.#shardApi.nowMs());
   }
 }
 

@@ -1,15 +1,15 @@
 /** ACL LOG: what was lately refused to whom. */
 
 import { NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
-import { clamped, parseInteger } from "../../commands/shared/number-arguments.ts";
 import { mapForm } from "../../commands/replies/reply-forms.ts";
+import { clamped, parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { AccessLogEntry } from "../access-log.ts";
 import type { Request } from "../request.ts";
 
 const COUNT_DEFAULT = 10;
 
 export function answerLog(request: Request): void {
-  const { accessLog, door } = request.client.services;
+  const { accessLog, shardApi } = request.client.services;
   const [, given, wanted, ...more] = request.args;
   if (more.length > 0) {
     request.refuse(`ERR unknown subcommand or wrong number of arguments for '${given}'. Try ACL HELP.`);
@@ -25,7 +25,7 @@ export function answerLog(request: Request): void {
     request.refuse(NOT_AN_INTEGER);
     return;
   }
-  const nowMs = door.wallMs();
+  const nowMs = shardApi.wallMs();
   const entries = accessLog.latest(Math.max(0, clamped(count)));
   request.answer((writer) => {
     writer.array(entries.length);

@@ -2,8 +2,8 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import type { Subcommand } from "../../commands/command-spec.ts";
 import { needsRelease, SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
-import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { integerForm, type ReplyForm } from "../../commands/replies/reply-forms.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
 import { ClientTracking, type TrackingWishes } from "../tracking/client-tracking.ts";
@@ -54,7 +54,7 @@ function setTracking(request: Request): void {
   } else if (state !== "ON") {
     request.refuse(SYNTAX_ERROR);
   } else {
-    const isKnown = !options.words.has("NOLOOP") || client.services.door.allows(SINCE.transactions);
+    const isKnown = !options.words.has("NOLOOP") || client.services.shardApi.allows(SINCE.transactions);
     const refusal = isKnown
       ? refusalOf(client.tracking, options)
       : needsRelease("NOLOOP needs", SINCE.transactions);
@@ -79,7 +79,7 @@ function turnOn(request: Request, { redirect, prefixes, words }: Options): void 
     wishes,
     trackingTable,
     tellerOf(client, redirect),
-    client.services.door,
+    client.services.shardApi,
   );
   // Before it takes the place of an earlier one, lest the table forget what that has read.
   trackingTable.add(tracking, () => request.ok());

@@ -78,16 +78,16 @@ const SUBCOMMANDS: Subcommands<Request> = {
  * Living members with an open Redis port, and the slots for which they are asked. Where shards are ranges of slots it is the leader of each; while nobody
  * knows it, any other.
  */
-function rangesOf({ admin, door }: RespServices): readonly SlotRange<MemberStatus>[] {
+function rangesOf({ admin, shardApi }: RespServices): readonly SlotRange<MemberStatus>[] {
   const living = admin
     .members()
     .filter(({ state, respPort }) => respPort !== 0 && (state === "alive" || state === "suspect"))
     .sort((left, right) => (left.nodeId < right.nodeId ? -1 : 1));
   // There are no leaders, and no shard map, until the node belongs to a cluster.
   const leaders = living.length === 0 ? [] : admin.leaders();
-  if (leaders.length === 0 || door.shardMap.hashName === "xxhash64") return spreadSlots(living);
+  if (leaders.length === 0 || shardApi.shardMap.hashName === "xxhash64") return spreadSlots(living);
   const byId = new Map(living.map((member) => [member.nodeId, member]));
-  return rangesOfShards(door.shardMap, (shard) => {
+  return rangesOfShards(shardApi.shardMap, (shard) => {
     const leader = leaders[shard] ?? null;
     return (
       (leader === null ? undefined : byId.get(leader)) ?? (living[shard % living.length] as MemberStatus)

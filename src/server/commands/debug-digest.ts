@@ -16,7 +16,7 @@ export function digestValues(request: Request): void {
     if (digests.length === keys.length) request.answer(listForm, digests);
     else digestNext(request, keys[digests.length] as string, goOn);
   };
-  if (!request.client.door.allows(SINCE.collections))
+  if (!request.client.shardApi.allows(SINCE.collections))
     request.refuse("ERR DEBUG DIGEST-VALUE needs a cluster whose members all run 0.2.0");
   else digestNext(request, keys[0] as string, goOn);
 }
@@ -36,10 +36,10 @@ function digestNext(request: Request, name: string, done: (digest: string) => vo
 /** What the shard of `key` says; a refusal answers the request. */
 function ask(request: Request, key: string, what: string, answered: (reply: Reply) => void): void {
   const { client, consistency, timeoutMs } = request;
-  const { door } = client;
+  const { shardApi } = client;
   const query =
     what === "type" ? ({ type: "type-of", key } as const) : ({ type: "call", args: [what, key] } as const);
-  door.read(door.shardOf(key), query, consistency, timeoutMs, {
+  shardApi.read(shardApi.shardOf(key), query, consistency, timeoutMs, {
     reply: (value) => (value instanceof ErrorReply ? request.reply(value) : answered(value)),
     fail: (error) => request.fail(error),
   });

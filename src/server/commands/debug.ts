@@ -129,15 +129,15 @@ function letScriptsDebug(request: Request): void {
 function describeKey(request: Request): void {
   const { timeoutMs, client } = request;
   // Inside MULTI it is asked behind the transaction.
-  const { door } = client;
+  const { shardApi } = client;
   const key = nameIn(request.database, request.arg(2));
-  if (!door.allows(SINCE.collections)) {
+  if (!shardApi.allows(SINCE.collections)) {
     request.refuse("ERR DEBUG OBJECT needs a cluster whose members all run 0.2.0");
     return;
   }
   // As it lies there: nothing is removed because somebody looks at it.
   const query = { type: "object", key, limits: request.encodingLimits } as const;
-  door.read(door.shardOf(key), query, "local", timeoutMs, {
+  shardApi.read(shardApi.shardOf(key), query, "local", timeoutMs, {
     reply(value) {
       if (value === null) request.refuse("ERR no such key");
       else if (value instanceof ErrorReply) request.reply(value);

@@ -40,15 +40,15 @@ export const INFO = defineCommand<Request>({
       request.answer(verbatimForm, infoText(request.client.services, sections, null));
       return;
     }
-    const { door } = request.client.services;
+    const { shardApi } = request.client.services;
     const shards = shardCountOf(request.client.services);
     if (shards === null) {
       request.answer(verbatimForm, infoText(request.client.services, sections, "unknown"));
       return;
     }
     const count = new KeyCount(request, sections, shards);
-    const query = { type: door.allows(SINCE.databases) ? "key-counts" : "count" } as const;
-    for (const shard of allShards(door)) door.read(shard, query, "local", COUNT_TIMEOUT_MS, count);
+    const query = { type: shardApi.allows(SINCE.databases) ? "key-counts" : "count" } as const;
+    for (const shard of allShards(shardApi)) shardApi.read(shard, query, "local", COUNT_TIMEOUT_MS, count);
   },
 });
 

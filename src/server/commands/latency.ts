@@ -110,7 +110,7 @@ function answerHistograms(request: Request): void {
 }
 
 function drawGraph(request: Request): void {
-  const { latency, door } = request.client.services;
+  const { latency, shardApi } = request.client.services;
   const event = request.arg(2);
   const samples = latency.history(event).slice(-SHOWN_MAX);
   if (samples.length === 0) {
@@ -119,7 +119,7 @@ function drawGraph(request: Request): void {
   }
   const times = samples.map(({ ms }) => ms);
   const high = Math.max(...times);
-  const nowSeconds = Math.floor(door.wallMs() / 1_000);
+  const nowSeconds = Math.floor(shardApi.wallMs() / 1_000);
   const lines = samples.map(({ atSeconds, ms }) => {
     const bar = "#".repeat(Math.max(1, Math.round((ms / Math.max(1, high)) * BAR_LENGTH)));
     return `${`${nowSeconds - atSeconds} s ago`.padStart(12)} ${bar} ${ms}`;

@@ -21,9 +21,9 @@ export const LOLWUT = defineCommand<Request>({
   summary: "Displays computer art and the version.",
   differences: "Draws a different picture.",
   run(request) {
-    const { door, cremaVersion } = request.client.services;
+    const { shardApi, cremaVersion } = request.client.services;
     const steam = Array.from({ length: STEAM_LINES }, () => {
-      const line = Array.from({ length: STEAM_WIDTH }, () => STEAM[door.randomU32() % STEAM.length]);
+      const line = Array.from({ length: STEAM_WIDTH }, () => STEAM[shardApi.randomU32() % STEAM.length]);
       return `   ${line.join("")}`.trimEnd();
     });
     const cup = [

@@ -78,12 +78,12 @@ function answerUsage(request: Request): void {
   }
   const { consistency, timeoutMs, client } = request;
   // Inside MULTI it is asked behind the transaction.
-  const { door } = client;
-  if (!door.allows(SINCE.collections)) {
+  const { shardApi } = client;
+  if (!shardApi.allows(SINCE.collections)) {
     request.refuse("ERR MEMORY USAGE needs a cluster whose members all run 0.2.0");
     return;
   }
-  door.read(door.shardOf(key), { type: "object", key, limits: null }, consistency, timeoutMs, {
+  shardApi.read(shardApi.shardOf(key), { type: "object", key, limits: null }, consistency, timeoutMs, {
     reply: (value) =>
       Array.isArray(value)
         ? request.answer(integerForm, replyArray(value)[3] ?? null)

@@ -29,7 +29,7 @@ export const MULTI = defineCommand<Request>({
     const { client } = request;
     if (client.transaction !== null) {
       request.refuse("ERR MULTI calls can not be nested");
-    } else if (client.services.door.allows(SINCE.transactions)) {
+    } else if (client.services.shardApi.allows(SINCE.transactions)) {
       client.transaction = new Transaction(client.database);
       request.ok();
     } else {

@@ -46,7 +46,7 @@ interface OpenWrite {
 export class ClientTracking implements KeepingClient {
   readonly wishes: TrackingWishes;
   /** Through which the client writes. */
-  readonly door: RequestApi;
+  readonly shardApi: RequestApi;
   /** null: it does not mind to hear of its own changes. */
   readonly #ownWrites: OwnWrites | null;
   readonly #client: number;
@@ -77,14 +77,14 @@ export class ClientTracking implements KeepingClient {
     wishes: TrackingWishes,
     table: TrackingTable,
     tell: TellForget,
-    door: RequestApi,
+    shardApi: RequestApi,
   ) {
     this.wishes = wishes;
     this.#client = client;
     this.#table = table;
     this.#tell = tell;
-    this.#ownWrites = wishes.noLoop ? new OwnWrites(door, (key) => this.#forget(key)) : null;
-    this.door = this.#ownWrites ?? new HeardWrites(door, table, () => this.forgetAll());
+    this.#ownWrites = wishes.noLoop ? new OwnWrites(shardApi, (key) => this.#forget(key)) : null;
+    this.shardApi = this.#ownWrites ?? new HeardWrites(shardApi, table, () => this.forgetAll());
   }
 
   get prefixes(): readonly string[] {

@@ -14,8 +14,8 @@ export class HeardWrites extends CurrentRequestApi {
   readonly #forgetAll: () => void;
 
   /** `forgetAll`: tells the client so, where the news do not come. */
-  constructor(door: RequestApi, changes: Pick<ChangeApi, "catchUp">, forgetAll: () => void) {
-    super(door);
+  constructor(shardApi: RequestApi, changes: Pick<ChangeApi, "catchUp">, forgetAll: () => void) {
+    super(shardApi);
     this.#changes = changes;
     this.#forgetAll = forgetAll;
   }

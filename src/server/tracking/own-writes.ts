@@ -37,8 +37,8 @@ export class OwnWrites extends CurrentRequestApi {
   /** Told of changes that were doubtful, and are those of others. */
   readonly #tell: (key: string) => void;
 
-  constructor(door: RequestApi, tell: (key: string) => void) {
-    super(door);
+  constructor(shardApi: RequestApi, tell: (key: string) => void) {
+    super(shardApi);
     this.#tell = tell;
   }
 

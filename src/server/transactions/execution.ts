@@ -40,7 +40,7 @@ export class Execution implements RequestOwner, ReplySink {
     }
     const { steps } = this.#steps;
     if (steps.length + conditions.length === 0) this.reply([]);
-    else client.door.transact(steps, conditions, timeoutMs, this);
+    else client.shardApi.transact(steps, conditions, timeoutMs, this);
   }
 
   reply(value: Reply): void {

@@ -17,33 +17,33 @@ export class RecordedSteps implements ShardApi {
   readonly transact = null;
   readonly readAcrossShards = null;
   readonly wait = null;
-  readonly #door: ShardApi;
+  readonly #shardApi: ShardApi;
   readonly #sinks: ReplySink[] = [];
   #isAnswered = false;
 
   /** `door`: knows the cluster. */
-  constructor(door: ShardApi) {
-    this.#door = door;
+  constructor(shardApi: ShardApi) {
+    this.#shardApi = shardApi;
   }
 
   get shardMap(): ShardMap {
-    return this.#door.shardMap;
+    return this.#shardApi.shardMap;
   }
 
   shardOf(key: string): ShardId {
-    return this.#door.shardOf(key);
+    return this.#shardApi.shardOf(key);
   }
 
   allows(needed: number): boolean {
-    return this.#door.allows(needed);
+    return this.#shardApi.allows(needed);
   }
 
   wallMs(): number {
-    return this.#door.wallMs();
+    return this.#shardApi.wallMs();
   }
 
   randomU32(): number {
-    return this.#door.randomU32();
+    return this.#shardApi.randomU32();
   }
 
   write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {

@@ -5,8 +5,8 @@
 
 import { detached } from "../../store/flat-string.ts";
 import type { DumpBudget } from "./dump-budget.ts";
-import { DamagedDump } from "./rdb-reader.ts";
 import { bytesOfNumber, integerOf, wholeOf } from "./little-endian.ts";
+import { DamagedDump } from "./rdb-reader.ts";
 
 const LISTPACK_HEADER_BYTES = 6;
 const ZIPLIST_HEADER_BYTES = 10;

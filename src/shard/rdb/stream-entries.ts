@@ -6,10 +6,10 @@
 import type { Fields } from "../../store/collections/ordered-page.ts";
 import { partsOf, type StreamId, streamId } from "../../store/collections/stream-id.ts";
 import type { DumpBudget } from "./dump-budget.ts";
-import { highestFirst } from "./rdb-encoding.ts";
-import { DamagedDump } from "./rdb-reader.ts";
 import { wholeOf } from "./little-endian.ts";
 import { listpackOf, listpackTexts } from "./packed-lists.ts";
+import { highestFirst } from "./rdb-encoding.ts";
+import { DamagedDump } from "./rdb-reader.ts";
 
 const DELETED = 1;
 const SAME_NAMES = 2;

@@ -1,5 +1,5 @@
 /** How an order to run a script or a function is encoded, behind its name. */
-import type { Payload } from "../log-op-spec.ts";
+
 import {
   choiceAt,
   type FieldReader,
@@ -12,6 +12,7 @@ import {
   writeValue,
 } from "../../base/field-codec.ts";
 import { type Growth, growthOfValue } from "../growth.ts";
+import type { Payload } from "../log-op-spec.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { ScriptOrder } from "./script-runner.ts";
 

@@ -1,6 +1,7 @@
 /** Which transaction over several shards. */
-import { SHARDS_MAX, type ShardId, shardId } from "../../base/ids.ts";
+
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import { SHARDS_MAX, type ShardId, shardId } from "../../base/ids.ts";
 
 /** The command that commits it: in which shard, and as what of which session there. So a transaction and its refusal can never both be. */
 export interface TransactionId {

@@ -7,8 +7,8 @@
 import type { GroupId } from "../../base/ids.ts";
 import { SystemMachine } from "../../cluster/system-machine.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { Entry } from "../../raft/entry.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import { textChecksum } from "../checksum.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

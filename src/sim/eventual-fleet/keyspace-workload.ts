@@ -45,12 +45,12 @@ export class KeyspaceWorkload implements ProgramWorkload {
     const name = this.#world.pick(KEYSPACES);
     const choice = random.nextBelow(100);
     return (program) => {
-      const keyspace = new EventualKeyspace(name, doorOf(program));
+      const keyspace = new EventualKeyspace(name, apiOf(program));
       if (choice < 50) return this.#value(program, name, keyspace);
       if (choice < 70) return this.#member(program, name, keyspace);
       if (choice < 92)
         return this.#run(program, name, null, null, (options) => keyspace.counter(COUNTER).add(1, options));
-      return this.#reconfigure(new Keyspaces(doorOf(program)), name);
+      return this.#reconfigure(new Keyspaces(apiOf(program)), name);
     };
   }
 
@@ -150,7 +150,7 @@ function isClient(program: Program): program is ClientProgram {
   return program.source instanceof ClusterClient;
 }
 
-function doorOf({ source }: Program): KeyspaceApi {
+function apiOf({ source }: Program): KeyspaceApi {
   if (source instanceof ClusterClient) return source.keyspaces;
   if ("lifecycle" in source) return new LocalKeyspaces(() => source as ClusterNode);
   throw new TypeError("a program is a client or a member");

@@ -2,10 +2,11 @@
  * Programs cache the rows of a database with `getOrSet`, change rows, and then invalidate them by key, by tag or with their namespace. Checks that
  * no call returns a row older than an invalidation that was acknowledged before the call began, and that tag records end with their values.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+
 import { sleep } from "../../api/data-source.ts";
 import type { Namespace } from "../../api/namespace.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { Random } from "../../base/random.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
 import { drawDurationMs } from "./fault.ts";

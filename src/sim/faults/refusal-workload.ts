@@ -4,9 +4,9 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
-import type { CremaCache } from "../../crema-cache.ts";
 import type { CallOptions } from "../../contracts/call-options.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
+import type { CremaCache } from "../../crema-cache.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";

@@ -3,8 +3,8 @@
  * steps by it: to compress in another way needs a new cluster version. Snapshots and backups carry the texts themselves.
  */
 import { assert } from "../../base/assert.ts";
-import { packLzf, unpackLzf } from "./lzf.ts";
 import { detached } from "../flat-string.ts";
+import { packLzf, unpackLzf } from "./lzf.ts";
 import { type PackedTexts, packedBytes } from "./packed-texts.ts";
 
 /** A longer page, which has one long text, stays as it is: to read it would hold the turn up. */

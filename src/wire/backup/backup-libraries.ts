@@ -3,11 +3,11 @@
  * blocks of their own before its keys.
  */
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
-import { type BackupBlock, BLOCK_BYTES_MAX } from "./backup-codec.ts";
 import { ByteReader } from "../byte-reader.ts";
 import { ByteWriter } from "../byte-writer.ts";
 import { lz4Compress, lz4Decompress } from "../lz4.ts";
 import { WireError } from "../wire-error.ts";
+import { type BackupBlock, BLOCK_BYTES_MAX } from "./backup-codec.ts";
 
 /** For `encodeBackupBlock`. */
 export function packLibraries(sources: readonly string[]): Uint8Array {

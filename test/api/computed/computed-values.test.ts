@@ -1,8 +1,8 @@
 /** `getOrSet` against invalidations, eviction and outages, in virtual time. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { guardedKeyOf, guardKeyOf } from "../../../src/base/computed-keys.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
 import { promisedReply } from "../../../src/contracts/promised-reply.ts";
+import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { SharedCache } from "../shared-cache.ts";

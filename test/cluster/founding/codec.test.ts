@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CLUSTER_VERSION_MAX } from "../../../src/base/cluster-version.ts";
 import { clusterId } from "../../../src/base/ids.ts";
+import { decodeAcceptorState, encodeAcceptorState } from "../../../src/cluster/founding/codec.ts";
 import {
   decodeFoundingAnswer,
   decodeFoundingMessage,
@@ -11,7 +12,6 @@ import {
   type FoundingMessage,
   type FoundingValue,
 } from "../../../src/cluster/founding/founding.ts";
-import { decodeAcceptorState, encodeAcceptorState } from "../../../src/cluster/founding/codec.ts";
 import { WireError } from "../../../src/wire/wire-error.ts";
 import { identityOf } from "../example-map.ts";
 

@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import { type Address, formatAddress } from "../../../src/base/address.ts";
 import { SeedResolver } from "../../../src/cluster/founding/seed-resolver.ts";
 import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
-import { LinkWorld } from "../../transport/link-world.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
+import { LinkWorld } from "../../transport/link-world.ts";
 
 const PORT = 7946;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { NodeId } from "../../../src/base/ids.ts";
-import { type GroupMovement, groupMovement } from "../../../src/cluster/rebalancing/group-movement.ts";
 import type { GroupReport } from "../../../src/cluster/group-report.ts";
+import { type GroupMovement, groupMovement } from "../../../src/cluster/rebalancing/group-movement.ts";
 import { MemberFacts } from "../../../src/cluster/rebalancing/member-facts.ts";
 import { identity, VirtualCluster } from "../virtual-cluster.ts";
 import { node, nodes, VirtualGroup } from "../virtual-group.ts";

@@ -1,6 +1,11 @@
 import { describe, expect, test } from "vitest";
+import {
+  expiryUnitOf,
+  isPositive,
+  parseExpiry,
+  TTL_MS_MAX,
+} from "../../../src/commands/keys/expiry-arguments.ts";
 import { NOT_AN_INTEGER } from "../../../src/commands/replies/error-text.ts";
-import { expiryUnitOf, isPositive, parseExpiry, TTL_MS_MAX } from "../../../src/commands/keys/expiry-arguments.ts";
 
 const NOW_MS = 1_700_000_000_000;
 const OVERFLOW = "ERR overflow";

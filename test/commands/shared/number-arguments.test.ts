@@ -1,6 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { clamped, narrowed, parseFloat64, parseInteger } from "../../../src/commands/shared/number-arguments.ts";
+import {
+  clamped,
+  narrowed,
+  parseFloat64,
+  parseInteger,
+} from "../../../src/commands/shared/number-arguments.ts";
 
 const INT64_MAX = 2n ** 63n - 1n;
 const INT64_MIN = -(2n ** 63n);

@@ -1,7 +1,11 @@
 /** Backup files with damage under valid checksums: in the framing, in the compressed block, and in the entries. */
 import { equal } from "node:assert";
 import { shardId } from "../../../src/base/ids.ts";
-import { BackupEntriesWriter, type BackupEntry, encodeBackupBlock } from "../../../src/wire/backup/backup-codec.ts";
+import {
+  BackupEntriesWriter,
+  type BackupEntry,
+  encodeBackupBlock,
+} from "../../../src/wire/backup/backup-codec.ts";
 import { BackupFault, BackupReader } from "../../../src/wire/backup/backup-reader.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
 import { crc32c } from "../../../src/wire/crc32c.ts";

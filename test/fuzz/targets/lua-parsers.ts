@@ -3,10 +3,10 @@
 import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
 import { pack, unpack } from "msgpackr";
-import { EntryMeter, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { LuaEngine } from "../../../src/lua/engine.ts";
 import { LimitError, LuaError } from "../../../src/lua/runtime/lua-error.ts";
 import { LuaSyntaxError } from "../../../src/lua/syntax/syntax-error.ts";
+import { EntryMeter, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { DEEP_SOURCES } from "../../lua/heavy-programs.ts";
 import { createRunner } from "../../support/script-replica.ts";
 import { survives } from "../inputs/checks.ts";

@@ -6,10 +6,10 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { DurableFleet } from "./durable-fleet.ts";
 import { IncrementLoad, WriteLoad } from "../load.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
+import { DurableFleet } from "./durable-fleet.ts";
 
 const ROUNDS = Number(process.env.CREMA_KILL_ROUNDS ?? 3);
 const COUNTERS = Array.from({ length: 8 }, (_, index) => `counter:${index}`);

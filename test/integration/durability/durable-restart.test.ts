@@ -5,11 +5,11 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { DurableFleet } from "./durable-fleet.ts";
 import { TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
+import { DurableFleet } from "./durable-fleet.ts";
 
 it("a rolling restart of durable nodes under load fails no write, and each comes back as itself", async () => {
   const fleet = await DurableFleet.start(3, { "dead-grace": "60s" });

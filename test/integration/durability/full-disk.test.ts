@@ -8,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { LONG_TESTS } from "../../support/amount.ts";
-import { DurableFleet } from "./durable-fleet.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
+import { DurableFleet } from "./durable-fleet.ts";
 
 it("a lone node with too little space answers reads and refuses writes, and says why", async () => {
   const root = mkdtempSync(join(tmpdir(), "crema-low-disk-"));

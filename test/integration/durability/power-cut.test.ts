@@ -5,8 +5,8 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { DurableFleet } from "./durable-fleet.ts";
 import { RespClient } from "../resp-client.ts";
+import { DurableFleet } from "./durable-fleet.ts";
 
 const KEYS = 60;
 const PAGE_BYTES = 4_096;

@@ -4,10 +4,10 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { amount, LONG_TESTS } from "../../support/amount.ts";
-import { crema, testFolder } from "./backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
+import { crema, testFolder } from "./backup-process.ts";
 
 const PRELOAD = new URL("../failing-preload.mjs", import.meta.url).href;
 const VIA = ["env", `NODE_OPTIONS=--import=${PRELOAD} --max-old-space-size=96`];

@@ -4,8 +4,8 @@
 import { expect, test } from "vitest";
 import { eventLevel } from "../../../cli/event-level.ts";
 import type { NodeId } from "../../../src/base/ids.ts";
-import { describeEvent } from "../../../src/node/logging/event-text.ts";
 import { NodeEvents } from "../../../src/contracts/node-events.ts";
+import { describeEvent } from "../../../src/node/logging/event-text.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 /** Five durable machines under way for a while, and what each says from the beginning at the level `warn`. */

@@ -4,8 +4,8 @@
 import { describe, expect, test } from "vitest";
 import type { CremaError } from "../../../src/base/errors.ts";
 import { groupId } from "../../../src/base/ids.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
 import type { NodeOptions } from "../../../src/config/options.ts";
+import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 

@@ -1,10 +1,10 @@
 /** A small payload cannot expand without bound. */
 import { expect, it } from "vitest";
-import { Stream } from "../../../src/store/collections/stream.ts";
-import { streamId } from "../../../src/store/collections/stream-id.ts";
 import { sealed } from "../../../src/shard/rdb/dump-footer.ts";
 import { dumpOf, restoredFrom, restoringFrom } from "../../../src/shard/rdb/dump-payload.ts";
 import { librariesFrom } from "../../../src/shard/rdb/libraries-dump.ts";
+import { Stream } from "../../../src/store/collections/stream.ts";
+import { streamId } from "../../../src/store/collections/stream-id.ts";
 import { finish } from "../../../src/store/work.ts";
 import { compressed, repeatedList, streamWithName } from "../../fuzz/inputs/dump-payloads.ts";
 

@@ -2,8 +2,8 @@
  * Keys that live as long as they were promised, and clocks that cheat them.
  */
 import { expect, test } from "vitest";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import type { DataEntry } from "../../../src/raft/entry.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import {
   ExpiryNeverEarly,
   type ExpiryNeverEarlyOptions,

@@ -2,8 +2,8 @@
  * Machines that keep the books as the entries say, and machines that do not.
  */
 import { expect, test } from "vitest";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import type { DataEntry } from "../../../src/raft/entry.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { SessionsAppliedOnce } from "../../../src/sim/checkers/sessions-applied-once.ts";
 import { batch, inSession, machineWith, open, removeExpired } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife } from "./support.ts";

@@ -2,8 +2,8 @@
 import { describe, expect, it } from "vitest";
 import { logIndex } from "../../../src/base/ids.ts";
 import { Random } from "../../../src/base/random.ts";
-import type { SortedSet } from "../../../src/store/collections/sorted-set.ts";
 import type { SnapshotChunk } from "../../../src/shard/snapshot/snapshot-record.ts";
+import type { SortedSet } from "../../../src/store/collections/sorted-set.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
 import { CallDriver } from "../../commands/call-driver.ts";

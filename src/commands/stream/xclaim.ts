@@ -6,7 +6,7 @@ import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.t
 import type { OpenCollection, ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal, replyMemoryBytes } from "../../shard/reply.ts";
 import type { Stream } from "../../store/collections/stream.ts";
-import type { PendingEntry, StreamGroup } from "../../store/collections/stream-groups.ts";
+import { incremented, type PendingEntry, type StreamGroup } from "../../store/collections/stream-groups.ts";
 import { FIRST_ID, idAfter, idText, type StreamId } from "../../store/collections/stream-id.ts";
 import { streamKind } from "../../store/values/stream.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
@@ -156,7 +156,7 @@ class Claim {
       id,
       consumer: this.#consumer.name,
       deliveredMs,
-      deliveries: deliveries ?? (tellsIds ? before : before + 1),
+      deliveries: deliveries ?? (tellsIds ? before : incremented(before)),
     });
     this.#consumer.activeMs = this.#nowMs;
     this.taken.push(tellsIds ? idText(id) : [idText(id), fields]);

@@ -6,7 +6,12 @@ import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { Fields } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
-import type { PendingEntry, StreamConsumer, StreamGroup } from "../../store/collections/stream-groups.ts";
+import {
+  incremented,
+  type PendingEntry,
+  type StreamConsumer,
+  type StreamGroup,
+} from "../../store/collections/stream-groups.ts";
 import { FIRST_ID, idAfter, idText, LAST_ID, type StreamId } from "../../store/collections/stream-id.ts";
 import { advance } from "../../store/collections/stream-progress.ts";
 import { streamKind } from "../../store/values/stream.ts";
@@ -169,7 +174,7 @@ function deliverAgain(
 ): readonly Reply[] {
   const found = pendingAfter(stream, after, options, allowance);
   for (const { pending, fields } of found) {
-    const deliveries = pending.deliveries + 1;
+    const deliveries = incremented(pending.deliveries);
     if (fields !== undefined)
       stream.groups.savePending(options.group, { ...pending, deliveredMs: nowMs, deliveries });
   }

@@ -220,6 +220,11 @@ function ownKey(group: string, { consumer, id }: PendingEntry): string {
   return pendingPrefix(group, consumer) + id;
 }
 
+/** One more, for the counters of a stream. Clients can set them, so they stop at the largest number that can be stored. */
+export function incremented(counter: number): number {
+  return Math.min(counter + 1, Number.MAX_SAFE_INTEGER);
+}
+
 function numberOrNull(value: number | null): string {
   return numberText(value === null ? 0 : value + 1);
 }

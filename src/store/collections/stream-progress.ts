@@ -3,12 +3,12 @@
  * between the entries in question; where it was, nobody can tell, and Redis' clients are told so.
  */
 import type { Stream } from "./stream.ts";
-import type { StreamGroup } from "./stream-groups.ts";
+import { incremented, type StreamGroup } from "./stream-groups.ts";
 import { FIRST_ID, type StreamId } from "./stream-id.ts";
 
 /** The group gets the entry `id` now. */
 export function advance(stream: Stream, group: StreamGroup, id: StreamId): void {
-  group.entriesRead = isExact(stream, group) ? group.entriesRead + 1 : entriesUpTo(stream, id);
+  group.entriesRead = isExact(stream, group) ? incremented(group.entriesRead) : entriesUpTo(stream, id);
   group.lastId = id;
 }
 

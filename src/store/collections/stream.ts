@@ -3,7 +3,7 @@ import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import type { TextHash } from "../text-hash.ts";
 import { type Fields, keyAt, type OrderedPage, pageBytes } from "./ordered-page.ts";
 import { OrderedTable, type PageLimits } from "./ordered-table.ts";
-import { GROUP_PAGES, StreamGroups } from "./stream-groups.ts";
+import { GROUP_PAGES, incremented, StreamGroups } from "./stream-groups.ts";
 import { FIRST_ID, LAST_ID, type StreamId } from "./stream-id.ts";
 
 /** As Redis has it by default: who trims approximately removes whole pages. */
@@ -65,7 +65,7 @@ export class Stream {
   add(id: StreamId, fields: Fields): void {
     this.#entries.append(id, fields);
     this.lastId = id;
-    this.entriesAdded++;
+    this.entriesAdded = incremented(this.entriesAdded);
   }
 
   /** Removes an entry. Returns whether there was one. */

@@ -37,7 +37,9 @@ const CHECKS: Readonly<Record<string, (text: string) => void | Promise<void>>> =
   acl: (text) => expect(parseAclFile(text, new Rights(rightsOf(COMMAND_SPECS))).errors).toEqual([]),
   text: (text) => {
     const isDrawing = /[─│]/.test(text);
-    if (!isDrawing) expect(PRINTED_LINES).toContain(text.trim());
+    // The architecture tests compare the list of modules with the source.
+    const listsModules = /^\w+\/ {2}/.test(text);
+    if (!isDrawing && !listsModules) expect(PRINTED_LINES).toContain(text.trim());
   },
 };
 

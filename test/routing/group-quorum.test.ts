@@ -15,11 +15,10 @@ function isLost(
   enteredAtMs = 1_000,
 ): boolean {
   const node = {
-    enteredAtMs,
     nodeId: nodeId("4444444444444444"),
     clock: { nowMs: () => 20_000 },
     groups: { get: () => undefined },
-    control: { map: { shards: [{ wanted: VOTERS }] } },
+    control: { enteredAtMs, map: { shards: [{ wanted: VOTERS }] } },
     links: { lastHeardMs: () => linkHeardMs },
     gossip: {
       heardAgainAtMs,

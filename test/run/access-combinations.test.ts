@@ -1,7 +1,9 @@
 /** Every combination of secret, password, ACL file and `insecure`: who gets in, at both ports. No combination opens a port by omission. */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { CloseStack } from "../../src/base/close-stack.ts";
 import { resolveNodeOptions } from "../../src/config/options.ts";
 import { CremaNode } from "../../src/index.ts";
 import { KeyRing } from "../../src/net/secret/key-ring.ts";
@@ -121,11 +123,9 @@ it.each(ROWS)(
 /** Everything of a node but its sockets. */
 async function worldOf(given: object) {
   const options = resolveNodeOptions(given);
-  const world = await openWorld(options, given, {});
-  onTestFinished(() => {
-    world.turns.close();
-    world.secret?.close();
-  });
+  const resources = new CloseStack();
+  onTestFinished(() => resources.close());
+  const world = await openWorld(options, given, {}, resources);
   return { options, world, change: (text: string) => world.secret?.security.secret.change(text) };
 }
 

@@ -17,10 +17,10 @@ test("the Redis door names the commands that it begins and answers", async () =>
   await resp.ask("SET", "secret", "value");
   await resp.ask("KEYS", "secret*");
   expect([...turns.work].toSorted()).toEqual([
-    "answer to keys",
-    "answer to set",
     "command keys",
     "command set",
+    "reply to keys",
+    "reply to set",
   ]);
 });
 

@@ -39,7 +39,6 @@ write_files:
       # Leaves time for a gigabyte of replicas to move away when a machine is taken out. TimeoutStopSec of the unit is longer.
       CREMA_DRAIN_TIMEOUT=60s
       CREMA_MAX_MEMORY=1gb
-      NODE_OPTIONS=--max-old-space-size=3072
   - path: /etc/systemd/system/crema-node.service
     permissions: "0644"
     content: |

@@ -151,8 +151,6 @@ spec:
               value: 60s
             - name: CREMA_MAX_MEMORY
               value: 512mb
-            - name: NODE_OPTIONS
-              value: "--max-old-space-size=1536"
           ports:
             - name: cluster
               containerPort: 7946

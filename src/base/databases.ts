@@ -3,16 +3,20 @@
  * key itself; in another one a mark and the number of the database stand in front of it. So nothing that stores, sends, expires or evicts keys
  * has to know of databases. @see docs/decisions/0038-databases.md
  */
+import { KEY_BYTES_MAX } from "./limits.ts";
 
 /** How many there are: 0 .. 15, as Redis has them. */
 export const DATABASES = 16;
 
 /** Some of these bytes occur in no UTF-8 text, so neither programs nor HTTP can write such a key; Redis clients are refused. */
 const MARK = "\xff\x9d\xc1\x8e\xf5\xb2\xe7";
-const MARK_START = MARK.charCodeAt(0);
+export const DATABASE_MARK_START = MARK.charCodeAt(0);
 
 /** By how much a name is longer than its key, except in database 0. */
 export const DATABASE_MARK_BYTES = MARK.length + 1;
+
+/** SWAPDB can move the longest key of database 0 into another database. */
+export const NAME_BYTES_MAX = KEY_BYTES_MAX + DATABASE_MARK_BYTES;
 
 /** The name of `key` in `database`. */
 export function nameIn(database: number, key: string): string {
@@ -21,7 +25,7 @@ export function nameIn(database: number, key: string): string {
 
 /** The database of the key with this name. */
 export function databaseOf(name: string): number {
-  if (name.charCodeAt(0) !== MARK_START || !name.startsWith(MARK)) return 0;
+  if (name.charCodeAt(0) !== DATABASE_MARK_START || !name.startsWith(MARK)) return 0;
   const database = name.charCodeAt(MARK.length);
   return database > 0 && database < DATABASES ? database : 0;
 }

@@ -44,6 +44,10 @@ export interface FieldReader {
   fail(message: string): never;
 }
 
+/** The parts of these that stored values use. */
+export type ValueWriter = Pick<FieldWriter, "u8" | "varint" | "bool" | "latin1">;
+export type ValueReader = Pick<FieldReader, "u8" | "varint" | "bool" | "latin1" | "count" | "fail">;
+
 /**
  * Replicas could not decode an entry with a longer key, and the shard would stop. So it must not get that
  * far.
@@ -57,12 +61,12 @@ export function readKey(reader: FieldReader): string {
   return reader.latin1(KEY_BYTES_MAX);
 }
 
-export function writeValue(writer: FieldWriter, value: string): void {
+export function writeValue(writer: ValueWriter, value: string): void {
   assert(value.length <= VALUE_BYTES_MAX, "a value fits its limit", { bytes: value.length });
   writer.latin1(value);
 }
 
-export function readValue(reader: FieldReader): string {
+export function readValue(reader: ValueReader): string {
   return reader.latin1(VALUE_BYTES_MAX);
 }
 

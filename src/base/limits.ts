@@ -29,6 +29,8 @@ export const COMMAND_STEPS_MAX = 400_000_000;
 export const ENTRY_STEPS_MAX = 160_000_000;
 /** Memory that one command may use for intermediate results, beyond the size of its shard; and that the replies of one transaction may take. */
 export const COMMAND_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
+/** Short strings that one command may read from different keys of a shard. Reading copies them. */
+export const COMMAND_COPIED_BYTES_MAX = 256 * 1024 * 1024;
 /** Text of one script. */
 export const SCRIPT_BYTES_MAX = 1024 * 1024;
 /** Tokens of one script or library, from cluster version 3 on. Each takes up to 450 bytes when it is compiled. */
@@ -61,3 +63,6 @@ export const REMOVED_MEMBERS_MAX = 1_024;
 
 /** Pages at each end of a compressed list that stay as they are. Each change looks at them all. */
 export const LIST_DEPTH_MAX = 1_000;
+
+/** Reading a string up to this length copies it. A longer one is shared, and may keep a megabyte of memory alive while it is referenced. */
+export const COPIED_BYTES_MAX = 16 * 1024;

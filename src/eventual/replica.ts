@@ -268,5 +268,5 @@ const STAMP_BYTES = 100;
 
 /** Accounted bytes of one key with its value, or of a tombstone. */
 export function recordBytes(key: string, value: string): number {
-  return entryBytes(key, value, false) + STAMP_BYTES;
+  return entryBytes(key, value.length, false) + STAMP_BYTES;
 }

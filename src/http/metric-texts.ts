@@ -81,6 +81,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "Duplicate writes that were detected and not applied again. Grows when leaders change under load.",
     cache_replica_keys: "Keys in local replicas.",
     cache_replica_bytes: "Bytes of keys and values in local replicas, without overhead.",
+    cache_heap_bytes: "Memory of local replicas on V8's heap, mostly large collections.",
+    cache_off_heap_bytes: "Memory of local replicas outside V8's heap, including indexes and free space.",
     cache_accounted_bytes:
       "Bytes that count towards --max-memory: keys, values and overhead of local replicas.",
     capacity_used_ratio:

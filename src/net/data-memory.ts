@@ -1,9 +1,8 @@
 /**
- * How much data this process can hold before V8 or the system ends it. Both do so without a word, and memory mode has no second copy on this
- * machine: a node had better refuse to grow.
+ * How much data this process can hold before V8 or the operating system kills it. A node refuses to grow beyond that.
  *
- * Measured with Node.js 20 (docs/reference/benchmarks.md): the heap runs out first, for keys, entries and all values below a megabyte lie there, and
- * V8 needs a tenth of it to collect garbage in. Larger values lie outside, where only the memory of the container or machine ends.
+ * Most data lies outside V8's heap, and is bounded by the memory of the container or machine. Large collections and eventual keyspaces lie on the
+ * heap, of which V8 needs a tenth to collect garbage.
  */
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
@@ -19,6 +18,8 @@ const HEAP_SHARE_MIN = 1 / 4;
 /** Code, logs, and what is under way to and from clients and other nodes. */
 const OUTSIDE_RESERVE_BYTES = 512 * MEBIBYTE;
 const MEMORY_SHARE_MIN = 3 / 8;
+/** Real bytes for each accounted one, at most: the store tolerates garbage before it compacts, and Raft logs grow with their shards. */
+const OVERHEAD_FACTOR = 1.4;
 
 /** What is known of the process, in bytes. */
 export interface MemoryLimits {
@@ -35,23 +36,29 @@ export function boundsOfData(limits: MemoryLimits = limitsOfProcess()): DataBoun
   const heapBytes = Math.floor(Math.max(heap * HEAP_SHARE - HEAP_RESERVE_BYTES, heap * HEAP_SHARE_MIN));
   // The heap may grow to its limit, however little of that is data.
   const besideData = heap - heapBytes + OUTSIDE_RESERVE_BYTES;
-  return { heapBytes, allBytes: Math.floor(Math.max(memory - besideData, memory * MEMORY_SHARE_MIN)) };
+  return {
+    heapBytes,
+    allBytes: Math.floor(Math.max((memory - besideData) / OVERHEAD_FACTOR, memory * MEMORY_SHARE_MIN)),
+  };
 }
 
-/** null: somebody has set a limit (0: none at all), and answers for it. One that the heap can hardly take is worth a line in the log. */
+/**
+ * The bounds that apply beside `--max-memory`; null if none do. A limit is obeyed even if the machine is too small for it, with a warning. The
+ * heap is still protected, unless the limit is 0.
+ */
 export function boundsUnlessLimited(
   maxMemoryBytes: number | undefined,
   log: (message: string) => void,
   bounds: DataBounds = boundsOfData(),
 ): DataBounds | null {
   if (maxMemoryBytes === undefined) return bounds;
-  if (maxMemoryBytes > bounds.heapBytes)
+  if (maxMemoryBytes > bounds.allBytes)
     log(
-      `the memory limit is ${mebibytes(maxMemoryBytes)} MiB, but V8's heap holds only about ` +
-        `${mebibytes(bounds.heapBytes)} MiB of data, and the process crashes when it is full: ` +
-        "enlarge the heap (NODE_OPTIONS=--max-old-space-size=<MiB>) or lower the limit",
+      `the memory limit is ${mebibytes(maxMemoryBytes)} MiB, but this machine or container holds only about ` +
+        `${mebibytes(bounds.allBytes)} MiB of data, and the process is killed when it is full: add memory or lower the limit`,
     );
-  return null;
+  if (maxMemoryBytes <= bounds.heapBytes) return null;
+  return { heapBytes: bounds.heapBytes, allBytes: Number.POSITIVE_INFINITY };
 }
 
 function mebibytes(bytes: number): number {

@@ -14,7 +14,7 @@ export interface Machine {
 
 /** How much data a process can hold, in accounted bytes (`store/memory-cost.ts`). */
 export interface DataBounds {
-  /** On V8's heap, where everything lies but large values. */
+  /** On V8's heap, where large collections and eventual keyspaces lie. */
   readonly heapBytes: number;
   /** There and outside. */
   readonly allBytes: number;

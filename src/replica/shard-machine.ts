@@ -12,6 +12,7 @@ import { WHOLE_ENTRY } from "../shard/entry-steps.ts";
 import { NO_COMMANDS, type ShardCommands } from "../shard/execution/command-table.ts";
 import type { SessionOp } from "../shard/log-op.ts";
 import type { EntryLimits } from "../shard/metering/entry-meter.ts";
+import type { CacheOptions } from "../shard/options.ts";
 import type { LateReply, Reply } from "../shard/reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "../shard/scripts/script-runner.ts";
 import type { ShardState } from "../shard/shard-state.ts";
@@ -64,6 +65,7 @@ export class ShardMachine implements StateMachine<Reply> {
   readonly recovery: MachineRecovery<Reply> = this.#recovery();
   readonly #held = new HeldChanges();
   readonly #scripts: ScriptRunner<ShardState>;
+  readonly #options: Partial<CacheOptions>;
   readonly #meter: HeatMeter | null;
   readonly #turns: TurnWatch | null;
   /** What the entry at an index holds, which was looked at before it is applied. */
@@ -77,11 +79,13 @@ export class ShardMachine implements StateMachine<Reply> {
     turns: TurnWatch | null = null,
     scripts: ScriptRunner<ShardState> = NO_RUNNER,
     commands: ShardCommands = NO_COMMANDS,
+    options: Partial<CacheOptions> = {},
   ) {
+    this.#options = options;
     this.#scripts = scripts;
     this.#meter = meter;
     this.#turns = turns;
-    this.cache = new CacheMachine({}, meter, scripts, commands);
+    this.cache = new CacheMachine(options, meter, scripts, commands);
     this.#listen();
   }
 
@@ -148,7 +152,7 @@ export class ShardMachine implements StateMachine<Reply> {
   }
 
   beginRestore(): SnapshotSink {
-    const restored = new CacheMachine({}, this.#meter, this.#scripts, this.cache.commands);
+    const restored = new CacheMachine(this.#options, this.#meter, this.#scripts, this.cache.commands);
     const sink = restored.beginRestore();
     return {
       write: (slice) => sink.write(decodeSnapshotChunk(slice)),
@@ -187,10 +191,10 @@ export class ShardMachine implements StateMachine<Reply> {
       },
       setAside: (keep) => {
         const state = { cache: this.cache, changedKeys: this.#held.takeKeys(this.cache.steps.revision) };
-        this.#replace(new CacheMachine({}, this.#meter, this.#scripts, this.cache.commands));
+        this.#replace(new CacheMachine(this.#options, this.#meter, this.#scripts, this.cache.commands));
         if (keep) this.setAside = state;
       },
-      blank: () => new ShardMachine(this.#meter, null, this.#scripts, this.cache.commands),
+      blank: () => new ShardMachine(this.#meter, null, this.#scripts, this.cache.commands, this.#options),
       adopt: (rebuilt) => {
         assert(rebuilt instanceof ShardMachine, "a shard is rebuilt in the machine of a shard");
         this.#replace(rebuilt.cache);

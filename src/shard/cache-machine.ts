@@ -140,7 +140,8 @@ export class CacheMachine {
     this.steps.end(shard.revision);
     shard.entryMeter.endEntry();
     this.#precomputations.forget();
-    this.#cursors.sweep(shard.keyspace, shard.revision);
+    shard.keyspace.maintain();
+    this.#cursors.sweep(shard.keyspace);
     this.#victims.sweep();
     return replies;
   }
@@ -341,9 +342,12 @@ export class CacheMachine {
     return this.#shard.keyspace.accountedBytes;
   }
 
-  /** What the accounted bytes take of V8's heap. */
   get heapBytes(): number {
     return this.#shard.keyspace.heapBytes;
+  }
+
+  get offHeapBytes(): number {
+    return this.#shard.keyspace.offHeapBytes;
   }
 
   get machineTimeMs(): number {

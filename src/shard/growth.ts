@@ -5,7 +5,6 @@
 
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { overheadOf } from "../store/memory-cost.ts";
-import { bytesOf } from "../store/value-table.ts";
 import type { MadeValue } from "./execution/shard-command.ts";
 import type { ShardState } from "./shard-state.ts";
 
@@ -25,13 +24,13 @@ export function neverGrows(): Growth {
 /** The growth if `key` gets a value of `bytesAfter`. */
 export function growthOfValue(shard: ShardState, key: string, bytesAfter: number): Growth {
   const entry = shard.keyspace.get(key);
-  if (entry !== undefined) return { bytes: bytesAfter - bytesOf(entry.value), entries: 0 };
+  if (entry !== undefined) return { bytes: bytesAfter - entry.valueBytes, entries: 0 };
   return { bytes: key.length + bytesAfter + overheadOf(key), entries: 1 };
 }
 
 export function valueBytes(shard: ShardState, key: string): number {
   const entry = shard.keyspace.get(key);
-  return entry === undefined ? 0 : bytesOf(entry.value);
+  return entry === undefined ? 0 : entry.valueBytes;
 }
 
 /** The length of the string at `key`; 0 if it has none. */

@@ -2,6 +2,7 @@
  * Limits of one shard's state machine. Those marked *shared* affect the results of commands, so every replica
  * of a shard must always use the same values, or replicas diverge. The others concern one replica only.
  */
+import type { HashSeed } from "../store/engine/key-hasher.ts";
 
 export interface CacheOptions {
   /** Changes kept for watchers that resume. Default 1,024. A replica's own. */
@@ -14,7 +15,6 @@ export interface CacheOptions {
   readonly sessionWindowMax: number;
   /**
    * Keys of one shard; beyond, commands that would add one are refused. Default and limit 8,000,000. Shared.
-   * A V8 map holds 2^24 slots, and needs half of them free to recycle those of deleted keys.
    */
   readonly keysMax: number;
   /**
@@ -22,6 +22,8 @@ export interface CacheOptions {
    * Shared.
    */
   readonly waitingBytesMax: number;
+  /** Keys the hash index, so that clients cannot choose colliding keys. A replica's own. */
+  readonly hashSeed: HashSeed;
 }
 
 const KEYS_LIMIT = 8_000_000;
@@ -33,12 +35,14 @@ export const DEFAULT_CACHE_OPTIONS: CacheOptions = Object.freeze({
   sessionWindowMax: 65_536,
   keysMax: KEYS_LIMIT,
   waitingBytesMax: 64 * 1024 * 1024,
+  hashSeed: [0, 0] as const,
 });
 
 /** Fills in defaults and validates. Throws `RangeError` naming the option. */
 export function resolveCacheOptions(given: Partial<CacheOptions> = {}): CacheOptions {
   const options: CacheOptions = { ...DEFAULT_CACHE_OPTIONS, ...given };
-  for (const [name, value] of Object.entries(options)) {
+  const { hashSeed: _, ...limits } = options;
+  for (const [name, value] of Object.entries(limits)) {
     if (!Number.isSafeInteger(value) || value < 1) {
       throw new RangeError(`cache option ${name} must be an integer >= 1, got ${value}`);
     }

@@ -2,9 +2,9 @@ import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
 import { DeterministicRandom } from "../store/deterministic-random.ts";
+import { SegmentKeyspace } from "../store/engine/segment-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { Entry, Keyspace } from "../store/keyspace.ts";
-import { MapKeyspace } from "../store/map-keyspace.ts";
 import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { type Change, type KeyNote, UNTOLD } from "./change.ts";
@@ -36,7 +36,7 @@ export class ShardState {
   readonly options: CacheOptions;
   /** Notes how much keys are used; null if nobody needs it. */
   readonly meter: HeatMeter | null;
-  keyspace: Keyspace = new MapKeyspace();
+  keyspace: Keyspace;
   /** Limits the work and growth of the entry that is being applied. */
   readonly entryMeter: EntryMeter = new EntryMeter(this);
   readonly scriptCosts = new ScriptCosts();
@@ -91,6 +91,7 @@ export class ShardState {
     this.runner = runner;
     this.commands = commands;
     this.options = options;
+    this.keyspace = new SegmentKeyspace(options.hashSeed);
     this.meter = meter;
     this.sessions = new SessionTable(options.sessionsMax);
     this.history = new ChangeHistory(options.changeHistoryMax, options.changeHistoryBytesMax, 0);
@@ -257,7 +258,7 @@ export class ShardState {
   clear(): void {
     this.effects?.clearing(null);
     this.#record("clear", "", null);
-    this.keyspace = new MapKeyspace();
+    this.keyspace = this.keyspace.createEmpty();
   }
 
   /** Removes every key of one database. It takes as long as there are some, unless the shard has no others. */
@@ -266,7 +267,7 @@ export class ShardState {
     this.effects?.clearing(database);
     this.#record("clear", nameIn(database, ""), null);
     if (keyspace.sizeOf(database) === keyspace.size) {
-      this.keyspace = new MapKeyspace();
+      this.keyspace = keyspace.createEmpty();
       return;
     }
     for (const cursor = keyspace.cursor(0, database); cursor.next(); ) {

@@ -2,7 +2,7 @@
 
 import type { Entry } from "../store/keyspace.ts";
 import { OUTSIDE_HEAP_BYTES_MIN, overheadOf } from "../store/memory-cost.ts";
-import { bytesOf, type StoredValue } from "../store/value-table.ts";
+import type { StoredValue } from "../store/value-table.ts";
 import { type ErrorReply, FAULTS } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
 
@@ -13,7 +13,7 @@ export function refusalOfValue(
   entry: Entry | undefined,
   bytes: number,
 ): ErrorReply | null {
-  if (entry !== undefined) return shard.entryMeter.refusalOfGrowth(bytes - bytesOf(entry.value), 0);
+  if (entry !== undefined) return shard.entryMeter.refusalOfGrowth(bytes - entry.valueBytes, 0);
   if (shard.full) return FAULTS["shard-full"];
   return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(key), 1);
 }

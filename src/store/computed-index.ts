@@ -10,6 +10,7 @@ import type { StoredValue } from "./value-table.ts";
 /** The part of a keyspace entry that this index reads. */
 interface Entry {
   readonly isString: boolean;
+  readonly valueBytes: number;
   readonly value: StoredValue;
 }
 
@@ -48,7 +49,7 @@ export class ComputedIndex {
   get pinned(): { readonly bytes: number; readonly entries: number } {
     for (const candidate of this.#changed) {
       const { key, entry } = candidate;
-      this.#pin(candidate, isTagRecord(key, entry) ? entryBytes(key, entry.value, false) : 0);
+      this.#pin(candidate, isTagRecord(key, entry) ? entryBytes(key, entry.valueBytes, false) : 0);
     }
     this.#changed.clear();
     return { bytes: this.#pinnedBytes, entries: this.#pinnedEntries };

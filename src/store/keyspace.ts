@@ -36,15 +36,13 @@ export interface ExpiryItem {
   readonly expiresAtMs: number;
 }
 
-/** Visits keys in order of creation. It stays valid through any change, and also visits keys that are created meanwhile. */
+/** Visits keys in order of creation. Starting anywhere is cheap. It stays valid through any change, and also visits keys that are created meanwhile. */
 export interface KeyCursor {
   /** Moves to the next key. Returns false, from then on, when there is none. */
   next(): boolean;
   /** The current key and its entry, after `next` has returned true. */
   readonly key: string;
   readonly entry: Entry;
-  /** Keys that the cursor has passed, including any that it had to skip to reach its start. */
-  readonly walked: number;
 }
 
 /** A key as it was when a snapshot began. Later changes do not affect it. */
@@ -75,8 +73,9 @@ export interface Keyspace {
   readonly valueBytes: number;
   /** Bytes as limits count them: keys, values and a fixed overhead. Equal on all replicas. @see memory-cost.ts */
   readonly accountedBytes: number;
-  /** The part of the data that is on V8's heap. May differ between replicas. */
+  /** Memory in use on V8's heap, and outside it including free space. Replicas differ in both. */
   readonly heapBytes: number;
+  readonly offHeapBytes: number;
   /** Derived from the keys. */
   readonly computed: ComputedIndex;
 
@@ -88,7 +87,7 @@ export interface Keyspace {
   insert(key: string, value: StoredValue, version: number, createdRevision: number, heat: number): Entry;
   /** Gives a key another value. Its position and expiry stay. */
   replace(key: string, entry: Entry, value: StoredValue, version: number): void;
-  /** Must be called before the collection of a key is changed in place. */
+  /** Must be called before the collection of a key is changed in place. Read {@link Entry.value} after it. */
   willChange(key: string, entry: Entry): void;
   /** Must be called after that. `bytesBefore` is the former {@link Entry.valueBytes}. */
   changed(key: string, entry: Entry, bytesBefore: number, version: number): void;
@@ -109,6 +108,10 @@ export interface Keyspace {
   /** A cursor over the keys created after revision `after`. With a `database` above 0 it visits only that one; otherwise all. */
   cursor(after?: number, database?: number): KeyCursor;
   snapshot(): KeyspaceSnapshot;
+  /** Another keyspace of the same kind. */
+  createEmpty(): Keyspace;
+  /** Lets the keyspace reorganize its memory. To be called now and then, when no collection is being changed. */
+  maintain(): void;
 
   /** Records that the value was decoded from a log entry or snapshot, which places a large string outside V8's heap. */
   markOffHeap(entry: Entry): void;

@@ -1,17 +1,14 @@
 /**
- * The memory that a key needs besides its own bytes and those of its value. It depends mostly on how full the
- * maps are. These constants are the highest values that `test/bench/memory-per-entry.bench.ts` found. Limits
- * in bytes use this arithmetic, so they mean the same on every machine; docs/reference/limits.md says what it leaves
- * out.
+ * Accounted bytes: the arithmetic by which limits count a key. The constants decide which commands are refused, so they are the same on all
+ * replicas and releases. The storage engine needs less for a small key; docs/reference/limits.md compares them with real memory.
  */
 import { databaseOf } from "../base/databases.ts";
-import { bytesOf, type StoredValue } from "./value-table.ts";
 
-/** Bytes of one entry beside its key and value: the entry, two string headers, its share of the map. */
+/** Bytes of one entry beside its key and value. */
 export const ENTRY_OVERHEAD_BYTES = 150;
 /** Bytes that an expiry adds. */
 export const EXPIRY_OVERHEAD_BYTES = 40;
-/** Bytes that a key takes in addition if it is in a database above 0, which lists its keys by themselves. */
+/** Bytes that a key takes in addition if it is in a database above 0. */
 export const DATABASE_OVERHEAD_BYTES = 56;
 
 /**
@@ -26,12 +23,6 @@ const PAGE_BYTES = 257_000;
 const LOSSLESS_BYTES_MAX = 16 * 1024;
 const TEXT_HEADER_BYTES = 32;
 
-/** What `value`, of `bytes`, takes if it is on V8's heap. */
-export function valueHeapBytes(value: StoredValue, bytes: number): number {
-  // A collection lies there with all its members.
-  return typeof value === "string" ? heapBytesOf(bytes) : bytes;
-}
-
 /** What a string of `bytes` takes of V8's heap. Of 90,000 bytes only two fit into a page. */
 export function heapBytesOf(bytes: number): number {
   if (bytes <= LOSSLESS_BYTES_MAX) return bytes;
@@ -45,7 +36,7 @@ export function overheadOf(key: string): number {
 }
 
 /** Accounted bytes of one entry. */
-export function entryBytes(key: string, value: StoredValue, expires: boolean): number {
-  const bytes = key.length + bytesOf(value) + overheadOf(key);
+export function entryBytes(key: string, valueBytes: number, expires: boolean): number {
+  const bytes = key.length + valueBytes + overheadOf(key);
   return expires ? bytes + EXPIRY_OVERHEAD_BYTES : bytes;
 }

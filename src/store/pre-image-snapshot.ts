@@ -12,8 +12,10 @@ export class PreImageSnapshot implements KeyspaceSnapshot {
   /** The newest key of the snapshot was created at this revision. */
   readonly #lastCreated: number;
   readonly #onClose: () => void;
-  /** Pre-images by creation revision, and those revisions in order. */
-  readonly #kept = new Map<number, FrozenEntry>();
+  /** Holds the pre-images, because there may be more than the heap can take. Each is two keys named after its creation revision. */
+  #kept: Keyspace | null = null;
+  #keptRevision = 0;
+  /** The creation revisions of the pre-images. */
   readonly #keptOrder = new MinHeap();
   /** Keys created up to this revision have been returned. */
   #returned = 0;
@@ -29,14 +31,23 @@ export class PreImageSnapshot implements KeyspaceSnapshot {
   }
 
   get keptCount(): number {
-    return this.#kept.size;
+    return (this.#kept?.size ?? 0) / 2;
   }
 
   /** The keyspace calls this before it changes or removes a key. */
   keep(key: string, entry: Entry): void {
     const created = entry.createdRevision;
-    if (created > this.#lastCreated || created <= this.#returned || this.#kept.has(created)) return;
-    this.#kept.set(created, this.#freeze(key, entry));
+    if (created > this.#lastCreated || created <= this.#returned) return;
+    this.#kept ??= this.#keyspace.createEmpty();
+    const kept = this.#kept;
+    const name = `v${created}`;
+    if (kept.has(name)) return;
+    const { value, version, expiresAtMs, momentMs } = freeze(this.#keyspace, key, entry, created);
+    kept.insert(`k${created}`, key, 0, ++this.#keptRevision, 0);
+    const copy = kept.insert(name, value, version, ++this.#keptRevision, 0);
+    if (this.#keyspace.isOffHeap(entry)) kept.markOffHeap(copy);
+    kept.setExpiry(name, copy, expiresAtMs, momentMs);
+    kept.maintain();
     this.#keptOrder.push(created);
   }
 
@@ -55,34 +66,38 @@ export class PreImageSnapshot implements KeyspaceSnapshot {
       return null;
     }
     this.#returned = this.#ahead;
-    return this.#freeze(cursor.key, cursor.entry);
+    return freeze(this.#keyspace, cursor.key, cursor.entry, this.#ahead);
   }
 
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    this.#kept.clear();
+    this.#kept = null;
     this.#keptOrder.clear();
     this.#onClose();
   }
 
   #takeKept(created: number): FrozenEntry {
-    const kept = this.#kept.get(created) as FrozenEntry;
+    const kept = this.#kept as Keyspace;
+    const key = kept.get(`k${created}`) as Entry;
+    const copy = kept.get(`v${created}`) as Entry;
+    const frozen = freeze(kept, key.value as string, copy, created);
+    kept.remove(`k${created}`, key);
+    kept.remove(`v${created}`, copy);
     this.#keptOrder.pop();
-    this.#kept.delete(created);
     this.#returned = created;
-    return kept;
+    return frozen;
   }
+}
 
-  #freeze(key: string, entry: Entry): FrozenEntry {
-    const { value, version, createdRevision } = entry;
-    return {
-      key,
-      value: kindOf(value).freeze(value),
-      version,
-      createdRevision,
-      expiresAtMs: this.#keyspace.expiryOf(entry),
-      momentMs: this.#keyspace.momentOf(entry),
-    };
-  }
+function freeze(keyspace: Keyspace, key: string, entry: Entry, createdRevision: number): FrozenEntry {
+  const { value, version } = entry;
+  return {
+    key,
+    value: kindOf(value).freeze(value),
+    version,
+    createdRevision,
+    expiresAtMs: keyspace.expiryOf(entry),
+    momentMs: keyspace.momentOf(entry),
+  };
 }

@@ -2,7 +2,7 @@
  * What a kind of value declares. Each has one declaration in `values/`, and the compiler refuses an incomplete
  * one. Limits, eviction, snapshots, backups and the comparison of replicas all use it.
  */
-import type { FieldReader, FieldWriter } from "../base/field-codec.ts";
+import type { ValueReader, ValueWriter } from "../base/field-codec.ts";
 import type { TextHash } from "./text-hash.ts";
 import type { Work } from "./work.ts";
 
@@ -24,8 +24,8 @@ export interface ValueKind<Value> {
   readonly freeze: (value: Value) => Value;
   /** Adds everything that must be equal on all replicas. */
   readonly digest: (hash: TextHash, value: Value) => void;
-  readonly write: (writer: FieldWriter, value: Value) => void;
-  readonly read: (reader: FieldReader) => Value;
+  readonly write: (writer: ValueWriter, value: Value) => void;
+  readonly read: (reader: ValueReader) => Value;
 }
 
 /** A kind of value that consists of members, is changed in place, and disappears with its last member. */

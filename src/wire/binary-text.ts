@@ -3,6 +3,7 @@
  * unit per byte.
  */
 import { Buffer } from "node:buffer";
+import { unshared } from "../store/flat-string.ts";
 
 /** The UTF-8 bytes of `text` as a binary string. */
 export function binaryFromText(text: string): string {
@@ -15,7 +16,7 @@ export function binaryFromBytes(bytes: Uint8Array): string {
 
 /** Reads `binary` as UTF-8; a malformed sequence becomes U+FFFD, as everywhere in Node.js. */
 export function textFromBinary(binary: string): string {
-  return isAscii(binary) ? binary : Buffer.from(binary, "latin1").toString("utf8");
+  return isAscii(binary) ? unshared(binary) : Buffer.from(binary, "latin1").toString("utf8");
 }
 
 export function bytesFromBinary(binary: string): Uint8Array {

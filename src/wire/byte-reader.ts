@@ -6,7 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { type BootNonce, bootNonce, type ClusterId, clusterId, type NodeId, nodeId } from "../base/ids.ts";
-import { readLatin1, readName } from "./latin1.ts";
+import { readLatin1, readName } from "../base/latin1.ts";
 import { WireError } from "./wire-error.ts";
 
 /** A cursor over bytes. It never copies them: `bytes` and `raw` return views on the input. */

@@ -7,8 +7,8 @@
 import { Buffer } from "node:buffer";
 import { assert } from "../base/assert.ts";
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
+import { writeLatin1 } from "../base/latin1.ts";
 import { ByteViews } from "./byte-views.ts";
-import { writeLatin1 } from "./latin1.ts";
 
 const INITIAL_BYTES_DEFAULT = 256;
 const NOTHING = Buffer.alloc(0);

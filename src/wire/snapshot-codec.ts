@@ -2,9 +2,11 @@
  * The encoding of a shard's snapshot, in chunks: CRC-32 of all that follows, sequence, count, records. Each
  * chunk is checked on its own before its contents are used.
  */
+
 import { unreachable } from "../base/assert.ts";
+import { NAME_BYTES_MAX } from "../base/databases.ts";
 import type { ShardId } from "../base/ids.ts";
-import { KEY_BYTES_MAX, SCRIPT_BYTES_MAX } from "../base/limits.ts";
+import { SCRIPT_BYTES_MAX } from "../base/limits.ts";
 import type { WaitRecord } from "../shard/blocking/wait-line.ts";
 import { readLockRecord, writeLockRecord } from "../shard/locks/lock-records.ts";
 import type {
@@ -279,7 +281,7 @@ function decodeEntry(reader: ByteReader, tag: number): SnapshotEntry {
   if (kind === undefined) throw new WireError(`snapshot record with unknown tag ${tag}`, reader.offset - 1);
   return {
     type: "entry",
-    key: reader.latin1(KEY_BYTES_MAX),
+    key: reader.latin1(NAME_BYTES_MAX),
     value: kind.read(reader),
     version: reader.varint(),
     createdRevision: reader.varint(),

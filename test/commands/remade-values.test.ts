@@ -27,7 +27,7 @@ describe("a value that is made anew", () => {
     const { machine } = shard;
     const before = machine.accountedBytes;
     const growth = machine.growthOf(remake(...args));
-    expect(growth).toEqual({ bytes: entryBytes("new", "", false) + bytes, entries: 1 });
+    expect(growth).toEqual({ bytes: entryBytes("new", 0, false) + bytes, entries: 1 });
     shard.run(remake(...args));
     expect(machine.accountedBytes - before).toBeLessThanOrEqual(growth.bytes);
     expect(shard.get("new")?.length).toBeGreaterThan(bytes / 3);

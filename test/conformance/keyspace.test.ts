@@ -1,4 +1,4 @@
-import { MapKeyspace } from "../../src/store/map-keyspace.ts";
+import { SegmentKeyspace } from "../../src/store/engine/segment-keyspace.ts";
 import { keyspaceSuite } from "./keyspace.ts";
 
-keyspaceSuite("MapKeyspace", () => new MapKeyspace());
+keyspaceSuite("SegmentKeyspace", () => new SegmentKeyspace([1, 2]));

@@ -1,10 +1,12 @@
 /** What every implementation of the storage interface must do. The last test compares it with a plain `Map` under random operations. */
+
 import { describe, expect, test } from "vitest";
 import { databaseOf, nameIn } from "../../src/base/databases.ts";
 import { Random } from "../../src/base/random.ts";
 import { NO_MOMENT } from "../../src/store/clock-marks.ts";
 import { countLiving, type Keyspace, NEVER_MS } from "../../src/store/keyspace.ts";
 import { entryBytes } from "../../src/store/memory-cost.ts";
+import { bytesOf as bytesOfValue } from "../../src/store/value-table.ts";
 import { hashKind } from "../../src/store/values/hash.ts";
 
 export function keyspaceSuite(name: string, create: () => Keyspace): void {
@@ -159,6 +161,7 @@ class Model {
     } else if (choice < (isShrinking ? 80 : 10)) this.remove(key, entry);
     else this.change(key, entry, record);
     this.readOn();
+    if (random.nextBelow(20) === 0) keyspace.maintain();
   }
 
   value() {
@@ -272,7 +275,7 @@ class Model {
     const { keyspace } = this;
     const records = [...this.records.values()];
     const bytesOf = ({ key, expiresAtMs }) =>
-      entryBytes(key, keyspace.get(key).value, expiresAtMs !== NEVER_MS);
+      entryBytes(key, bytesOfValue(keyspace.get(key).value), expiresAtMs !== NEVER_MS);
     same(keyspace.size, records.length, "size");
     same(keyspace.sizeOf(2), records.filter(({ key }) => databaseOf(key) === 2).length, "size of a database");
     same(

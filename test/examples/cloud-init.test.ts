@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
-import { flagsInUnit, heapBytesOf, readEnvironmentFile, settingsOf } from "./example-settings.ts";
+import { flagsInUnit, readEnvironmentFile, settingsOf } from "./example-settings.ts";
 import { readYaml } from "./read-yaml.ts";
 
 const text = readSource("examples/cloud-init/user-data.yaml");
@@ -116,7 +116,7 @@ describe("the user data", () => {
     const { node, warnings } = settingsOf(settings, flagsInUnit(contentOf(UNIT), folder));
     expect(warnings).toEqual([]);
     expect(node).toMatchObject({ seeds: ["crema.internal.example:7946"], bootstrapExpect: 3, dataDir: null });
-    expect(heapBytesOf(settings)).toBeGreaterThanOrEqual(2 * (node.maxMemoryBytes ?? 0));
+    expect(node.maxMemoryBytes).toBeGreaterThan(0);
   });
 });
 

@@ -11,7 +11,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { parseDurationMs } from "../../cli/duration.ts";
 import { readCommandLine } from "../../cli/operator/command-line.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
-import { heapBytesOf, readEnvironmentFile, settingsOf } from "./example-settings.ts";
+import { memoryNeededBy, readEnvironmentFile, settingsOf } from "./example-settings.ts";
 import { readYaml } from "./read-yaml.ts";
 
 /** One instruction, its continued lines joined. */
@@ -158,8 +158,7 @@ describe("compose.yaml", () => {
         node.respPort,
         node.httpPort,
       ]);
-      expect(heapBytesOf(environment)).toBeGreaterThanOrEqual(2 * (node.maxMemoryBytes ?? 0));
-      expect(Number.parseInt(service.mem_limit, 10) * 2 ** 20).toBeGreaterThan(heapBytesOf(environment));
+      expect(Number.parseInt(service.mem_limit, 10) * 2 ** 20).toBeGreaterThan(memoryNeededBy(node));
       const context = join("examples/container", service.build.context);
       expect(existsSync(join(ROOT, context, service.build.dockerfile))).toBe(true);
     },

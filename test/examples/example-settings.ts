@@ -41,9 +41,7 @@ export function settingsOf(
   return { ...settings, node: { ...DEFAULT_NODE_OPTIONS, ...settings.node } };
 }
 
-/** Bytes of heap that NODE_OPTIONS allow. */
-export function heapBytesOf(environment: Readonly<Record<string, string>>): number {
-  const [, mebibytes] = /^--max-old-space-size=(\d+)$/.exec(environment.NODE_OPTIONS ?? "") ?? [];
-  if (mebibytes === undefined) throw new Error("NODE_OPTIONS says nothing of the heap");
-  return Number(mebibytes) * 2 ** 20;
+/** The memory that docs/guides/deploying.md asks for a node with 16 shards. */
+export function memoryNeededBy({ maxMemoryBytes = Number.NaN }): number {
+  return 1.5 * maxMemoryBytes + 512 * 2 ** 20;
 }

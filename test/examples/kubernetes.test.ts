@@ -8,7 +8,7 @@ import { parseDurationMs } from "../../cli/duration.ts";
 import { readCommandLine } from "../../cli/operator/command-line.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { openHttpDoor } from "../http/http-fixture.ts";
-import { heapBytesOf, settingsOf } from "./example-settings.ts";
+import { memoryNeededBy, settingsOf } from "./example-settings.ts";
 import { readYaml, type Yaml } from "./read-yaml.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -194,9 +194,7 @@ describe.each([
   });
 
   it("has room for what a node may hold", () => {
-    const heapBytes = heapBytesOf(environment);
-    expect(heapBytes).toBeGreaterThanOrEqual(2 * (node.maxMemoryBytes ?? Number.NaN));
-    expect(bytesOf(container.resources.limits.memory ?? "")).toBeGreaterThanOrEqual(heapBytes + 2 ** 28);
+    expect(bytesOf(container.resources.limits.memory ?? "")).toBeGreaterThanOrEqual(memoryNeededBy(node));
     expect(container.resources.limits.cpu).toBeUndefined();
   });
 

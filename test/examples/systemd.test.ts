@@ -11,7 +11,7 @@ import { ROOT, readSource } from "../architecture/imports.ts";
 import { cremaWith } from "../integration/durability/backup-process.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
-import { flagsInUnit, heapBytesOf, readEnvironmentFile, settingsOf } from "./example-settings.ts";
+import { flagsInUnit, readEnvironmentFile, settingsOf } from "./example-settings.ts";
 
 const UNIT = "examples/systemd/crema-node.service";
 const unit = readSource(UNIT);
@@ -58,11 +58,11 @@ describe("the unit for systemd", () => {
     expect(valueIn(unit, "RestartPreventExitStatus")).toBe(String(run.status));
   });
 
-  it("has settings that crema-node takes, and a heap for what it may hold", () => {
+  it("has settings that crema-node takes, among them a memory limit", () => {
     const { node, warnings } = settingsOf(environment, flagsInUnit(unit, CREDENTIALS));
     expect(warnings).toEqual([]);
     expect(node).toMatchObject({ host: "0.0.0.0", insecure: false, advertise: "a.example" });
-    expect(heapBytesOf(environment)).toBeGreaterThanOrEqual(2 * (node.maxMemoryBytes ?? 0));
+    expect(node.maxMemoryBytes).toBeGreaterThan(0);
   });
 
   it("hands the node the secret, which lets in who has the password that comes with it", async () => {

@@ -1,14 +1,14 @@
 // Loaded with `node --import` into a node under test. Storing the key `poison:<how>` throws, exhausts the heap, or never returns.
-// It hooks the language, not the product: only a shard's table of keys maps that key to an object while an entry is applied.
+// It hooks the language, because the product is one bundle: the store reads the characters of a key when it inserts it.
 import { writeSync } from "node:fs";
 
-const { set } = Map.prototype;
+const { charCodeAt } = String.prototype;
 
-Map.prototype.set = function (key, value) {
-  const result = set.call(this, key, value);
-  if (typeof key !== "string" || !key.startsWith("poison:") || typeof value !== "object") return result;
-  if (key.includes("throw")) throw new RangeError("planted failure");
-  if (key.includes("hang")) {
+String.prototype.charCodeAt = function (at) {
+  if (at !== 0 || !this.startsWith("poison:") || !new Error().stack.includes("SegmentKeyspace.insert"))
+    return charCodeAt.call(this, at);
+  if (this.includes("throw")) throw new RangeError("planted failure");
+  if (this.includes("hang")) {
     writeSync(1, '{"msg":"hanging"}\n');
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   }

@@ -1,5 +1,5 @@
 /**
- * A node to which nobody gave a limit, and whose heap is small: it refuses to grow before V8 would end it.
+ * A node with a small heap: strings lie outside it, and collections are refused before V8 would end the process.
  */
 import { expect, it } from "vitest";
 import { TestCluster } from "./harness.ts";
@@ -10,48 +10,52 @@ const AT_ONCE = 100;
 /** More than twice what the heap has. */
 const KEYS_MAX = 30_000;
 
-it("a node that is filled without a limit refuses writes, and still answers reads and removals", async () => {
+it.each([{}, { "max-memory": "2gb" }])(
+  "a node with %o whose heap is full of lists refuses growth, and serves the rest",
+  async (settings) => {
+    const cluster = new TestCluster();
+    const node = cluster.launch(settings, [], ["env", "NODE_OPTIONS=--max-old-space-size=256"]);
+    await node.untilReady();
+    const client = await RespClient.open(node.respPort);
+    const each = async (first: number, send: (key: string) => Promise<RespValue>): Promise<RespValue[]> =>
+      await Promise.all(Array.from({ length: AT_ONCE }, (_, at) => send(`key:${first + at}`)));
+
+    let refused: readonly RespValue[] = [];
+    let keys = 0;
+    for (; refused.length === 0 && keys < KEYS_MAX; keys += AT_ONCE)
+      refused = (await each(keys, (key) => client.send("RPUSH", key, VALUE))).filter((reply) => reply !== 1);
+    expect(refused[0]).toBeInstanceOf(RespError);
+    expect(refused[0]).toHaveProperty("message", expect.stringContaining("OOM command not allowed"));
+
+    for (let first = 0; first < keys - AT_ONCE; first += AT_ONCE)
+      expect(new Set(await each(first, (key) => client.send("LLEN", key)))).toEqual(new Set([1]));
+    expect(await client.ask("LINDEX", "key:0", "0")).toBe(VALUE);
+    expect(String(await client.ask("INFO"))).toContain("evicted_keys:0\r\n");
+    expect(await each(0, (key) => client.send("DEL", key))).toEqual(new Array(AT_ONCE).fill(1));
+    expect(await client.ask("SET", "again", VALUE)).toBe("OK");
+    expect(node.lines.join("\n")).toMatch(/"event":"capacity-near".*"event":"capacity-reached"/s);
+    expect(node.exit).toBe(null);
+  },
+);
+
+it.each([
+  ["short strings", 120_000, (key) => ["SET", key, "v".repeat(2_000)]],
+  ["long strings", 6_000, (key) => ["SET", key, "v".repeat(40_000)]],
+  ["bitmaps", 60, (key) => ["SETBIT", key, "32000000", "1"]],
+])("%s of twice the size of the heap are stored, and survive SWAPDB", async (_, keys, commandFor) => {
   const cluster = new TestCluster();
-  const node = cluster.launch({}, [], ["env", "NODE_OPTIONS=--max-old-space-size=256"]);
+  const node = cluster.launch({ shards: "2" }, [], ["env", "NODE_OPTIONS=--max-old-space-size=120"]);
   await node.untilReady();
   const client = await RespClient.open(node.respPort);
-  const each = async (first: number, send: (key: string) => Promise<RespValue>): Promise<RespValue[]> =>
-    await Promise.all(Array.from({ length: AT_ONCE }, (_, at) => send(`key:${first + at}`)));
-
-  let refused: readonly RespValue[] = [];
-  let keys = 0;
-  for (; refused.length === 0 && keys < KEYS_MAX; keys += AT_ONCE)
-    refused = (await each(keys, (key) => client.send("SET", key, VALUE))).filter((reply) => reply !== "OK");
-  expect(refused[0]).toBeInstanceOf(RespError);
-  expect(refused[0]).toHaveProperty("message", expect.stringContaining("OOM command not allowed"));
-
-  // What adds nothing goes on, also where it leaves V8 much to collect.
-  for (let round = 0; round < 50; round++)
-    expect(await each(0, (key) => client.send("SET", key, VALUE))).not.toContainEqual(expect.any(RespError));
-  for (let first = 0; first < keys - AT_ONCE; first += AT_ONCE)
-    expect(new Set(await each(first, (key) => client.send("STRLEN", key)))).toEqual(new Set([VALUE.length]));
-  expect(await client.ask("GET", "key:0")).toBe(VALUE);
-  expect(String(await client.ask("INFO"))).toContain("evicted_keys:0\r\n");
-  expect(await each(0, (key) => client.send("DEL", key))).toEqual(new Array(AT_ONCE).fill(1));
-  expect(await client.ask("SET", "again", VALUE)).toBe("OK");
-  expect(node.lines.join("\n")).toMatch(/"event":"capacity-near".*"event":"capacity-reached"/s);
-  expect(node.exit).toBe(null);
-});
-
-it("bitmaps fill the heap like any other value", async () => {
-  const cluster = new TestCluster();
-  const node = cluster.launch({}, [], ["env", "NODE_OPTIONS=--max-old-space-size=256"]);
-  await node.untilReady();
-  const client = await RespClient.open(node.respPort);
-  const replies = await Promise.all(
-    Array.from({ length: 100 }, (_, at) => client.send("SETBIT", `bits:${at}`, "32000000", "1")),
-  );
-  expect(replies.filter((reply) => reply === 0).length).toBeGreaterThan(20);
-  expect(replies).toContainEqual(expect.objectContaining({ message: expect.stringContaining("OOM") }));
-  expect(await client.ask("BITCOUNT", "bits:0")).toBe(1);
-  expect(
-    Number(/^crema_capacity_used_ratio\S* (\S+)/m.exec(await node.httpText("/metrics"))?.[1]),
-  ).toBeGreaterThan(0.5);
+  const step = keys / 60;
+  for (let first = 0; first < keys; first += step) {
+    const batch = Array.from({ length: step }, (_, at) => client.send(...commandFor(`key:${first + at}`)));
+    expect((await Promise.all(batch)).filter((reply) => reply instanceof RespError)).toEqual([]);
+  }
+  const length = await client.ask("STRLEN", "key:0");
+  await client.ask("SWAPDB", "0", "1");
+  await client.ask("SELECT", "1");
+  expect([await client.ask("DBSIZE"), await client.ask("STRLEN", `key:${keys - 1}`)]).toEqual([keys, length]);
 });
 
 it("scripts that grow all shards at the same time do not fill the heap", async () => {

@@ -10,12 +10,12 @@ function bounds(heap: number, container: number, machine: number): readonly [hea
 }
 
 it.each([
-  ["a small heap", [304, 0, 24_000], [145, 23_329]],
-  ["V8's own choice on a large machine", [4_144, 0, 24_000], [3_601, 22_945]],
-  ["a container", [1_072, 2_048, 24_000], [836, 1_300]],
+  ["a small heap", [304, 0, 24_000], [145, 16_663]],
+  ["V8's own choice on a large machine", [4_144, 0, 24_000], [3_601, 16_389]],
+  ["a container", [1_072, 2_048, 24_000], [836, 929]],
   ["a small container", [304, 512, 24_000], [145, 192]],
-  ["a container without a limit, as the system writes it", [4_144, 2 ** 44, 24_000], [3_601, 22_945]],
-  ["a tiny heap", [112, 0, 24_000], [28, 23_404]],
+  ["a container without a limit, as the system writes it", [4_144, 2 ** 44, 24_000], [3_601, 16_389]],
+  ["a tiny heap", [112, 0, 24_000], [28, 16_717]],
 ] as const)(
   "data may have what V8 and the system leave them: %s",
   (_what, [heap, container, machine], expected) => {
@@ -29,12 +29,13 @@ it("this process has some memory", () => {
   expect(allBytes).toBeGreaterThan(MIB);
 });
 
-it("a limit that was given is obeyed alone, and named when the heap cannot take it", () => {
+it("a given limit is obeyed; the heap stays protected, and a limit beyond the machine is reported", () => {
   const found = { heapBytes: 100 * MIB, allBytes: 1_000 * MIB };
   const log: string[] = [];
   const unless = (given: number | undefined) => boundsUnlessLimited(given, (line) => log.push(line), found);
   expect([unless(undefined), unless(0), unless(100 * MIB)]).toEqual([found, null, null]);
+  expect(unless(1_000 * MIB)).toEqual({ heapBytes: 100 * MIB, allBytes: Number.POSITIVE_INFINITY });
   expect(log).toEqual([]);
-  expect(unless(101 * MIB)).toBe(null);
-  expect(log).toEqual([expect.stringContaining("limit is 101 MiB, but V8's heap holds only about 100 MiB")]);
+  unless(1_001 * MIB);
+  expect(log).toEqual([expect.stringMatching(/limit is 1001 MiB, but .* only about 1000 MiB/)]);
 });

@@ -1,8 +1,6 @@
-import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
 import type { Query } from "../../src/shard/query.ts";
-import { ExpiryIndex } from "../../src/store/expiry-index.ts";
 import { outside, ShardDriver } from "./shard-driver.ts";
 
 describe("expiry", () => {
@@ -89,70 +87,5 @@ describe("expiry", () => {
     expect(shard.machine.dueExpiries(1_019, 100)).toHaveLength(10);
     expect(shard.machine.dueExpiries(5_000, 7)).toHaveLength(7);
     expect(shard.machine.entryCount).toBe(100);
-  });
-});
-
-describe("expiry index", () => {
-  it("agrees with a plain list through any additions, moves and removals", () => {
-    const step = fc.record({
-      kind: fc.constantFrom("add", "move", "remove"),
-      pick: fc.nat(),
-      time: fc.nat(50),
-    });
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
-        const index = new ExpiryIndex();
-        const live: { key: string; slot: number; time: number }[] = [];
-        for (const [at, { kind, pick, time }] of steps.entries()) {
-          const chosen = live[pick % Math.max(1, live.length)];
-          if (kind === "add" || chosen === undefined) {
-            live.push({ key: `key-${at}`, slot: index.add(`key-${at}`, time), time });
-          } else if (kind === "move") {
-            index.move(chosen.slot, time);
-            chosen.time = time;
-          } else {
-            index.remove(chosen.slot);
-            live.splice(live.indexOf(chosen), 1);
-          }
-          expect(index.size).toBe(live.length);
-          expect(index.nextMs()).toBe(live.length === 0 ? null : Math.min(...live.map((item) => item.time)));
-          for (const item of live) expect(index.timeOf(item.slot)).toBe(item.time);
-          const due = index.due(time, live.length).map(({ key, expiresAtMs }) => `${key}@${expiresAtMs}`);
-          const expected = live.filter((item) => item.time <= time).map((item) => `${item.key}@${item.time}`);
-          expect(due.sort()).toEqual(expected.sort());
-        }
-      }),
-    );
-  });
-
-  it("finds what is due after a removal has put a late item under an early one", () => {
-    const index = new ExpiryIndex();
-    const slots = [1, 10, 2, 11, 12, 3, 4].map((time) => index.add(`at ${time}`, time));
-    index.remove(slots[3] ?? -1);
-    expect(
-      index
-        .due(5, 9)
-        .map(({ expiresAtMs }) => expiresAtMs)
-        .sort(),
-    ).toEqual([1, 2, 3, 4]);
-  });
-
-  it("uses slots again", () => {
-    const index = new ExpiryIndex();
-    const slots = new Set<number>();
-    for (let round = 0; round < 1_000; round++) {
-      const slot = index.add("key", round);
-      slots.add(slot);
-      index.remove(slot);
-    }
-    expect(slots.size).toBe(1);
-  });
-
-  it("refuses to free a slot twice", () => {
-    const index = new ExpiryIndex();
-    const slot = index.add("key", 1);
-    index.remove(slot);
-    expect(() => index.remove(slot)).toThrow(/slot in use/);
-    expect(() => index.move(slot, 2)).toThrow(/slot in use/);
   });
 });

@@ -1,8 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
-import { ScanCursor, ScanCursors } from "../../src/shard/queries/scan-cursors.ts";
-import { MapKeyspace } from "../../src/store/map-keyspace.ts";
 import { outside, ShardDriver } from "./shard-driver.ts";
 
 function scan(
@@ -182,34 +180,5 @@ describe("scan", () => {
       Array.from({ length: 20 }, (_, key) => `key-${key}`).filter((_, key) => key % 3 !== 0),
     );
     expect(removals).toBe(1);
-  });
-});
-
-describe("a scan cursor", () => {
-  it("that goes back forgets none of what it had still to look at again", () => {
-    const keyspace = new MapKeyspace();
-    for (const [at, key] of ["a", "b", "c", "d"].entries()) keyspace.insert(key, "1", at + 1, at + 1, 0);
-    const cursor = new ScanCursor(keyspace, 0);
-    const look = (count: number) =>
-      Array.from({ length: count }, () => (cursor.next(4) ? cursor.key : "end"));
-    expect(look(3)).toEqual(["a", "b", "c"]);
-    cursor.goBackTo(["a", "b", "c"]);
-    expect(look(1)).toEqual(["a"]);
-    cursor.goBackTo(["a"]);
-    expect(look(5)).toEqual(["a", "b", "c", "d", "end"]);
-  });
-});
-
-describe("parked cursors", () => {
-  it("are a bounded number, and dropped once the shard has changed enough", () => {
-    const cursors = new ScanCursors();
-    const keyspace = new MapKeyspace();
-    for (let position = 1; position <= 100; position++)
-      cursors.park(position, new ScanCursor(keyspace, 0), position);
-    expect(cursors.size).toBe(64);
-    cursors.sweep(keyspace, 1_100);
-    expect(cursors.size).toBe(25);
-    cursors.sweep(new MapKeyspace(), 1_100);
-    expect(cursors.size).toBe(0);
   });
 });

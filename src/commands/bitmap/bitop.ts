@@ -44,7 +44,7 @@ export const BITOP = defineCommand({
   /** Shorter sources are padded to the longest, and the result is converted twice. */
   price(context) {
     const keys = context.args.slice(3);
-    const longest = keys.reduce((most, key) => Math.max(most, lengthOf(context, key)), 0);
+    const longest = keys.reduce((most, key) => Math.max(most, context.stringLength(key)), 0);
     return (keys.length + 2) * scanSteps(longest);
   },
   ...inSteps(
@@ -88,13 +88,8 @@ export const BITOP = defineCommand({
 /** Of all sources together. */
 function bytesCombined(context: ShardContext): number {
   let bytes = 0;
-  for (const key of context.args.slice(3)) bytes += lengthOf(context, key);
+  for (const key of context.args.slice(3)) bytes += context.stringLength(key);
   return bytes;
-}
-
-function lengthOf(context: ShardContext, key: string): number {
-  const value = context.valueOf(key);
-  return typeof value === "string" ? value.length : 0;
 }
 
 /** `length` bytes of the result; behind the end of a source there are zeros. No operation: the opposite of the only one. */

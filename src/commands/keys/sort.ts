@@ -16,6 +16,7 @@ import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { copySteps, nameSteps, STEPS_PER_RETURNED, scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
+import { unshared } from "../../store/flat-string.ts";
 import { collectionKindOf } from "../../store/value-table.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { listKind } from "../../store/values/list.ts";
@@ -77,7 +78,7 @@ export const SORT = defineCommand({
     const list = context.create(listKind);
     for (let at = 0; at < sorted.length; at += PIECE_MEMBERS) {
       list.pushAll(
-        sorted.slice(at, at + PIECE_MEMBERS).map((text) => text ?? ""),
+        sorted.slice(at, at + PIECE_MEMBERS).map((text) => unshared(text ?? "")),
         "right",
       );
       yield;
@@ -134,8 +135,11 @@ function* sort(context: ShardContext, options: SortOptions): Work<readonly (stri
   if (refused !== null) return refused;
   const values: (string | null)[] = [];
   for (const element of wanted) {
-    for (const pattern of gets)
-      if (values.push(valueAt(context, pattern, element)) % PIECE_MEMBERS === 0) yield;
+    for (const pattern of gets) {
+      const value = valueAt(context, pattern, element);
+      if (value instanceof ErrorReply) return value;
+      if (values.push(value) % PIECE_MEMBERS === 0) yield;
+    }
   }
   return values;
 }
@@ -184,6 +188,7 @@ function* sortedElements(
   const scores: number[] = [];
   for (const [at, element] of elements.entries()) {
     const text = by === null || sortsTexts ? element : valueAt(context, by, element);
+    if (text instanceof ErrorReply) return text;
     const bytes = (text?.length ?? 0) + (asTexts ? 0 : element.length);
     const tooLong =
       bytes <= SHORT_BYTES_MAX
@@ -221,7 +226,7 @@ function compareTexts(left: string | null, right: string | null): number {
 }
 
 /** The value that `pattern` names for `element`; null when there is none. */
-function valueAt(context: ShardContext, pattern: string, element: string): string | null {
+function valueAt(context: ShardContext, pattern: string, element: string): string | null | ErrorReply {
   if (pattern === "#") return element;
   const star = pattern.indexOf("*");
   if (star < 0) return null;
@@ -230,7 +235,7 @@ function valueAt(context: ShardContext, pattern: string, element: string): strin
   const key = pattern.slice(0, star) + element + pattern.slice(star + 1, isField ? arrow : undefined);
   if (!isField) {
     const value = context.find(key, stringKind);
-    return value instanceof ErrorReply ? null : (value ?? null);
+    return value === FAULTS["wrong-type"] ? null : (value ?? null);
   }
   const hash = context.find(key, hashKind);
   return hash instanceof ErrorReply ? null : (hash?.get(pattern.slice(arrow + 2)) ?? null);

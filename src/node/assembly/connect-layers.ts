@@ -109,7 +109,10 @@ function controlListener(node: NodeLayers): ConsensusListener["control"] {
 /** The state machine of a new replica of `shard`, connected to the node's watches, limits and clocks. */
 function createShardMachine(node: NodeLayers, shard: ShardId): ShardMachine {
   const { capacity, watches, shardClocks, version } = node;
-  const machine = new ShardMachine(capacity.meter, node.turns, node.scripts, SHARD_COMMANDS);
+  const machine = new ShardMachine(capacity.meter, node.turns, node.scripts, SHARD_COMMANDS, {
+    // The boot nonce is random, and only members of the cluster know it.
+    hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
+  });
   machine.onChange = (change) => watches.onLocalChange(shard, change);
   machine.onNote = (key, note) => watches.onLocalNote(shard, key, note);
   machine.onReplaced = () => watches.onReplicaChanged(shard);

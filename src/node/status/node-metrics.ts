@@ -131,6 +131,8 @@ function gauges(node: MeteredNode): Record<string, number> {
   let keys = 0;
   let bytes = 0;
   let accountedBytes = 0;
+  let heapBytes = 0;
+  let offHeapBytes = 0;
   let logBytes = 0;
   let hosted = 0;
   let snapshots = 0;
@@ -146,6 +148,8 @@ function gauges(node: MeteredNode): Record<string, number> {
     undecided += group.machine.cache.preparedSince(Number.POSITIVE_INFINITY).length;
     bytes += group.machine.cache.keyBytes + group.machine.cache.valueBytes;
     accountedBytes += group.machine.cache.accountedBytes;
+    heapBytes += group.machine.cache.heapBytes;
+    offHeapBytes += group.machine.cache.offHeapBytes;
   }
   return {
     groups_hosted: hosted,
@@ -164,6 +168,8 @@ function gauges(node: MeteredNode): Record<string, number> {
     cache_snapshots_open: snapshots,
     transactions_undecided: undecided,
     cache_accounted_bytes: accountedBytes,
+    cache_heap_bytes: heapBytes,
+    cache_off_heap_bytes: offHeapBytes,
     capacity_used_ratio: node.capacity.usedShare,
     answers_waiting: node.forwarding.answersWaiting,
     requests_outstanding: node.router.outstanding,

@@ -8,15 +8,11 @@
 import type { Entry, KeyCursor, Keyspace } from "../../store/keyspace.ts";
 import type { ShardState } from "../shard-state.ts";
 
-/** Changes that a resting hand survives even in a tiny shard. */
-const RESTING_CHANGES_MIN = 1_024;
-
 export class ClockHand {
   readonly #shard: ShardState;
   #keyspace: Keyspace | null = null;
   #cursor: KeyCursor | null = null;
   #lapRevision = 0;
-  #movedRevision = 0;
   key = "";
   entry: Entry | undefined = undefined;
 
@@ -30,7 +26,6 @@ export class ClockHand {
    */
   next(): boolean {
     const { keyspace, revision } = this.#shard;
-    this.#movedRevision = revision;
     if (keyspace === this.#keyspace && this.#cursor !== null && this.#step(this.#cursor)) return true;
     this.#keyspace = keyspace;
     this.#lapRevision = revision;
@@ -38,15 +33,9 @@ export class ClockHand {
     return this.#step(this.#cursor);
   }
 
-  /**
-   * Gives up its place if it has not moved for as many changes as there are keys, because a resting iterator
-   * keeps all former tables of the map alive. Cheap, and called after every applied entry.
-   */
+  /** Drops the reference to a keyspace that has been replaced, so that its memory is freed. Called after every applied entry. */
   sweep(): void {
-    if (this.#cursor === null) return;
-    const { keyspace, revision } = this.#shard;
-    const changesMax = Math.max(RESTING_CHANGES_MIN, keyspace.size);
-    if (keyspace === this.#keyspace && revision - this.#movedRevision <= changesMax) return;
+    if (this.#cursor === null || this.#shard.keyspace === this.#keyspace) return;
     this.#cursor = null;
     this.#keyspace = null;
     this.entry = undefined;

@@ -64,7 +64,7 @@ export class Victims {
       const entry = key === null ? undefined : this.#shard.keyspace.get(key);
       if (key === null || entry === undefined) break;
       chosen.set(key, entry.version);
-      bytes += entryBytes(key, entry.value, entry.hasExpiry);
+      bytes += entryBytes(key, entry.valueBytes, entry.hasExpiry);
       itemBytes += key.length;
     }
     this.#chosenHere += chosen.size;
@@ -137,8 +137,8 @@ export class Victims {
   #mayEvict(key: string, entry: Entry): boolean {
     const retention = retentionOf(key, entry);
     const passed = this.#passed;
-    if (retention === "evictable") passed.evictableBytes += entryBytes(key, entry.value, false);
-    else if (retention === "spared") passed.sparedBytes += entryBytes(key, entry.value, false);
+    if (retention === "evictable") passed.evictableBytes += entryBytes(key, entry.valueBytes, false);
+    else if (retention === "spared") passed.sparedBytes += entryBytes(key, entry.valueBytes, false);
     if (++passed.keys >= this.#shard.keyspace.size) {
       this.#evictsSpared = passed.sparedBytes > passed.evictableBytes * SPARED_RATIO_MAX;
       this.#passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };
@@ -152,6 +152,8 @@ export class Victims {
  */
 export type Retention = "evictable" | "spared" | "pinned";
 
+/** Leases, rate limits and load guards have shorter values. */
+const SPECIAL_VALUE_BYTES_MAX = 80;
 /** What `take-tokens` stores: two or three numbers. */
 const RATE_LIMIT_STATE = /^[\d.e+]{1,24}( [\d.e+]{1,24}){1,2}$/;
 
@@ -160,10 +162,10 @@ const RATE_LIMIT_STATE = /^[\d.e+]{1,24}( [\d.e+]{1,24}){1,2}$/;
  * replicas of different releases stay equal.
  */
 export function retentionOf(key: string, entry: Entry): Retention {
-  const { value } = entry;
+  if (!entry.isString) return isTagRecord(key, entry) ? "pinned" : "evictable";
+  if (!entry.hasExpiry || entry.valueBytes > SPECIAL_VALUE_BYTES_MAX) return "evictable";
   if (isKeyLease(key, entry)) return "pinned";
-  if (typeof value !== "string") return isTagRecord(key, entry) ? "pinned" : "evictable";
-  if (!entry.hasExpiry) return "evictable";
+  const value = entry.value as string;
   if (key.startsWith("rate:") && RATE_LIMIT_STATE.test(value)) return "spared";
   return guardedKeyOf(key) !== null && value === LOADING ? "spared" : "evictable";
 }

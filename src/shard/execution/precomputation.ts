@@ -10,6 +10,7 @@ import type { DeterministicRandom } from "../../store/deterministic-random.ts";
 import { bytesOf, collectionKindOf, type StoredValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
 import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
+import { TOO_MUCH_MEMORY } from "../metering/entry-meter.ts";
 import { ErrorReply, type Reply, replyMemoryBytes } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import {
@@ -102,7 +103,8 @@ export class Precomputation implements ExecutionStage {
   carryOut(charges: MeteredCharges): Reply | undefined {
     const shard = this.#shard;
     const { steps, bytes, refusal } = this.charges;
-    if (refusal !== null || !charges.admits(steps, bytes)) return undefined;
+    if (refusal !== null || this.#reply === TOO_MUCH_MEMORY || !charges.admits(steps, bytes))
+      return undefined;
     if (this.#seeds > 0 && shard.seedsDrawn !== this.#seedsBefore) return undefined;
     for (const { key, version } of this.#looks.values()) {
       const expected = typeof version === "number" ? version : version.version;

@@ -1,6 +1,7 @@
 /** What a command that executes in the shard runs with: its arguments, and the keys that it may read and change. */
 
 import { assert } from "../../base/assert.ts";
+import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../base/limits.ts";
 import { Random } from "../../base/random.ts";
 import { PACKED_BYTES_MAX } from "../../store/collections/packed-texts.ts";
 import type { Entry } from "../../store/keyspace.ts";
@@ -10,6 +11,7 @@ import { bytesOf, type Collection, kindOf, type StoredValue } from "../../store/
 import type { KeyNote } from "../change.ts";
 import { isExpired } from "../key-lookup.ts";
 import type { Charges } from "../metering/call-charges.ts";
+import { TOO_MUCH_MEMORY } from "../metering/entry-meter.ts";
 import { ErrorReply, FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { refusalOfValue, store } from "../store-value.ts";
@@ -48,6 +50,9 @@ export interface PlannedChange {
   readonly event?: string | undefined;
 }
 
+/** A copy of this length takes about as much memory as the name of its key. */
+const UNCOUNTED_BYTES_MAX = 64;
+
 export class ShardContext {
   /** Name first. */
   readonly args: readonly string[];
@@ -62,6 +67,8 @@ export class ShardContext {
   readonly #compressDepth: number;
   readonly #charges: Charges | null;
   #random: Random | null = null;
+  #copies: Map<string, string> | null = null;
+  #copiedBytes = 0;
   #stage: ExecutionStage | null = null;
 
   /** `writes`: it is part of an entry that is being applied. Otherwise it changes nothing. `charges`: null if the call is only inspected, or undoes another. */
@@ -105,12 +112,37 @@ export class ShardContext {
   find<Value>(key: string, kind: ValueKind<Value>): Value | undefined | ErrorReply {
     const value = this.valueOf(key);
     if (value === undefined) return undefined;
-    return kind.is(value) ? value : FAULTS["wrong-type"];
+    if (!kind.is(value)) return FAULTS["wrong-type"];
+    const isCopy =
+      typeof value === "string" && value.length > UNCOUNTED_BYTES_MAX && value.length <= COPIED_BYTES_MAX;
+    return isCopy ? (this.#countCopy(key, value) as Value | ErrorReply) : value;
+  }
+
+  /** Bounds the memory of a command that holds many values, such as SORT or BITOP. A key that is read again gets the same copy. */
+  #countCopy(key: string, copy: string): string | ErrorReply {
+    this.#copies ??= new Map();
+    const known = this.#copies.get(key);
+    if (known === copy) return known;
+    this.#copies.set(key, copy);
+    this.#copiedBytes += copy.length;
+    // Replicas of release 0.2.0 have no such limit, and apply the same entries.
+    const isLimited = !this.#writes || this.#shard.entryMeter.limits !== null;
+    return isLimited && this.#copiedBytes > COMMAND_COPIED_BYTES_MAX ? TOO_MUCH_MEMORY : copy;
   }
 
   /** Likewise, of whatever kind it is. */
   valueOf(key: string): StoredValue | undefined {
     return this.#stage === null ? this.#entry(key)?.value : this.#stage.valueOf(key);
+  }
+
+  /** The length of the string of `key`, without reading it; 0 if there is none. */
+  stringLength(key: string): number {
+    if (this.#stage !== null) {
+      const value = this.#stage.valueOf(key);
+      return typeof value === "string" ? value.length : 0;
+    }
+    const entry = this.#entry(key);
+    return entry?.isString === true ? entry.valueBytes : 0;
   }
 
   /** The collection of `key` to be changed, undefined when absent, or the fault `wrong-type`. */

@@ -1,6 +1,6 @@
 import { databaseOf, keyOf, nameIn } from "../../base/databases.ts";
 import { readDatabase } from "../../base/field-codec.ts";
-import type { StoredValue } from "../../store/value-table.ts";
+import type { Keyspace } from "../../store/keyspace.ts";
 import { UNTOLD } from "../change.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
@@ -17,14 +17,6 @@ export interface SwapDatabasesOp {
 }
 
 const SWAP_DATABASES = 56;
-
-interface Moving {
-  readonly name: string;
-  readonly value: StoredValue;
-  readonly expiresAtMs: number;
-  readonly momentMs: number;
-  readonly isOffHeap: boolean;
-}
 
 export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
   type: "swap-databases",
@@ -46,31 +38,33 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
   replicates: BY_VALUE,
   apply(shard, { first, second }) {
     if (first === second) return null;
-    const moving = [...takeOut(shard, first, second), ...takeOut(shard, second, first)];
-    for (const { name, value, expiresAtMs, momentMs, isOffHeap } of moving) {
-      const entry = shard.insert(name, value, UNTOLD);
-      if (isOffHeap) shard.keyspace.markOffHeap(entry);
-      shard.setExpiry(name, entry, expiresAtMs, momentMs);
+    // The keys wait in a keyspace, because the heap may be too small for them.
+    const moving = shard.keyspace.createEmpty();
+    takeOut(shard, first, second, moving);
+    takeOut(shard, second, first, moving);
+    for (const cursor = moving.cursor(); cursor.next(); ) {
+      const { key, entry } = cursor;
+      const moved = shard.insert(key, entry.value, UNTOLD);
+      if (moving.isOffHeap(entry)) shard.keyspace.markOffHeap(moved);
+      shard.setExpiry(key, moved, moving.expiryOf(entry), moving.momentOf(entry));
+      moving.remove(key, entry);
+      shard.keyspace.maintain();
     }
     return null;
   },
 };
 
-/** Removes the keys of `from`, and answers what they are to be in `to`. */
-function takeOut(shard: ShardState, from: number, to: number): readonly Moving[] {
-  const moving: Moving[] = [];
-  for (const cursor = shard.keyspace.cursor(0, from); cursor.next(); ) {
-    const name = cursor.key;
-    const entry = databaseOf(name) === from ? shard.live(name) : undefined;
+/** Moves the keys of database `from` into `moving`, under their names in database `to`. */
+function takeOut(shard: ShardState, from: number, to: number, moving: Keyspace): void {
+  const { keyspace } = shard;
+  for (const cursor = keyspace.cursor(0, from); cursor.next(); ) {
+    const entry = databaseOf(cursor.key) === from ? shard.live(cursor.key) : undefined;
     if (entry === undefined) continue;
-    moving.push({
-      name: nameIn(to, keyOf(name)),
-      value: entry.value,
-      expiresAtMs: shard.keyspace.expiryOf(entry),
-      momentMs: shard.keyspace.momentOf(entry),
-      isOffHeap: shard.keyspace.isOffHeap(entry),
-    });
-    shard.remove(name, entry, UNTOLD);
+    const name = nameIn(to, keyOf(cursor.key));
+    const copy = moving.insert(name, entry.value, 0, moving.size + 1, 0);
+    if (keyspace.isOffHeap(entry)) moving.markOffHeap(copy);
+    moving.setExpiry(name, copy, keyspace.expiryOf(entry), keyspace.momentOf(entry));
+    shard.remove(cursor.key, entry, UNTOLD);
+    moving.maintain();
   }
-  return moving;
 }

@@ -91,6 +91,7 @@ export const typeOfQuery: QuerySpec<TypeOfQuery> = {
   answer({ shard }, { key }, nowMs) {
     const entry = peek(shard, key, nowMs);
     if (entry === undefined) return "none";
-    return entry instanceof ExpiredFirst ? entry : kindOf(entry.value).name;
+    if (entry instanceof ExpiredFirst) return entry;
+    return entry.isString ? "string" : kindOf(entry.value).name;
   },
 };

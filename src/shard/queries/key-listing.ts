@@ -13,14 +13,12 @@ import { MeteredCharges } from "../metering/call-charges.ts";
 import { affordableOnce } from "../metering/prices.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { ScanCursor, type ScanCursors } from "./scan-cursors.ts";
+import type { ScanCursors } from "./scan-cursors.ts";
 
 /** Up to this size a random key is chosen exactly. In larger shards a cursor moves on a little instead. */
 const EXACT_PICK_MAX = 4_096;
 const WANDER_STEPS_MAX = 64;
 const WANDER_START_MAX = 65_536;
-/** Where the wandering cursor is parked: no scan has a negative position. */
-const WANDERER = -1;
 /** A scan looks at no more keys when they had so many bytes: to compare long keys takes long. */
 const SCAN_KEY_BYTES_MAX = 1024 * 1024;
 /** Nor when a pattern with stars took so many steps to compare. */
@@ -29,8 +27,10 @@ const SCAN_GLOB_STEPS_MAX = 2 * 1024 * 1024;
 const SCAN_OTHERS_MAX = 20_000;
 
 /** Passing one key, and how many keys a search for a random one passes between two charges. */
-const STEPS_PER_KEY = 4;
+const STEPS_PER_KEY = 6;
 const KEYS_PER_CHARGE = 32;
+/** Finding a position, which walks through one segment of the store. */
+const SEEK_STEPS = 1_000;
 
 interface Listing {
   readonly pattern: string;
@@ -78,12 +78,11 @@ export function answerScan(
   database = 0,
 ): Reply | ExpiredFirst {
   const { keyspace } = shard;
-  const cursor = cursors.take(keyspace, query.position, database);
+  const cursor = keyspace.cursor(query.position, database);
   const end = cursors.endOf(query.position, shard.revision);
   const glob = query.pattern === null || query.pattern === "*" ? null : new Glob(query.pattern);
   const pay = payerOf(shard);
-  const walkedBefore = cursor.walked;
-  const looked: string[] = [];
+  let looked = 0;
   const keys: string[] = [];
   const expired: ExpiryItem[] = [];
   const count = Math.max(1, query.count);
@@ -91,20 +90,20 @@ export function answerScan(
   let bytes = 0;
   let others = 0;
   while (
-    looked.length < count &&
+    looked < count &&
     bytes < SCAN_KEY_BYTES_MAX &&
     (glob?.steps ?? 0) < SCAN_GLOB_STEPS_MAX &&
     others < SCAN_OTHERS_MAX
   ) {
     position = 0;
-    if (!cursor.next(end) || cursor.entry === undefined) break;
+    if (!cursor.next() || cursor.entry.createdRevision > end) break;
     const { key, entry } = cursor;
     position = entry.createdRevision;
     if (databaseOf(key) !== database) {
       others++;
       continue;
     }
-    looked.push(key);
+    looked++;
     bytes += key.length;
     if (isExpired(shard, entry, null)) continue;
     if (isExpired(shard, entry, nowMs)) {
@@ -118,17 +117,10 @@ export function answerScan(
     }
   }
   // One walk is limited by the size of the shard. The charge keeps a script or a transaction from repeating it.
-  const refused = pay((cursor.walked - walkedBefore) * STEPS_PER_KEY, 0);
+  const refused = pay(SEEK_STEPS + (looked + others) * STEPS_PER_KEY, 0);
   if (refused !== null) return refused;
-  if (expired.length > 0) {
-    cursor.goBackTo(looked);
-    cursors.park(query.position, cursor, shard.revision);
-    return new ExpiredFirst(expired);
-  }
-  if (position !== 0) {
-    cursors.stands(position, end);
-    cursors.park(position, cursor, shard.revision);
-  }
+  if (expired.length > 0) return new ExpiredFirst(expired);
+  if (position !== 0) cursors.stands(position, end);
   return [position, keys];
 }
 
@@ -142,8 +134,8 @@ export function countPrice({ keyspace, machineTimeMs }: ShardState): number {
   return affordableOnce(keyspace.countDue(machineTimeMs) * STEPS_PER_KEY);
 }
 
-function isOfKind({ value }: Entry, kind: string | undefined): boolean {
-  return kind === undefined || kindOf(value).name === kind;
+function isOfKind(entry: Entry, kind: string | undefined): boolean {
+  return kind === undefined || (entry.isString ? "string" : kindOf(entry.value).name) === kind;
 }
 
 /**
@@ -163,18 +155,20 @@ export function answerRandomKey(
   const size = keyspace.sizeOf(database);
   if (size === 0) return null;
   const exact = size <= EXACT_PICK_MAX;
-  let cursor = exact ? new ScanCursor(keyspace, 0, database) : cursors.take(keyspace, WANDERER, database);
-  let steps = exact ? pick % size : pick % (cursor.entry === undefined ? WANDER_START_MAX : WANDER_STEPS_MAX);
+  const last = exact ? null : cursors.random;
+  const position = last?.keyspace === keyspace && last.database === database ? last.position : 0;
+  let cursor = keyspace.cursor(position, database);
+  let steps = pick % (exact ? size : position === 0 ? WANDER_START_MAX : WANDER_STEPS_MAX);
   const pay = payerOf(shard);
   // Two turns: behind an expired key or the end there is always another to be met, unless all are expired.
   for (let looked = 0; looked <= 2 * keyspace.size; looked++) {
     const refused = looked % KEYS_PER_CHARGE === 0 ? pay(KEYS_PER_CHARGE * STEPS_PER_KEY, 0) : null;
     if (refused !== null) return refused;
-    if (!cursor.next(shard.revision)) cursor = new ScanCursor(keyspace, 0, database);
+    if (!cursor.next()) cursor = keyspace.cursor(0, database);
     else if (databaseOf(cursor.key) !== database) continue;
     else if (steps > 0) steps--;
-    else if (cursor.entry !== undefined && !isExpired(shard, cursor.entry, null)) {
-      if (!exact) cursors.park(WANDERER, cursor, shard.revision);
+    else if (!isExpired(shard, cursor.entry, null)) {
+      if (!exact) cursors.random = { keyspace, database, position: cursor.entry.createdRevision };
       return keyOf(cursor.key);
     }
   }

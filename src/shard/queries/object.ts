@@ -41,7 +41,7 @@ export const objectQuery: QuerySpec<ObjectQuery> = {
     const meter = isAlone ? shard.meter : null;
     const idleMs = meter?.tellsIdle === true ? meter.idleMs(entry.heat) : -1;
     const uses = meter?.countsUses === true ? usesOf(entry.heat) : -1;
-    const bytes = entryBytes(key, entry.value, entry.hasExpiry);
+    const bytes = entryBytes(key, entry.valueBytes, entry.hasExpiry);
     const isVersion2 = limits === null && shard.entryMeter.limits === null;
     const encoding = isVersion2
       ? version2EncodingOf(entry.value)

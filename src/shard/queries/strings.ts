@@ -1,6 +1,8 @@
 /** Queries that read string values. */
 
 import { readKey, readKeys, writeKey, writeKeys } from "../../base/field-codec.ts";
+import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../base/limits.ts";
+import type { Entry } from "../../store/keyspace.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUp, lookUpMany, remainingMs } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
@@ -48,9 +50,21 @@ export const getManyQuery: QuerySpec<GetManyQuery> = {
   answer({ shard }, { keys }, nowMs) {
     const entries = lookUpMany(shard, keys, nowMs);
     if (entries instanceof ExpiredFirst) return entries;
-    return entries.map((entry) => (typeof entry?.value === "string" ? entry.value : null));
+    if (
+      keys.length * COPIED_BYTES_MAX > COMMAND_COPIED_BYTES_MAX &&
+      copiedBytes(entries) > COMMAND_COPIED_BYTES_MAX
+    )
+      return FAULTS["value-too-large"];
+    return entries.map((entry) => (entry?.isString === true ? (entry.value as string) : null));
   },
 };
+
+function copiedBytes(entries: readonly (Entry | undefined)[]): number {
+  let bytes = 0;
+  for (const entry of entries)
+    if (entry?.isString === true && entry.valueBytes <= COPIED_BYTES_MAX) bytes += entry.valueBytes;
+  return bytes;
+}
 
 /** Reply: [value or null when it is no string, version, remaining milliseconds or -1], or null. */
 export interface GetVersionedQuery {
@@ -131,7 +145,6 @@ export const lengthQuery: QuerySpec<LengthQuery> = {
     const entry = lookUp(shard, key, nowMs);
     if (entry === undefined) return 0;
     if (entry instanceof ExpiredFirst) return entry;
-    const { value } = entry;
-    return typeof value === "string" ? value.length : FAULTS["wrong-type"];
+    return entry.isString ? entry.valueBytes : FAULTS["wrong-type"];
   },
 };

@@ -7,8 +7,7 @@ import { unreachable } from "../../base/assert.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ClockMarks } from "../../store/clock-marks.ts";
 import type { Entry, Keyspace } from "../../store/keyspace.ts";
-import { MapKeyspace } from "../../store/map-keyspace.ts";
-import { bytesOf, collectionKindOf, kindOf } from "../../store/value-table.ts";
+import { type Collection, collectionKindOf, kindOf } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
 import { LockTable } from "../locks/lock-table.ts";
@@ -39,7 +38,7 @@ export class ShardSnapshotSink {
   readonly #shard: ShardState;
   readonly #transactions: TwoPhaseParticipant;
   readonly #options: CacheOptions;
-  readonly #keyspace: Keyspace = new MapKeyspace();
+  readonly #keyspace: Keyspace;
   readonly #sessions: SessionTable;
   readonly #underWay: TransactionRecord[] = [];
   readonly #waits: WaitRecord[] = [];
@@ -61,6 +60,7 @@ export class ShardSnapshotSink {
     this.#shard = shard;
     this.#transactions = transactions;
     this.#options = shard.options;
+    this.#keyspace = shard.keyspace.createEmpty();
     this.#locks = new LockTable(shard);
     this.#sessions = new SessionTable(shard.options.sessionsMax);
   }
@@ -72,6 +72,7 @@ export class ShardSnapshotSink {
     }
     this.#chunks++;
     for (const record of chunk.records) this.#take(record);
+    this.#keyspace.maintain();
   }
 
   /** Replaces the shard's whole state. Throws `CREMA_PROTOCOL` when the snapshot is not complete. */
@@ -202,15 +203,16 @@ export class ShardSnapshotSink {
     const before = this.#entry;
     const kind = collectionKindOf(value);
     if (before === null || !kind.is(before.value)) throw damaged("members belong to no collection");
-    const bytesBefore = bytesOf(before.value);
+    this.#keyspace.willChange(this.#key, before);
+    const bytesBefore = before.valueBytes;
     kind.join(before.value, value);
     this.#keyspace.changed(this.#key, before, bytesBefore, before.version);
   }
 
   /** What follows the last entry does not belong to it. */
   #checkLast(): void {
-    const value = this.#entry?.value;
-    if (value === undefined || typeof value === "string") return;
+    if (this.#entry === null || this.#entry.isString) return;
+    const value = this.#entry.value as Collection;
     if (collectionKindOf(value).isWhole?.(value) === false)
       throw damaged("members of a collection are missing");
   }

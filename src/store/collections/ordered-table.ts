@@ -6,7 +6,7 @@
  * Replicas have equal pages: a table is a result of its changes, and snapshots carry the pages as they are.
  */
 import { assert } from "../../base/assert.ts";
-import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import type { ValueReader, ValueWriter } from "../../base/field-codec.ts";
 import type { TextHash } from "../text-hash.ts";
 import {
   appendMember,
@@ -225,7 +225,7 @@ export class OrderedTable {
     }
   }
 
-  write(writer: FieldWriter): void {
+  write(writer: ValueWriter): void {
     writer.varint(this.#pages.length);
     let before: readonly string[] = [];
     for (const { first, names, texts } of this.#pages) {
@@ -241,7 +241,7 @@ export class OrderedTable {
     }
   }
 
-  static read(reader: FieldReader, limits: PageLimits): OrderedTable {
+  static read(reader: ValueReader, limits: PageLimits): OrderedTable {
     const table = new OrderedTable(limits);
     let names: readonly string[] = [];
     for (let left = reader.count(4); left > 0; left--) {

@@ -7,7 +7,7 @@
  * neighbours does not copy it; then that character is {@link APART}. Packed texts never change: a change makes new
  * ones, so a snapshot may keep the old ones without a copy.
  */
-import { type FieldReader, type FieldWriter, readValue } from "../../base/field-codec.ts";
+import { readValue, type ValueReader, type ValueWriter } from "../../base/field-codec.ts";
 import { flatConcat } from "../flat-string.ts";
 
 /** The packed texts alone, or followed by the long ones. */
@@ -192,7 +192,7 @@ export function packedBytes(texts: PackedTexts): number {
 }
 
 /** Writes `texts` as they are. */
-export function writePacked(writer: FieldWriter, texts: PackedTexts): void {
+export function writePacked(writer: ValueWriter, texts: PackedTexts): void {
   if (typeof texts === "string") {
     writer.varint(0);
     writer.latin1(texts);
@@ -203,7 +203,7 @@ export function writePacked(writer: FieldWriter, texts: PackedTexts): void {
 }
 
 /** Reads what {@link writePacked} wrote, and refuses what is no sequence of whole texts. */
-export function readPacked(reader: FieldReader): PackedTexts {
+export function readPacked(reader: ValueReader): PackedTexts {
   const long = reader.count(1);
   const packed = reader.latin1();
   if (long === 0) return packed;

@@ -7,7 +7,7 @@
  */
 
 import { scoreDigits } from "../../base/double-text.ts";
-import { type FieldReader, type FieldWriter, readValue, writeValue } from "../../base/field-codec.ts";
+import { readValue, type ValueReader, type ValueWriter, writeValue } from "../../base/field-codec.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { MemberOrder } from "./member-order.ts";
@@ -321,7 +321,7 @@ export class SortedSet {
     });
   }
 
-  write(writer: FieldWriter): void {
+  write(writer: ValueWriter): void {
     const told = this.#told;
     writer.u8(told);
     if (told === ORDER) {
@@ -341,7 +341,7 @@ export class SortedSet {
   }
 
   /** Reads a set, or a part of one, that {@link SortedSet.write} wrote. */
-  static read(reader: FieldReader): SortedSet {
+  static read(reader: ValueReader): SortedSet {
     const told = reader.u8();
     if (told === ORDER) return SortedSet.#readOrder(reader);
     if (told === MEMBERS || told === TABLE) {
@@ -456,14 +456,14 @@ export class SortedSet {
     return this.#orderBytes === 0 && this.#size > 0 ? TABLE : MEMBERS;
   }
 
-  #writeOrder(writer: FieldWriter): void {
+  #writeOrder(writer: ValueWriter): void {
     const groups = [...this.#ordered().leaves()];
     writer.varint(this.#seed);
     writer.varint(groups.reduce((count, { parts }) => count + parts.length, 0));
     for (const { parts } of groups) for (const leaf of parts) writePacked(writer, leaf);
   }
 
-  static #readOrder(reader: FieldReader): SortedSet {
+  static #readOrder(reader: ValueReader): SortedSet {
     const set = new SortedSet(reader.varint()).#awaiting();
     for (let left = reader.count(2); left > 0; left--) {
       const leaf = readPacked(reader);

@@ -1,5 +1,5 @@
 /** A stream: entries in the order of their ids, and the groups of consumers that read them. */
-import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import type { ValueReader, ValueWriter } from "../../base/field-codec.ts";
 import type { TextHash } from "../text-hash.ts";
 import { type Fields, keyAt, type OrderedPage, pageBytes } from "./ordered-page.ts";
 import { OrderedTable, type PageLimits } from "./ordered-table.ts";
@@ -162,7 +162,7 @@ export class Stream {
     this.#groups.table.digest(hash);
   }
 
-  write(writer: FieldWriter): void {
+  write(writer: ValueWriter): void {
     writer.bool(this.#continues);
     writer.latin1(this.lastId);
     writer.latin1(this.maxDeletedId);
@@ -172,7 +172,7 @@ export class Stream {
   }
 
   /** Reads a stream, or a part of one, that {@link Stream.write} wrote. */
-  static read(reader: FieldReader): Stream {
+  static read(reader: ValueReader): Stream {
     const stream = new Stream();
     stream.#continues = reader.bool();
     stream.lastId = reader.latin1(LAST_ID.length);

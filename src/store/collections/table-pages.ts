@@ -7,7 +7,7 @@
  * changes, and snapshots carry the pages as they are.
  */
 
-import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import type { ValueReader, ValueWriter } from "../../base/field-codec.ts";
 import type { Random } from "../../base/random.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
@@ -258,14 +258,14 @@ export class TablePages {
     }
   }
 
-  write(writer: FieldWriter): void {
+  write(writer: ValueWriter): void {
     writer.bool(this.#continues);
     writer.varint(this.#pages.length);
     for (let at = 0; at < this.#pages.length; at++) writePacked(writer, this.#pageAt(at));
   }
 
   /** Reads a table, or a part of one, that {@link TablePages.write} wrote. */
-  static read(reader: FieldReader, shape: MemberShape, seed: number): TablePages {
+  static read(reader: ValueReader, shape: MemberShape, seed: number): TablePages {
     const table = new TablePages(shape, seed);
     table.#continues = reader.bool();
     for (let left = reader.count(2); left > 0; left--) {

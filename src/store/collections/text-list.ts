@@ -6,7 +6,7 @@
  * release 0.2.0 set it.
  */
 
-import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import type { ValueReader, ValueWriter } from "../../base/field-codec.ts";
 import { LIST_DEPTH_MAX } from "../../base/limits.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
@@ -176,13 +176,13 @@ export class TextList {
     this.#open().digest(hash);
   }
 
-  write(writer: FieldWriter): void {
+  write(writer: ValueWriter): void {
     writer.varint(this.#form);
     this.#open().write(writer);
   }
 
   /** Reads a list, or a part of one, that {@link TextList.write} wrote. */
-  static read(reader: FieldReader): TextList {
+  static read(reader: ValueReader): TextList {
     const form = reader.varint();
     if (form > 2 * LIST_DEPTH_MAX + 1) reader.fail("unknown list format");
     const list = TextList.#of(TextPages.read(reader), form);

@@ -2,7 +2,7 @@
  * Texts in an order, in pages of up to two kilobytes each. A change copies a page and not the list, and a place is
  * found by counting pages. A copy shares the pages, because these never change.
  */
-import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import type { ValueReader, ValueWriter } from "../../base/field-codec.ts";
 import type { TextHash } from "../text-hash.ts";
 import type { Work } from "../work.ts";
 import { CompressedPage, type ListPage, plainBytes, plainPage, savedBytes } from "./compressed-page.ts";
@@ -284,13 +284,13 @@ export class TextPages {
     }
   }
 
-  write(writer: FieldWriter): void {
+  write(writer: ValueWriter): void {
     writer.varint(this.#pages.length);
     for (const page of this.#pages) writePacked(writer, plainPage(page));
   }
 
   /** Reads a list, or a part of one, that {@link TextPages.write} wrote. */
-  static read(reader: FieldReader): TextPages {
+  static read(reader: ValueReader): TextPages {
     const list = new TextPages();
     for (let left = reader.count(2); left > 0; left--) {
       const page = readPacked(reader);

@@ -3,7 +3,7 @@
  * members came: that takes the least memory. A larger one has many pages, and stays so.
  */
 
-import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
+import type { ValueReader, ValueWriter } from "../../base/field-codec.ts";
 import type { Random } from "../../base/random.ts";
 import type { TextHash } from "../text-hash.ts";
 import { PIECE_MEMBERS, type Work } from "../work.ts";
@@ -185,7 +185,7 @@ export class TextTable {
     else this.#members.digest(hash);
   }
 
-  write(writer: FieldWriter): void {
+  write(writer: ValueWriter): void {
     writer.varint(this.seed);
     writer.bool(this.isSmall);
     if (typeof this.#members === "string") writePacked(writer, this.#members);
@@ -193,7 +193,7 @@ export class TextTable {
   }
 
   /** Reads a table, or a part of one, that {@link TextTable.write} wrote. */
-  static read(reader: FieldReader, shape: TableShape): TextTable {
+  static read(reader: ValueReader, shape: TableShape): TextTable {
     const table = new TextTable(shape, reader.varint());
     if (!reader.bool()) return table.#with(TablePages.read(reader, shape, table.seed));
     const page: PackedTexts = readPacked(reader);

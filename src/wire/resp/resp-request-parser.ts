@@ -9,8 +9,8 @@
  */
 
 import { Buffer } from "node:buffer";
+import { readLatin1, readName } from "../../base/latin1.ts";
 import { listFor } from "../../base/short-list.ts";
-import { readLatin1, readName } from "../latin1.ts";
 import { SpareBuffer } from "../spare-buffer.ts";
 import { splitInlineArguments } from "./inline-arguments.ts";
 import { DEFAULT_RESP_PARSER_LIMITS, type RespParserLimits } from "./resp-limits.ts";

@@ -6,7 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { scoreDigits } from "../../base/double-text.ts";
-import { readLatin1, writeLatin1 } from "../latin1.ts";
+import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
 
 /** The protocol a client speaks; 2 until it says HELLO 3. */
 export type RespVersion = 2 | 3;

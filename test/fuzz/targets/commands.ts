@@ -17,6 +17,8 @@ const REQUESTS = 25;
 const LIMITS = { bytesMax: 24 * 2 ** 20, keysMax: 50_000 };
 /** Heap that is in use beside the data: changes kept for watchers, the last replies, compiled code. */
 const HEAP_BESIDE_BYTES = 40 * 2 ** 20;
+/** Spare and partly filled segments, and garbage that is not worth compacting. */
+const OFF_HEAP_BESIDE_BYTES = 3 * 2 ** 20;
 /** Members of each collection, and bytes of each member. */
 const SHAPES = [
   [5, 1],
@@ -102,6 +104,11 @@ export const target: Target = {
       ok(
         used <= 1.2 * pair.heapBytes + HEAP_BESIDE_BYTES,
         `${used} bytes of heap are in use, ${pair.heapBytes} are accounted`,
+      );
+      const { offHeapBytes, accountedBytes } = pair.machine;
+      ok(
+        offHeapBytes <= 1.6 * accountedBytes + OFF_HEAP_BESIDE_BYTES,
+        `${offHeapBytes} bytes outside the heap are in use, ${accountedBytes} are accounted`,
       );
       pair.compareAndRestore();
     } finally {

@@ -250,7 +250,7 @@ describe("a node that removes nothing", () => {
 });
 
 describe("a node whose process cannot take more", () => {
-  const MEMORY = { heapBytes: 60_000, allBytes: 1e9 };
+  const MEMORY = { heapBytes: 1e9, allBytes: 60_000 };
 
   test("spares it together with leaders that have room, removes nothing, and goes on when there is room", async () => {
     const cluster = await clusterOf(12, 2, {});
@@ -270,7 +270,7 @@ describe("a node whose process cannot take more", () => {
       await cluster.run(20);
     }
     expect(written.length).toBeLessThan(450);
-    expect(bytesOn(small)).toBeLessThan(MEMORY.heapBytes * 1.1);
+    expect(bytesOn(small)).toBeLessThan(MEMORY.allBytes * 1.1);
     expect(await countPresent(cluster, written)).toBe(written.length);
     expect(small.node.metrics().gauges.capacity_used_ratio).toBeCloseTo(1, 0);
     for (const key of written.slice(0, 200)) expect(await cluster.settle(cache.delete(key))).toBe(true);

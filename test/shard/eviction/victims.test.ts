@@ -197,11 +197,11 @@ describe("what a command would add", () => {
   const leader = new Leader();
   leader.set("key", "12345");
   leader.set("n", "1");
-  const whole = (key: string, value: string) => entryBytes(key, value, false);
+  const whole = (key: string, value: string) => entryBytes(key, value.length, false);
 
   it.each([
     [setCommand("new", "1234"), { bytes: whole("new", "1234"), entries: 1 }],
-    [setCommand("new", "1", { ttlMs: 5 }), { bytes: entryBytes("new", "1", true), entries: 1 }],
+    [setCommand("new", "1", { ttlMs: 5 }), { bytes: entryBytes("new", 1, true), entries: 1 }],
     [setCommand("key", "1234567"), { bytes: 2, entries: 0 }],
     [setCommand("key", ""), { bytes: -5, entries: 0 }],
     [

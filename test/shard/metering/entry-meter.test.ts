@@ -274,7 +274,7 @@ describe("a large string", () => {
     shard.run({ type: "rename", from: "other", to: "key", onlyIfAbsent: false });
     expect(shard.machine.heapBytes).toBeLessThan(1_000);
     shard.run(command);
-    expect(shard.machine.heapBytes).toBeGreaterThan(2 * MIB);
+    expect(shard.machine.heapBytes).toBeGreaterThanOrEqual(2 * MIB);
     shard.run({ type: "delete", keys: ["key"] });
     expect(shard.machine.heapBytes).toBe(0);
   });

@@ -3,7 +3,6 @@
  * ones avoid the call into Node.js, which costs more than their bytes (docs/decisions/0020).
  * Callers have checked the bounds.
  */
-import { Buffer } from "node:buffer";
 
 const SHORT_READ_MAX = 16;
 const SHORT_WRITE_MAX = 20;
@@ -11,30 +10,40 @@ const NAMES_KEPT = 256;
 /** That of a script, which is longer than that of any command. */
 const NAME_BYTES_MAX = 40;
 
+/** The part of Node.js' `Buffer` that is used here. It only computes, so pure modules may depend on it. */
+declare const Buffer: {
+  readonly prototype: Partial<Latin1Methods>;
+  from(
+    buffer: ArrayBufferLike,
+    offset: number,
+    length: number,
+  ): { toString(encoding: "latin1"): string; write(text: string, encoding: "latin1"): number };
+};
+
 /** What `toString` and `write` end in, without their checks of arguments. */
 interface Latin1Methods {
-  latin1Slice(this: Buffer, start: number, end: number): string;
-  latin1Write(this: Buffer, text: string, start: number, length: number): number;
+  latin1Slice(this: Uint8Array, start: number, end: number): string;
+  latin1Write(this: Uint8Array, text: string, start: number, length: number): number;
 }
 
 // Node.js has always had them, but does not document them.
 const {
-  latin1Slice = function (this: Buffer, start: number, end: number): string {
-    return this.toString("latin1", start, end);
+  latin1Slice = function (this: Uint8Array, start: number, end: number): string {
+    return Buffer.from(this.buffer, this.byteOffset + start, end - start).toString("latin1");
   },
-  latin1Write = function (this: Buffer, text: string, start: number, length: number): number {
-    return this.write(text, start, length, "latin1");
+  latin1Write = function (this: Uint8Array, text: string, start: number, length: number): number {
+    return Buffer.from(this.buffer, this.byteOffset + start, length).write(text, "latin1");
   },
-}: Partial<Latin1Methods> = Buffer.prototype;
+} = Buffer.prototype;
 
 /** A flat copy of `length` bytes. */
-export function readLatin1(bytes: Buffer, start: number, length: number): string {
+export function readLatin1(bytes: Uint8Array, start: number, length: number): string {
   return length > SHORT_READ_MAX
     ? latin1Slice.call(bytes, start, start + length)
     : readShort(bytes, start, length);
 }
 
-export function writeLatin1(bytes: Buffer, start: number, text: string): void {
+export function writeLatin1(bytes: Uint8Array, start: number, text: string): void {
   const { length } = text;
   if (length > SHORT_WRITE_MAX) latin1Write.call(bytes, text, start, length);
   else for (let unit = 0; unit < length; unit++) bytes[start + unit] = text.charCodeAt(unit);
@@ -44,7 +53,7 @@ export function writeLatin1(bytes: Buffer, start: number, text: string): void {
 const names: string[] = new Array<string>(NAMES_KEPT).fill("");
 
 /** As {@link readLatin1}, for texts of which there are few: one that was read lately is not made and hashed again. */
-export function readName(bytes: Buffer, start: number, length: number): string {
+export function readName(bytes: Uint8Array, start: number, length: number): string {
   if (length < 2 || length > NAME_BYTES_MAX) return readLatin1(bytes, start, length);
   const mixed =
     (bytes[start] as number) * 31 + (bytes[start + 1] as number) * 7 + (bytes[start + length - 1] as number);
@@ -54,14 +63,14 @@ export function readName(bytes: Buffer, start: number, length: number): string {
   return names[place] as string;
 }
 
-function isLatin1(bytes: Buffer, start: number, length: number, text: string): boolean {
+function isLatin1(bytes: Uint8Array, start: number, length: number, text: string): boolean {
   if (length !== text.length) return false;
   for (let unit = 0; unit < length; unit++) if (bytes[start + unit] !== text.charCodeAt(unit)) return false;
   return true;
 }
 
 /** One call for each length: a list of arguments takes twice as long, and joined pieces are not flat. */
-function readShort(bytes: Buffer, start: number, length: number): string {
+function readShort(bytes: Uint8Array, start: number, length: number): string {
   if (length === 0) return "";
   const a = bytes[start] as number;
   if (length === 1) return String.fromCharCode(a);

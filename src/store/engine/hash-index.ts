@@ -1,0 +1,167 @@
+/**
+ * Finds the record of a key: extendible hashing over pages of (hash, address) slots with linear probing. The high bits of a hash choose the page
+ * and the low bits the slot. The index grows and shrinks one page at a time, so it never pauses to rehash everything.
+ * @see Fagin et al., "Extendible Hashing", 1979
+ */
+import { InvariantError } from "../../base/assert.ts";
+import { tailMask } from "./key-hasher.ts";
+import { HEADER_BYTES, keyBytesAt } from "./record.ts";
+import { NO_ADDRESS, offsetOf, type SegmentPool } from "./segment.ts";
+
+const PAGE_SLOTS = 4_096;
+const PAGE_SLOTS_MIN = 16;
+/** A fuller page is doubled or split. */
+const LOAD_MAX = 0.8;
+/** Two sibling pages with fewer keys than this together are merged. */
+const MERGED_KEYS_MAX = PAGE_SLOTS / 4;
+
+class Page {
+  /** Hash and address of each slot in turn. */
+  readonly slots: Int32Array;
+  /** Wraps an index into `slots`, and keeps it even. */
+  readonly mask: number;
+  /** All its hashes share this many high bits. */
+  readonly depth: number;
+  count = 0;
+
+  constructor(slotCount: number, depth: number) {
+    this.slots = new Int32Array(2 * slotCount);
+    this.mask = 2 * slotCount - 2;
+    this.depth = depth;
+  }
+
+  add(hash: number, address: number): void {
+    const { slots, mask } = this;
+    let at = (hash << 1) & mask;
+    while (slots[at + 1] !== NO_ADDRESS) at = (at + 2) & mask;
+    slots[at] = hash;
+    slots[at + 1] = address;
+    this.count++;
+  }
+
+  /** The slot that holds `address`. */
+  slotOf(hash: number, address: number): number {
+    const { slots, mask } = this;
+    for (let at = (hash << 1) & mask; slots[at + 1] !== NO_ADDRESS; at = (at + 2) & mask)
+      if (slots[at + 1] === address) return at;
+    throw new InvariantError("invariant broken: each record is in the index");
+  }
+}
+
+export class HashIndex {
+  readonly #pool: SegmentPool;
+  /** Pages by the `#depth` highest bits of a hash. A page of lower depth fills several consecutive places. */
+  #directory: Page[] = [new Page(PAGE_SLOTS_MIN, 0)];
+  #depth = 0;
+  #slotCount = PAGE_SLOTS_MIN;
+
+  constructor(pool: SegmentPool) {
+    this.#pool = pool;
+  }
+
+  get allocatedBytes(): number {
+    return 8 * this.#slotCount;
+  }
+
+  /** The address of the key whose `length` bytes lie at `start` of `key`, or {@link NO_ADDRESS}. Reads up to 4 bytes beyond them. */
+  find(hash: number, key: DataView, start: number, length: number): number {
+    const { slots, mask } = this.#pageOf(hash);
+    for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
+      const address = slots[at + 1] as number;
+      if (address === NO_ADDRESS) return NO_ADDRESS;
+      if (slots[at] === hash && this.#hasKey(address, key, start, length)) return address;
+    }
+  }
+
+  /** Adds a key that is absent. */
+  add(hash: number, address: number): void {
+    const page = this.#pageOf(hash);
+    page.add(hash, address);
+    if (page.count > (page.slots.length / 2) * LOAD_MAX) this.#grow(page, hash);
+  }
+
+  move(hash: number, from: number, to: number): void {
+    const page = this.#pageOf(hash);
+    page.slots[page.slotOf(hash, from) + 1] = to;
+  }
+
+  /** Closes the gap by shifting later slots back, so there are no tombstones. @see Knuth, TAOCP vol. 3, algorithm 6.4R */
+  remove(hash: number, address: number): void {
+    const page = this.#pageOf(hash);
+    const { slots, mask } = page;
+    let gap = page.slotOf(hash, address);
+    for (let at = (gap + 2) & mask; slots[at + 1] !== NO_ADDRESS; at = (at + 2) & mask) {
+      const displacement = (at - ((slots[at] as number) << 1)) & mask;
+      if (displacement < ((at - gap) & mask)) continue;
+      slots[gap] = slots[at] as number;
+      slots[gap + 1] = slots[at + 1] as number;
+      gap = at;
+    }
+    slots[gap + 1] = NO_ADDRESS;
+    if (--page.count < MERGED_KEYS_MAX && page.depth > 0) this.#merge(page, hash);
+  }
+
+  #pageOf(hash: number): Page {
+    return this.#directory[this.#placeOf(hash)] as Page;
+  }
+
+  #placeOf(hash: number): number {
+    // Two shifts, because a shift by 32 does nothing.
+    return (hash >>> 1) >>> (31 - this.#depth);
+  }
+
+  #hasKey(address: number, key: DataView, start: number, length: number): boolean {
+    const { view } = this.#pool.segmentOf(address);
+    const record = offsetOf(address);
+    if (keyBytesAt(view, record) !== length) return false;
+    const stored = record + HEADER_BYTES;
+    const whole = length & ~3;
+    for (let at = 0; at < whole; at += 4)
+      if (view.getInt32(stored + at, true) !== key.getInt32(start + at, true)) return false;
+    return (
+      ((view.getInt32(stored + whole, true) ^ key.getInt32(start + whole, true)) & tailMask(length)) === 0
+    );
+  }
+
+  #grow(page: Page, hash: number): void {
+    const { depth } = page;
+    const slotCount = page.slots.length / 2;
+    if (slotCount < PAGE_SLOTS) {
+      this.#install(new Page(2 * slotCount, depth), hash);
+    } else {
+      if (depth === this.#depth) {
+        this.#directory = this.#directory.flatMap((each) => [each, each]);
+        this.#depth++;
+      }
+      const bit = 1 << (31 - depth);
+      this.#install(new Page(PAGE_SLOTS, depth + 1), hash & ~bit);
+      this.#install(new Page(PAGE_SLOTS, depth + 1), hash | bit);
+    }
+    this.#redistribute(page);
+  }
+
+  #merge(page: Page, hash: number): void {
+    const sibling = this.#pageOf(hash ^ (1 << (32 - page.depth)));
+    if (sibling.depth !== page.depth || page.count + sibling.count >= MERGED_KEYS_MAX) return;
+    this.#install(new Page(PAGE_SLOTS, page.depth - 1), hash);
+    this.#redistribute(page);
+    this.#redistribute(sibling);
+  }
+
+  /** Makes `page` responsible for the hashes that begin like `hash`. */
+  #install(page: Page, hash: number): void {
+    const places = 1 << (this.#depth - page.depth);
+    const first = this.#placeOf(hash) & -places;
+    this.#directory.fill(page, first, first + places);
+    this.#slotCount += page.slots.length / 2;
+  }
+
+  /** Moves the keys of a page that has been replaced to their new pages. */
+  #redistribute({ slots }: Page): void {
+    this.#slotCount -= slots.length / 2;
+    for (let at = 0; at < slots.length; at += 2) {
+      const hash = slots[at] as number;
+      if (slots[at + 1] !== NO_ADDRESS) this.#pageOf(hash).add(hash, slots[at + 1] as number);
+    }
+  }
+}

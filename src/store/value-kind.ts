@@ -34,6 +34,8 @@ export interface CollectionKind<Value> extends ValueKind<Value> {
   readonly create: (seed: number, compressDepth?: number) => Value;
   /** By how much it takes less memory than to write it, in constant time. Left out: it is never compressed. */
   readonly savedBytesOf?: (value: Value) => number;
+  /** Bytes that lie outside the heap, in constant time. Replicas differ in them. Left out: none do. */
+  readonly sealedBytesOf?: (value: Value) => number;
   /** Number of members, in constant time. */
   readonly sizeOf: (value: Value) => number;
   /**

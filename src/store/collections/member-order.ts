@@ -34,7 +34,7 @@ const ONLY_LEAF_MEMBERS_MAX = 128;
 export class MemberOrder {
   #root: Part = NO_TEXTS;
   #size = 0;
-  /** null: it has changed no branch yet. Most sets are small, and never do. */
+  /** null: it has never had a branch. Most sets are small. */
   #owner: Owner | null = null;
 
   /** The order of `size` members whose only leaf this is. */
@@ -52,6 +52,11 @@ export class MemberOrder {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** Bytes of the leaves that lie outside the heap. */
+  get sealedBytes(): number {
+    return this.#owner?.bytes ?? 0;
   }
 
   /** Gives an empty order these members, which are in order. */
@@ -103,8 +108,10 @@ export class MemberOrder {
     const root = this.#root.ownedBy(this.#mark());
     this.#root = root;
     const stored = root.delete(scoreOf(score), score, name);
-    while (this.#root instanceof Branch && this.#root.parts.length === 1)
-      this.#root = this.#root.parts[0] as Part;
+    while (this.#root instanceof Branch && this.#root.parts.length === 1) {
+      this.#mark().bytes -= this.#root.parts.sealedBytes;
+      this.#root = this.#root.parts.get(0);
+    }
     return stored;
   }
 
@@ -112,7 +119,7 @@ export class MemberOrder {
   storedName(score: string, name: string): string {
     const number = scoreOf(score);
     let part = this.#root;
-    while (part instanceof Branch) part = part.parts[part.placeOf(number, score, name)] as Part;
+    while (part instanceof Branch) part = part.parts.get(part.placeOf(number, score, name));
     return storedName(part, score, name);
   }
 
@@ -124,7 +131,7 @@ export class MemberOrder {
     while (part instanceof Branch) {
       const at = part.placeOf(number, score, name);
       for (let left = 0; left < at; left++) before += part.counts[left] as number;
-      part = part.parts[at] as Part;
+      part = part.parts.get(at);
     }
     return before + countBefore(part, score, name);
   }
@@ -149,7 +156,9 @@ export class MemberOrder {
     const copy = new MemberOrder();
     copy.#root = this.#root;
     copy.#size = this.#size;
-    this.#owner = null;
+    if (this.#owner === null) return copy;
+    copy.#owner = new Owner(this.#owner.bytes);
+    this.#owner = new Owner(this.#owner.bytes);
     return copy;
   }
 
@@ -171,7 +180,7 @@ export class MemberOrder {
   }
 
   #mark(): Owner {
-    this.#owner ??= new Owner();
+    this.#owner ??= new Owner(0);
     return this.#owner;
   }
 }

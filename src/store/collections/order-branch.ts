@@ -2,6 +2,7 @@
  * A branch of a {@link MemberOrder}: leaves, or further branches, in order. It knows how many members each of them has, and
  * where each begins.
  */
+
 import {
   compareFirst,
   divided,
@@ -14,6 +15,7 @@ import {
   withoutMember,
 } from "./order-leaf.ts";
 import type { PackedTexts } from "./packed-texts.ts";
+import { PageArray, type SealedTotal } from "./page-array.ts";
 
 /** Members of a leaf at most. */
 export const LEAF_MEMBERS_MAX = 24;
@@ -27,12 +29,21 @@ export interface Leaves {
   readonly counts: readonly number[];
 }
 
-/** Stands for the one order that may change a branch. */
-export class Owner {}
+/** Stands for the one order that may change a branch, and counts the sealed leaves of that order. */
+export class Owner implements SealedTotal {
+  readonly bytesMin = 16 * 1024;
+  bytes: number;
+
+  constructor(sealedBytes: number) {
+    this.bytes = sealedBytes;
+  }
+}
+
+type Parts = PageArray<Branch | readonly string[]>;
 
 export class Branch {
   readonly #owner: Owner;
-  readonly parts: Part[];
+  readonly parts: Parts;
   /** Members of each part. */
   readonly counts: number[];
   /**
@@ -41,7 +52,7 @@ export class Branch {
    */
   readonly #firsts: number[];
 
-  private constructor(owner: Owner, parts: Part[], counts: number[], firsts: number[]) {
+  private constructor(owner: Owner, parts: Parts, counts: number[], firsts: number[]) {
     this.#owner = owner;
     this.parts = parts;
     this.counts = counts;
@@ -50,7 +61,7 @@ export class Branch {
 
   /** A branch with nothing but `part`, which has `count` members, and what was divided from that, if anything was. */
   static above(owner: Owner, part: Part, count: number, behind: Branch | null = null): Branch {
-    const branch = new Branch(owner, [part], [count], [0]);
+    const branch = new Branch(owner, partsOf(owner, [part]), [count], [0]);
     if (behind !== null) branch.#putDivided(0, behind);
     return branch;
   }
@@ -64,7 +75,7 @@ export class Branch {
   /** This branch, if `owner` may change it, or a copy that it may change. */
   ownedBy(owner: Owner): Branch {
     if (owner === this.#owner) return this;
-    return new Branch(owner, this.parts.slice(), this.counts.slice(), this.#firsts.slice());
+    return new Branch(owner, this.parts.copy(owner), this.counts.slice(), this.#firsts.slice());
   }
 
   /** The part that has such a member, or would get it: the last one that does not begin behind it. `number`: that of `score`. */
@@ -86,7 +97,7 @@ export class Branch {
   /** Returns a branch to stand behind this one if it had to be divided. `isLast`: there is none behind it yet. */
   add(number: number, score: string, name: string, isLast: boolean): Branch | null {
     const at = this.placeOf(number, score, name);
-    const part = this.parts[at] as Part;
+    const part = this.parts.get(at);
     const isLastPart = isLast && at === this.parts.length - 1;
     const count = (this.counts[at] as number) + 1;
     this.counts[at] = count;
@@ -95,7 +106,7 @@ export class Branch {
       if (behind !== null) this.#putDivided(at, behind);
     } else {
       const leaf = withMember(part, score, name);
-      this.parts[at] = leaf;
+      this.parts.set(at, leaf);
       if (count > LEAF_MEMBERS_MAX) this.#divideLeaf(at, leaf, isLastPart ? LEAF_MEMBERS_MAX : count >>> 1);
     }
     return this.#divide(isLastPart);
@@ -104,7 +115,7 @@ export class Branch {
   /** Adds a leaf behind all others. Returns what {@link Branch.add} does. */
   append(leaf: PackedTexts, count: number): Branch | null {
     const at = this.parts.length - 1;
-    const last = this.parts[at] as Part;
+    const last = this.parts.get(at);
     if (last instanceof Branch) {
       this.counts[at] = (this.counts[at] as number) + count;
       const behind = this.#owned(at, last).append(leaf, count);
@@ -121,11 +132,16 @@ export class Branch {
   /** Returns the name as it was stored. */
   delete(number: number, score: string, name: string): string {
     const at = this.placeOf(number, score, name);
-    const part = this.parts[at] as Part;
+    const part = this.parts.get(at);
     this.counts[at] = (this.counts[at] as number) - 1;
     let stored: string;
-    if (part instanceof Branch) stored = this.#owned(at, part).delete(number, score, name);
-    else [this.parts[at], stored] = withoutMember(part, score, name);
+    if (part instanceof Branch) {
+      stored = this.#owned(at, part).delete(number, score, name);
+    } else {
+      const [leaf, storedName] = withoutMember(part, score, name);
+      this.parts.set(at, leaf);
+      stored = storedName;
+    }
     if (this.counts[at] === 0 && this.parts.length > 1) this.#remove(at);
     else if (!this.#unite(at)) this.#unite(at - 1);
     return stored;
@@ -135,12 +151,9 @@ export class Branch {
   #divide(isAtEnd: boolean): Branch | null {
     if (this.parts.length <= BRANCH_PARTS_MAX) return null;
     const kept = isAtEnd ? BRANCH_PARTS_MAX : this.parts.length >>> 1;
-    return new Branch(
-      this.#owner,
-      this.parts.splice(kept),
-      this.counts.splice(kept),
-      this.#firsts.splice(kept),
-    );
+    const moved = partsOf(this.#owner, this.parts.slice(kept));
+    this.parts.remove(kept, this.parts.length);
+    return new Branch(this.#owner, moved, this.counts.splice(kept), this.#firsts.splice(kept));
   }
 
   /** Puts `behind`, whose members are still counted at `at`, behind that. */
@@ -153,40 +166,43 @@ export class Branch {
   /** Leaves `kept` members where they are, and puts the others into a leaf of their own. */
   #divideLeaf(at: number, leaf: PackedTexts, kept: number): void {
     const [left, right] = divided(leaf, kept);
-    this.parts[at] = left;
+    this.parts.set(at, left);
     const moved = (this.counts[at] as number) - kept;
     this.counts[at] = kept;
     this.#put(at + 1, right, moved, firstScore(right));
   }
 
   #put(at: number, part: Part, count: number, first: number): void {
-    this.parts.splice(at, 0, part);
+    this.parts.insert(at, part);
     this.counts.splice(at, 0, count);
     this.#firsts.splice(at, 0, first);
   }
 
   #remove(at: number): void {
-    this.parts.splice(at, 1);
+    this.parts.remove(at, at + 1);
     this.counts.splice(at, 1);
     this.#firsts.splice(at, 1);
   }
 
   /** Makes one part of two neighbours if it is at most half full. Returns whether it did. */
   #unite(at: number): boolean {
-    const left = this.parts[at];
-    const right = this.parts[at + 1];
-    if (left === undefined || right === undefined) return false;
+    if (at < 0 || at + 1 >= this.parts.length) return false;
     const count = (this.counts[at] as number) + (this.counts[at + 1] as number);
+    // Reading a leaf copies it.
+    if (!this.parts.isObject(at) && count > LEAF_MEMBERS_MAX / 2) return false;
+    const left = this.parts.get(at);
+    const right = this.parts.get(at + 1);
     if (left instanceof Branch) {
       const branch = right as Branch;
       if (left.parts.length + branch.parts.length > BRANCH_PARTS_MAX / 2) return false;
       const owned = this.#owned(at, left);
-      owned.parts.push(...branch.parts);
+      for (const part of branch.parts.slice(0)) owned.parts.push(part);
+      this.#owner.bytes -= branch.parts.sealedBytes;
       owned.counts.push(...branch.counts);
       owned.#firsts.push(this.#firsts[at + 1] as number, ...branch.#firsts.slice(1));
     } else {
       if (count > LEAF_MEMBERS_MAX / 2) return false;
-      this.parts[at] = united(left, right as PackedTexts);
+      this.parts.set(at, united(left, right as PackedTexts));
     }
     this.counts[at] = count;
     this.#remove(at + 1);
@@ -196,21 +212,27 @@ export class Branch {
   /** The branch at `at`, to be changed. */
   #owned(at: number, branch: Branch): Branch {
     const owned = branch.ownedBy(this.#owner);
-    this.parts[at] = owned;
+    this.parts.set(at, owned);
     return owned;
   }
 
   #firstLeafOf(at: number): PackedTexts {
-    let first = this.parts[at] as Part;
-    while (first instanceof Branch) first = first.parts[0] as Part;
+    let first = this.parts.get(at);
+    while (first instanceof Branch) first = first.parts.get(0);
     return first;
   }
+}
+
+function partsOf(owner: Owner, parts: readonly Part[]): Parts {
+  const array: Parts = new PageArray(owner);
+  for (const part of parts) array.push(part);
+  return array;
 }
 
 /** The score of a member, found by looking at all. */
 export function scoreOfAny(part: Part, name: string): string | undefined {
   if (!(part instanceof Branch)) return scoreIn(part, name);
-  for (const inner of part.parts) {
+  for (const inner of part.parts.slice(0)) {
     const found = scoreOfAny(inner, name);
     if (found !== undefined) return found;
   }
@@ -220,8 +242,11 @@ export function scoreOfAny(part: Part, name: string): string | undefined {
 /** All leaves in order, in groups of some hundred. `count`: members of `part`. */
 export function* leavesOf(part: Part, count: number): Generator<Leaves, void> {
   if (!(part instanceof Branch)) yield { parts: [part], counts: [count] };
-  else if (!(part.parts[0] instanceof Branch)) yield part as Leaves;
-  else for (const [at, inner] of part.parts.entries()) yield* leavesOf(inner, part.counts[at] as number);
+  else if (!(part.parts.get(0) instanceof Branch))
+    yield { parts: part.parts.slice(0) as PackedTexts[], counts: part.counts };
+  else
+    for (const [at, inner] of part.parts.slice(0).entries())
+      yield* leavesOf(inner, part.counts[at] as number);
 }
 
 /** Visits the members from rank `from` up to and without `end`. */
@@ -233,7 +258,7 @@ export function visitPart(part: Part, from: number, end: number, visitor: Member
   let first = 0;
   for (let at = 0; at < part.parts.length && first < end; at++) {
     const count = part.counts[at] as number;
-    if (first + count > from) visitPart(part.parts[at] as Part, from - first, end - first, visitor);
+    if (first + count > from) visitPart(part.parts.get(at), from - first, end - first, visitor);
     first += count;
   }
 }

@@ -84,6 +84,13 @@ export class SortedSet {
     return SET_BYTES + this.#orderBytes + (this.#table?.bytes ?? 0);
   }
 
+  /** The part of that which lies outside the heap. */
+  get sealedBytes(): number {
+    return (
+      (this.#order instanceof MemberOrder ? this.#order.sealedBytes : 0) + (this.#table?.sealedBytes ?? 0)
+    );
+  }
+
   /** The score of a member; undefined when there is none. */
   get(name: string): number | undefined {
     const text = this.#textOf(name);

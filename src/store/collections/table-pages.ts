@@ -54,14 +54,14 @@ export class TablePages {
   readonly #shape: MemberShape;
   readonly #width: MemberWidth;
   readonly #seed: number;
-  readonly #pages: BlockList<PackedTexts>;
+  readonly #pages: BlockList;
   #size = 0;
   /** What the pages take. */
   #bytes = 0;
   /** Of a part: its first page belongs to the last one of the part before. */
   #continues = false;
 
-  private constructor(shape: MemberShape, seed: number, pages = new BlockList<PackedTexts>()) {
+  private constructor(shape: MemberShape, seed: number, pages = new BlockList()) {
     this.#shape = shape;
     this.#width = shape.width;
     this.#seed = seed;
@@ -133,6 +133,10 @@ export class TablePages {
     return LIST_BYTES + this.#bytes;
   }
 
+  get sealedBytes(): number {
+    return this.#pages.sealedBytes;
+  }
+
   has(name: string): boolean {
     return findMember(this.#pageAt(this.#placeOf(name)), name, this.#width) !== null;
   }
@@ -147,10 +151,10 @@ export class TablePages {
     const page = this.#pageAt(at);
     const found = findMember(page, name, this.#width);
     if (found !== null) {
-      if (this.#width === 2) this.#setPage(at, withValue(page, found, value));
+      if (this.#width === 2) this.#setPage(at, withValue(page, found, value), page);
       return false;
     }
-    this.#setPage(at, withMember(page, name, value, this.#shape));
+    this.#setPage(at, withMember(page, name, value, this.#shape), page);
     this.#size++;
     this.#grow();
     return true;
@@ -159,9 +163,10 @@ export class TablePages {
   /** Returns whether there was such a member. */
   delete(name: string): boolean {
     const at = this.#placeOf(name);
-    const page = withoutMember(this.#pageAt(at), name, this.#width);
+    const before = this.#pageAt(at);
+    const page = withoutMember(before, name, this.#width);
     if (page === null) return false;
-    this.#setPage(at, page);
+    this.#setPage(at, page, before);
     this.#size--;
     this.#shrink();
     return true;
@@ -316,8 +321,8 @@ export class TablePages {
     return this.#pages.get(at);
   }
 
-  #setPage(at: number, page: PackedTexts): void {
-    this.#bytes += packedBytes(page) - packedBytes(this.#pageAt(at));
+  #setPage(at: number, page: PackedTexts, before = this.#pageAt(at)): void {
+    this.#bytes += packedBytes(page) - packedBytes(before);
     this.#pages.set(at, page);
   }
 

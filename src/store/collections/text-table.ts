@@ -65,6 +65,11 @@ export class TextTable {
     return TABLE_BYTES + (typeof this.#members === "string" ? this.#members.length : this.#members.bytes);
   }
 
+  /** The part of that which lies outside the heap. */
+  get sealedBytes(): number {
+    return typeof this.#members === "string" ? 0 : this.#members.sealedBytes;
+  }
+
   has(name: string): boolean {
     if (typeof this.#members !== "string") return this.#members.has(name);
     return findMember(this.#members, name, this.shape.width) !== null;

@@ -5,12 +5,12 @@
  * - a string of up to 16 KiB in the value log;
  * - a longer string in a chunk outside the heap;
  * - a small collection packed like a string. It is an object only while it is being changed;
- * - a large collection as an object on the heap.
+ * - a larger collection as an object on the heap. Hashes, sets and sorted sets move most of their pages outside it.
  */
 
 import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
 import { COPIED_BYTES_MAX } from "../../base/limits.ts";
-import { bytesOf, type Collection, type StoredValue } from "../value-table.ts";
+import { bytesOf, type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
 import type { KeyLog } from "./key-log.ts";
 import { LargeString, LargeStrings } from "./large-strings.ts";
 import { accountedBytesOfPacked, isPackable, packCollection, unpackCollection } from "./packed-collection.ts";
@@ -43,6 +43,9 @@ class HeapCollection {
   owner: number;
   /** The round of maintenance before which it was last changed. */
   changedInRound = -1;
+  /** Its share of the totals. */
+  bytes = 0;
+  sealedBytes = 0;
 
   constructor(value: Collection, owner: number) {
     this.value = value;
@@ -65,6 +68,7 @@ export class RecordValues {
   #changedBefore: HeapCollection[] = [];
   #round = 0;
   #collectionBytes = 0;
+  #sealedBytes = 0;
 
   constructor(pool: SegmentPool, keys: KeyLog) {
     this.#pool = pool;
@@ -73,12 +77,12 @@ export class RecordValues {
   }
 
   get heapBytes(): number {
-    return this.#collectionBytes + this.#large.heapBytes;
+    return this.#collectionBytes - this.#sealedBytes + this.#large.heapBytes;
   }
 
   /** Memory outside the heap and the segments. */
   get allocatedBytes(): number {
-    return this.#large.allocatedBytes;
+    return this.#sealedBytes + this.#large.allocatedBytes;
   }
 
   read(segment: Segment, at: number): StoredValue {
@@ -124,10 +128,9 @@ export class RecordValues {
     this.#hold(segment, at, value);
   }
 
-  /** An unpacked collection was changed in place, and has grown by `bytes`. */
-  changed({ view }: Segment, at: number, bytes: number): void {
-    this.#collectionBytes += bytes;
-    this.#schedulePacking(this.#objectAt(view, at) as HeapCollection);
+  /** An unpacked collection was changed in place. */
+  changed({ view }: Segment, at: number): void {
+    this.#noteChange(this.#objectAt(view, at) as HeapCollection);
   }
 
   /** Frees whatever the value takes outside its record, and leaves the record with an empty string. */
@@ -226,11 +229,20 @@ export class RecordValues {
     const held = new HeapCollection(value, segment.addressOf(at));
     segment.view.setInt32(valueAt(segment.view, at), this.#addObject(held), true);
     setPlace(segment.view, at, OBJECT, true);
-    this.#collectionBytes += bytesOf(value);
-    this.#schedulePacking(held);
+    this.#noteChange(held);
   }
 
-  #schedulePacking(held: HeapCollection): void {
+  #count(held: HeapCollection, bytes: number, sealedBytes: number): void {
+    this.#collectionBytes += bytes - held.bytes;
+    this.#sealedBytes += sealedBytes - held.sealedBytes;
+    held.bytes = bytes;
+    held.sealedBytes = sealedBytes;
+  }
+
+  /** Updates the totals, and schedules a small collection for packing. */
+  #noteChange(held: HeapCollection): void {
+    const kind = collectionKindOf(held.value);
+    this.#count(held, kind.bytesOf(held.value), kind.sealedBytesOf?.(held.value) ?? 0);
     if (held.changedInRound === this.#round || !isPackable(held.value)) return;
     held.changedInRound = this.#round;
     // A script may create and delete any number of collections in one round.
@@ -257,7 +269,7 @@ export class RecordValues {
       this.#large.remove(object);
     } else {
       object.owner = NO_ADDRESS;
-      this.#collectionBytes -= bytesOf(object.value);
+      this.#count(object, 0, 0);
     }
   }
 }

@@ -156,9 +156,8 @@ export class SegmentKeyspace implements Keyspace, Records {
   }
 
   changed(key: string, entry: RecordEntry, bytesBefore: number, version: number): void {
-    const grownBytes = entry.valueBytes - bytesBefore;
-    this.valueBytes += grownBytes;
-    this.values.changed(entry.locate(), entry.at, grownBytes);
+    this.valueBytes += entry.valueBytes - bytesBefore;
+    this.values.changed(entry.locate(), entry.at);
     entry.version = version;
     this.computed.changed(key);
   }

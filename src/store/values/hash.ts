@@ -11,6 +11,7 @@ export const hashKind: CollectionKind<TextTable> = {
   create: (seed) => new TextTable(HASH, seed),
   sizeOf: (fields) => fields.size,
   bytesOf: (fields) => fields.bytes,
+  sealedBytesOf: (fields) => fields.sealedBytes,
   freeze: (fields) => fields.copy(),
   split: (fields, bytesMax) => fields.split(bytesMax),
   join: (fields, next) => fields.join(next),

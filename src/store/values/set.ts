@@ -11,6 +11,7 @@ export const setKind: CollectionKind<TextTable> = {
   create: (seed) => new TextTable(SET, seed),
   sizeOf: (members) => members.size,
   bytesOf: (members) => members.bytes,
+  sealedBytesOf: (members) => members.sealedBytes,
   freeze: (members) => members.copy(),
   split: (members, bytesMax) => members.split(bytesMax),
   join: (members, next) => members.join(next),

@@ -9,6 +9,7 @@ export const sortedSetKind: CollectionKind<SortedSet> = {
   create: (seed) => new SortedSet(seed),
   sizeOf: (members) => members.size,
   bytesOf: (members) => members.bytes,
+  sealedBytesOf: (members) => members.sealedBytes,
   freeze: (members) => members.copy(),
   split: (members, bytesMax, isPlain) => members.split(bytesMax, isPlain),
   join: (members, next) => members.join(next),

@@ -35,6 +35,11 @@ export function keyStart(name: string): number {
   return databaseOf(name) === 0 ? 0 : DATABASE_MARK_BYTES;
 }
 
+/** Whether the key that has this name is within the limit of keys. */
+export function fitsKeyLimit(name: string): boolean {
+  return name.length <= KEY_BYTES_MAX || name.length - keyStart(name) <= KEY_BYTES_MAX;
+}
+
 /** The key that has this name. */
 export function keyOf(name: string): string {
   return name.slice(keyStart(name));

@@ -4,9 +4,9 @@
  */
 
 import { assert } from "./assert.ts";
-import { DATABASES } from "./databases.ts";
+import { DATABASES, fitsKeyLimit, NAME_BYTES_MAX } from "./databases.ts";
 import type { BootNonce, NodeId } from "./ids.ts";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./limits.ts";
+import { VALUE_BYTES_MAX } from "./limits.ts";
 import { listFor } from "./short-list.ts";
 
 export interface FieldWriter {
@@ -53,12 +53,13 @@ export type ValueReader = Pick<FieldReader, "u8" | "varint" | "bool" | "latin1" 
  * far.
  */
 export function writeKey(writer: FieldWriter, key: string): void {
-  assert(key.length <= KEY_BYTES_MAX, "a key fits its limit", { bytes: key.length });
+  assert(fitsKeyLimit(key), "a key fits its limit", { bytes: key.length });
   writer.latin1(key);
 }
 
 export function readKey(reader: FieldReader): string {
-  return reader.latin1(KEY_BYTES_MAX);
+  const key = reader.latin1(NAME_BYTES_MAX);
+  return fitsKeyLimit(key) ? key : reader.fail(`a key of ${key.length} bytes`);
 }
 
 export function writeValue(writer: ValueWriter, value: string): void {

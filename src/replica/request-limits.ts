@@ -2,6 +2,7 @@
  * Checks keys and values against the product's limits before anything is sent.
  */
 
+import { keyOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { IGNORE_KEYS, type ShardCommands } from "../shard/execution/command-table.ts";
@@ -20,7 +21,8 @@ const measure = {
   },
   key(key: string): void {
     this.bytes += key.length;
-    this.error ??= keyError(key);
+    // A restore may carry a key of full length that SWAPDB has moved out of database 0.
+    this.error ??= keyError(key.length > KEY_BYTES_MAX ? keyOf(key) : key);
   },
   value(value: string): void {
     this.bytes += value.length;

@@ -92,3 +92,26 @@ it("what waits, listens, watches and swaps keeps to its database, whichever node
   await here.flushdb();
   expect([await here.dbsize(), await elsewhere.dbsize()]).toEqual([0, 2]);
 }, 120_000);
+
+it("the longest key of database 0 is expired, evicted and restored after SWAPDB has moved it", async () => {
+  const [node] = await new TestCluster().start(1, { shards: "1", "max-entries": "100" });
+  const [zero, one] = [await clientOf(node, 0), await clientOf(node, 1)];
+  const [expiring, lasting] = ["e", "l"].map((letter) => letter.repeat(65_535));
+  await zero.multi().set(lasting, "v").set(expiring, "v", "PX", 300).exec();
+  await zero.swapdb(0, 1);
+  await waitUntil("the key expires", 20_000, async () => (await one.dbsize()) === 1 || null);
+
+  const path = join(await testFolder(), "long.crema");
+  expect(await crema(node, "backup", "--out", path)).toMatchObject({ code: 0, errors: "" });
+  await zero.flushall();
+  expect(await crema(node, "restore", "--in", path)).toMatchObject({ code: 0 });
+  await zero.swapdb(0, 1);
+  expect(await zero.get(lasting)).toBe("v");
+
+  await zero.swapdb(0, 1);
+  let added = 0;
+  await waitUntil("the key is evicted", 20_000, async () => {
+    await Promise.all(Array.from({ length: 20 }, () => zero.set(`key:${added++}`, "v")));
+    return (await one.dbsize()) === 0 || null;
+  });
+}, 60_000);

@@ -14,10 +14,11 @@
  * shard and checked where it is restored, so no change on the way stays unnoticed.
  */
 import { Buffer } from "node:buffer";
-import { databaseOf } from "../../base/databases.ts";
+import { databaseOf, NAME_BYTES_MAX } from "../../base/databases.ts";
 import type { CremaError } from "../../base/errors.ts";
+import { readKey } from "../../base/field-codec.ts";
 import type { ClusterId, ShardId } from "../../base/ids.ts";
-import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { kindOf, kindOfTag, plainBytesOf, type StoredValue } from "../../store/value-table.ts";
 import { ByteReader } from "../byte-reader.ts";
 import { ByteWriter } from "../byte-writer.ts";
@@ -42,7 +43,7 @@ export const BLOCK_BYTES_AIM = 256 * 1024;
 /** Bytes of an entry besides its key and value: kind, two lengths, time to live. */
 const ENTRY_OVERHEAD_MAX = 32;
 /** The largest member of a collection is as large as the request that made it. */
-export const BLOCK_BYTES_MAX = BLOCK_BYTES_AIM + KEY_BYTES_MAX + COMMAND_BYTES_MAX + ENTRY_OVERHEAD_MAX;
+export const BLOCK_BYTES_MAX = BLOCK_BYTES_AIM + NAME_BYTES_MAX + COMMAND_BYTES_MAX + ENTRY_OVERHEAD_MAX;
 /** LZ4 lengthens data that it cannot pack by 1/255, and a block has a header. */
 const PAYLOAD_BYTES_MAX = Math.ceil(BLOCK_BYTES_MAX * 1.005) + 64;
 
@@ -385,7 +386,7 @@ function readEntry(reader: ByteReader): BackupEntry {
     throw new WireError(`unknown value kind ${kind}`, reader.offset - 1);
   }
   const isString = kind !== COLLECTION && kind !== COLLECTION_EXPIRING;
-  const key = reader.latin1(KEY_BYTES_MAX);
+  const key = readKey(reader);
   if (key === "") throw new WireError("empty key", reader.offset);
   const from = isString ? 0 : reader.varint();
   const value = isString ? reader.latin1(VALUE_BYTES_MAX) : readCollection(reader);

@@ -28,6 +28,9 @@ const LOAD_CORES_SUSPECT = 0.9;
 const perSecond: Read = (measurement) => measurement.perSecond;
 const p50Ms: Read = ({ outcome }) => outcome.p50Ms;
 const p99Ms: Read = ({ outcome }) => outcome.p99Ms;
+/** Processor time of all servers for one operation, in microseconds. */
+const serverMicros: Read = ({ serverCores, perSecond }) =>
+  (1e6 * serverCores.reduce((sum, cores) => sum + cores, 0)) / perSecond;
 const loadCores: Read = (measurement) => measurement.loadCores;
 
 export function metricsOf({ row, run }: RowResult): readonly Figure[] {
@@ -49,6 +52,8 @@ export function tablesOf(results: readonly RowResult[]): string {
         ratioText(ratio),
         spreadText(run, read),
         ...latencies,
+        microsText(run, (pair) => pair.ours),
+        microsText(run, (pair) => pair.peer),
       ];
     });
   });
@@ -65,7 +70,17 @@ export function tablesOf(results: readonly RowResult[]): string {
   });
   return [
     table(
-      ["work", "ours", "peer", "ratio", "ratio of each pair", "p50 / p99 ms, ours", "p50 / p99 ms, peer"],
+      [
+        "work",
+        "ours",
+        "peer",
+        "ratio",
+        "ratio of each pair",
+        "p50 / p99 ms, ours",
+        "p50 / p99 ms, peer",
+        "CPU µs/op, ours",
+        "CPU µs/op, peer",
+      ],
       speed,
     ),
     table(
@@ -117,6 +132,16 @@ function latencyText(
   const measured = run.pairs.flatMap((pair) => pick(pair) ?? []);
   if (measured.length === 0) return "";
   return `${numberText(median(measured.map(p50Ms)), "ms")} / ${numberText(median(measured.map(p99Ms)), "ms")}`;
+}
+
+/** Empty without server processes. */
+function microsText(
+  run: PairedRun<Measurement>,
+  pick: (pair: Pair<Measurement>) => Measurement | null,
+): string {
+  const measured = run.pairs.flatMap((pair) => pick(pair) ?? []);
+  if (measured.every(({ serverCores }) => serverCores.length === 0)) return "";
+  return median(measured.map(serverMicros)).toPrecision(3);
 }
 
 function coresText(

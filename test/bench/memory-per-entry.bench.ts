@@ -3,7 +3,7 @@
  *
  *     npx vitest bench --run test/bench/memory-per-entry.bench.ts
  *
- * prints the table of docs/reference/benchmarks.md. The constants of `src/store/memory-cost.ts` come from it. When a
+ * prints the table of docs/reference/benchmarks.md. When a
  * `redis-server` is found (on the PATH, or where `REDIS_SERVER` says), it holds the same data for comparison.
  */
 import { setFlagsFromString } from "node:v8";

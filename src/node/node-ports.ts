@@ -32,7 +32,7 @@ export interface NodePorts {
   readonly processMemory?: DataBounds;
   readonly store: LogStore;
   /** What `store.load()` answered: this node is the one it tells of. Absent, or without a node in it: a new node. */
-  readonly past?: StoredPast;
+  past?: StoredPast;
   /** What the store says of itself. Absent: it says nothing. */
   readonly format?: StoreFormat;
   /** Where the entry that is being replayed is marked. Absent: a crash is not attributed to an entry. */

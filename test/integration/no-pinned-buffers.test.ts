@@ -5,8 +5,9 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../src/index.ts";
+import { testFolder } from "./durability/backup-process.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const VALUES = 1_000;
@@ -68,3 +69,20 @@ it("values set through the Redis door out of one large chunk pin nothing of it",
     await node.close();
   }
 });
+
+it("a restarted node does not keep the log that it has replayed", async () => {
+  const options = { port: 0, shards: 1, dataDir: await testFolder(), drainTimeoutMs: 0 };
+  const logBytes = 48 * 1024 * 1024;
+  const first = await CremaNode.open({ ...options, checkpointLogBytes: 4 * logBytes });
+  await first.waitUntilReady();
+  const value = "v".repeat(logBytes / 768);
+  for (let written = 0; written < logBytes; written += value.length) await first.put("key", value);
+  await first.close();
+
+  const before = heldBytes().outside;
+  const node = await CremaNode.open({ ...options, checkpointLogBytes: 4 * logBytes });
+  onTestFinished(() => node.close());
+  await node.waitUntilReady();
+  await node.put("key", "new");
+  await expect.poll(() => heldBytes().outside - before, { timeout: 10_000 }).toBeLessThan(logBytes / 2);
+}, 60_000);

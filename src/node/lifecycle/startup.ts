@@ -27,10 +27,15 @@ export function startNode(node: StartupDeps, ports: Pick<NodePorts, "past" | "st
 }
 
 /** Restores the stored state, and starts Raft ticks, gossip and the sweep. */
-function restore(node: StartupDeps, { past, store }: Pick<NodePorts, "past" | "store">): void {
+function restore(node: StartupDeps, ports: Pick<NodePorts, "past" | "store">): void {
   const { lifecycle, control } = node;
+  const { past, store } = ports;
   const recorded = node.membership.born();
-  if (past !== undefined) control.resume(past);
+  if (past !== undefined) {
+    control.resume(past);
+    // The ports live as long as the node, and must not keep the replayed logs in memory.
+    ports.past = { ...past, groups: [] };
+  }
   if (lifecycle.isClosed) return;
   store.onStall = (reason, takesWrites = false) => {
     if (!lifecycle.isClosed) node.standing.spaceChanged(reason, takesWrites);

@@ -79,8 +79,8 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/shard/eviction/victims.ts",
-        find: "      chosen.set(key, entry.version);\n",
-        replace: '      chosen.set(key, entry.version);\n      this.#shard.evict(key, entry, "memory");\n',
+        find: "      itemBytes += key.length;\n",
+        replace: '      itemBytes += key.length;\n      this.#shard.evict(key, entry, "memory");\n',
       },
     ],
     world: "limits",

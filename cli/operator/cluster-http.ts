@@ -20,7 +20,7 @@ import { UsageError } from "../usage-error.ts";
 import { AnswerRefused, NodeUnreachable } from "./answer-refused.ts";
 import { type Credentials, NO_CREDENTIALS } from "./credentials.ts";
 import type { HttpAnswer } from "./http-exchange.ts";
-import { NodeApis, type ServerRequest } from "./node-doors.ts";
+import { NodeApis, type ServerRequest } from "./node-apis.ts";
 
 const STATUS_TIMEOUT_MS = 5_000;
 const KEY_TIMEOUT_MS = 30_000;
@@ -61,7 +61,7 @@ export interface PutBackAnswer {
 export type AnswerStrings = "escaped" | "exact";
 
 export class ClusterHttp {
-  readonly #doors: NodeApis;
+  readonly #apis: NodeApis;
   readonly #strings: AnswerStrings;
 
   /** `host:port` of any node's HTTP door; of several the first living one is asked. */
@@ -71,12 +71,12 @@ export class ClusterHttp {
     strings: AnswerStrings = "escaped",
   ) {
     this.#strings = strings;
-    this.#doors = new NodeApis(typeof addresses === "string" ? [addresses] : addresses, credentials);
+    this.#apis = new NodeApis(typeof addresses === "string" ? [addresses] : addresses, credentials);
   }
 
   /** What the nodes are told about who asks. */
   get credentials(): Credentials {
-    return this.#doors.credentials;
+    return this.#apis.credentials;
   }
 
   /** The same cluster, through the member at `address`, which its status names. */
@@ -91,12 +91,12 @@ export class ClusterHttp {
 
   /** For people: where the answers come from. */
   get address(): string {
-    return this.#doors.address;
+    return this.#apis.address;
   }
 
   /** Throws `UsageError` when several nodes are named and `what` is about one. */
   requireOne(what: string): void {
-    const { addresses } = this.#doors;
+    const { addresses } = this.#apis;
     if (addresses.length > 1)
       throw new UsageError(
         `${what} applies to one node: pass a single address to --http instead of ${addresses.join(", ")}`,
@@ -218,7 +218,7 @@ export class ClusterHttp {
 
   /** Events from now on, until the node closes. */
   async *events(): AsyncGenerator<NodeEvent> {
-    const response = await this.#doors.stream({
+    const response = await this.#apis.stream({
       method: "GET",
       path: "/events",
       timeoutMs: STATUS_TIMEOUT_MS,
@@ -279,7 +279,7 @@ export class ClusterHttp {
   /** The section of `shard`, as it comes. Breaking off ends it at the node too. */
   async *backupShard(shard: number): AsyncGenerator<Uint8Array> {
     const path = `/backup/shards/${shard}`;
-    const response = await this.#doors.stream({ method: "GET", path, timeoutMs: BACKUP_TIMEOUT_MS });
+    const response = await this.#apis.stream({ method: "GET", path, timeoutMs: BACKUP_TIMEOUT_MS });
     if (response.statusCode !== 200) {
       accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
     }
@@ -287,7 +287,7 @@ export class ClusterHttp {
       for await (const chunk of withinStall(response)) yield chunk;
     } catch (error) {
       const message = `${this.address} closed the connection while sending shard ${shard}`;
-      this.#doors.brokeOff();
+      this.#apis.brokeOff();
       throw new NodeUnreachable(message, { cause: error });
     } finally {
       response.destroy();
@@ -356,7 +356,7 @@ export class ClusterHttp {
   }
 
   #exchange(request: ServerRequest): Promise<HttpAnswer> {
-    return this.#doors.exchange(request);
+    return this.#apis.exchange(request);
   }
 }
 

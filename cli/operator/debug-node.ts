@@ -67,9 +67,9 @@ export async function examineNode(
   ]);
   const answering = status.answer?.nodeId ?? facts.answer?.nodeId;
   if (answering !== member.nodeId) {
-    // Whatever a stranger has said has no place here.
-    const stranger = answering === undefined ? status.failure : `now belongs to node ${answering}`;
-    return { files: [], missing: [`${address} ${stranger ?? STRANGE}`] };
+    // Whatever a problem has said has no place here.
+    const problem = answering === undefined ? status.failure : `now belongs to node ${answering}`;
+    return { files: [], missing: [`${address} ${problem ?? NOT_CREMA}`] };
   }
   const files = [
     ...(facts.answer?.files ?? []),
@@ -86,7 +86,7 @@ export async function examineNode(
 }
 
 const NOT_FOUND = "returned HTTP 404";
-const STRANGE = "is not a Crema node";
+const NOT_CREMA = "is not a Crema node";
 
 type Asked<Answer> = { readonly path: string } & (
   | { readonly answer: Answer; readonly failure: null }
@@ -106,7 +106,7 @@ async function ask<Answer>(
     if (status !== 200) return failed(`returned HTTP ${status}`);
     return { path, answer: read(body.toString()), failure: null };
   } catch (error) {
-    return failed(error instanceof ExchangeFailed ? failureText(error) : STRANGE);
+    return failed(error instanceof ExchangeFailed ? failureText(error) : NOT_CREMA);
   }
 }
 

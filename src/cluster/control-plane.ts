@@ -7,14 +7,7 @@
 import type { Address } from "../base/address.ts";
 import type { ClusterVersion } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import {
-  type BootNonce,
-  type ClusterId,
-  type GroupId,
-  type NodeId,
-  SYSTEM_GROUP,
-  shardOfGroup,
-} from "../base/ids.ts";
+import { type BootNonce, type ClusterId, type GroupId, type NodeId, SYSTEM_GROUP } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Gossip } from "../host/gossip.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
@@ -36,11 +29,10 @@ import type { GroupReport } from "./group-report.ts";
 import { MapSpread } from "./map-spread.ts";
 import { MapStore } from "./map-store.ts";
 import { OwnReplicas, refuseDamage } from "./own-replicas.ts";
-import { withoutLost } from "./rebalancing/electorate.ts";
+import { type GroupGoal, groupGoal } from "./rebalancing/group-goal.ts";
 import { type RebalanceProgress, rebalanceProgress } from "./rebalancing/rebalance-progress.ts";
 import { ReplicaCleanup } from "./rebalancing/replica-cleanup.ts";
 import { ReplicaDriver } from "./rebalancing/replica-driver.ts";
-import type { ShardMemberState, ShardSituation } from "./rebalancing/shard-situation.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { ReportBoard } from "./report-board.ts";
 import { type GatheredReports, ReportGathering } from "./report-gathering.ts";
@@ -445,29 +437,10 @@ export class ControlPlane {
     if (lost && !this.#leaving) this.#parts.onRemoved();
   }
 
-  #situation(group: GroupId): Pick<ShardSituation, "wanted" | "memberStates"> | null {
+  #situation(group: GroupId): GroupGoal | null {
     const { map } = this.store;
     if (map === null || this.#spread.isBehind) return null;
-    const wanted = group === SYSTEM_GROUP ? map.systemVoters : map.shards[shardOfGroup(group)]?.wanted;
-    if (wanted === undefined) return null;
-    // Where a third one lives, it takes the place of the dead: voters are exchanged, never removed first.
-    const isLeftToTwo = map.members.filter(({ state }) => state === "alive").length === 2;
-    const isLost = (node: NodeId) => !this.#parts.groups.durable && findMember(map, node)?.state === "dead";
-    return {
-      wanted: isLeftToTwo ? withoutLost(wanted, isLost) : wanted,
-      memberStates: { get: (node) => this.#memberState(map, node) },
-    };
-  }
-
-  #memberState(map: ClusterMap, node: NodeId): ShardMemberState | undefined {
-    const state = findMember(map, node)?.state;
-    if (state === undefined) return undefined;
-    const member = this.#parts.gossip.member(node);
-    const gossiped = member?.state;
-    if (state === "dead" || gossiped === "dead" || gossiped === "left") return "dead";
-    if (state === "draining") return "draining";
-    if (gossiped === "suspect") return "suspect";
-    return member?.meta.reluctant === true ? "reluctant" : "alive";
+    return groupGoal(map, group, this.#parts.gossip, this.#parts.groups.durable);
   }
 
   #gossipView(): ReadonlyMap<NodeId, GossipView> {

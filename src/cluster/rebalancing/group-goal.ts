@@ -1,0 +1,37 @@
+/** The voters that a group should have and the states of the members, from the cluster map and gossip. */
+import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import type { Gossip } from "../../host/gossip.ts";
+import { type ClusterMap, findMember } from "../cluster-map.ts";
+import { withoutLost } from "./electorate.ts";
+import type { ShardMemberState, ShardSituation } from "./shard-situation.ts";
+
+export type GroupGoal = Pick<ShardSituation, "wanted" | "memberStates">;
+
+/** null if the map has no such group. */
+export function groupGoal(
+  map: ClusterMap,
+  group: GroupId,
+  gossip: Gossip,
+  isDurable: boolean,
+): GroupGoal | null {
+  const wanted = group === SYSTEM_GROUP ? map.systemVoters : map.shards[shardOfGroup(group)]?.wanted;
+  if (wanted === undefined) return null;
+  // If a third member is alive, it replaces the dead one: voters are exchanged, never removed first.
+  const isLeftToTwo = map.members.filter(({ state }) => state === "alive").length === 2;
+  const isLost = (node: NodeId) => !isDurable && findMember(map, node)?.state === "dead";
+  return {
+    wanted: isLeftToTwo ? withoutLost(wanted, isLost) : wanted,
+    memberStates: { get: (node) => memberState(map, gossip, node) },
+  };
+}
+
+function memberState(map: ClusterMap, gossip: Gossip, node: NodeId): ShardMemberState | undefined {
+  const state = findMember(map, node)?.state;
+  if (state === undefined) return undefined;
+  const member = gossip.member(node);
+  const gossiped = member?.state;
+  if (state === "dead" || gossiped === "dead" || gossiped === "left") return "dead";
+  if (state === "draining") return "draining";
+  if (gossiped === "suspect") return "suspect";
+  return member?.meta.reluctant === true ? "reluctant" : "alive";
+}

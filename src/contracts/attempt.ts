@@ -13,6 +13,6 @@ export type AttemptFailure =
 
 /** Where the outcome of one attempt goes, on this node or over a link. */
 export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
-  /** Whoever asked will not hear of it. Left out: that cannot be. */
+  /** The requester can no longer receive the reply. Absent if that cannot happen. */
   readonly isGone?: boolean;
 }

@@ -14,7 +14,7 @@ import type {
 /**
  * Order: the requests of one node to one shard are decided in the order they were asked, across retries and changes of
  * leaders too. A linearizable read sees every write that was asked before it, answered or not; it may also see later
- * ones, so whoever promises more (a pipeline on one connection) holds a write back until the reads before it are answered.
+ * ones, so a caller that promises more (a pipeline on one connection) holds a write back until the reads before it are answered.
  */
 export interface RequestApi extends ShardApi {
   transact(

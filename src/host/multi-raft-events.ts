@@ -32,10 +32,8 @@ export interface MultiRaftEvents {
 }
 
 /**
- * An ear for whoever watches a node from inside, told of everything that decides safety at the moment it happens: the
- * checkers of the simulator listen here. In production nobody does, and it costs one look at an absent listener per
- * turn and entry. A probe hears and records. It never answers, never changes anything, and must not throw: the host would
- * take that for a broken invariant of the group.
+ * Reports safety-relevant events to the simulator's checkers as they happen. Production has no probe, and pays one check per
+ * turn and entry. A probe only records, and must not throw: the host would treat that as a broken invariant of the group.
  */
 export interface HostProbe extends GroupProbe<RaftGroup<unknown>> {
   /** A replica began on this node, empty, founding or from the store. */

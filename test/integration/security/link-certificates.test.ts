@@ -39,7 +39,8 @@ it("form a cluster, which refuses certificates of others although they know the 
       20_000,
       () => stranger.lines.some((line) => line.includes("cannot be reached")) || null,
     );
-  expect(first.lines.join()).toContain("it has no trusted certificate");
+  // The seed logs when the socket has closed, which may be after the stranger has reported the failure.
+  await expect.poll(() => first.lines.join()).toContain("it has no trusted certificate");
   expect(foreign.lines.join()).toContain("its certificate is not trusted here");
   expect((await first.status()).members).toHaveLength(2);
   expect([foreign.isReady, uncertified.isReady]).toEqual([false, false]);

@@ -191,6 +191,11 @@ export class Watches {
     return this.#positions.ask(source, this.#nextId++, shard, prefix);
   }
 
+  /** Whether any watch needs the changes of this node's replicas. */
+  get isListening(): boolean {
+    return !this.#served.isEmpty || !this.#topics.isEmpty;
+  }
+
   /** A change was applied on this node's replica of `shard`. */
   onLocalChange(shard: ShardId, change: Change): void {
     // Every write comes by here, mostly unwatched. Closures in this function would cost each of them an allocation.

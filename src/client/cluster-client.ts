@@ -21,6 +21,7 @@ import { Watches } from "../changes/watches.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
+import type { BatchSink } from "../contracts/attempt.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import { EventualKeyspace } from "../node/keyspaces/eventual-keyspace.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
@@ -133,6 +134,7 @@ export class ClusterClient {
         // Only members hear by gossip who is missing.
         quorumLoss: () => null,
         undecided: () => this.#follower.doubt(),
+        beforeSending: (work) => clock.defer(work),
       },
       clock,
       random.fork(),
@@ -258,7 +260,14 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   group: () => undefined,
   machine: () => undefined,
   propose: (_shard, _command, sink) => sink.dropped("not-leader"),
+  proposeBatch: (_shard, { count }, sink) => refuseAll(count, sink),
   read: (_shard, _query, sink) => sink.dropped("not-leader"),
+  readBatch: (_shard, queries, sink) => refuseAll(queries.length, sink),
+  readString: () => false,
   readIfHere: () => undefined,
   readSoon: () => false,
 } satisfies Replicas);
+
+function refuseAll(count: number, sink: BatchSink): void {
+  for (let left = count; left > 0; left--) sink.dropped("not-leader");
+}

@@ -1,7 +1,9 @@
 /** A command as the server and scripts run it. `defineCommand` makes one from a declaration. */
+import type { ArgumentEncoder } from "../base/argument-bytes.ts";
 import type { ShardCommand } from "../shard/execution/shard-command.ts";
 import type { CommandContext } from "./command-context.ts";
 import type { CommandFacts, RequestHandling } from "./command-facts.ts";
+import type { ReplyForm } from "./replies/reply-forms.ts";
 
 /** `Context`: a data command needs only a {@link CommandContext}, so scripts can run it too. A command that needs a connection takes a request. */
 export interface NodeExecution<Context extends CommandContext> extends RequestHandling {
@@ -9,6 +11,19 @@ export interface NodeExecution<Context extends CommandContext> extends RequestHa
   readonly subcommands?: () => Subcommands<Context>;
   /** Replies through its argument, now or later. The arity and the lengths of the keys have been checked. */
   readonly run: (context: Context) => void;
+  /** Puts the usual forms of a frequent command on the byte path. Left out: it always takes `run`. */
+  readonly bytes?: ByteCommand | undefined;
+}
+
+/** The byte path of a command whose argument 1 is a valid key and whose arity has been checked. A differential test compares it with `run`. */
+export interface ByteCommand {
+  /** Encodes a log operation for a command with the flag `write`, and otherwise a query. It must decline further keys. */
+  readonly encode: ArgumentEncoder;
+  readonly form: ReplyForm;
+  /** The command is GET, which a local replica can answer from its bytes. */
+  readonly readsString?: true;
+  /** The encoding does not apply while lists are compressed. */
+  readonly needsPlainLists?: true;
 }
 
 export interface CommandSpec<Context extends CommandContext = CommandContext>

@@ -1,14 +1,17 @@
 /** The node's part of a command that executes in the shard: it finds the shard, forwards the arguments and formats the reply. */
 
+import type { ArgumentEncoder } from "../base/argument-bytes.ts";
 import { SINCE } from "../base/cluster-version.ts";
 import type { ShardId } from "../base/ids.ts";
+import { encodeArguments } from "../shard/execution/command-codec.ts";
 import { keyPositions } from "../shard/execution/command-metadata.ts";
 import type { ReplyShape, ShardCommand, ShardSubcommands } from "../shard/execution/shard-command.ts";
-import type { CallOp } from "../shard/ops/call.ts";
+import { CALL, type CallOp } from "../shard/ops/call.ts";
+import { callQuery } from "../shard/queries/call.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { ShardApi } from "../shard/shard-api.ts";
 import type { CommandContext } from "./command-context.ts";
-import type { CommandSpec, Subcommand, Subcommands } from "./command-spec.ts";
+import type { ByteCommand, CommandSpec, Subcommand, Subcommands } from "./command-spec.ts";
 import { withKeys } from "./database-arguments.ts";
 import { CROSS_SLOT, PATTERN_ELSEWHERE } from "./replies/error-text.ts";
 import {
@@ -63,8 +66,26 @@ export function forwardedToShard(spec: ShardCommand): CommandSpec {
     order: spec.findPatterns === undefined ? "keys" : "alone",
     ...(waits === undefined ? {} : { mayWait: (args) => waits.forMs(args) !== null }),
     run: subcommands === null ? run : (context) => runSubcommand(context, subcommands),
+    bytes: byteCommandOf(spec),
     inShard: spec,
   };
+}
+
+/** A command on one key whose arguments {@link forward} passes on unchanged is on the byte path without declaring it. */
+function byteCommandOf(spec: ShardCommand): ByteCommand | undefined {
+  const { form = "plain", resolve, subcommands, waits, asQuery, findPatterns, findKeys } = spec;
+  const isRewritten =
+    (resolve ?? subcommands ?? waits ?? asQuery ?? findPatterns ?? findKeys) !== undefined ||
+    spec.isTimed === true;
+  if (isRewritten || typeof form === "function" || spec.lastKey !== 1 || spec.group === "stream")
+    return undefined;
+  const tag = spec.flags.includes("write") ? CALL : callQuery.tag;
+  const encode: ArgumentEncoder = (args, to) => {
+    to.u8(tag);
+    encodeArguments(to, args);
+    return true;
+  };
+  return { encode, form: FORMS[form], ...(spec.group === "list" ? { needsPlainLists: true } : {}) };
 }
 
 function subcommandsOf(members: ShardSubcommands, run: (context: CommandContext) => void): Subcommands {

@@ -8,6 +8,8 @@ export type AttemptFailure =
   | "capacity"
   /** Not appended, because no replica of the shard can apply its log. */
   | "quarantined"
+  /** Not appended, because an earlier write of its lane has failed here and has to be sent again first. */
+  | "out-of-order"
   /** Decided, but the answer cannot travel. */
   | "too-large";
 
@@ -15,4 +17,18 @@ export type AttemptFailure =
 export interface AttemptSink extends OutcomeSink<Reply, AttemptFailure> {
   /** The requester can no longer receive the reply. Absent if that cannot happen. */
   readonly isGone?: boolean;
+}
+
+/** Where the outcomes of a batch of requests go. Each call of a method concerns the next request, in order. */
+export interface BatchSink extends AttemptSink {
+  /** Returns a sink of its own for the next request, whose outcome may then come at any time. */
+  split(): AttemptSink;
+}
+
+/** Encoded session commands, one after the other. Valid during the call that gets them. */
+export interface EncodedCommands {
+  readonly bytes: Uint8Array;
+  readonly count: number;
+  /** Where each command ends. */
+  readonly ends: readonly number[];
 }

@@ -1,9 +1,11 @@
+import type { ArgumentBytes, ArgumentEncoder } from "../base/argument-bytes.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type {
   KeysQuestion,
+  LocalStringSink,
   ReplySink,
   ShardApi,
   TransactionCondition,
@@ -17,6 +19,8 @@ import type {
  * ones, so a caller that promises more (a pipeline on one connection) holds a write back until the reads before it are answered.
  */
 export interface RequestApi extends ShardApi {
+  /** Absent where requests have to be inspected or rewritten. */
+  readonly byBytes?: ByteRequests | undefined;
   transact(
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[],
@@ -42,4 +46,21 @@ export interface EmbeddedApi extends RequestApi {
    * behind what callers of this node were told, so that `read` has to wait or to ask another node. Throws what `read` fails with at once, and counts as it does, except for undefined.
    */
   readHere(shard: ShardId, query: Query): Reply | undefined;
+}
+
+/** Requests on the key in argument 1, taken as the bytes that a client has sent. A method that returns false has had no effect. */
+export interface ByteRequests {
+  /** Whether the other members and {@link ShardApi.shardMap} may be used now. */
+  readonly isReady: boolean;
+  /** As `write`, or a linearizable `read`, of what `encode` makes of `args`. The sink is never called before this returns. */
+  send(
+    shard: ShardId,
+    isWrite: boolean,
+    encode: ArgumentEncoder,
+    args: ArgumentBytes,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): boolean;
+  /** A local GET, if the replica on this node can answer it at once. */
+  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
 }

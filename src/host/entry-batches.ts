@@ -34,6 +34,11 @@ export class EntryBatches {
     this.#open.append(command);
   }
 
+  /** Appends `count` commands that rewrite nothing, all to one entry. */
+  appendMany(commands: Uint8Array, count: number): void {
+    this.#open.append(commands, count);
+  }
+
   /** The data of each entry, stamped, and how many commands it has. Nothing is held any more. */
   take(
     stampMs: number,

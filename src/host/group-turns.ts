@@ -54,6 +54,8 @@ export class GroupTurns {
   #served: RaftGroup<unknown>[] = [];
   /** Groups with something to apply for which the last turn had no time. */
   readonly #late = new Set<RaftGroup<unknown>>();
+  /** Work that begins the next turn. */
+  #preludes: (() => void)[] = [];
   #turnScheduled = false;
   #inTurn = false;
   #closed = false;
@@ -89,6 +91,12 @@ export class GroupTurns {
     this.#schedule();
   }
 
+  /** Runs `work` at the start of the next turn, so that what it proposes or sends leaves with that turn. */
+  before(work: () => void): void {
+    this.#preludes.push(work);
+    this.#schedule();
+  }
+
   #schedule(): void {
     if (this.#turnScheduled || this.#inTurn || this.#closed) return;
     this.#turnScheduled = true;
@@ -109,6 +117,7 @@ export class GroupTurns {
     this.#parts.turns.beginsDeferred();
     this.#parts.turns.begins("raft", "");
     this.#inTurn = true;
+    this.#runPreludes();
     const deadlineMs = this.#parts.clock.nowMs() + this.#parts.options.applySliceMs;
     for (let round = 0; this.#hasWork && round < ROUNDS_PER_TURN_MAX; round++) {
       this.#round(deadlineMs);
@@ -118,7 +127,14 @@ export class GroupTurns {
     this.#parts.transport.flush();
     this.#inTurn = false;
     this.#parts.turns.endsDeferred();
-    if (this.#hasWork) this.#schedule();
+    if (this.#hasWork || this.#preludes.length > 0) this.#schedule();
+  }
+
+  #runPreludes(): void {
+    const preludes = this.#preludes;
+    if (preludes.length === 0) return;
+    this.#preludes = [];
+    for (const work of preludes) work();
   }
 
   get #hasWork(): boolean {

@@ -29,7 +29,7 @@ export class LateSinks<Result> {
     for (let at = 0; at < sinks.length; at++) {
       const sink = sinks[at] as OutcomeSink<Result>;
       const result = results[at] as Result | LateResult<Result>;
-      if (result instanceof LateResult) this.#await(sink, result);
+      if (result instanceof LateResult) this.#await(sink.split?.() ?? sink, result);
       else sink.answered(result, index);
     }
   }

@@ -317,6 +317,11 @@ export class MultiRaft {
     this.#probe?.removed(group, tombstone);
   }
 
+  /** @see GroupTurns.before */
+  beforeTurn(work: () => void): void {
+    this.#turns.before(work);
+  }
+
   markDirty(id: GroupId): void {
     const group = this.#groups.get(id);
     if (group !== undefined) this.#turns.mark(group);

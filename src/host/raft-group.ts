@@ -16,9 +16,9 @@ import type { Leadership, Ready } from "../raft/ready.ts";
 import { ByteSlab } from "../wire/byte-slab.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 import { EntryBatches } from "./entry-batches.ts";
+import { EntryWaiters } from "./entry-waiters.ts";
 import type { GroupCheckpoints } from "./group-checkpoints.ts";
 import { GroupReads } from "./group-reads.ts";
-import { LateSinks } from "./late-sinks.ts";
 import { cutOfLog } from "./log-tail.ts";
 import { MachineClock } from "./machine-clock.ts";
 import type { GroupObserver as Observer } from "./observers.ts";
@@ -28,13 +28,6 @@ import { isSkipRecord, NO_COMMANDS } from "./quarantine/skip-record.ts";
 import { isShortOfSpace, type Standing } from "./standing.ts";
 import type { OutcomeSink, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
 import { Succession } from "./succession.ts";
-
-/** The sinks of one proposed entry, in the order of its commands. */
-interface Waiter<Result> {
-  readonly index: LogIndex;
-  readonly term: number;
-  readonly sinks: readonly OutcomeSink<Result>[];
-}
 
 export type GroupObserver = Observer<RaftGroup<unknown>>;
 
@@ -55,9 +48,7 @@ export class RaftGroup<Result> {
   readonly entryBytes = new ByteSlab();
   readonly #batches = new EntryBatches(this.entryBytes);
   #batchSinks: OutcomeSink<Result>[] = [];
-  /** Oldest first; indexes ascend. */
-  #waiters: Waiter<Result>[] = [];
-  readonly #late = new LateSinks<Result>();
+  readonly #waiters = new EntryWaiters<Result>();
   readonly #reads = new GroupReads();
   readonly #applyQueue = new ApplyQueue();
   /** Applies the entries, and halts at one that fails. */
@@ -148,9 +139,7 @@ export class RaftGroup<Result> {
 
   /** Commands and reads that wait here for an outcome. */
   get waiting(): number {
-    let waiting = this.#batchSinks.length + this.#late.size + this.#reads.waiting;
-    for (const waiter of this.#waiters) waiting += waiter.sinks.length;
-    return waiting;
+    return this.#batchSinks.length + this.#waiters.size + this.#reads.waiting;
   }
 
   /**
@@ -185,6 +174,16 @@ export class RaftGroup<Result> {
     this.#batches.append(taken, rewrittenBytes);
     this.#batchSinks.push(sink);
     this.#observer.onDirty();
+  }
+
+  /** As {@link submit} for `count` short commands whose outcomes go to `sink` in order. False, with no effect, if any might be refused. */
+  submitMany(commands: Uint8Array, count: number, sink: OutcomeSink<Result>): boolean {
+    if (!this.isLeader || this.isHalted || isShortOfSpace(this.#observer.standing())) return false;
+    if (this.#batches.heldBytes + commands.length > this.#options.heldBytesMax) return false;
+    this.#batches.appendMany(commands, count);
+    for (let left = count; left > 0; left--) this.#batchSinks.push(sink);
+    this.#observer.onDirty();
+    return true;
   }
 
   /** Asks for a linearizable read. Shares one quorum round with everything else of this turn. */
@@ -384,7 +383,7 @@ export class RaftGroup<Result> {
     for (let at = 0; at < counts.length; at++) {
       const count = counts[at] as number;
       const own = counts.length === 1 ? sinks : sinks.slice(first, first + count);
-      this.#waiters.push({ index: logIndex(firstIndex + at), term, sinks: own });
+      this.#waiters.add(logIndex(firstIndex + at), term, own);
       first += count;
     }
   }
@@ -410,15 +409,12 @@ export class RaftGroup<Result> {
 
   /** Fails all who wait, except those whose entry was proposed in `keptTerm`. */
   #failWaiters(keptTerm: number | null): void {
-    const waiters = this.#waiters.filter((waiter) => waiter.term !== keptTerm);
-    const kept = this.#waiters.filter((waiter) => waiter.term === keptTerm);
+    const proposed = this.#waiters.takeAll(keptTerm);
     const batchSinks = this.#batchSinks;
     const reads = this.#reads.takeAll();
-    this.#waiters = kept;
     this.#batchSinks = [];
     this.#batches.clear();
-    if (keptTerm === null) for (const sink of this.#late.takeAll()) sink.dropped("unknown");
-    for (const waiter of waiters) for (const sink of waiter.sinks) sink.dropped("unknown");
+    for (const sink of proposed) sink.dropped("unknown");
     for (const sink of batchSinks) sink.dropped("not-leader");
     for (const sink of reads) sink.dropped("not-leader");
   }
@@ -470,14 +466,7 @@ export class RaftGroup<Result> {
     // A new leader's empty entry has no stamp: the time since the last one must not be forgotten.
     if (seen.kind === "data" && seen.data.length > 0) this.machineClock.applied(this.machine.timeMs);
     this.#observer.probe?.applied(this, seen);
-    const waiter = this.#waiters[0];
-    if (waiter !== undefined && waiter.index <= entry.index) {
-      this.#waiters.shift();
-      if (waiter.index === entry.index && waiter.term === entry.term && results !== null)
-        this.#late.answer(waiter.sinks, results, entry.index);
-      else for (const sink of waiter.sinks) sink.dropped("unknown");
-    }
-    this.#late.answerSettled(entry.index);
+    this.#waiters.applied(entry, results);
   }
 
   #advanceTo(index: LogIndex): void {

@@ -81,6 +81,8 @@ export interface OutcomeSink<Result, Failure = ProposalFailure> {
   answered(result: Result, index: number): void;
   /** Each failure says whether the command was appended: see its type. */
   dropped(why: Failure): void;
+  /** For a sink that takes the outcomes of several commands in order: a sink for the next command alone, whose result comes later. */
+  split?(): OutcomeSink<Result, Failure>;
 }
 
 /** Where the permission for one linearizable read goes. Exactly one of the two is called, once. */

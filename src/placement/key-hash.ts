@@ -13,6 +13,8 @@ import { SHORT_BYTES_MAX, shortHashModulo } from "./short-hash.ts";
 
 /** Keys of up to this many bytes use views that are made once; longer ones make their own. */
 const VIEWS_MAX = 256;
+const OPEN_BRACE = 123;
+const CLOSE_BRACE = 125;
 
 /** Hashes keys. Holds the compiled WebAssembly and a scratch buffer: one serves a whole process. */
 export class KeyHash {
@@ -38,14 +40,14 @@ export class KeyHash {
   }
 
   /** The hash of `key` modulo `divisor` (1 .. 4,096), the same in every database. Must never change. */
-  readonly modulo: HashModulo = (key, divisor) => {
+  readonly modulo: HashModulo = (key, divisor, from = keyStart(key), to = key.length) => {
     if (divisor !== this.#divisor) this.#setDivisor(divisor);
-    let start = keyStart(key);
-    let end = key.length;
+    let start = from;
+    let end = to;
     // The tag is the text between the first `{` and the next `}`, unless it is empty.
-    const open = key.indexOf("{", start);
+    const open = indexIn(key, OPEN_BRACE, start, end);
     if (open >= 0) {
-      const close = key.indexOf("}", open + 1);
+      const close = indexIn(key, CLOSE_BRACE, open + 1, end);
       if (close > open + 1) {
         start = open + 1;
         end = close;
@@ -63,6 +65,12 @@ export class KeyHash {
     this.#divisor = divisor;
     this.#bigDivisor = BigInt(divisor);
   }
+}
+
+/** The first position of `code` from `start` to `end`, or -1. `indexOf` would search the rest of the text too. */
+function indexIn(text: string, code: number, start: number, end: number): number {
+  for (let at = start; at < end; at++) if (text.charCodeAt(at) === code) return at;
+  return -1;
 }
 
 /** Compiles the hash. */

@@ -17,8 +17,8 @@ export interface ShardLayout {
   readonly keyHash?: "crc16" | undefined;
 }
 
-/** The xxhash64 of a key, or of its hash tag, modulo `divisor`. @see KeyHash.modulo */
-export type HashModulo = (key: string, divisor: number) => number;
+/** The xxhash64 of a key, or of its hash tag, modulo `divisor`. With `start` and `end`, the key is that part of `text`. @see KeyHash.modulo */
+export type HashModulo = (text: string, divisor: number, start?: number, end?: number) => number;
 
 /** The shards of a cluster and their Raft groups, for code that enumerates them and maps no keys. Immutable. */
 export class ShardSet {
@@ -74,6 +74,12 @@ export class ShardMap extends ShardSet {
   shardOf(key: string): ShardId {
     if (this.hashName === "crc16") return this.shardOfSlot(slotOf(keyOf(key)));
     return this.ids[this.#hashModulo(key, this.count)] as ShardId;
+  }
+
+  /** {@link shardOf} for the key of database 0 from `start` to `end` of `text`. */
+  shardOfKeyIn(text: string, start: number, end: number): ShardId {
+    if (this.hashName === "crc16") return this.shardOf(text.slice(start, end));
+    return this.ids[this.#hashModulo(text, this.count, start, end)] as ShardId;
   }
 
   /** The shard that runs the script or function `name` when the call declares no keys. */

@@ -42,7 +42,9 @@ export class ShardMachine implements StateMachine<Reply> {
   cache: CacheMachine;
   /** Called for every change in order of revision, when its entry has been applied. */
   onChange: ((change: Change) => void) | null = null;
-  /** Likewise, for what is no change. */
+  /** Whether {@link onChange} has a use for changes now. Otherwise it may miss some, and the data of entries must never change. */
+  isWatched: () => boolean = () => true;
+  /** As {@link onChange}, for what is no change. */
   onNote: ((key: string, note: KeyNote) => void) | null = null;
   /** The state was replaced by a snapshot: revisions may have jumped. */
   onReplaced: (() => void) | null = null;
@@ -100,7 +102,7 @@ export class ShardMachine implements StateMachine<Reply> {
   prepare(index: LogIndex, data: Uint8Array, isTimeUp: () => boolean): boolean {
     this.#turns?.begins("apply", "");
     if (this.#next === null || this.#nextIndex !== index) {
-      this.#next = decodeBatch(data);
+      this.#next = decodeBatch(data, !this.isWatched());
       this.#nextIndex = index;
     }
     const { stampMs, commands } = this.#next;
@@ -112,7 +114,10 @@ export class ShardMachine implements StateMachine<Reply> {
   apply(index: LogIndex, data: Uint8Array): readonly (Reply | LateReply)[] {
     if (this.#next === null) this.#turns?.begins("apply", "");
     this.#held.begin(data.length);
-    const batch = this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data);
+    const isWatched = this.isWatched();
+    this.cache.isWatched = isWatched;
+    const batch =
+      this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data, !isWatched);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
     if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;

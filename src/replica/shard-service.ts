@@ -3,11 +3,12 @@
  * and sees to it that an expired key is gone by a committed entry before anybody is told that it is absent.
  */
 
+import type { ArgumentBytes } from "../base/argument-bytes.ts";
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import { groupOfShard, logIndex } from "../base/ids.ts";
-import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
+import type { AttemptFailure, AttemptSink, BatchSink, EncodedCommands } from "../contracts/attempt.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink } from "../host/state-machine.ts";
@@ -21,10 +22,12 @@ import type { EvictOp } from "../shard/ops/evict.ts";
 import type { LockNewsQuery, WaitNewsQuery } from "../shard/queries/long-polls.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
+import type { LocalStringSink } from "../shard/shard-api.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../wire/log-op-codec.ts";
+import { BatchRead, hasLongCommand, isGet, proposeSingly } from "./batched-requests.ts";
 import type { GrowthGate } from "./capacity/growth-gate.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
 import type { MissedOwner } from "./long-polls.ts";
@@ -39,7 +42,10 @@ export type Replicas = Pick<
   | "group"
   | "machine"
   | "propose"
+  | "proposeBatch"
   | "read"
+  | "readBatch"
+  | "readString"
   | "readIfHere"
   | "readSoon"
 >;
@@ -59,6 +65,8 @@ export class ShardService {
   suspectedMs: (cache: CacheMachine) => number | null = () => null;
   /** Hears of every query that a replica here answered by itself. */
   onLocalRead: ((shard: ShardId, query: Query) => void) | null = null;
+  /** Whether {@link onLocalRead} has a use for them now. */
+  reportsLocalReads: () => boolean = () => true;
 
   constructor(
     groups: MultiRaft,
@@ -113,6 +121,33 @@ export class ShardService {
     } else group.submit(command, admitted);
   }
 
+  /** As {@link propose} for each of `commands`. */
+  proposeBatch(shard: ShardId, commands: EncodedCommands, sink: BatchSink): void {
+    const group = this.group(shard);
+    const { bytes, count } = commands;
+    const isSubmitted =
+      group !== undefined &&
+      group.raft.term < FORCED_TERM_STEP &&
+      this.gate?.admitsAll(shard) !== false &&
+      !hasLongCommand(bytes, commands) &&
+      group.submitMany(bytes, count, sink);
+    if (!isSubmitted) proposeSingly(this, shard, commands, sink);
+  }
+
+  /** As {@link read} for each of `queries`. */
+  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
+    const group = this.group(shard);
+    if (group === undefined || group.isHalted || !queries.every(isGet)) {
+      for (const query of queries) this.read(shard, query, sink.split());
+      return;
+    }
+    group.read(
+      new BatchRead(this, shard, queries, sink, (query, own) =>
+        new LeaderRead(this, shard, query, own).granted(),
+      ),
+    );
+  }
+
   /** The answer to `query` is looked up now. */
   answers(query: Query): void {
     this.#turns.begins("query", query.type);
@@ -160,6 +195,20 @@ export class ShardService {
     const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
     if (group === undefined || cache === undefined || cache.takesLong(query)) return undefined;
     return this.#readNow(shard, group, cache, query);
+  }
+
+  /** As {@link readIfHere} for a GET of the key in argument 1. False, with no effect, unless the key is absent or a string that has not expired. */
+  readString(shard: ShardId, args: ArgumentBytes, floor: number, to: LocalStringSink): boolean {
+    const group = this.group(shard);
+    const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
+    if (group === undefined || cache === undefined) return false;
+    const nowMs =
+      cache.nextExpiryMs() === null
+        ? 0
+        : Math.max(group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache) ?? 0);
+    if (!cache.readString(args.view, args.startOf(1), args.lengthOf(1), nowMs, to)) return false;
+    if (this.reportsLocalReads()) this.onLocalRead?.(shard, { type: "get", key: args.stringAt(1) });
+    return true;
   }
 
   /** Answers as {@link readIfHere}, over several turns if that takes long. */

@@ -4,7 +4,7 @@
  */
 
 import type { ShardId } from "../base/ids.ts";
-import type { RequestApi } from "../contracts/request-api.ts";
+import type { ByteRequests, RequestApi } from "../contracts/request-api.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
@@ -27,6 +27,10 @@ export class CurrentRequestApi implements RequestApi {
 
   get shardMap(): ShardMap {
     return this.current.shardMap;
+  }
+
+  get byBytes(): ByteRequests | undefined {
+    return this.current.byBytes;
   }
 
   allows(needed: number): boolean {

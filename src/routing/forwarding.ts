@@ -3,11 +3,13 @@
  * connection. A node that does not lead says so, with the best hint it has; it never passes a request on, so a
  * request cannot wander.
  */
+
 import { SINCE } from "../base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../base/limits.ts";
+import { listFor } from "../base/short-list.ts";
 import type { LeaderTable } from "../cluster/leader-table.ts";
-import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
+import type { AttemptFailure, AttemptSink, EncodedCommands } from "../contracts/attempt.ts";
 import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
 import type { Clock } from "../ports/clock.ts";
 import { commandBytes } from "../replica/request-limits.ts";
@@ -21,18 +23,26 @@ import type { ByteWriter } from "../wire/byte-writer.ts";
 import { FRAME_REQUESTS, FRAME_RESPONSES } from "../wire/frame-types.ts";
 import { readShardId } from "../wire/id-codec.ts";
 import { decodeSessionOp } from "../wire/log-op-codec.ts";
-import { decodeQuery } from "../wire/query-codec.ts";
+import { decodeQuery, readQueries } from "../wire/query-codec.ts";
 import { decodeReply, encodeReply } from "../wire/reply-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
+import { BatchResponder } from "./batches/batch-responder.ts";
+import { BATCH_REQUESTS_MAX, RequestBatch } from "./batches/request-batch.ts";
 import { OutstandingRequests } from "./outstanding-requests.ts";
 import type { PendingRequest, RequestKind } from "./pending-request.ts";
 import { NOT_TOLD } from "./read-floor.ts";
+import type { ListedRequest } from "./request-list.ts";
 import { partsOf } from "./response-parts.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
+import { NO_ROUND, RoundFences } from "./round-fences.ts";
 
 const KINDS: readonly RequestKind[] = ["write", "read", "local-read"];
 /** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */
 const TRACED = 0x80;
+/** Likewise: the round of its lane follows. This and the next need `SINCE.batchedRequests`. */
+const IN_ROUND = 0x40;
+/** Likewise: a count and so many requests follow, with consecutive numbers. */
+const BATCH = 0x20;
 /** Of W3C's `traceparent`. */
 const TRACE_BYTES_MAX = 64;
 /** A write that carries so much is not sent where more waits than this: the small ones of everybody else wait behind it. */
@@ -42,6 +52,8 @@ const LARGE_REQUESTS_BYTES_MAX = 4 * 1024 * 1024;
 const REPLIED = 0;
 /** Some items of a list, and not the last ones. Only to who asked by a call, which needs `SINCE.collections`. */
 const PART = 0x40;
+/** The replies to consecutive requests of a batch: their log index, a count, and the replies. */
+const REPLIES = 0x41;
 const FAILURES: readonly AttemptFailure[] = [
   "not-leader",
   "busy",
@@ -50,10 +62,13 @@ const FAILURES: readonly AttemptFailure[] = [
   "disk-full",
   "capacity",
   "quarantined",
+  "out-of-order",
 ];
 
 /** Writes what a request asks, behind the header that is written here. */
 export interface RequestEncoder {
+  /** The round in which a lane sends. Absent or {@link NO_ROUND}: the receiver does not keep requests in order. */
+  readonly round?: number;
   encode(request: PendingRequest, to: ByteWriter): void;
 }
 
@@ -64,6 +79,7 @@ export class Forwarding {
   readonly #outstanding = new Map<Channel, OutstandingRequests>();
   /** Of links that could not take all answers at once. */
   readonly #lines = new Map<Channel, ResponseQueue>();
+  readonly fences = new RoundFences();
   readonly counters = { sent: 0, served: 0, redirected: 0 };
   /** Draws traces of what is served here; null: nobody does. */
   tracer: Tracer | null = null;
@@ -87,16 +103,16 @@ export class Forwarding {
     if (channel.bufferedBytes >= LARGE_REQUESTS_BYTES_MAX && isLarge(request)) return false;
     const writer = channel.beginFrame(FRAME_REQUESTS, "light");
     if (writer === null) return false;
-    let outstanding = this.#outstanding.get(channel);
-    if (outstanding === undefined) {
-      outstanding = new OutstandingRequests();
-      this.#outstanding.set(channel, outstanding);
-    }
+    const outstanding = this.#outstandingOn(channel);
+    const { round = NO_ROUND } = encoder;
     try {
       writer.varint(outstanding.nextNumber);
       const context = request.span?.context ?? null;
-      writer.u8(KINDS.indexOf(request.sentAs) + (context === null ? 0 : TRACED));
+      writer.u8(
+        KINDS.indexOf(request.sentAs) + (context === null ? 0 : TRACED) + (round === NO_ROUND ? 0 : IN_ROUND),
+      );
       if (context !== null) writer.latin1(context);
+      if (round !== NO_ROUND) writer.varint(round);
       writer.varint(request.shard);
       encoder.encode(request, writer);
     } catch (error) {
@@ -110,9 +126,28 @@ export class Forwarding {
     return true;
   }
 
+  /** As {@link send}, in one frame for all requests of `batch`. */
+  sendBatch(channel: Channel, batch: RequestBatch): boolean {
+    const writer = channel.beginFrame(FRAME_REQUESTS, "light");
+    if (writer === null) return false;
+    const outstanding = this.#outstandingOn(channel);
+    batch.firstNumber = outstanding.nextNumber;
+    writer.varint(batch.firstNumber);
+    writer.u8(KINDS.indexOf(batch.kind) + IN_ROUND + BATCH);
+    writer.varint(batch.round);
+    writer.varint(batch.shard);
+    writer.varint(batch.count);
+    writer.raw(batch.bytes);
+    channel.endFrame();
+    for (let left = batch.count; left > 0; left--) outstanding.add(batch);
+    this.counters.sent += batch.count;
+    return true;
+  }
+
   /** The channel is gone: nobody will hear what became of what was sent over it. */
   channelClosed(channel: Channel): void {
     this.#lines.delete(channel);
+    this.fences.channelClosed(channel);
     const outstanding = this.#outstanding.get(channel);
     if (outstanding === undefined) return;
     this.#outstanding.delete(channel);
@@ -124,14 +159,24 @@ export class Forwarding {
     const reader = new ByteReader(body);
     const number = reader.varint();
     const tag = reader.u8();
-    const kind = KINDS[tag % TRACED];
+    const kind = KINDS[tag % BATCH];
     if (kind === undefined) throw new WireError("unknown request kind", reader.offset);
     const context = tag >= TRACED ? reader.latin1(TRACE_BYTES_MAX) : null;
+    const round = (tag & IN_ROUND) === 0 ? NO_ROUND : reader.varint();
     const shard = readShardId(reader);
+    const origin: Origin = { forwarding: this, channel, shard, round, isRead: kind !== "write" };
+    const isFenced = kind !== "local-read" && this.fences.refuses(channel, shard, round);
+    if ((tag & BATCH) !== 0) {
+      if (kind === "local-read") throw new WireError("a batch of local reads", reader.offset);
+      this.#serveBatch(origin, number, reader, isFenced);
+      return;
+    }
     const payload = reader.raw(reader.remaining);
-    const answer = new RemoteAnswer(this, channel, number, shard, kind !== "write");
+    const answer = new RemoteAnswer(origin, number);
     if (context !== null) answer.span = this.tracer?.served(kind, shard, context) ?? null;
-    if (kind === "write") {
+    if (isFenced) {
+      answer.dropped("out-of-order");
+    } else if (kind === "write") {
       answer.isDivisible = checkedCommand(payload).type === "call";
       this.#shards.propose(shard, payload, answer);
     } else {
@@ -152,18 +197,29 @@ export class Forwarding {
       outstanding.arriving.add(number, decodeReply(reader));
       return;
     }
+    if (status === REPLIES) {
+      const index = reader.varint();
+      const end = number + reader.count(1, BATCH_REQUESTS_MAX);
+      for (let next = number; next < end; next++) {
+        const reply = decodeReply(reader);
+        const request = outstanding.take(next);
+        if (request !== null) answer(request, next, reply, index);
+      }
+      return;
+    }
     const request = outstanding.take(number);
     if (request === null) return;
     if (status === REPLIED) {
       const reply = outstanding.arriving.whole(number, decodeReply(reader));
-      request.answered(reply, reader.remaining > 0 ? reader.varint() : NOT_TOLD);
+      answer(request, number, reply, reader.remaining > 0 ? reader.varint() : NOT_TOLD);
       return;
     }
     outstanding.arriving.forget(number);
     const failure = FAILURES[status - 1];
     if (failure === undefined) throw new WireError("unknown response status", reader.offset);
     if (failure === "not-leader") this.#learnHint(request.shard, channel.remote.node, reader);
-    request.dropped(failure);
+    if (request instanceof RequestBatch) request.dropAt(number - request.firstNumber, failure);
+    else request.dropped(failure);
   }
 
   /** Sends one answer, a large one when its turn has come. */
@@ -212,6 +268,41 @@ export class Forwarding {
     return true;
   }
 
+  #outstandingOn(channel: Channel): OutstandingRequests {
+    let outstanding = this.#outstanding.get(channel);
+    if (outstanding === undefined) {
+      outstanding = new OutstandingRequests();
+      this.#outstanding.set(channel, outstanding);
+    }
+    return outstanding;
+  }
+
+  #serveBatch(origin: Origin, first: number, reader: ByteReader, isFenced: boolean): void {
+    const { channel, shard } = origin;
+    const count = reader.count(1, BATCH_REQUESTS_MAX);
+    const single = (number: number): RemoteAnswer => {
+      const answer = new RemoteAnswer(origin, number);
+      // Senders of batches can assemble any list from parts.
+      answer.isDivisible = true;
+      return answer;
+    };
+    const sink = new BatchResponder(
+      { single, sendReplies: (from, replies, index) => writeReplies(channel, from, replies, index) },
+      first,
+      count,
+    );
+    this.counters.served += count;
+    if (isFenced) {
+      for (let left = count; left > 0; left--) sink.dropped("out-of-order");
+    } else if (origin.isRead) {
+      const queries = readQueries(reader, count);
+      reader.expectEnd();
+      this.#shards.readBatch(shard, queries, sink);
+    } else {
+      this.#shards.proposeBatch(shard, checkedCommands(reader.raw(reader.remaining), count), sink);
+    }
+  }
+
   #serveRead(kind: RequestKind, shard: ShardId, query: Query, answer: RemoteAnswer): void {
     if (kind === "read") {
       this.#shards.read(shard, query, answer);
@@ -240,10 +331,49 @@ function checkedCommand(payload: Uint8Array): LogOp {
   return command;
 }
 
+/** As {@link checkedCommand}, for `count` commands. */
+function checkedCommands(bytes: Uint8Array, count: number): EncodedCommands {
+  const reader = ByteReader.checking(bytes);
+  const ends = listFor<number>(count);
+  for (let at = 0; at < count; at++) {
+    decodeSessionOp(reader, bytes);
+    ends[at] = reader.offset;
+  }
+  reader.expectEnd();
+  return { bytes, count, ends };
+}
+
+function answer(request: ListedRequest, number: number, reply: Reply, index: number): void {
+  if (request instanceof RequestBatch) request.answerAt(number - request.firstNumber, reply, index);
+  else request.answered(reply, index);
+}
+
+function writeReplies(channel: Channel, first: number, replies: readonly Reply[], index: number): boolean {
+  const writer = channel.beginFrame(FRAME_RESPONSES, "ahead");
+  if (writer === null) return false;
+  writer.varint(first);
+  writer.u8(REPLIES);
+  writer.varint(index);
+  writer.varint(replies.length);
+  for (const reply of replies) encodeReply(writer, reply);
+  channel.endFrame();
+  return true;
+}
+
+/** Where a served request, or a batch of them, came from. */
+interface Origin {
+  readonly forwarding: Forwarding;
+  readonly channel: Channel;
+  readonly shard: ShardId;
+  readonly round: number;
+  readonly isRead: boolean;
+}
+
 /** Carries the outcome of a served request back to the node that asked. Once told, it is the answer that is sent. */
 class RemoteAnswer implements AttemptSink, Answer {
   readonly #forwarding: Forwarding;
   readonly #channel: Channel;
+  readonly #round: number;
   readonly number: number;
   readonly shard: ShardId;
   readonly isRead: boolean;
@@ -255,7 +385,8 @@ class RemoteAnswer implements AttemptSink, Answer {
   readonly hasMore = false;
   span: ServedSpan | null = null;
 
-  constructor(forwarding: Forwarding, channel: Channel, number: number, shard: ShardId, isRead: boolean) {
+  constructor({ forwarding, channel, shard, round, isRead }: Origin, number: number) {
+    this.#round = round;
     this.#forwarding = forwarding;
     this.#channel = channel;
     this.number = number;
@@ -284,6 +415,8 @@ class RemoteAnswer implements AttemptSink, Answer {
     // An older release does not know this failure; `busy` also ends its request at once.
     const isUnknown = why === "quarantined" && this.#channel.terms.protocol < SINCE.skippedEntries;
     this.failure = isUnknown ? "busy" : why;
+    if (!this.isRead && (why === "not-leader" || why === "unknown"))
+      this.#forwarding.fences.fence(this.#channel, this.shard, this.#round);
     this.span?.ended(why);
     this.#forwarding.respond(this.#channel, this);
   }

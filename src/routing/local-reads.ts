@@ -6,6 +6,7 @@
 import type { Replicas } from "../replica/shard-service.ts";
 import type { PendingRequest } from "./pending-request.ts";
 import { ReadFloor } from "./read-floor.ts";
+import type { RequestList } from "./request-list.ts";
 
 export class LocalReads {
   /** How new a replica must be. */
@@ -16,6 +17,11 @@ export class LocalReads {
 
   constructor(shards: Replicas) {
     this.#shards = shards;
+  }
+
+  /** The oldest local read in `pending` that has no attempt in flight. Any replica can answer it. */
+  static oldestUnsent(pending: RequestList): PendingRequest | null {
+    return pending.select(({ kind, inFlight }) => kind === "local-read" && inFlight === 0)[0] ?? null;
   }
 
   /** Whether `request` will be answered by the replica here, or else handed out by {@link takeLate}. */

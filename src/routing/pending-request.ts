@@ -3,6 +3,7 @@
  * A plain object that plays every waiting part itself, so that the way of a request needs no closure and no promise.
  */
 
+import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
@@ -11,6 +12,9 @@ import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ReplySink } from "../shard/shard-api.ts";
+import type { ByteWriter } from "../wire/byte-writer.ts";
+import { encodeSessionOp } from "../wire/log-op-codec.ts";
+import { encodeQuery } from "../wire/query-codec.ts";
 import type { QuorumLoss } from "./group-quorum.ts";
 
 /** Which command of which session a write is. */
@@ -55,8 +59,8 @@ export class PendingRequest implements AttemptSink {
   round = 0;
   /** The list that holds it, and its neighbours there. Only {@link RequestList} sets them. */
   list: object | null = null;
-  before: PendingRequest | null = null;
-  after: PendingRequest | null = null;
+  before: object | null = null;
+  after: object | null = null;
 
   constructor(
     owner: RequestOwner,
@@ -107,6 +111,24 @@ export class PendingRequest implements AttemptSink {
   /** What the node is asked that gets it. */
   get sentAs(): RequestKind {
     return this.confirmedFrom === 0 ? this.kind : "read";
+  }
+
+  /**
+   * Writes the session command or query, anew for each attempt: most requests are sent once, and keeping their bytes would cost more.
+   * Session and sequence stay the same, while `lowWater` may have risen.
+   */
+  encode(to: ByteWriter, lowWater: number): void {
+    const { session, sequence, command, query } = this;
+    if (query !== null) encodeQuery(to, query);
+    else if (command !== null)
+      encodeSessionOp(to, { session, sequence, lowWater: session === 0 ? 0 : lowWater, command });
+  }
+
+  /** An attempt has been handed out in `round` of its lane. */
+  beginAttempt(round: number): void {
+    this.round = round;
+    this.inFlight++;
+    this.uncertain++;
   }
 
   answered(reply: Reply, index: number): void {
@@ -185,4 +207,23 @@ export function closedError(request: PendingRequest): CremaError {
 export function barredError(reason: string, request: PendingRequest | null): CremaError {
   const ambiguous = request !== null && request.kind === "write" && request.uncertain > 0;
   return new CremaError("CREMA_NOT_READY", reason, { retryable: !ambiguous, ambiguous });
+}
+
+export function needsUpgrade(): CremaError {
+  const release = firstRelease(SINCE.transactions);
+  return new CremaError(
+    "CREMA_NOT_READY",
+    `transactions need a cluster whose members all run ${release}, see crema upgrade`,
+  );
+}
+
+export function notReady(): CremaError {
+  return new CremaError("CREMA_NOT_READY", "this node has not joined a cluster yet", { retryable: true });
+}
+
+export function overloadError(limit: number): CremaError {
+  return new CremaError("CREMA_BUSY", `too many pending requests on this node (limit ${limit})`, {
+    retryable: true,
+    retryAfterMs: 100,
+  });
 }

@@ -3,11 +3,12 @@
  * the router owns what the lanes share: limits, deadlines, and the clock that checks them.
  */
 
-import { firstRelease, SINCE, type VersionGate } from "../base/cluster-version.ts";
+import type { ArgumentBytes, ArgumentEncoder } from "../base/argument-bytes.ts";
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
 import { type GroupId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import type { EmbeddedApi } from "../contracts/request-api.ts";
+import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
 import { type HashModulo, type ShardLayout, type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -20,25 +21,32 @@ import type { Reply } from "../shard/reply.ts";
 import type {
   Consistency,
   KeysQuestion,
+  LocalStringSink,
   ReplySink,
   TransactionCondition,
   TransactionStep,
   WaitingCall,
 } from "../shard/shard-api.ts";
+import { Batcher } from "./batches/batcher.ts";
+import type { LaneBatches } from "./batches/lane-batches.ts";
 import { ShardWaits } from "./blocking/shard-waits.ts";
+import type { LaneDeps } from "./lane-deps.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import {
   barredError,
   type CommandNumber,
   closedError,
+  needsUpgrade,
+  notReady,
+  overloadError,
   PendingRequest,
   type RequestKind,
 } from "./pending-request.ts";
-import { type LaneDeps, ShardLane } from "./shard-lane.ts";
+import { ShardLane } from "./shard-lane.ts";
 import { CompletedTransactions } from "./transactions/completed-transactions.ts";
 import { CrossShardRead, type KnownEntries } from "./transactions/cross-shard-read.ts";
 import { PromisedParts } from "./transactions/promised-parts.ts";
-import { partsOf, type ShardPart } from "./transactions/shard-parts.ts";
+import { partsOf, type ShardPart, wholeOf } from "./transactions/shard-parts.ts";
 import type { ShardWrites } from "./transactions/shard-writes.ts";
 import { TwoPhaseCoordinator } from "./transactions/two-phase-coordinator.ts";
 
@@ -56,8 +64,9 @@ const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
 const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
 
 /** What the router asks of the rest of the node. */
-export interface RouterDeps extends Omit<LaneDeps, "finish" | "counters"> {
-  readonly version: VersionGate;
+export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish"> {
+  /** Runs `work` once at the end of this turn, if possible before the turn's messages leave. */
+  beforeSending(work: () => void): void;
   readonly commands: ShardCommands;
   /** null until the cluster map is known. */
   layout(): ShardLayout | null;
@@ -66,13 +75,14 @@ export interface RouterDeps extends Omit<LaneDeps, "finish" | "counters"> {
   undecided(shard: ShardId): void;
 }
 
-export class Router implements EmbeddedApi {
+export class Router implements EmbeddedApi, ByteRequests {
   readonly commands: ShardCommands;
   readonly #node: RouterDeps;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #shardMaps: ShardMapCache;
   readonly #laneDeps: LaneDeps;
+  readonly #batcher: Batcher;
   readonly #lanes = new Map<ShardId, ShardLane>();
   /** Calls of clients that wait until somebody writes. */
   readonly #waits = new Map<ShardId, ShardWaits>();
@@ -120,7 +130,14 @@ export class Router implements EmbeddedApi {
     this.locks = new ProcessLocks(node, this.writes, clock);
     this.#done = new CompletedTransactions(this.writes, clock);
     this.#promised = new PromisedParts(this.writes, clock, node.commands);
+    this.#batcher = new Batcher(
+      clock,
+      (work) => node.beforeSending(work),
+      () => this.#outstanding--,
+    );
     this.#laneDeps = {
+      batching: this.#batcher,
+      version: node.version,
       self: node.self,
       boot: node.boot,
       shards: node.shards,
@@ -182,7 +199,51 @@ export class Router implements EmbeddedApi {
       this.#refuse(refused, sink);
       return;
     }
-    this.#send(shard, command, this.#clock.nowMs() + timeoutMs, sink, null);
+    const batches = this.#batchesOf(shard);
+    if (batches !== null && this.#batcher.write(batches, command, timeoutMs, sink)) this.#countOutstanding();
+    else this.#send(shard, command, this.#clock.nowMs() + timeoutMs, sink, null);
+  }
+
+  get byBytes(): ByteRequests {
+    return this;
+  }
+
+  get isReady(): boolean {
+    return (
+      !this.#closed &&
+      this.#barred === null &&
+      this.#outstanding < OUTSTANDING_MAX &&
+      this.tracer === null &&
+      this.#node.layout() !== null
+    );
+  }
+
+  send(
+    shard: ShardId,
+    isWrite: boolean,
+    encode: ArgumentEncoder,
+    args: ArgumentBytes,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): boolean {
+    const batches = this.#batchesOf(shard);
+    if (
+      batches === null ||
+      !this.#batcher.encode(batches, isWrite ? "write" : "read", encode, args, timeoutMs, sink)
+    )
+      return false;
+    if (isWrite) this.counters.writes++;
+    else this.counters.reads++;
+    this.#countOutstanding();
+    return true;
+  }
+
+  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
+    if (!this.#promised.isEmpty || !this.#node.shards.readString(shard, args, this.floorOf(shard), to))
+      return false;
+    this.counters.reads++;
+    this.counters.localReads++;
+    return true;
   }
 
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
@@ -202,7 +263,9 @@ export class Router implements EmbeddedApi {
         return;
       }
     }
-    this.#ask(shard, query, isLocal ? "local-read" : "read", timeoutMs, sink);
+    const batches = isLocal ? null : this.#batchesOf(shard);
+    if (batches !== null && this.#batcher.read(batches, query, timeoutMs, sink)) this.#countOutstanding();
+    else this.#ask(shard, query, isLocal ? "local-read" : "read", timeoutMs, sink);
   }
 
   transact(
@@ -339,8 +402,7 @@ export class Router implements EmbeddedApi {
     const lane = this.#lane(shard);
     const request = new PendingRequest(lane, kind, shard, null, query, this.#clock.nowMs() + timeoutMs, sink);
     request.span = this.#spanOf(query.type, shard);
-    this.#outstanding++;
-    this.#armSweep();
+    this.#countOutstanding();
     lane.add(request);
   }
 
@@ -357,11 +419,20 @@ export class Router implements EmbeddedApi {
       return;
     }
     const lane = this.#lane(shard);
-    this.#outstanding++;
-    this.#armSweep();
+    this.#countOutstanding();
     const request = new PendingRequest(lane, "write", shard, command, null, deadlineMs, sink, number);
     request.span = this.#spanOf(command.type, shard);
     lane.add(request);
+  }
+
+  /** null: requests to `shard` are sent singly now. Each traced request has a span of its own. */
+  #batchesOf(shard: ShardId): LaneBatches | null {
+    return this.tracer === null ? this.#lane(shard).openBatches : null;
+  }
+
+  #countOutstanding(): void {
+    this.#outstanding++;
+    this.#armSweep();
   }
 
   #spanOf(what: string, shard: ShardId): RequestSpan | null {
@@ -424,26 +495,6 @@ export class Router implements EmbeddedApi {
     if (this.#barred !== null) return barredError(this.#barred, null);
     if (this.#outstanding < OUTSTANDING_MAX) return null;
     this.counters.busy++;
-    return new CremaError("CREMA_BUSY", `too many pending requests on this node (limit ${OUTSTANDING_MAX})`, {
-      retryable: true,
-      retryAfterMs: 100,
-    });
+    return overloadError(OUTSTANDING_MAX);
   }
-}
-
-/** `part` as a transaction of its own. */
-function wholeOf({ steps, conditions }: ShardPart): LogOp {
-  return { type: "transaction", steps, conditions };
-}
-
-function needsUpgrade(): CremaError {
-  const release = firstRelease(SINCE.transactions);
-  return new CremaError(
-    "CREMA_NOT_READY",
-    `transactions need a cluster whose members all run ${release}, see crema upgrade`,
-  );
-}
-
-function notReady(): CremaError {
-  return new CremaError("CREMA_NOT_READY", "this node has not joined a cluster yet", { retryable: true });
 }

@@ -31,6 +31,11 @@ export class SenderSession {
     return this.#lowWater;
   }
 
+  /** The number that {@link take} will return. */
+  get next(): number {
+    return this.#next;
+  }
+
   get outstanding(): number {
     return this.#next - this.#lowWater;
   }

@@ -9,20 +9,18 @@
  *  - Once: a write keeps its session and sequence over all attempts, and the shard applies a sequence once. It goes on
  *    under another session only when no earlier attempt can have been applied.
  */
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import { type BootNonce, type GroupId, groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
-import type { LeaderTable } from "../cluster/leader-table.ts";
+import { type GroupId, groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
 import { replySizeError } from "../replica/request-limits.ts";
-import type { Replicas } from "../replica/shard-service.ts";
 import { ErrorReply, FAULTS, type Reply } from "../shard/reply.ts";
-import type { Channel } from "../transport/channel.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
-import { encodeSessionOp } from "../wire/log-op-codec.ts";
-import { encodeQuery } from "../wire/query-codec.ts";
-import type { Forwarding, RequestEncoder } from "./forwarding.ts";
-import type { QuorumLoss } from "./group-quorum.ts";
+import { type BatchLane, LaneBatches } from "./batches/lane-batches.ts";
+import type { BatchKind, RequestBatch } from "./batches/request-batch.ts";
+import type { RequestEncoder } from "./forwarding.ts";
+import type { LaneDeps } from "./lane-deps.ts";
 import { LocalReads } from "./local-reads.ts";
 import {
   busyError,
@@ -32,9 +30,9 @@ import {
   diskFullError,
   noQuorumError,
   PendingRequest,
-  type RequestOwner,
 } from "./pending-request.ts";
 import { RequestList } from "./request-list.ts";
+import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
 
 /** Routes tried at once one after the other; then the lane waits for news or the next sweep. */
@@ -45,29 +43,9 @@ const SILENT_SWEEPS_MAX = 12;
 /** After so many, and again and again, another replica is asked who leads: a node without one hears of a new leader late. */
 const CALM_SWEEPS = 4;
 
-/** What a lane needs of its node. */
-export interface LaneDeps {
-  readonly self: NodeId;
-  readonly boot: BootNonce;
-  readonly shards: Replicas;
-  readonly leaders: LeaderTable;
-  readonly forwarding: Forwarding;
-  /** The replicas the map wants for `shard`: whom to ask when no leader is known. */
-  replicas(shard: ShardId): readonly NodeId[];
-  /** The link to `node` when it is up; asking for it makes the node dial. */
-  channel(node: NodeId): Channel | null;
-  /** `node` took requests of `shard` and answers none: somebody should find out whether it still leads. */
-  leaderSilent(shard: ShardId, node: NodeId): void;
-  /** What is missing for `shard` to decide anything, as gossip sees its voters; null while a majority may answer. */
-  quorumLoss(shard: ShardId): QuorumLoss | null;
-  /** `request` leaves the lane: with a reply, or with an error. */
-  finish(request: PendingRequest, reply: Reply, error: CremaError | null): void;
-  readonly counters: { retries: number; busy: number; sessionsOpened: number };
-}
-
 const writer = new ByteWriter(4_096);
 
-export class ShardLane implements RequestOwner, RequestEncoder {
+export class ShardLane implements BatchLane, RequestEncoder {
   readonly shard: ShardId;
   readonly localReads: LocalReads;
   readonly #group: GroupId;
@@ -76,6 +54,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
   #opening: PendingRequest | null = null;
   /** Unanswered requests, oldest first. */
   readonly #pending = new RequestList();
+  readonly #batches: LaneBatches;
   #stalled = false;
   /** It stalled only because the link had no room: what was sent in this round is on its way. */
   #lacksRoom = false;
@@ -92,6 +71,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     this.#group = groupOfShard(shard);
     this.#node = node;
     this.localReads = new LocalReads(node.shards);
+    this.#batches = new LaneBatches(this, this.#session, this.#pending, node.batching);
   }
 
   /** Of this node in the shard; 0: none is open. */
@@ -99,7 +79,18 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     return this.#session.id;
   }
 
+  /** Where small requests are gathered; null while they have to be added singly. */
+  get openBatches(): LaneBatches | null {
+    const isUsual = !this.#stalled && this.#opening === null;
+    return isUsual && this.#node.version.allows(SINCE.batchedRequests) ? this.#batches : null;
+  }
+
+  get round(): number {
+    return this.#node.version.allows(SINCE.batchedRequests) ? this.#round : NO_ROUND;
+  }
+
   add(request: PendingRequest): void {
+    this.#batches.seal();
     if (request.kind === "write" && this.#session.isFull && !request.isNumbered) {
       this.#node.counters.busy++;
       this.#node.finish(request, null, busyError(this.shard));
@@ -149,6 +140,29 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     }
   }
 
+  /** As {@link #dispatch}, but unless the batch can follow the others at once, it is dissolved. */
+  dispatchBatch(batch: RequestBatch): void {
+    const isUsual = !this.#stalled && this.#opening === null;
+    const target = isUsual ? this.#route() : null;
+    if (target === null || target !== (this.#target ?? target)) {
+      this.#batches.dissolve();
+      if (isUsual) this.#resume();
+      return;
+    }
+    this.#target = target;
+    batch.round = this.#round;
+    if (batch.send(this.#node, target)) return;
+    this.#batches.dissolve();
+    this.#stallForRoom();
+  }
+
+  onBatchedReply(kind: BatchKind, index: number): void {
+    this.#hopsAtOnce = 0;
+    this.#silentSweeps = 0;
+    if (kind === "write") this.localReads.floor.acknowledged(index);
+    if (this.#pending.size === 0) this.#rest();
+  }
+
   /**
    * Somebody new may lead. Everything unanswered goes there: what the old leader already applied is not applied again. That includes a session that is
    * being opened before anybody writes.
@@ -163,6 +177,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
 
   /** Called every few milliseconds while requests are outstanding: those whose deadline has passed are given up. */
   sweep(nowMs: number): void {
+    if (this.#batches.isLate(nowMs)) this.#batches.dissolve();
     for (const request of this.#pending.select(({ deadlineMs }) => deadlineMs <= nowMs)) {
       if (request.finished) continue;
       if (request.isPersistent && request.uncertain > 0) request.outliveDeadline();
@@ -229,7 +244,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     }
     if (request.inFlight > 0) return;
     if (why === "quarantined" && this.#pending.size > 0) {
-      const refused = request === this.#opening ? this.#pending.select(() => true) : [request];
+      const refused = request === this.#opening ? this.#all() : [request];
       for (const each of refused)
         this.#finish(each, null, quarantinedError(this.shard, each.kind === "write" && each.uncertain > 0));
       return;
@@ -267,7 +282,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     }
     request.finished = true;
     this.#opening = null;
-    for (const waiting of this.#pending.select(() => true))
+    for (const waiting of this.#all())
       if (waiting.kind === "write" && waiting.session === 0) this.#finish(waiting, null, error);
     this.#resume();
   }
@@ -288,7 +303,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     if (this.#opening !== null) this.#opening.finished = true;
     this.#opening = null;
     // Each is judged when its turn comes: what those before it are told may make somebody send it.
-    for (const request of this.#pending.select(() => true)) {
+    for (const request of this.#all()) {
       const isBehind = request.kind === "local-read" && this.#node.shards.canReadLocally(this.shard);
       const changedNothing =
         request.kind === "read" || isBehind || (request.kind === "write" && request.uncertain === 0);
@@ -301,7 +316,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
 
   /** Fails everything with what `errorFor` says. */
   close(errorFor: (request: PendingRequest) => CremaError): void {
-    for (const request of this.#pending.select(() => true)) this.#finish(request, null, errorFor(request));
+    for (const request of this.#all()) this.#finish(request, null, errorFor(request));
   }
 
   #stall(): void {
@@ -327,6 +342,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
    * other who leads.
    */
   #resume(): void {
+    this.#batches.dissolve();
     const target = this.#route();
     if (target === null) {
       this.#stall();
@@ -356,17 +372,20 @@ export class ShardLane implements RequestOwner, RequestEncoder {
    */
   #probe(): void {
     const isLost = this.#node.quorumLoss(this.shard) !== null;
-    const request = isLost ? this.#localRead() : (this.#opening ?? this.#pending.first);
+    const request = isLost ? LocalReads.oldestUnsent(this.#pending) : (this.#opening ?? this.#pending.first);
     if (request === null || request.inFlight > 0) return;
     // No majority can confirm anything: some replica may be new enough by itself.
     if (isLost) request.confirmedFrom = 0;
     const others = this.#node.replicas(this.shard).filter((node) => node !== this.#node.self);
     const target = others[this.#probes++ % Math.max(1, others.length)];
+    // The replica may have fenced this round when it refused an earlier probe.
+    this.#round++;
     if (target !== undefined) this.#send(request, target);
   }
 
   /** The oldest request goes to another replica as well: it tells who leads, or does so itself. Where the others went stays what it is. */
   #askBeside(leader: NodeId): void {
+    this.#batches.dissolve();
     const request = this.#opening ?? this.#pending.first;
     const others = this.#node
       .replicas(this.shard)
@@ -375,12 +394,6 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     if (request === null || asked === undefined) return;
     this.#send(request, asked);
     this.#target = leader;
-  }
-
-  /** The oldest request that any replica can answer. */
-  #localRead(): PendingRequest | null {
-    const [oldest] = this.#pending.select(({ kind, inFlight }) => kind === "local-read" && inFlight === 0);
-    return oldest ?? null;
   }
 
   /** One attempt. False when the way is closed now. */
@@ -408,9 +421,7 @@ export class ShardLane implements RequestOwner, RequestEncoder {
 
   #begin(request: PendingRequest, target: NodeId): void {
     this.#target = target;
-    request.round = this.#round;
-    request.inFlight++;
-    request.uncertain++;
+    request.beginAttempt(this.#round);
     request.span?.sent(target, target !== this.#node.self);
   }
 
@@ -419,18 +430,8 @@ export class ShardLane implements RequestOwner, RequestEncoder {
     request.sequence = this.#session.take();
   }
 
-  /**
-   * The session command or query, written straight to where it leaves: most requests are sent once, and bytes kept for the
-   * others cost more than all else about a request. Session and sequence stay; the low-water mark may be a newer one.
-   */
   encode(request: PendingRequest, to: ByteWriter): void {
-    if (request.query !== null) {
-      encodeQuery(to, request.query);
-    } else if (request.command !== null) {
-      const { session, sequence, command } = request;
-      const lowWater = session === 0 ? 0 : this.#session.lowWater;
-      encodeSessionOp(to, { session, sequence, lowWater, command });
-    }
+    request.encode(to, this.#session.lowWater);
   }
 
   /** Opening twice by a retry leaves an idle session behind, which does no harm. */
@@ -475,12 +476,22 @@ export class ShardLane implements RequestOwner, RequestEncoder {
   #finish(request: PendingRequest, reply: Reply, error: CremaError | null): void {
     this.#pending.remove(request);
     if (request.session !== 0) this.#session.answered(request.session, request.sequence);
-    if (this.#pending.size === 0) {
-      this.#stalled = false;
-      this.#target = null;
-      if (this.#opening !== null) this.#opening.finished = true;
-      this.#opening = null;
-    }
+    if (this.#pending.size === 0) this.#rest();
     this.#node.finish(request, reply, error);
+  }
+
+  /** Nothing is unanswered, so what comes next begins a new round. */
+  #rest(): void {
+    this.#round++;
+    this.#stalled = false;
+    this.#target = null;
+    if (this.#opening !== null) this.#opening.finished = true;
+    this.#opening = null;
+  }
+
+  /** Everything unanswered, as single requests. */
+  #all(): readonly PendingRequest[] {
+    this.#batches.dissolve();
+    return this.#pending.select(() => true);
   }
 }

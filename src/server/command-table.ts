@@ -1,6 +1,7 @@
 /** The commands of the Redis server by name, each with the position of its counters. */
 
-import type { CommandSpec } from "../commands/command-spec.ts";
+import { CLUSTER_VERSION_MIN } from "../base/cluster-version.ts";
+import type { ByteCommand, CommandSpec } from "../commands/command-spec.ts";
 import { CommandIndex } from "../shard/execution/command-table.ts";
 import type { Request } from "./request.ts";
 
@@ -13,19 +14,23 @@ export interface CommandEntry {
   /** 0 .. number of commands - 1; where its counters are. */
   readonly index: number;
   readonly writes: boolean;
+  /** Copies from `spec` for the byte path. Declarations have many shapes, which makes their properties slow to read. */
+  readonly name: string;
+  readonly arity: number;
+  readonly since: number;
+  readonly bytes: ByteCommand | null;
 }
 
 /** Finds commands by the name a client sent. */
 export class CommandTable extends CommandIndex<CommandEntry> {
   constructor(specs: readonly ServerCommand[]) {
-    super(
-      specs.map((spec, index) => ({
-        spec,
-        index,
-        // Any script may write.
-        writes: spec.flags.includes("write") || spec.group === "scripting",
-      })),
-      ({ spec }) => spec.name,
-    );
+    super(specs.map(entryOf), ({ spec }) => spec.name);
   }
+}
+
+export function entryOf(spec: ServerCommand, index: number): CommandEntry {
+  const { name, arity, since = CLUSTER_VERSION_MIN, bytes = null } = spec;
+  // Any script may write.
+  const writes = spec.flags.includes("write") || spec.group === "scripting";
+  return { spec, index, writes, name, arity, since, bytes };
 }

@@ -15,14 +15,18 @@ export class CommandTimes {
     args: readonly string[],
     ms: number,
   ): void {
-    const name = spec.subcommands === undefined ? spec.name : fullName(spec, args);
+    this.recordMany(spec.subcommands === undefined ? spec.name : fullName(spec, args), ms, 1);
+  }
+
+  /** `count` requests of the command `name` took `ms` each. */
+  recordMany(name: string, ms: number, count: number): void {
     let counts = this.#counts.get(name);
     if (counts === undefined) {
       counts = new Float64Array(BUCKETS);
       this.#counts.set(name, counts);
     }
     const micros = Math.min(ms * 1_000, 2 ** (BUCKETS - 1) - 1);
-    (counts[32 - Math.clz32(micros)] as number)++;
+    (counts[32 - Math.clz32(micros)] as number) += count;
   }
 
   /** Of `name` and its members, if it is a family; of all where it is null. */

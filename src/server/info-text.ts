@@ -188,6 +188,7 @@ function statsFields({ stats, admin, messages, trackingTable }: RespServices): r
   return [
     ["total_connections_received", stats.connectionsAccepted],
     ["total_commands_processed", stats.requests],
+    ["crema_byte_path_commands", stats.bytePathRequests],
     ["total_net_input_bytes", stats.bytesRead],
     ["total_net_output_bytes", stats.bytesWritten],
     ["rejected_connections", stats.connectionsRejected],

@@ -14,12 +14,12 @@ export class LatencyBuckets {
   totalMs = 0;
   total = 0;
 
-  observe(ms: number): void {
+  observe(ms: number, count = 1): void {
     let bucket = 0;
     while (bucket < LATENCY_BOUNDS_MS.length && ms > (LATENCY_BOUNDS_MS[bucket] as number)) bucket++;
-    (this.counts[bucket] as number)++;
-    this.totalMs += ms;
-    this.total++;
+    (this.counts[bucket] as number) += count;
+    this.totalMs += ms * count;
+    this.total += count;
   }
 
   reset(): void {

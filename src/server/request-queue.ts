@@ -111,10 +111,33 @@ export class RequestQueue implements RequestOwner {
     this.advance();
   }
 
-  settled(request: Request): void {
-    const bytes = request.answerBytes;
+  /** Takes a request on one key that the byte path has started. The queue holds no request that has not started. */
+  adopt(request: Request): void {
+    this.#size++;
+    if (this.#tail === null) this.#head = request;
+    else this.#tail.next = request;
+    this.#tail = request;
+    this.#running++;
+    if (request.entry.writes) this.#writing++;
+  }
+
+  /** Whether a request may start outside the queue, beside `running` others. If so, the turn is charged for it. */
+  admitsBeside(running: number, argumentCount: number): boolean {
+    if (!this.#hasRoom(running) || !this.#allowance.allows(this.#steps)) return false;
+    this.#steps += requestSteps(argumentCount);
+    this.#allowance.spend(requestSteps(argumentCount));
+    return true;
+  }
+
+  /** Updates the estimates that limit how many requests run at once. */
+  noteAnswerSize(bytes: number): void {
     this.#answerBytesPeak = Math.max(bytes, this.#answerBytesPeak - this.#answerBytesPeak / 128);
     this.#answerBytesLately = Math.max(bytes, this.#answerBytesLately * 0.75);
+  }
+
+  settled(request: Request): void {
+    const bytes = request.answerBytes;
+    this.noteAnswerSize(bytes);
     this.#answerBytes += bytes;
     if (this.#answerBytes > this.#limits.outputBytesMax) this.#handler.overflow();
     if (request === this.#head) this.advance();
@@ -181,7 +204,8 @@ export class RequestQueue implements RequestOwner {
   /** Starts the next request if it may start; whether it did. */
   #startNext(): boolean {
     const request = this.#cursor;
-    if (request === null || this.#alone !== null || !this.#hasRoom() || !this.#turnHasTime()) return false;
+    if (request === null || this.#alone !== null || !this.#hasRoom(this.#running) || !this.#turnHasTime())
+      return false;
     const { rule } = this;
     const isFirst = request === this.#head;
     if (rule !== null && !isFirst && !rule.mayJoin(request, this.#writing > 0)) return false;
@@ -216,13 +240,13 @@ export class RequestQueue implements RequestOwner {
     this.#allowance.spend(steps);
   }
 
-  #hasRoom(): boolean {
-    if (this.#running === 0) return true;
+  #hasRoom(running: number): boolean {
+    if (running === 0) return true;
     const { runningRequestsMax, outputHighWaterBytes, outputBytesMax } = this.#limits;
     return (
-      this.#running < runningRequestsMax &&
-      this.#running * this.#answerBytesLately < outputHighWaterBytes &&
-      this.#running * this.#answerBytesPeak * 2 < outputBytesMax
+      running < runningRequestsMax &&
+      running * this.#answerBytesLately < outputHighWaterBytes &&
+      running * this.#answerBytesPeak * 2 < outputBytesMax
     );
   }
 

@@ -4,6 +4,7 @@
  *
  * No input makes this code throw. A protocol error is answered and counted, and closes the connection.
  */
+
 import type { Socket } from "node:net";
 import { CremaError } from "../base/errors.ts";
 import { shardOfCall } from "../commands/shared/scatter-gather.ts";
@@ -13,6 +14,7 @@ import { arityAllows } from "../shard/execution/command-metadata.ts";
 import { RespRequestParser } from "../wire/resp/resp-request-parser.ts";
 import { type RespVersion, RespWriter } from "../wire/resp/resp-writer.ts";
 import { admit } from "./admission.ts";
+import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
 import { Client, type ClientConnection } from "./client.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
@@ -52,7 +54,7 @@ export interface ConnectionOwner {
 }
 
 /** A connection of the RESP door. Lives until its socket closes. */
-export class RespConnection implements RequestHandler, ClientConnection {
+export class RespConnection implements RequestHandler, ClientConnection, BytePathOwner {
   readonly client: Client;
   readonly remoteAddress: string;
   readonly localAddress: string;
@@ -62,6 +64,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
   readonly #socket: Socket;
   readonly #parser: RespRequestParser;
   readonly #queue: RequestQueue;
+  readonly #bytePath: BytePath;
   readonly #writer = new RespWriter();
   /** Written, and not given to the socket, which copies what it gets. */
   #unsent: string[] = [];
@@ -85,9 +88,14 @@ export class RespConnection implements RequestHandler, ClientConnection {
     this.#socket = socket;
     this.remoteAddress = `${socket.remoteAddress}:${socket.remotePort}`;
     this.localAddress = `${socket.localAddress}:${socket.localPort}`;
-    this.#parser = new RespRequestParser((args) => this.#take(args), owner.limits);
+    this.#parser = new RespRequestParser(
+      (args) => this.#take(args),
+      owner.limits,
+      (args) => !this.#finishing && this.#bytePath.take(args),
+    );
     this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
     this.client = new Client(id, owner.services, this);
+    this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
     socket.on("drain", () => this.#onDrain());
     socket.on("end", () => this.#onEnd());
     socket.on("error", (error) => this.#owner.logger.debug({ client: id, error }, "RESP connection failed"));
@@ -104,6 +112,11 @@ export class RespConnection implements RequestHandler, ClientConnection {
 
   get outputFull(): boolean {
     return this.#longAnswer !== null || this.#socketFull;
+  }
+
+  get writerBytesMax(): number {
+    if (this.#longAnswer !== null) return -1;
+    return this.#owner.limits.outputHighWaterBytes - this.#unsentBytes - this.#socket.writableLength;
   }
 
   get writesInPart(): boolean {
@@ -131,6 +144,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
   finish(): void {
     if (this.#finishing) return;
     this.#finishing = true;
+    this.#bytePath.handOver();
     this.client.waiting?.stop();
     this.#owner.flushSoon(this);
   }
@@ -190,6 +204,11 @@ export class RespConnection implements RequestHandler, ClientConnection {
 
   advanceLater(): void {
     this.#owner.flushSoon(this);
+  }
+
+  adopt(request: Request): void {
+    this.#pendingBytes += request.argumentBytes;
+    this.#queue.adopt(request);
   }
 
   deliver(request: Request): void {
@@ -276,6 +295,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
   flush(): void {
     if (this.#dead) return;
     this.#owner.services.turns.begins("reply to", this.client.lastCommand);
+    this.#bytePath.deliver();
     if (!this.#answersSoon) {
       const written = this.#writer.take();
       this.#send(this.#unsentBytes === 0 ? written : [...this.#unsent, ...written]);
@@ -333,7 +353,9 @@ export class RespConnection implements RequestHandler, ClientConnection {
     if (this.#finishing) return;
     this.#arrivedMs = performance.now();
     this.client.lastRequestAtMs = services.shardApi.wallMs();
+    this.#bytePath.beginInput(this.#arrivedMs);
     const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
+    this.#bytePath.endInput();
     if (error !== null && !this.#finishing) this.#rejectProtocol(error);
     this.#applyBackpressure();
   }
@@ -365,6 +387,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
   #onClose(): void {
     this.#dead = true;
     if (this.#linger !== null) clearTimeout(this.#linger);
+    this.#bytePath.handOver();
     this.#queue.dropWaiting();
     this.#owner.closed(this);
   }
@@ -389,6 +412,7 @@ export class RespConnection implements RequestHandler, ClientConnection {
   }
 
   #push(request: Request): void {
+    this.#bytePath.handOver();
     this.#pendingBytes += request.argumentBytes;
     this.#queue.push(request);
   }

@@ -48,6 +48,8 @@ export class RespStats {
   bytesRead = 0;
   bytesWritten = 0;
   socketWrites = 0;
+  /** Requests that were answered without leaving the byte path. */
+  bytePathRequests = 0;
   errorsTold = 0;
   /** Errors that clients were told, by their first word. */
   readonly errorWords = new Map<string, number>();
@@ -85,6 +87,15 @@ export class RespStats {
     if (isRejected) counts.rejected++;
     if (outcome === "refused") counts.refused++;
     else if (outcome === "failed") counts.failed++;
+  }
+
+  /** Counts `count` successful requests of one command that took `ms` each on the byte path. */
+  recordBytePath(entry: CommandEntry, ms: number, count: number): void {
+    this.latency(entry.spec.family, "ok").observe(ms, count);
+    const counts = this.commands[entry.index] as CommandCounts;
+    counts.calls += count;
+    counts.totalMs += ms * count;
+    this.bytePathRequests += count;
   }
 
   /** Counts what a script has done with one command: its time is that of the script. */
@@ -132,6 +143,7 @@ export class RespStats {
     this.bytesRead = 0;
     this.bytesWritten = 0;
     this.socketWrites = 0;
+    this.bytePathRequests = 0;
     for (const counts of this.commands)
       Object.assign(counts, { calls: 0, totalMs: 0, refused: 0, failed: 0, rejected: 0 });
     for (const family of FAMILIES) for (const outcome of OUTCOMES) this.latency(family, outcome).reset();

@@ -3,30 +3,31 @@
  * knows neither of them.
  */
 import { defineCommand, NO_KEYS } from "../commands/define-command.ts";
-import type { CommandEntry } from "./command-table.ts";
+import { type CommandEntry, entryOf } from "./command-table.ts";
 import type { Request } from "./request.ts";
 
 /** Characters of the name, and of the arguments together, that the answer repeats. */
 const SHOWN_MAX = 128;
 
 /** Stands in for the command that was not found. Its index has no counters. */
-export const UNKNOWN_COMMAND: CommandEntry = Object.freeze({
-  spec: defineCommand<Request>({
-    name: "unknown",
-    executes: "node",
-    arity: -1,
-    flags: [],
-    keys: NO_KEYS,
-    family: "server",
-    order: "free",
-    group: "server",
-    syntax: "",
-    summary: "Not a command.",
-    run: (request: Request) => request.refuse(unknownCommandText(request.args)),
-  }),
-  index: -1,
-  writes: false,
-});
+export const UNKNOWN_COMMAND: CommandEntry = Object.freeze(
+  entryOf(
+    defineCommand<Request>({
+      name: "unknown",
+      executes: "node",
+      arity: -1,
+      flags: [],
+      keys: NO_KEYS,
+      family: "server",
+      order: "free",
+      group: "server",
+      syntax: "",
+      summary: "Not a command.",
+      run: (request: Request) => request.refuse(unknownCommandText(request.args)),
+    }),
+    -1,
+  ),
+);
 
 /** The last answer on a connection whose input is not understood; its only argument is why. Not counted as a command. */
 export const PROTOCOL_ERROR: CommandEntry = Object.freeze({

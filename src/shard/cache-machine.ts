@@ -12,11 +12,10 @@ import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedIndex } from "../store/computed-index.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
-import { applyLogOp } from "./apply-log-op.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change, KeyNote } from "./change.ts";
 import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
-import { EntrySteps, SKIPPED } from "./entry-steps.ts";
+import { EntrySteps } from "./entry-steps.ts";
 import { Victims, type Wanted } from "./eviction/victims.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { isLong } from "./execution/effort.ts";
@@ -24,9 +23,10 @@ import { IncrementalQuery } from "./execution/incremental-query.ts";
 import { Precomputations } from "./execution/precomputations.ts";
 import type { ExpiredFirst } from "./expired-first.ts";
 import { type Growth, neverGrows } from "./growth.ts";
+import { readString } from "./key-lookup.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
-import { type AnyLogOpSpec, logOpSpec } from "./log-op-table.ts";
+import { logOpSpec } from "./log-op-table.ts";
 import type { EntryLimits } from "./metering/entry-meter.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
 import type { EvictItem } from "./ops/evict.ts";
@@ -36,9 +36,10 @@ import { getQuery } from "./queries/strings.ts";
 import type { Query } from "./query.ts";
 import type { Asked } from "./query-spec.ts";
 import { querySpec } from "./query-table.ts";
-import { FAULTS, type LateReply, type Reply } from "./reply.ts";
+import type { LateReply, Reply } from "./reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
-import type { Session } from "./sessions/session.ts";
+import { SessionCommands } from "./sessions/session-commands.ts";
+import type { LocalStringSink } from "./shard-api.ts";
 import { ShardState } from "./shard-state.ts";
 import { ShardSnapshotSink } from "./snapshot/snapshot-sink.ts";
 import { ShardSnapshotSource } from "./snapshot/snapshot-source.ts";
@@ -63,11 +64,10 @@ export class CacheMachine {
   readonly waits: BlockedClients;
   /** Which command of an entry is running, and which are skipped. */
   readonly steps = new EntrySteps();
-  #commandsApplied = 0;
+  /** Whether {@link CacheMachine.onChange} has to hear of every change. Otherwise it may miss overwritten strings. */
+  isWatched = true;
+  readonly #sessionCommands: SessionCommands;
   #commandsChanging = 0;
-  #commandsReplayed = 0;
-  #commandsRefused = 0;
-  #sessionsOpened = 0;
 
   /**
    * `meter` notes the use of keys, for a replica that may have to choose what to evict. It affects nothing
@@ -83,6 +83,7 @@ export class CacheMachine {
     this.#asked = { shard: this.#shard, cursors: this.#cursors, isAlone: true };
     this.#victims = new Victims(this.#shard);
     this.#transactions = new TwoPhaseParticipant(this.#shard, this.steps);
+    this.#sessionCommands = new SessionCommands(this.#shard, this.#transactions, this.#victims);
     this.waits = new BlockedClients(this.#shard);
     this.#shard.waits = this.waits;
     this.#precomputations = new Precomputations(this.#shard);
@@ -127,16 +128,21 @@ export class CacheMachine {
     if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;
     const replies = listFor<Reply | LateReply>(commands.length);
     shard.entryMeter.beginEntry(limits);
+    const sessionCommands = this.#sessionCommands;
+    sessionCommands.begin(commands, this.isWatched);
     for (let at = 0; at < commands.length; at++) {
       const { revision } = shard;
       shard.entryMeter.beginCommand();
       const sent = commands[at] as SessionOp;
-      replies[at] = this.steps.command(at, revision) ? this.#applyOne(index, sent) : this.#skip(index, sent);
+      replies[at] = this.steps.command(at, revision)
+        ? sessionCommands.apply(index, sent, at)
+        : sessionCommands.skip(index, sent);
       if (shard.revision !== revision) this.#commandsChanging++;
       if (shard.effects !== null) shard.effects.ended();
       if (this.waits.count !== 0) this.waits.serve();
       shard.removeDroppedGuards();
     }
+    sessionCommands.end();
     this.steps.end(shard.revision);
     shard.entryMeter.endEntry();
     this.#precomputations.forget();
@@ -160,6 +166,11 @@ export class CacheMachine {
   /** {@link CacheMachine.query} for a local read: keys that have expired by `clockMs` are absent although no entry says so yet. */
   queryAt(query: Query, clockMs: number, nowMs: number | null): Reply | ExpiredFirst {
     return this.#shard.readAt(clockMs, () => this.query(query, nowMs));
+  }
+
+  /** @see readString */
+  readString(key: DataView, start: number, length: number, nowMs: number, to: LocalStringSink): boolean {
+    return readString(this.#shard, key, start, length, nowMs, to);
   }
 
   /** {@link CacheMachine.longAnswer} for a local read. @see queryAt */
@@ -375,11 +386,11 @@ export class CacheMachine {
       expirations: this.#shard.expirations,
       evictions: this.#shard.evictions,
       idleExpirations: this.#shard.idleExpirations,
-      commandsApplied: this.#commandsApplied,
+      commandsApplied: this.#sessionCommands.commandsApplied,
       commandsChanging: this.#commandsChanging + this.waits.served,
-      commandsReplayed: this.#commandsReplayed,
-      commandsRefused: this.#commandsRefused,
-      sessionsOpened: this.#sessionsOpened,
+      commandsReplayed: this.#sessionCommands.commandsReplayed,
+      commandsRefused: this.#sessionCommands.commandsRefused,
+      sessionsOpened: this.#sessionCommands.sessionsOpened,
     };
   }
 
@@ -420,81 +431,5 @@ export class CacheMachine {
       if (entry !== undefined) shard.remove(key, entry);
     }
     shard.appliedIndex = Math.min(shard.appliedIndex, index - 1);
-  }
-
-  /** Refuses a command instead of running it. The end of a transaction still releases its keys, without its writes. */
-  #skip(index: LogIndex, sent: SessionOp): Reply | LateReply {
-    const { command, sequence } = sent;
-    const isInSession = logOpSpec(command).applied !== "idempotent" && command.type !== "ask";
-    const session = isInSession ? this.#shard.sessions.find(sent.session) : undefined;
-    const known = session === undefined ? undefined : this.#knownReply(index, session, sent);
-    if (known !== undefined) return known;
-    if (command.type === "end")
-      this.#transactions.take(sent.session, sequence, { ...command, commits: false }, index);
-    session?.remember(sequence, SKIPPED);
-    this.#commandsApplied++;
-    return SKIPPED;
-  }
-
-  #applyOne(index: LogIndex, sent: SessionOp): Reply | LateReply {
-    const shard = this.#shard;
-    const { command } = sent;
-    const spec = logOpSpec(command);
-    if (spec.applied !== "once") return this.#applyOther(index, sent, spec);
-    const session = shard.sessions.find(sent.session);
-    if (session === undefined) return this.#refuse("session-expired");
-    const known = this.#knownReply(index, session, sent);
-    if (known !== undefined) return known;
-    shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
-    const reply =
-      shard.claimed.count === 0 || spec.ignoresKeyLocks === true
-        ? applyLogOp(spec, shard, command, index)
-        : this.#transactions.take(sent.session, sent.sequence, command, index);
-    session.remember(sent.sequence, reply);
-    this.#commandsApplied++;
-    return reply;
-  }
-
-  #applyOther(index: LogIndex, sent: SessionOp, spec: AnyLogOpSpec): Reply | LateReply {
-    const { session: id, sequence, command } = sent;
-    if (spec.applied !== "staged") {
-      if (command.type === "open-session") this.#sessionsOpened++;
-      if (command.type === "evict" && command.reason === "memory")
-        this.#victims.keepPace(command.items.length);
-      this.#commandsApplied++;
-      return applyLogOp(spec, this.#shard, command, index);
-    }
-    const session = this.#shard.sessions.find(id);
-    if (command.type !== "ask") {
-      if (session === undefined) return this.#refuse("session-expired");
-      const known = this.#knownReply(index, session, sent);
-      if (known !== undefined) return known;
-    }
-    const reply = this.#transactions.take(id, sequence, command, index);
-    session?.remember(sequence, reply);
-    this.#commandsApplied++;
-    return reply;
-  }
-
-  /** What a command is answered that must not be applied, or not again; undefined: it is to be applied. */
-  #knownReply(
-    index: LogIndex,
-    session: Session,
-    { sequence, lowWater }: SessionOp,
-  ): Reply | LateReply | undefined {
-    if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
-    session.lastUsedIndex = index;
-    session.acknowledge(lowWater);
-    if (sequence < session.lowWater) return this.#refuse("already-acknowledged");
-    if (sequence - session.lowWater >= this.#shard.options.sessionWindowMax)
-      return this.#refuse("session-overrun");
-    const stored = session.replyTo(sequence);
-    if (stored !== undefined) this.#commandsReplayed++;
-    return stored;
-  }
-
-  #refuse(code: "session-expired" | "already-acknowledged" | "session-overrun"): Reply {
-    this.#commandsRefused++;
-    return FAULTS[code];
   }
 }

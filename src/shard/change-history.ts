@@ -3,7 +3,9 @@
  * number and bytes. One flat array instead of objects, so that recording a change allocates nothing and
  * touches one place in memory.
  */
+
 import { assert } from "../base/assert.ts";
+import { readLatin1 } from "../base/latin1.ts";
 import type { Change } from "./change.ts";
 
 /** Where the fields of a change lie, from its first. */
@@ -15,11 +17,14 @@ const EVENT = 3;
 const SIZE = 4;
 const FIELDS = 5;
 
+/** A change whose key is a log entry has offsets instead of strings: each is the start times this, plus the length. */
+const LENGTHS = 1_024;
+
 export class ChangeHistory {
   readonly #capacity: number;
   readonly #bytesMax: number;
   /** The change of revision r is the (r % capacity)th. */
-  readonly #ring: (string | number | null | undefined)[];
+  readonly #ring: (string | Uint8Array | number | null | undefined)[];
   /** Revision of the last change ever recorded. */
   #last: number;
   /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
@@ -40,11 +45,37 @@ export class ChangeHistory {
 
   /** Records the next change and answers its revision. A change larger than the byte limit forgets everything. */
   record(type: Change["type"], key: string, value: string | null, event?: string): number {
+    return this.#add(type, key, value, event, key.length + (value === null ? 0 : value.length));
+  }
+
+  /** Records a `put` whose key and value, each shorter than 1,024 bytes, lie in `entry`. Its bytes must never change. */
+  recordPut(
+    entry: Uint8Array,
+    keyStart: number,
+    keyBytes: number,
+    valueStart: number,
+    valueBytes: number,
+  ): void {
+    this.#add(
+      "put",
+      entry,
+      valueStart * LENGTHS + valueBytes,
+      keyStart * LENGTHS + keyBytes,
+      keyBytes + valueBytes,
+    );
+  }
+
+  #add(
+    type: Change["type"],
+    key: string | Uint8Array,
+    value: string | number | null,
+    event: string | number | undefined,
+    size: number,
+  ): number {
     const ring = this.#ring;
     const at = this.#placeOf(++this.#last);
     if (this.#count === this.#capacity) this.#bytes -= ring[at + SIZE] as number;
     else this.#count++;
-    const size = key.length + (value === null ? 0 : value.length);
     ring[at + TYPE] = type;
     ring[at + KEY] = key;
     ring[at + VALUE] = value;
@@ -72,6 +103,17 @@ export class ChangeHistory {
     const at = this.#placeOf(revision);
     const type = ring[at + TYPE];
     assert(type !== undefined, "a kept revision has its change", { revision });
+    const entry = ring[at + KEY];
+    if (entry instanceof Uint8Array) {
+      const read = (span: number): string => readLatin1(entry, Math.floor(span / LENGTHS), span % LENGTHS);
+      return {
+        revision,
+        type: "put",
+        key: read(ring[at + EVENT] as number),
+        value: read(ring[at + VALUE] as number),
+        event: undefined,
+      };
+    }
     return {
       revision,
       type,

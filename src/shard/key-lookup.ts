@@ -2,7 +2,7 @@
  * How a query sees a key: present, absent, or present only until its expiry is committed.
  */
 
-import { type Entry, type Keyspace, NEVER_MS } from "../store/keyspace.ts";
+import { type Entry, type Keyspace, NEVER_MS, type StringSink } from "../store/keyspace.ts";
 import { EXPIRED_FIRST_MAX, ExpiredFirst } from "./expired-first.ts";
 import type { ShardState } from "./shard-state.ts";
 
@@ -47,6 +47,35 @@ export function lookUp(
   if (found === undefined) shard.misses++;
   else if (!(found instanceof ExpiredFirst)) used(shard, found);
   return found;
+}
+
+/** Receives the value of a local read by bytes. Exactly one method is called, before the read returns. */
+export interface LocalStringSink extends StringSink {
+  absent(): void;
+}
+
+/**
+ * Reads a string by the bytes of its key, and counts a hit or a miss. Returns false, with no effect, for a collection and for a key that has
+ * expired by `nowMs` or by machine time.
+ */
+export function readString(
+  shard: ShardState,
+  key: DataView,
+  start: number,
+  length: number,
+  nowMs: number,
+  to: LocalStringSink,
+): boolean {
+  const record = shard.keyspace.byBytes;
+  if (!record.select(record.hashOf(key, start, length), key, start, length)) {
+    shard.misses++;
+    to.absent();
+    return true;
+  }
+  if (record.expiresAtMs <= askedAtMs(shard, nowMs) || !record.readString(to)) return false;
+  shard.hits++;
+  shard.touch(record);
+  return true;
 }
 
 /** Looks several keys up without counting. */

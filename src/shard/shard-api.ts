@@ -5,6 +5,7 @@ import type { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
 import type { CommandInvocation } from "./execution/shard-context.ts";
+import type { LocalStringSink } from "./key-lookup.ts";
 import type { LogOp } from "./log-op.ts";
 import type { ExistsQuery } from "./queries/key-info.ts";
 import type { GetManyQuery } from "./queries/strings.ts";
@@ -13,7 +14,7 @@ import type { Reply } from "./reply.ts";
 import type { Step } from "./transactions/step.ts";
 import type { Condition } from "./transactions/transaction.ts";
 
-export type { CommandInvocation };
+export type { CommandInvocation, LocalStringSink };
 
 /** Where one answer goes. Exactly one of the two is called, exactly once, possibly before the request call returns. */
 export interface ReplySink {

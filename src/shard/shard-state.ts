@@ -104,6 +104,17 @@ export class ShardState {
     return claimed.has(key) || (this.entryMeter.limits !== null && claimed.holdsAll);
   }
 
+  /** Whether a change has no effect beyond the keyspace and the history, apart from notifying {@link ShardState.onChange}. */
+  get isUnobserved(): boolean {
+    return (
+      this.effects === null &&
+      this.keepers.length === 0 &&
+      this.claimed.count === 0 &&
+      this.waits.count === 0 &&
+      this.keyspace.computed.guards.size === 0
+    );
+  }
+
   get revision(): number {
     return this.history.lastRevision;
   }
@@ -145,7 +156,7 @@ export class ShardState {
   }
 
   /** Notes that the key was read or written. Only this replica knows. */
-  touch(entry: Entry): void {
+  touch(entry: Pick<Entry, "heat">): void {
     if (this.meter?.isNeeded === true) entry.heat = this.meter.touched(entry.heat);
   }
 

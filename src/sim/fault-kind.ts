@@ -67,6 +67,8 @@ export const FAULT_KINDS = [
   "computed-values",
   // Clients that multiply data with short commands.
   "amplifying-writes",
+  // Programs that send many calls without waiting for replies.
+  "pipelines",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -26,6 +26,7 @@ import { LoadBooks, loadFaults } from "./faults/load-faults.ts";
 import { LOCK_RULES } from "./faults/lock-books.ts";
 import { LockWorkload } from "./faults/lock-faults.ts";
 import { MESSAGE_FAULTS } from "./faults/message-faults.ts";
+import { PipelineWorkload } from "./faults/pipeline-workload.ts";
 import { processFaults } from "./faults/process-faults.ts";
 import { programsFault } from "./faults/program-faults.ts";
 import { QueueWorkload } from "./faults/queue-workload.ts";
@@ -116,6 +117,7 @@ class Run {
     new GroupWorkload(() => this.#fleet.clock),
     new ScriptWorkload(() => this.#fleet.lives.filter((life) => !this.#fleet.isStray(life))),
     new RefusalWorkload(),
+    new PipelineWorkload(),
     new ComputedWorkload(),
   ];
   /** null: nodes hold whatever comes. */

@@ -66,6 +66,33 @@ export interface KeyspaceSnapshot {
   close(): void;
 }
 
+/** Receives a string value: as bytes that are valid during the call, or as a binary string. */
+export interface StringSink {
+  bytes(view: DataView, start: number, length: number): void;
+  text(value: string): void;
+}
+
+/**
+ * Access by the bytes of a key, which must be followed by at least 4 more bytes of its view. {@link ByteKeyspace.select} chooses the key that the
+ * members below it concern, until the keyspace is changed in any other way.
+ */
+export interface ByteKeyspace {
+  /** Equal for a keyspace and those that it creates. */
+  hashOf(key: DataView, start: number, length: number): number;
+  /** Loads the records of the first `count` hashes into the processor's cache together, which is faster than one by one. Overwrites `hashes`. */
+  prefetch(hashes: Int32Array, count: number): void;
+  /** Returns whether the key exists. */
+  select(hash: number, key: DataView, start: number, length: number): boolean;
+  readonly expiresAtMs: number;
+  heat: number;
+  /** Returns false if the value is a collection. */
+  readString(to: StringSink): boolean;
+  /** As {@link Keyspace.replace} if a string can be overwritten in place; otherwise returns false and changes nothing. */
+  overwrite(value: DataView, start: number, length: number, version: number): boolean;
+  /** As {@link Keyspace.setExpiry}. Allowed only after a successful {@link ByteKeyspace.overwrite}. */
+  setExpiry(expiresAtMs: number, momentMs: number): void;
+}
+
 export interface Keyspace {
   /** Number of keys, including those that have expired and are not removed yet. */
   readonly size: number;
@@ -78,6 +105,7 @@ export interface Keyspace {
   readonly offHeapBytes: number;
   /** Derived from the keys. */
   readonly computed: ComputedIndex;
+  readonly byBytes: ByteKeyspace;
 
   /** {@link Keyspace.size} of one database. */
   sizeOf(database: number): number;

@@ -35,11 +35,11 @@ export class BatchBuilder {
   }
 
   /**
-   * Adds one command as `encodeSessionOp` wrote it. The bytes are copied, so `command` may be a view.
+   * Adds `count` commands as `encodeSessionOp` wrote them. The bytes are copied, so `commands` may be a view.
    */
-  append(command: Uint8Array): void {
-    this.#commands.raw(command);
-    this.#count++;
+  append(commands: Uint8Array, count = 1): void {
+    this.#commands.raw(commands);
+    this.#count += count;
   }
 
   /** The entry's data, which belongs to the caller. `trailer` follows the commands. Leaves the builder empty. */

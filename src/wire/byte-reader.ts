@@ -157,6 +157,11 @@ export class ByteReader {
     return this.#buffer.subarray(at, at + length);
   }
 
+  /** Moves on to `offset`, behind bytes that the caller has read by itself. */
+  skipTo(offset: number): void {
+    this.#take(offset - this.#offset);
+  }
+
   /** Calls `read`, for whom `latin1` answers the text in any case. */
   reading<Value>(read: () => Value): Value {
     const makesText = this.#makesText;

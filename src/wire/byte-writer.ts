@@ -5,6 +5,7 @@
  */
 
 import { Buffer } from "node:buffer";
+import { copyBytes } from "../base/argument-bytes.ts";
 import { assert } from "../base/assert.ts";
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
 import { writeLatin1 } from "../base/latin1.ts";
@@ -28,6 +29,7 @@ export class ByteWriter {
   #buffer: Buffer;
   /** On that buffer; null until one is wanted. */
   #views: ByteViews | null = null;
+  #dataView: DataView | null = null;
   /** Bytes written to the buffer. */
   #length = 0;
   #lent: Lent[] = [];
@@ -125,6 +127,14 @@ export class ByteWriter {
     this.varint(length);
     const at = this.#grow(length);
     writeLatin1(this.#buffer, at, text);
+  }
+
+  /** As `latin1`, for `length` bytes at `start` of `view`. */
+  span(view: DataView, start: number, length: number): void {
+    this.varint(length);
+    const at = this.#grow(length);
+    this.#dataView ??= new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
+    copyBytes(view, start, this.#dataView, at, length);
   }
 
   /** Any text: varint length in bytes, then UTF-8. */
@@ -236,6 +246,7 @@ export class ByteWriter {
   take(): Uint8Array {
     const taken = this.view();
     this.#buffer = NOTHING;
+    this.#dataView = null;
     this.#views = null;
     this.#length = 0;
     return taken;
@@ -312,6 +323,7 @@ export class ByteWriter {
       const larger = Buffer.allocUnsafeSlow(Math.max(needed, this.#initialBytes, this.#buffer.length * 2));
       this.#buffer.copy(larger, 0, 0, this.#length);
       this.#buffer = larger;
+      this.#dataView = null;
       this.#views = null;
     }
     return this.#buffer;

@@ -6,12 +6,14 @@
  * A session command consists of session, sequence, low water (varints), a tag, and the fields that the
  * command declares for this tag in `shard/ops`. The format is part of the log and of the protocol.
  */
+
 import { SINCE } from "../base/cluster-version.ts";
 import { listFor } from "../base/short-list.ts";
 import type { SessionOp } from "../shard/log-op.ts";
 import { logOpSpec, logOpSpecOfTag } from "../shard/log-op-table.ts";
 import type { EntryLimits } from "../shard/metering/entry-meter.ts";
 import { hasEntryShare } from "../shard/metering/entry-share.ts";
+import { EncodedSet } from "../shard/ops/encoded-set.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
@@ -20,6 +22,10 @@ import { WireError } from "./wire-error.ts";
 
 /** Three varints and a tag. */
 const COMMAND_BYTES_MIN = 4;
+
+/** The change history keeps the entries of encoded SETs alive, so these must not be much larger than the SETs themselves. */
+const PINNED_BYTES_PER_SET_MAX = 1_024;
+const PINNED_BYTES_MAX = 1024 * 1024;
 
 /** The cluster version whose prices apply to an entry with limits. */
 const PRICES_VERSION = SINCE.meteredEntries;
@@ -36,10 +42,10 @@ export interface Batch {
 }
 
 /**
- * Decodes a whole entry and keeps no view of `bytes`. Empty bytes (a new leader's first entry) are an empty
- * batch with stamp 0.
+ * Decodes a whole entry. Empty bytes (a new leader's first entry) are an empty batch with stamp 0. It keeps no view of `bytes`, unless
+ * `keepsSets` allows short SETs to stay encoded; then the bytes must never change.
  */
-export function decodeBatch(bytes: Uint8Array): Batch {
+export function decodeBatch(bytes: Uint8Array, keepsSets = false): Batch {
   if (bytes.length === 0) return { stampMs: 0, commands: [], limits: null };
   const reader = new ByteReader(bytes);
   const stampMs = reader.f64();
@@ -47,13 +53,30 @@ export function decodeBatch(bytes: Uint8Array): Batch {
     throw new WireError(`stamp ${stampMs} is not a time`, reader.offset);
   }
   const count = reader.count(COMMAND_BYTES_MIN);
-  const commands = listFor<SessionOp>(count);
-  for (let done = 0; done < count; done++) commands[done] = decodeSessionOp(reader);
+  const commands = readCommands(reader, count, keepsSets && bytes.length <= PINNED_BYTES_MAX ? bytes : null);
   const limits = reader.offset === bytes.length ? null : decodeLimits(reader);
   if (reader.offset === bytes.length) return { stampMs, commands, limits };
   const marks = decodeClockMarks(reader);
   reader.expectEnd();
   return { stampMs, commands, limits, marks };
+}
+
+/** `entry`: the bytes of `reader`, if SETs may stay encoded. */
+function readCommands(reader: ByteReader, count: number, entry: Uint8Array | null): SessionOp[] {
+  const commands = listFor<SessionOp>(count);
+  let encoded = 0;
+  for (let done = 0; done < count; done++) {
+    const command = decodeSessionOp(reader, entry);
+    commands[done] = command;
+    if (command instanceof EncodedSet) encoded++;
+  }
+  if (encoded === 0 || entry === null || entry.length <= encoded * PINNED_BYTES_PER_SET_MAX) return commands;
+  return commands.map(({ session, sequence, lowWater, command }) => ({
+    session,
+    sequence,
+    lowWater,
+    command,
+  }));
 }
 
 /** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
@@ -75,25 +98,41 @@ function decodeLimits(reader: ByteReader): EntryLimits {
 }
 
 export function encodeSessionOp(writer: ByteWriter, command: SessionOp): void {
-  writer.varint(command.session);
-  writer.varint(command.sequence);
-  writer.varint(command.lowWater);
+  encodeSessionHeader(writer, command.session, command.sequence, command.lowWater);
   logOpSpec(command.command).write(writer, command.command);
 }
 
+/** Begins a session command. Its operation follows. */
+export function encodeSessionHeader(
+  writer: ByteWriter,
+  session: number,
+  sequence: number,
+  lowWater: number,
+): void {
+  writer.varint(session);
+  writer.varint(sequence);
+  writer.varint(lowWater);
+}
+
 /** Whether the encoded session command may take long although it is short. Reads its first bytes only. */
-export function mayTakeLong(encoded: Uint8Array): boolean {
-  let at = 0;
+export function mayTakeLong(encoded: Uint8Array, start = 0): boolean {
+  let at = start;
   // Behind three varints, whose last bytes are below 128.
   for (let left = 3; left > 0; at++) if ((encoded[at] ?? 0) < 0x80) left--;
   const spec = logOpSpecOfTag(encoded[at] ?? 0);
   return spec !== undefined && hasEntryShare(spec);
 }
 
-export function decodeSessionOp(reader: ByteReader): SessionOp {
+/** `source`: the bytes of `reader`, if a short SET may stay encoded and refer to them. */
+export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = null): SessionOp {
   const session = reader.varint();
   const sequence = reader.varint();
   const lowWater = reader.varint();
+  const set = source === null ? null : EncodedSet.read(session, sequence, lowWater, source, reader.offset);
+  if (set !== null) {
+    reader.skipTo(set.end);
+    return set;
+  }
   const tag = reader.u8();
   const spec = logOpSpecOfTag(tag);
   if (spec === undefined) reader.fail(`command with unknown tag ${tag}`);

@@ -11,6 +11,7 @@ import { PendingRequest } from "../../src/routing/pending-request.ts";
 import type { Channel } from "../../src/transport/channel.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
+import { decodeSessionOp } from "../../src/wire/log-op-codec.ts";
 import { encodeQuery } from "../../src/wire/query-codec.ts";
 
 /** A channel that keeps its frames. */
@@ -108,4 +109,42 @@ test("a long list comes in parts, in their order, and is whole when it is told",
     asking.onResponseFrame(channel, frame);
   }
   expect(told).toEqual([items, 7]);
+});
+
+test("a node that has refused a write does not let the rest of its round overtake it", () => {
+  const kept = new KeepingChannel();
+  const channel = Object.assign(kept, { isOpen: true, bufferedBytes: 0 }) as unknown as Channel;
+  let isLeader = false;
+  const applied: number[] = [];
+  const propose = (_shard: unknown, bytes: Uint8Array, sink: AttemptSink) => {
+    if (!isLeader) return sink.dropped("not-leader");
+    applied.push(decodeSessionOp(new ByteReader(bytes)).sequence);
+    sink.answered(1, 1);
+  };
+  const [origin, receiver] = [0, 1].map(
+    () =>
+      new Forwarding({ propose } as unknown as ShardService, new LeaderTable(() => {}), { nowMs: () => 0 }),
+  );
+  const outcomes: string[] = [];
+  const owner = {
+    onReply: () => outcomes.push("ok"),
+    onAttemptFailed: (_request, why) => outcomes.push(why),
+  };
+  const send = (sequence: number, round: number) => {
+    const command = { type: "persist", key: "k" } as const;
+    const request = new PendingRequest(owner, "write", shardId(0), command, null, 0, null, {
+      session: 1,
+      sequence,
+    });
+    origin.send(channel, request, { round, encode: (each, to) => each.encode(to, 1) });
+    receiver.onRequestFrame(channel, kept.frames.pop());
+    origin.onResponseFrame(channel, kept.frames.pop());
+  };
+  send(1, 7);
+  isLeader = true;
+  send(2, 7);
+  send(1, 8);
+  send(2, 8);
+  expect(outcomes).toEqual(["not-leader", "out-of-order", "ok", "ok"]);
+  expect(applied).toEqual([1, 2]);
 });

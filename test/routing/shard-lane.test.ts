@@ -5,8 +5,9 @@
 import { expect, test } from "vitest";
 import type { CremaError } from "../../src/base/errors.ts";
 import { bootNonce, nodeId, type ShardId, shardId } from "../../src/base/ids.ts";
+import type { LaneDeps } from "../../src/routing/lane-deps.ts";
 import { PendingRequest } from "../../src/routing/pending-request.ts";
-import { type LaneDeps, ShardLane } from "../../src/routing/shard-lane.ts";
+import { ShardLane } from "../../src/routing/shard-lane.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { decodeSessionOp } from "../../src/wire/log-op-codec.ts";
@@ -39,6 +40,7 @@ test("a command stays what it is while another one is asked within its proposal"
     boot: bootNonce("00000000000000bb"),
     shards,
     finish: () => {},
+    version: { allows: () => true },
     counters: { retries: 0, busy: 0, sessionsOpened: 0 },
   } as unknown as LaneDeps;
   const lanes = [0, 1].map((shard) => new ShardLane(shardId(shard), surroundings));
@@ -74,6 +76,7 @@ test("what is on its way is not sent again when the link has room for more, and 
       },
     },
     finish: (_request: PendingRequest, _reply: unknown, error: CremaError) => void told.push(error.code),
+    version: { allows: () => true },
     counters: { retries: 0, busy: 0, sessionsOpened: 0 },
   } as unknown as LaneDeps;
   const lane = new ShardLane(shardId(0), surroundings);

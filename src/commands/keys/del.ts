@@ -1,6 +1,7 @@
 /** DEL and UNLINK: remove keys and answer how many there were. */
 
 import type { CommandFlag } from "../../shard/execution/command-metadata.ts";
+import { encodeDelete } from "../../shard/ops/delete.ts";
 import { keysOf } from "../command-facts.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
@@ -41,6 +42,13 @@ function deleteSpec(name: string, flags: readonly CommandFlag[], summary: string
         },
         () => context.answer(integerForm, removed),
       );
+    },
+    bytes: {
+      form: integerForm,
+      encode(args, to) {
+        if (args.count === 2) encodeDelete(to, args);
+        return args.count === 2;
+      },
     },
   });
 }

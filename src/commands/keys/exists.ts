@@ -1,5 +1,6 @@
 /** EXISTS, and TOUCH, which here is the same question: nothing is evicted by idle time on the client's word. */
 
+import { existsQuery } from "../../shard/queries/key-info.ts";
 import { keysOf } from "../command-facts.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
@@ -43,6 +44,16 @@ function existsSpec(name: string, summary: string): CommandSpec {
         },
         () => context.answer(integerForm, found),
       );
+    },
+    bytes: {
+      form: integerForm,
+      encode(args, to) {
+        if (args.count !== 2) return false;
+        to.u8(existsQuery.tag);
+        to.varint(1);
+        args.write(1, to);
+        return true;
+      },
     },
   });
 }

@@ -1,7 +1,8 @@
 /** EXPIRE, its variants, and PERSIST. */
 
 import { SINCE } from "../../base/cluster-version.ts";
-import type { CommandSpec } from "../command-spec.ts";
+import { encodeExpire } from "../../shard/ops/expire.ts";
+import type { ByteCommand, CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { invalidExpireTime, needsRelease } from "../replies/error-text.ts";
 import { integerForm } from "../replies/reply-forms.ts";
@@ -66,7 +67,20 @@ function expireSpec(name: string, unit: ExpiryUnit, summary: string): CommandSpe
       const command = { type: "expire", key, ttlMs, condition } as const;
       writeUntil(context, key, command, integerForm, unit, context.arg(2));
     },
+    bytes: unit === "EX" || unit === "PX" ? relativeExpiry(unit === "EX" ? 1_000 : 1) : undefined,
   });
+}
+
+/** The byte path for a positive time without a condition. */
+function relativeExpiry(unitMs: number): ByteCommand {
+  return {
+    form: integerForm,
+    encode(args, to) {
+      const time = args.count === 3 ? args.positiveAt(2) : 0;
+      if (time !== 0) encodeExpire(to, args, time * unitMs);
+      return time !== 0;
+    },
+  };
 }
 
 /** The condition that the options after the time add up to, or the error to answer. */

@@ -1,6 +1,7 @@
 /** GET and its variants GETDEL, GETSET and GETEX. */
 
 import { NO_TTL } from "../../shard/log-op.ts";
+import { getQuery } from "../../shard/queries/strings.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
@@ -24,6 +25,15 @@ export const GET = defineCommand({
   run(context) {
     const key = context.arg(1);
     context.readKey(key, { type: "get", key }, bulkForm);
+  },
+  bytes: {
+    form: bulkForm,
+    readsString: true,
+    encode(args, to) {
+      to.u8(getQuery.tag);
+      args.write(1, to);
+      return true;
+    },
   },
 });
 

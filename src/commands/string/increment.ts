@@ -1,7 +1,8 @@
 /** Counters: INCR, DECR, INCRBY and DECRBY on 64-bit integers, and INCRBYFLOAT. */
+import { encodeIncrement } from "../../shard/ops/increment.ts";
 import { FAULTS } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
-import type { CommandSpec } from "../command-spec.ts";
+import type { ByteCommand, CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { faultText, NOT_A_FLOAT, NOT_AN_INTEGER } from "../replies/error-text.ts";
 import { bulkForm, integerForm } from "../replies/reply-forms.ts";
@@ -39,6 +40,7 @@ export const INCRBY = defineCommand({
     if (by === null) context.refuse(NOT_AN_INTEGER);
     else increment(context, by);
   },
+  bytes: byArgument(1),
 });
 
 export const DECRBY = defineCommand({
@@ -59,6 +61,7 @@ export const DECRBY = defineCommand({
     else if (by === INT64_MIN) context.refuse("ERR decrement would overflow");
     else increment(context, typeof by === "number" ? 0 - by : narrowed(-by));
   },
+  bytes: byArgument(-1),
 });
 
 function stepSpec(name: string, by: number, summary: string): CommandSpec {
@@ -74,7 +77,26 @@ function stepSpec(name: string, by: number, summary: string): CommandSpec {
     syntax: "key",
     summary,
     run: (context) => increment(context, by),
+    bytes: {
+      form: integerForm,
+      encode(args, to) {
+        encodeIncrement(to, args, by);
+        return true;
+      },
+    },
   });
+}
+
+/** The byte path for a positive step in argument 2. */
+function byArgument(sign: 1 | -1): ByteCommand {
+  return {
+    form: integerForm,
+    encode(args, to) {
+      const step = args.positiveAt(2);
+      if (step !== 0) encodeIncrement(to, args, sign * step);
+      return step !== 0;
+    },
+  };
 }
 
 function increment(context: CommandContext, by: number | bigint): void {

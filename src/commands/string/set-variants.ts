@@ -1,6 +1,7 @@
 /** SETNX, SETEX and PSETEX: SET with one option, under names of their own. */
 
 import { NO_TTL } from "../../shard/log-op.ts";
+import { encodeSet } from "../../shard/ops/set.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
@@ -30,6 +31,13 @@ export const SETNX = defineCommand({
       presenceForm,
     );
   },
+  bytes: {
+    form: presenceForm,
+    encode(args, to) {
+      encodeSet(to, args, 2, NO_TTL, "if-absent");
+      return true;
+    },
+  },
 });
 
 export const SETEX = expiringSet("setex", "EX", "seconds");
@@ -48,6 +56,14 @@ function expiringSet(name: string, unit: ExpiryUnit, unitName: string): CommandS
     syntax: `key ${unitName} value`,
     summary: `Sets the string value and expiration time in ${unitName} of a key.`,
     run: (context) => setExpiring(context, unit),
+    bytes: {
+      form: okForm,
+      encode(args, to) {
+        const time = args.positiveAt(2);
+        if (time !== 0) encodeSet(to, args, 3, unit === "EX" ? time * 1_000 : time, "always");
+        return time !== 0;
+      },
+    },
   });
 }
 

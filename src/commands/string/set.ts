@@ -1,6 +1,8 @@
 /** SET with all its options. The plain form is the hottest path of the door and takes no detour. */
 
+import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { KEEP_TTL, NO_TTL } from "../../shard/log-op.ts";
+import { encodeSet } from "../../shard/ops/set.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
@@ -38,7 +40,26 @@ export const SET = defineCommand({
     else if (ttlMs < KEEP_TTL || (ttlMs <= 0 && options.unit !== null)) sendExpiredSet(context, options);
     else sendSet(context, ttlMs, options);
   },
+  bytes: { form: okOrNullForm, encode: encodeUsualSet },
 });
+
+/** SET with at most one of NX and XX, and one of EX and PX. */
+function encodeUsualSet(args: ArgumentBytes, to: SpanWriter): boolean {
+  let condition: SetOptions["condition"] = "always";
+  let ttlMs = NO_TTL;
+  for (let at = 3; at < args.count; at++) {
+    if (condition === "always" && args.isWord(at, "nx")) condition = "if-absent";
+    else if (condition === "always" && args.isWord(at, "xx")) condition = "if-present";
+    else {
+      const unitMs = args.isWord(at, "ex") ? 1_000 : args.isWord(at, "px") ? 1 : 0;
+      if (ttlMs !== NO_TTL || ++at === args.count) return false;
+      ttlMs = unitMs * args.positiveAt(at);
+      if (ttlMs === 0) return false;
+    }
+  }
+  encodeSet(to, args, 2, ttlMs, condition);
+  return true;
+}
 
 interface SetOptions {
   readonly condition: "always" | "if-absent" | "if-present";

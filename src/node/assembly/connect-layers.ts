@@ -114,6 +114,7 @@ function createShardMachine(node: NodeLayers, shard: ShardId): ShardMachine {
     hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
   });
   machine.onChange = (change) => watches.onLocalChange(shard, change);
+  machine.isWatched = () => watches.isListening;
   machine.onNote = (key, note) => watches.onLocalNote(shard, key, note);
   machine.onReplaced = () => watches.onReplicaChanged(shard);
   machine.onHolding = () => capacity.changed(shard, machine.cache);

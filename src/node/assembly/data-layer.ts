@@ -54,6 +54,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     emit: (event) => node.events.emit(event),
   });
   shards.gate = capacity.gate;
+  shards.reportsLocalReads = () => capacity.meter.isNeeded;
   shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);
   const transfers = new SnapshotTransfer({
     groups,

@@ -95,6 +95,7 @@ export function createRequestLayer({
         channel,
         leaderSilent: (shard, leader) => node.knownLeaders.silent(shard, leader),
         quorumLoss: (shard) => quorumLoss(node, groupOfShard(shard)),
+        beforeSending: (work) => node.groups.beforeTurn(work),
         undecided: (shard) => above.listener.requestUndecided(shard),
       },
       clock,

@@ -78,11 +78,17 @@ export class GrowthGate {
     if (holders?.size === 0) this.#holds.delete(shard);
   }
 
+  /** Whether commands are proposed now without an estimate of their growth. */
+  admitsAll(shard: ShardId): boolean {
+    return (
+      !this.#countsPending && !this.#isOnHold(shard) && !this.limits.isBeyondCeiling(this.#held, ANYTHING)
+    );
+  }
+
   /** The sink to propose `command` with, or null when it is refused. */
   admit(shard: ShardId, machine: ShardMachine, command: Uint8Array, sink: AttemptSink): AttemptSink | null {
-    const counts = (this.limits.policy === "none" && this.limits.isLimited) || this.#memory.isNearlyFull;
+    if (this.admitsAll(shard)) return sink;
     const onHold = this.#isOnHold(shard);
-    if (!counts && !onHold && !this.limits.isBeyondCeiling(this.#held, ANYTHING)) return sink;
     const growth = machine.cache.growthOf(decodeSessionOp(new ByteReader(command)).command);
     if (growth.bytes <= 0 && growth.entries <= 0) return sink;
     const hasRoom = this.#hasRoom(growth);
@@ -91,7 +97,7 @@ export class GrowthGate {
       if (!hasRoom) this.onFull();
       return null;
     }
-    return counts ? this.#counted(growth, sink) : sink;
+    return this.#countsPending ? this.#counted(growth, sink) : sink;
   }
 
   /** Notes that a proposed command may add `bytes` to `shard`, until it is decided. Returns the sink to propose it with. */
@@ -123,6 +129,10 @@ export class GrowthGate {
       keysMax: size.entryCount + Math.max(0, ceiling.entries - this.#held.entries),
       replyBytesMax,
     };
+  }
+
+  get #countsPending(): boolean {
+    return (this.limits.policy === "none" && this.limits.isLimited) || this.#memory.isNearlyFull;
   }
 
   #isOnHold(shard: ShardId): boolean {

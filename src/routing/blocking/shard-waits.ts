@@ -20,8 +20,8 @@ import type { ReplySink } from "../../shard/shard-api.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";
+import type { LaneDeps } from "../lane-deps.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
-import type { LaneDeps } from "../shard-lane.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { BlockedClient, type WaitingLine } from "./blocked-client.ts";
 import { UndoQueue } from "./undo-queue.ts";
@@ -41,7 +41,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly clock: Clock;
   readonly commands: ShardCommands;
   readonly #shard: ShardId;
-  readonly #node: Omit<LaneDeps, "finish" | "counters">;
+  readonly #node: Omit<LaneDeps, "batching" | "counters" | "finish">;
   readonly #writes: ShardWrites;
   /** By ticket, the oldest first. */
   readonly #waiting = new Map<number, BlockedClient>();
@@ -60,7 +60,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
 
   constructor(
     shard: ShardId,
-    node: Omit<LaneDeps, "finish" | "counters">,
+    node: Omit<LaneDeps, "batching" | "counters" | "finish">,
     writes: ShardWrites,
     clock: Clock,
     commands: ShardCommands,

@@ -9,8 +9,8 @@ import type { ReplySink } from "../../shard/shard-api.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";
+import type { LaneDeps } from "../lane-deps.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
-import type { LaneDeps } from "../shard-lane.ts";
 
 /** After a query that no leader accepted. */
 const RETRY_MS = 50;
@@ -18,7 +18,7 @@ const RETRY_MS = 50;
 const SILENCE_MS = 1_500;
 const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
 
-export type NewsSurroundings = Omit<LaneDeps, "finish" | "counters">;
+export type NewsSurroundings = Omit<LaneDeps, "batching" | "counters" | "finish">;
 
 export interface TicketListener {
   granted(token: number, isOffer: boolean): void;

@@ -42,6 +42,10 @@ export class PromisedParts {
     return keys === null || keys.some((key) => this.#keys.has(key));
   }
 
+  get isEmpty(): boolean {
+    return this.#keys.size === 0;
+  }
+
   /** `transaction` has committed: its other shards do their `parts`, however long it takes to reach them. */
   carryOut(transaction: TransactionId, parts: readonly ShardPart[]): void {
     let left = parts.length;

@@ -1,5 +1,7 @@
 /** Takes a transaction apart, a part for each shard, and puts the replies together again. */
+
 import type { ShardId } from "../../base/ids.ts";
+import type { LogOp } from "../../shard/log-op.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 import type { Step } from "../../shard/transactions/step.ts";
@@ -47,4 +49,9 @@ export function inOrderOf(
     taken.set(shard, at + 1);
     return replies.get(shard)?.[at] ?? null;
   });
+}
+
+/** `part` as a transaction of its own. */
+export function wholeOf({ steps, conditions }: ShardPart): LogOp {
+  return { type: "transaction", steps, conditions };
 }

@@ -1,5 +1,6 @@
 /** The arguments of a call as a command and a query carry them. */
 
+import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { type FieldReader, type FieldWriter, readValue, writeValue } from "../../base/field-codec.ts";
 import { LIST_DEPTH_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { listFor } from "../../base/short-list.ts";
@@ -19,6 +20,13 @@ export function writeArguments(writer: FieldWriter, call: CommandInvocation): vo
     writer.varint(compressDepth ?? 0);
   }
   for (const arg of args) writeValue(writer, arg);
+}
+
+/** As {@link writeArguments} for a call that has nothing but `args`. */
+export function encodeArguments(to: SpanWriter, args: ArgumentBytes): void {
+  to.varint(0);
+  to.varint(args.count * 2);
+  for (let index = 0; index < args.count; index++) args.write(index, to);
 }
 
 export function readArguments(reader: FieldReader): CommandInvocation {

@@ -9,6 +9,7 @@ import { type Collection, collectionKindOf } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
 import type { LogOp, SessionOp } from "../log-op.ts";
 import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
+import { EncodedSet } from "../ops/encoded-set.ts";
 import { type RestoreOp, restoring } from "../ops/restore.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -88,7 +89,8 @@ export class Precomputations implements PrecomputedResults {
   }
 
   #haveLong(commands: readonly SessionOp[], claimed: WaitingCalls): boolean {
-    for (const { command } of commands) if (this.#takesLong(command, claimed)) return true;
+    for (const sent of commands)
+      if (!(sent instanceof EncodedSet) && this.#takesLong(sent.command, claimed)) return true;
     return false;
   }
 

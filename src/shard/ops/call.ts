@@ -23,7 +23,7 @@ export interface CallOp extends CommandInvocation {
   readonly type: "call";
 }
 
-const CALL = 30;
+export const CALL = 30;
 /** What a new collection takes at most besides its members. */
 const COLLECTION_BYTES = 500;
 /** What a text takes besides itself, with its share of a page. */

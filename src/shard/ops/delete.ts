@@ -1,5 +1,6 @@
 /** Log operations that delete keys by name. */
 
+import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { readKey, readKeys, writeKey, writeKeys } from "../../base/field-codec.ts";
 import { events } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
@@ -43,6 +44,13 @@ export const deleteOp: LogOpSpec<DeleteOp> = {
     return removed;
   },
 };
+
+/** As `deleteOp.write` for the key in argument 1. */
+export function encodeDelete(to: SpanWriter, args: ArgumentBytes): void {
+  to.u8(DELETE);
+  to.varint(1);
+  args.write(1, to);
+}
 
 /** Removes `key` if its version is `expectedVersion`. Reply: 1 or 0. */
 export interface DeleteIfVersionOp {

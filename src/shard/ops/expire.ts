@@ -1,5 +1,6 @@
 /** Log operations that set or remove the expiry of a key. */
 
+import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { unreachable } from "../../base/assert.ts";
 import { choiceAt, readKey, writeKey } from "../../base/field-codec.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
@@ -33,6 +34,14 @@ const CONDITIONS: readonly ExpireOp["condition"][] = [
   "if-earlier",
   "if-some-earlier",
 ];
+
+/** As `expireOp.write` for the key in argument 1, without a condition. */
+export function encodeExpire(to: SpanWriter, args: ArgumentBytes, ttlMs: number): void {
+  to.u8(EXPIRE);
+  to.u8(CONDITIONS.indexOf("always"));
+  args.write(1, to);
+  to.signed(ttlMs);
+}
 
 export const expireOp: LogOpSpec<ExpireOp> = withMoment<ExpireOp>(EXPIRE_WITH_MOMENT, {
   type: "expire",

@@ -1,5 +1,6 @@
 /** Log operations that add to a number stored as a string. */
 
+import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../base/float-text.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
@@ -53,6 +54,13 @@ export const incrementOp: LogOpSpec<IncrementOp> = {
     return sum;
   },
 };
+
+/** As `incrementOp.write` for the key in argument 1. */
+export function encodeIncrement(to: SpanWriter, args: ArgumentBytes, by: number): void {
+  to.u8(INCREMENT);
+  args.write(1, to);
+  to.signed(by);
+}
 
 /** Adds to a floating point number, absent = 0; the expiry stays. Reply: the sum as Redis prints it, or a fault. */
 export interface IncrementFloatOp {

@@ -1,3 +1,4 @@
+import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { unreachable } from "../../base/assert.ts";
 import { choiceAt, readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
@@ -27,13 +28,13 @@ export interface SetOp extends WithMoment {
   readonly returnOld: boolean;
 }
 
-const SET = 1;
+export const SET = 1;
 const SET_WITH_MOMENT = 90;
 /** Flags: bits 0-1 the condition, bit 2 `returnOld`, bits 3-4 how the expiry is given. */
 const CONDITIONS: readonly SetOp["condition"][] = ["always", "if-absent", "if-present", "if-version"];
 const RETURN_OLD = 0b0_0100;
 const WITH_KEPT_TTL = 0b0_1000;
-const WITH_TTL = 0b1_0000;
+export const WITH_TTL = 0b1_0000;
 const FLAGS_MAX = 0b1_1111;
 
 export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
@@ -100,6 +101,21 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     return op.returnOld ? [stored.version, old] : stored.version;
   },
 });
+
+/** As `setOp.write` for the key in argument 1 and the value in argument `valueIndex`. `ttlMs` is positive or {@link NO_TTL}. */
+export function encodeSet(
+  to: SpanWriter,
+  args: ArgumentBytes,
+  valueIndex: number,
+  ttlMs: number,
+  condition: Exclude<SetOp["condition"], "if-version">,
+): void {
+  to.u8(SET);
+  to.u8((condition === "always" ? 0 : CONDITIONS.indexOf(condition)) | (ttlMs === NO_TTL ? 0 : WITH_TTL));
+  args.write(1, to);
+  args.write(valueIndex, to);
+  if (ttlMs !== NO_TTL) to.varint(ttlMs);
+}
 
 /** The lock that a key-based client takes with `command`; null for any other write. */
 export function leaseTakenBy({ key, value, condition, ttlMs }: SetOp): string | null {

@@ -8,6 +8,7 @@ import { tailMask } from "./key-hasher.ts";
 import { HEADER_BYTES, keyBytesAt } from "./record.ts";
 import { NO_ADDRESS, offsetOf, type SegmentPool } from "./segment.ts";
 
+const CACHE_LINE_BYTES = 64;
 const PAGE_SLOTS = 4_096;
 const PAGE_SLOTS_MIN = 16;
 /** A fuller page is doubled or split. */
@@ -71,6 +72,36 @@ export class HashIndex {
       if (address === NO_ADDRESS) return NO_ADDRESS;
       if (slots[at] === hash && this.#hasKey(address, key, start, length)) return address;
     }
+  }
+
+  /**
+   * Reads the slots of the first `count` hashes and then their records, and overwrites the hashes. JavaScript has no prefetch instruction, but
+   * the processor overlaps the cache misses of a short loop whose iterations are independent.
+   */
+  prefetch(hashes: Int32Array, count: number): void {
+    let loaded = 0;
+    for (let index = 0; index < count; index++) {
+      const hash = hashes[index] as number;
+      const { slots, mask } = this.#pageOf(hash);
+      loaded ^= slots[(hash << 1) & mask] as number;
+    }
+    for (let index = 0; index < count; index++) {
+      const hash = hashes[index] as number;
+      const { slots, mask } = this.#pageOf(hash);
+      let at = (hash << 1) & mask;
+      while (slots[at] !== hash && slots[at + 1] !== NO_ADDRESS) at = (at + 2) & mask;
+      hashes[index] = slots[at + 1] as number;
+    }
+    for (let index = 0; index < count; index++) {
+      const address = hashes[index] as number;
+      if (address === NO_ADDRESS) continue;
+      const { bytes } = this.#pool.segmentOf(address);
+      const record = offsetOf(address);
+      loaded ^=
+        (bytes[record] as number) ^ (bytes[Math.min(record + CACHE_LINE_BYTES, bytes.length - 1)] as number);
+    }
+    // The compiler would remove loads whose result is unused.
+    hashes[0] = loaded;
   }
 
   /** Adds a key that is absent. */

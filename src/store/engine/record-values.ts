@@ -34,7 +34,7 @@ import { NO_ADDRESS, offsetOf, type Segment, type SegmentPool } from "./segment.
 import { ValueLog } from "./value-log.ts";
 
 /** A record keeps this much unused space, or a quarter of its value area, in case its value grows again. */
-const SLACK_BYTES = 24;
+export const SLACK_BYTES = 24;
 const DECODED_MAX = 256;
 
 class HeapCollection {

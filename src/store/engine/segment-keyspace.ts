@@ -26,6 +26,7 @@ import {
 } from "../memory-cost.ts";
 import { PreImageSnapshot } from "../pre-image-snapshot.ts";
 import { bytesOf, type StoredValue } from "../value-table.ts";
+import { ByteAccess } from "./byte-access.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
 import { HashIndex } from "./hash-index.ts";
 import { type HashSeed, KeyHasher } from "./key-hasher.ts";
@@ -54,6 +55,7 @@ const wanted = new DataView(wantedBytes.buffer);
 export class SegmentKeyspace implements Keyspace, Records {
   readonly computed = new ComputedIndex();
   readonly values: RecordValues;
+  readonly byBytes: ByteAccess;
   size = 0;
   keyBytes = 0;
   valueBytes = 0;
@@ -76,6 +78,15 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.#seed = seed;
     this.#hasher = new KeyHasher(seed);
     this.values = new RecordValues(this.#pool, this.#log);
+    this.byBytes = new ByteAccess({
+      hasher: this.#hasher,
+      pool: this.#pool,
+      index: this.#index,
+      expiries: this.#expiries,
+      values: this.values,
+      totals: this,
+      hasSnapshots: () => this.#snapshots.length !== 0,
+    });
   }
 
   get accountedBytes(): number {

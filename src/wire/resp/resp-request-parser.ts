@@ -9,10 +9,12 @@
  */
 
 import { Buffer } from "node:buffer";
+import { ArgumentBytes } from "../../base/argument-bytes.ts";
 import { readLatin1, readName } from "../../base/latin1.ts";
 import { listFor } from "../../base/short-list.ts";
 import { SpareBuffer } from "../spare-buffer.ts";
 import { splitInlineArguments } from "./inline-arguments.ts";
+import { allowsScan, NOT_SCANNED, scanRequest } from "./request-scan.ts";
 import { DEFAULT_RESP_PARSER_LIMITS, type RespParserLimits } from "./resp-limits.ts";
 
 const CR = 13;
@@ -34,10 +36,14 @@ const SPARE_BYTES_MIN = 256 * 1024;
 /** A length with more digits than this is too large in any case. */
 const DIGITS_MAX = 15;
 
+/** One for all parsers. */
+const scanned = new ArgumentBytes();
+
 /** Reads requests as clients send them: arrays of bulk strings, or inline. @see https://redis.io/docs/latest/develop/reference/protocol-spec */
 export class RespRequestParser {
   readonly #limits: RespParserLimits;
   readonly #onRequest: (args: string[]) => void;
+  readonly #onBytes: ((args: ArgumentBytes) => boolean) | null;
   /** The start of a line without its end yet. This is a copy, shorter than the line limit plus one chunk. */
   #carry: Buffer | null = null;
   #args: string[] = [];
@@ -53,8 +59,16 @@ export class RespRequestParser {
   readonly #spare = new SpareBuffer();
   #error: string | null = null;
 
-  /** `onRequest` gets each request in order, as a non-empty array that belongs to it. */
-  constructor(onRequest: (args: string[]) => void, limits: RespParserLimits = DEFAULT_RESP_PARSER_LIMITS) {
+  /**
+   * `onRequest` gets each request in order, as a non-empty array that belongs to it. `onBytes` is offered a small request first, if that lies
+   * within one chunk, and returns whether it has taken it.
+   */
+  constructor(
+    onRequest: (args: string[]) => void,
+    limits: RespParserLimits = DEFAULT_RESP_PARSER_LIMITS,
+    onBytes: ((args: ArgumentBytes) => boolean) | null = null,
+  ) {
+    this.#onBytes = allowsScan(limits) ? onBytes : null;
     this.#onRequest = onRequest;
     this.#limits = limits;
   }
@@ -73,6 +87,7 @@ export class RespRequestParser {
       input = Buffer.concat([this.#carry, input]);
       this.#carry = null;
     }
+    if (this.#onBytes !== null) scanned.attach(input);
     while (at < input.length) {
       const next = this.#step(input, at);
       if (next === FAILED) return this.#error;
@@ -95,7 +110,11 @@ export class RespRequestParser {
     if (this.#argsLeft > 0) {
       return this.#bulkBytes < 0 ? this.#bulkHeader(input, at) : this.#bulkBody(input, at);
     }
-    return input[at] === STAR ? this.#arrayHeader(input, at) : this.#inline(input, at);
+    if (input[at] !== STAR) return this.#inline(input, at);
+    const end = this.#onBytes === null || scanned.bytes !== input ? NOT_SCANNED : scanRequest(scanned, at);
+    if (end === NOT_SCANNED) return this.#arrayHeader(input, at);
+    if (this.#onBytes?.(scanned) !== true) this.#onRequest(stringsOf(scanned));
+    return end;
   }
 
   #arrayHeader(input: Buffer, at: number): number {
@@ -204,6 +223,13 @@ export class RespRequestParser {
     this.#body = null;
     return FAILED;
   }
+}
+
+function stringsOf(request: ArgumentBytes): string[] {
+  const args = listFor<string>(request.count);
+  args[0] = request.name;
+  for (let index = 1; index < request.count; index++) args[index] = request.stringAt(index);
+  return args;
 }
 
 /** The integer in `input` from `from` to `to`, parsed as strictly as in Redis; NaN if it is none. */

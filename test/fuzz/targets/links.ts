@@ -104,6 +104,9 @@ const structured = fc.anything({
 
 const CODECS = [
   codec("command", sessionCommand, written(encodeSessionOp), reading(decodeSessionOp)),
+  codec("command, with SET kept encoded", sessionCommand, written(encodeSessionOp), (bytes) =>
+    decodeSessionOp(new ByteReader(bytes), bytes),
+  ),
   codec("query", query, written(encodeQuery), decodeQuery),
   codec("reply", reply, written(encodeReply), reading(decodeReply), ["\x07\x01", "\x07\xff\xff\x03", "\x06"]),
   codec("raft", messages, written(encodeRaftMessage), (bytes) => decodeRaftMessage(bytes, 0, FROM, TO)),

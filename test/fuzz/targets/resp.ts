@@ -1,5 +1,8 @@
 /** Requests of Redis clients: valid ones come back as they were, and the cuts between chunks never change a result. */
+
 import { deepStrictEqual } from "node:assert";
+import type { ArgumentBytes } from "../../../src/base/argument-bytes.ts";
+import { argumentsAt } from "../../../src/wire/resp/request-scan.ts";
 import { RespRequestParser } from "../../../src/wire/resp/resp-request-parser.ts";
 import { shown, survives } from "../inputs/checks.ts";
 import { bytesOf, Dice } from "../inputs/dice.ts";
@@ -22,10 +25,17 @@ const WORDS = [
   " ",
 ];
 
-function parsed(input: string, chunks: readonly Buffer[]) {
+/** `byBytes`: every other small request is taken as offsets, and read from these. */
+function parsed(input: string, chunks: readonly Buffer[], byBytes = false) {
   return survives("RESP", input, null, () => {
     const requests: string[][] = [];
-    const parser = new RespRequestParser((args) => requests.push([...args]));
+    const takeBytes = (args: ArgumentBytes) =>
+      requests.length % 2 === 0 && requests.push(argumentsAt(args.text, args.offset)) > 0;
+    const parser = new RespRequestParser(
+      (args) => requests.push([...args]),
+      undefined,
+      byBytes ? takeBytes : null,
+    );
     let error: string | null = null;
     for (const chunk of chunks) error = parser.push(chunk);
     return { requests, error };
@@ -51,8 +61,14 @@ export const target: Target = {
       )
       .join("");
     deepStrictEqual(parsed(valid, dice.chunks(valid)), { requests, error: null });
+    deepStrictEqual(parsed(valid, dice.chunks(valid), true), { requests, error: null });
     for (let left = 50; left > 0; left--) {
       const input = dice.mutate(valid, WORDS);
+      deepStrictEqual(
+        parsed(input, dice.chunks(input), true),
+        parsed(input, [bytesOf(input)]),
+        `offsets change ${shown(input)}`,
+      );
       deepStrictEqual(
         parsed(input, dice.chunks(input)),
         parsed(input, [bytesOf(input)]),

@@ -9,7 +9,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The session is not asked whether a command was applied before: a retry increments twice.",
     edits: [
       {
-        file: "src/shard/cache-machine.ts",
+        file: "src/shard/sessions/session-commands.ts",
         find: "    const stored = session.replyTo(sequence);\n",
         replace: "    const stored = session.replyTo(sequence + this.#shard.options.sessionWindowMax);\n",
       },

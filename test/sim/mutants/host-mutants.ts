@@ -11,19 +11,19 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "index: a write is acknowledged that never happened.",
     edits: [
       {
-        file: "src/host/raft-group.ts",
+        file: "src/host/entry-waiters.ts",
         find: "waiter.index === entry.index && waiter.term === entry.term && results !== null",
         replace: "waiter.index === entry.index && results !== null",
       },
       {
-        file: "src/host/raft-group.ts",
-        find: "    const kept = this.#waiters.filter((waiter) => waiter.term === keptTerm);",
-        replace: "    const kept = this.#waiters;",
+        file: "src/host/entry-waiters.ts",
+        find: "    this.#waiters = this.#waiters.filter((waiter) => waiter.term === keptTerm);\n",
+        replace: "",
       },
       {
-        file: "src/host/raft-group.ts",
-        find: '    for (const waiter of waiters) for (const sink of waiter.sinks) sink.dropped("unknown");\n',
-        replace: "",
+        file: "src/host/entry-waiters.ts",
+        find: "...lost.flatMap(({ sinks }) => sinks)",
+        replace: "...lost.flatMap(() => [])",
       },
     ],
     world: "elections",

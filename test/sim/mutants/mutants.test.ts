@@ -29,6 +29,7 @@ const OTHER_FINDERS = [
   "scripts",
   "computed-values",
   "impatient-calls",
+  "pipelines",
   "feeds",
   "eventual-copies",
   "eventual-once",

@@ -57,6 +57,61 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["linearizability", "counters"],
   },
   {
+    name: "batched-reads-before-writes",
+    what: "The reads of a turn are sent before its writes, and miss writes that their program made earlier.",
+    edits: [
+      {
+        file: "src/routing/batches/lane-batches.ts",
+        find: '[...ofKind("write"), ...ofKind("read")]',
+        replace: '[...ofKind("read"), ...ofKind("write")]',
+      },
+    ],
+    world: "partitions",
+    options: { faults: ["pipelines", "isolation"] },
+    caughtBy: ["pipelines"],
+  },
+  {
+    name: "dissolved-batch-takes-new-numbers",
+    what: "The writes of a batch lose their sequence numbers when it is dissolved, and are applied a second time.",
+    edits: [
+      {
+        file: "src/routing/batches/request-batch.ts",
+        find: "      request.session = this.session;\n",
+        replace: "",
+      },
+    ],
+    world: "partitions",
+    caughtBy: ["linearizability", "counters"],
+  },
+  {
+    name: "failed-round-not-fenced",
+    what: "A node that has refused a write as a follower accepts the next one as the leader, ahead of the first.",
+    edits: [
+      {
+        file: "src/routing/round-fences.ts",
+        find: "    if (round <= failed) return true;\n",
+        replace: "",
+      },
+    ],
+    world: "partitions",
+    options: { faults: ["pipelines", "drain", "join", "isolation", "pause"] },
+    caughtBy: ["pipelines"],
+  },
+  {
+    name: "encoded-set-keeps-the-expiry",
+    what: "A SET that is applied from its bytes leaves the expiry of its key as it was.",
+    edits: [
+      {
+        file: "src/shard/ops/encoded-set.ts",
+        find: "    record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));\n",
+        replace:
+          "    if (expiresAtMs !== NEVER_MS) record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));\n",
+      },
+    ],
+    world: "partitions",
+    caughtBy: ["linearizability", "replicas-equal"],
+  },
+  {
     name: "own-writes-forgotten",
     what: "A replica that is behind what its own node has acknowledged answers local reads.",
     edits: [

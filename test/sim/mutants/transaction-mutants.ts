@@ -94,7 +94,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Whoever has no answer and repeats the change of two databases has it done once more on the shard that decides: they are as before there.",
     edits: [
       {
-        file: "src/shard/cache-machine.ts",
+        file: "src/shard/sessions/session-commands.ts",
         find: "      if (known !== undefined) return known;\n    }\n",
         replace:
           '      const isSwap = JSON.stringify(command).includes("swap-databases");\n' +

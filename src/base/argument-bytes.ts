@@ -1,0 +1,120 @@
+/**
+ * The arguments of one Redis request as offsets into the bytes that were received, so that a command can be encoded for the log without
+ * creating a string for any of them. One instance is reused for all requests, and is valid only while the request is being handled.
+ * @see docs/decisions/0048-byte-path.md
+ */
+import type { FieldWriter } from "./field-codec.ts";
+import { readLatin1, readName } from "./latin1.ts";
+
+/** A request with more arguments, or with more bytes, is parsed into strings. */
+export const BYTE_ARGUMENTS_MAX = 32;
+export const BYTE_REQUEST_BYTES_MAX = 8 * 1024;
+
+/** Longer numbers might not be exact after a conversion from seconds to milliseconds. */
+const DIGITS_MAX = 12;
+const ZERO = 48;
+const LOWER_CASE_BIT = 0x20;
+/** Above this length a native copy beats a loop, although it needs two views. */
+const LOOP_BYTES_MAX = 256;
+
+export interface SpanWriter extends FieldWriter {
+  /** As `latin1`, for `length` bytes at `start` of `view`. */
+  span(view: DataView, start: number, length: number): void;
+}
+
+/**
+ * Writes the log operation or query that the command's `run` would send for `args`. Returns false for any form that it does not handle,
+ * including every invalid one; what it has written is then discarded.
+ */
+export type ArgumentEncoder = (args: ArgumentBytes, to: SpanWriter) => boolean;
+
+export class ArgumentBytes {
+  /** Number of arguments, including the command's name. */
+  count = 0;
+  /** Offset of the first byte of the request. */
+  offset = 0;
+  readonly starts = new Int32Array(BYTE_ARGUMENTS_MAX);
+  readonly lengths = new Int32Array(BYTE_ARGUMENTS_MAX);
+  bytes: Uint8Array = new Uint8Array(0);
+  /** The same bytes. It extends to the end of their buffer, because hashing reads past the end of a key. */
+  view: DataView = new DataView(this.bytes.buffer);
+  #viewBytes = 0;
+  #text: string | null = null;
+
+  /** New bytes have been received. */
+  attach(bytes: Uint8Array): void {
+    this.#text = null;
+    if (bytes === this.bytes) return;
+    this.bytes = bytes;
+    this.view = new DataView(bytes.buffer, bytes.byteOffset);
+    this.#viewBytes = this.view.byteLength;
+  }
+
+  /** All received bytes as one binary string, with the same offsets. Unlike the bytes it stays valid. */
+  get text(): string {
+    this.#text ??= readLatin1(this.bytes, 0, this.bytes.length);
+    return this.#text;
+  }
+
+  startOf(index: number): number {
+    return this.starts[index] as number;
+  }
+
+  lengthOf(index: number): number {
+    return this.lengths[index] as number;
+  }
+
+  /** Whether {@link view} has the 4 bytes behind argument 1 that hashing reads. */
+  get isKeyPadded(): boolean {
+    return this.startOf(1) + this.lengthOf(1) + 4 <= this.#viewBytes;
+  }
+
+  get name(): string {
+    return readName(this.bytes, this.startOf(0), this.lengthOf(0));
+  }
+
+  stringAt(index: number): string {
+    return readLatin1(this.bytes, this.startOf(index), this.lengthOf(index));
+  }
+
+  /** Whether the argument is `word` in any case. `word` consists of lower-case letters. */
+  isWord(index: number, word: string): boolean {
+    if (this.lengthOf(index) !== word.length) return false;
+    const start = this.startOf(index);
+    for (let at = 0; at < word.length; at++)
+      if (((this.bytes[start + at] as number) | LOWER_CASE_BIT) !== word.charCodeAt(at)) return false;
+    return true;
+  }
+
+  /** The argument as a positive integer of up to 12 digits without a leading zero; 0 if it is anything else. */
+  positiveAt(index: number): number {
+    const start = this.startOf(index);
+    const length = this.lengthOf(index);
+    if (length > DIGITS_MAX || this.bytes[start] === ZERO) return 0;
+    let value = 0;
+    for (let at = start; at < start + length; at++) {
+      const digit = (this.bytes[at] as number) - ZERO;
+      if (digit < 0 || digit > 9) return 0;
+      value = value * 10 + digit;
+    }
+    return value;
+  }
+
+  /** Writes the argument as a key or value field. */
+  write(index: number, to: SpanWriter): void {
+    to.span(this.view, this.startOf(index), this.lengthOf(index));
+  }
+}
+
+/** Copies `length` bytes between ranges that do not overlap. */
+export function copyBytes(from: DataView, fromAt: number, to: DataView, toAt: number, length: number): void {
+  if (length > LOOP_BYTES_MAX) {
+    new Uint8Array(to.buffer, to.byteOffset + toAt, length).set(
+      new Uint8Array(from.buffer, from.byteOffset + fromAt, length),
+    );
+    return;
+  }
+  let at = 0;
+  for (; at + 4 <= length; at += 4) to.setInt32(toAt + at, from.getInt32(fromAt + at, true), true);
+  for (; at < length; at++) to.setUint8(toAt + at, from.getUint8(fromAt + at));
+}

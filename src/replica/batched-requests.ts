@@ -1,0 +1,92 @@
+/** Serves a batch of requests at the shard's leader: as a unit in the usual case, and otherwise one by one with the same outcomes. */
+import type { ShardId } from "../base/ids.ts";
+import type { AttemptSink, BatchSink, EncodedCommands } from "../contracts/attempt.ts";
+import type { RaftGroup } from "../host/raft-group.ts";
+import type { ReadSink } from "../host/state-machine.ts";
+import { ExpiredFirst } from "../shard/expired-first.ts";
+import type { Query } from "../shard/query.ts";
+import type { Reply } from "../shard/reply.ts";
+import { ByteViews } from "../wire/byte-views.ts";
+import { mayTakeLong } from "../wire/log-op-codec.ts";
+import type { ShardMachine } from "./shard-machine.ts";
+
+/** What a batch needs of the `ShardService`. */
+export interface SingleRequests {
+  group(shard: ShardId): RaftGroup<Reply> | undefined;
+  machine(shard: ShardId): ShardMachine | undefined;
+  propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void;
+  answers(query: Query): void;
+}
+
+/** Whether the leader has to estimate the work of any of the commands. */
+export function hasLongCommand(bytes: Uint8Array, { ends, count }: EncodedCommands): boolean {
+  for (let at = 0; at < count; at++)
+    if (mayTakeLong(bytes, at === 0 ? 0 : (ends[at - 1] as number))) return true;
+  return false;
+}
+
+export function proposeSingly(
+  service: SingleRequests,
+  shard: ShardId,
+  commands: EncodedCommands,
+  sink: BatchSink,
+): void {
+  const { bytes, ends, count } = commands;
+  const views = new ByteViews(bytes);
+  for (let at = 0; at < count; at++)
+    service.propose(
+      shard,
+      views.of(at === 0 ? 0 : (ends[at - 1] as number), ends[at] as number),
+      sink.split(),
+    );
+}
+
+/** A whole batch of such queries is little work. */
+export function isGet(query: Query): query is Extract<Query, { readonly type: "get" | "get-versioned" }> {
+  return query.type === "get" || query.type === "get-versioned";
+}
+
+/** GETs that share one confirmation of the leadership. */
+export class BatchRead implements ReadSink {
+  readonly #service: SingleRequests;
+  readonly #shard: ShardId;
+  readonly #queries: readonly Query[];
+  readonly #sink: BatchSink;
+  readonly #readSingly: (query: Query, sink: AttemptSink) => void;
+
+  /** `readSingly` answers a query whose read has been granted and that may have to wait. */
+  constructor(
+    service: SingleRequests,
+    shard: ShardId,
+    queries: readonly Query[],
+    sink: BatchSink,
+    readSingly: (query: Query, sink: AttemptSink) => void,
+  ) {
+    this.#service = service;
+    this.#shard = shard;
+    this.#queries = queries;
+    this.#sink = sink;
+    this.#readSingly = readSingly;
+  }
+
+  granted(): void {
+    const group = this.#service.group(this.#shard);
+    const machine = this.#service.machine(this.#shard);
+    if (group === undefined || machine === undefined || !group.isReadyLeader) {
+      this.dropped("not-leader");
+      return;
+    }
+    const nowMs = group.machineClock.nowMs();
+    const { cache } = machine;
+    for (const query of this.#queries) {
+      this.#service.answers(query);
+      const reply = cache.hasToWait(query) ? undefined : cache.query(query, nowMs);
+      if (reply === undefined || reply instanceof ExpiredFirst) this.#readSingly(query, this.#sink.split());
+      else this.#sink.answered(reply, cache.appliedIndex);
+    }
+  }
+
+  dropped(why: "not-leader"): void {
+    for (let left = this.#queries.length; left > 0; left--) this.#sink.dropped(why);
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * The byte path of one connection. A frequent command on one key is encoded from the received bytes into its shard's batch, and waits in a
+ * ring; a local GET is copied from the store to the output. No string and no object is created for either.
+ *
+ * The path only ever declines: a request that is invalid, needs a permission check, has to wait, or comes from a connection in any special
+ * state takes the general path, which alone produces errors.
+ * @see docs/decisions/0048-byte-path.md
+ */
+import type { ArgumentBytes } from "../../base/argument-bytes.ts";
+import { DATABASE_MARK_START } from "../../base/databases.ts";
+import type { ShardId } from "../../base/ids.ts";
+import type { ByteCommand } from "../../commands/command-spec.ts";
+import type { ByteRequests } from "../../contracts/request-api.ts";
+import { arityAllows } from "../../shard/execution/command-metadata.ts";
+import { argumentsAt } from "../../wire/resp/request-scan.ts";
+import type { RespWriter } from "../../wire/resp/resp-writer.ts";
+import type { Client } from "../client.ts";
+import type { CommandEntry } from "../command-table.ts";
+import { Request } from "../request.ts";
+import type { RequestQueue } from "../request-queue.ts";
+import { LocalReplies } from "./local-replies.ts";
+import { RequestRing, type RingOwner, type RingSlot } from "./request-ring.ts";
+
+/** A write searches the ring for reads of its key. Behind more requests than this, the queue's table is faster. */
+const SEARCHED_MAX = 128;
+/** Local reads are not timed one by one, so a lower threshold for slow commands needs the general path. */
+const SLOW_MS_MIN = 5;
+
+export interface BytePathOwner {
+  /** Bytes that the connection's writer may hold before replies have to wait. */
+  readonly writerBytesMax: number;
+  /** Calls {@link BytePath.deliver} and writes the output at the end of this turn. */
+  advanceLater(): void;
+  /** Adds a request to the queue that is already running. */
+  adopt(request: Request): void;
+}
+
+export class BytePath implements RingOwner {
+  readonly #client: Client;
+  readonly #queue: RequestQueue;
+  readonly #writer: RespWriter;
+  readonly #owner: BytePathOwner;
+  readonly #ring = new RequestRing(this);
+  readonly #localReplies: LocalReplies;
+  /** Of the bytes that are being parsed. */
+  #arrivedMs = 0;
+  #writerBytesMax = 0;
+  /** Replies that are written and not yet counted. They are all to one command, and their requests arrived together. */
+  #uncounted = 0;
+  #uncountedEntry: CommandEntry | null = null;
+  #uncountedSinceMs = 0;
+
+  constructor(client: Client, queue: RequestQueue, writer: RespWriter, owner: BytePathOwner) {
+    this.#client = client;
+    this.#queue = queue;
+    this.#writer = writer;
+    this.#owner = owner;
+    this.#localReplies = new LocalReplies(writer);
+  }
+
+  /** Requests whose replies are not written yet. */
+  get size(): number {
+    return this.#ring.size;
+  }
+
+  /** Received bytes are about to be parsed. */
+  beginInput(arrivedMs: number): void {
+    this.#arrivedMs = arrivedMs;
+    this.#writerBytesMax = this.#owner.writerBytesMax;
+  }
+
+  /** They have been parsed. */
+  endInput(): void {
+    if (this.#uncounted === 0) return;
+    this.#localReplies.flush();
+    this.#count(performance.now());
+    this.#owner.advanceLater();
+  }
+
+  /** Starts the request in `args`. Returns false, with no effect, if it has to take the general path. */
+  take(args: ArgumentBytes): boolean {
+    const client = this.#client;
+    if (this.#queue.size !== 0 || args.count < 2 || !isPlain(client)) return false;
+    const { commands, shardApi, turns } = client.services;
+    const entry = commands.find(args.name);
+    const requests = shardApi.byBytes;
+    if (entry?.bytes == null || requests === undefined || !arityAllows(entry.arity, args.count)) return false;
+    const keyStart = args.startOf(1);
+    const keyEnd = keyStart + args.lengthOf(1);
+    if (keyStart === keyEnd || args.bytes[keyStart] === DATABASE_MARK_START) return false;
+    if (!requests.isReady || this.#writer.length > this.#writerBytesMax) return false;
+    if (!this.#queue.admitsBeside(this.#ring.size, args.count)) return false;
+    turns.begins("command", entry.name);
+    const shard = shardApi.shardMap.shardOfKeyIn(args.text, keyStart, keyEnd);
+    const isTaken =
+      entry.writes || client.consistency === "linearizable"
+        ? this.#send(requests, shard, entry, entry.bytes, args)
+        : entry.bytes.readsString === true && this.#readLocally(requests, shard, entry, args);
+    if (isTaken) client.lastCommand = entry.name;
+    return isTaken;
+  }
+
+  /** Must be called before the queue takes a request, and before the connection ends. */
+  handOver(): void {
+    this.endInput();
+    this.#ring.handOver();
+  }
+
+  /** Writes the replies that are due. */
+  deliver(): void {
+    const ring = this.#ring;
+    if (ring.first?.isSettled !== true) return;
+    const nowMs = performance.now();
+    const startedMsMin = nowMs - this.#slowMs;
+    const writerBytesMax = this.#owner.writerBytesMax;
+    for (let slot: RingSlot | null = ring.first; slot?.isSettled === true; slot = ring.first) {
+      if (slot.startedMs <= startedMsMin || this.#writer.length > writerBytesMax) break;
+      slot.form(this.#writer, slot.value);
+      this.#noteWritten(slot.entry, slot.startedMs, nowMs);
+      ring.shift();
+    }
+    this.#count(nowMs);
+    // The general path logs slow requests and holds replies back.
+    if (ring.first?.isSettled === true) ring.handOver();
+  }
+
+  onHeadSettled(): void {
+    this.#owner.advanceLater();
+  }
+
+  noteReply(bytes: number): void {
+    this.#queue.noteAnswerSize(bytes);
+  }
+
+  adopt({ entry, source, offset, startedMs, form }: RingSlot): Request {
+    const request = new Request(this.#client, entry, argumentsAt(source, offset), startedMs, this.#queue);
+    request.form = form;
+    this.#owner.adopt(request);
+    return request;
+  }
+
+  /** The shortest time of a request that some log records. */
+  get #slowMs(): number {
+    const { slowLog, latency } = this.#client.services;
+    return Math.min(slowLog.slowMs, latency.thresholdMs);
+  }
+
+  #send(
+    requests: ByteRequests,
+    shard: ShardId,
+    entry: CommandEntry,
+    command: ByteCommand,
+    args: ArgumentBytes,
+  ): boolean {
+    const ring = this.#ring;
+    const { services } = this.#client;
+    if (command.needsPlainLists === true && services.settings.encodings.compressDepth !== 0) return false;
+    if (!services.shardApi.allows(entry.since)) return false;
+    const followsReads = entry.writes && ring.reads !== 0;
+    const keyHash = !entry.writes || followsReads ? keyHashOf(args) : 0;
+    // A read must not see a later write of its own connection.
+    if (followsReads && (ring.size > SEARCHED_MAX || ring.isReading(keyHash))) return false;
+    const slot = ring.free;
+    if (!requests.send(shard, entry.writes, command.encode, args, services.requestTimeoutMs, slot))
+      return false;
+    slot.entry = entry;
+    slot.form = command.form;
+    slot.source = args.text;
+    slot.offset = args.offset;
+    slot.startedMs = this.#arrivedMs;
+    slot.keyHash = keyHash;
+    ring.push();
+    return true;
+  }
+
+  #readLocally(requests: ByteRequests, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
+    if (this.#ring.size !== 0 || this.#slowMs < SLOW_MS_MIN || !args.isKeyPadded) return false;
+    if (!requests.readString(shard, args, this.#localReplies)) return false;
+    this.#noteWritten(entry, this.#arrivedMs, this.#arrivedMs);
+    return true;
+  }
+
+  #noteWritten(entry: CommandEntry, startedMs: number, nowMs: number): void {
+    if (entry !== this.#uncountedEntry || startedMs !== this.#uncountedSinceMs) {
+      this.#count(nowMs);
+      this.#uncountedEntry = entry;
+      this.#uncountedSinceMs = startedMs;
+    }
+    this.#uncounted++;
+  }
+
+  #count(nowMs: number): void {
+    const entry = this.#uncountedEntry;
+    if (this.#uncounted === 0 || entry === null) return;
+    const { stats, times } = this.#client.services;
+    const tookMs = nowMs - this.#uncountedSinceMs;
+    stats.recordBytePath(entry, tookMs, this.#uncounted);
+    times.recordMany(entry.name, tookMs, this.#uncounted);
+    this.#uncounted = 0;
+  }
+}
+
+/** Whether nothing about the connection changes how a command on one key runs or is answered. */
+function isPlain(client: Client): boolean {
+  return (
+    client.user.isUnrestricted &&
+    client.transaction === null &&
+    client.subscriber === null &&
+    client.tracking === null &&
+    client.replica === null &&
+    client.replyMode === "on" &&
+    client.database === 0 &&
+    !client.wantsDatabase &&
+    client.order === "shard" &&
+    client.services.monitors.size === 0
+  );
+}
+
+/** FNV-1a of the key, as a small integer. A collision only sends a write to the general path. */
+function keyHashOf(args: ArgumentBytes): number {
+  const { bytes } = args;
+  const end = args.startOf(1) + args.lengthOf(1);
+  let hash = 0x811c9dc5 | 0;
+  for (let at = args.startOf(1); at < end; at++) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193);
+  return hash >> 2;
+}

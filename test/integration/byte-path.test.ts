@@ -1,0 +1,152 @@
+/**
+ * The byte path against the general path on real nodes. A user with any restriction never takes the byte path, so the same pipelines, sent
+ * by such a user on other keys, must get the same bytes back.
+ */
+import { expect, onTestFinished, test } from "vitest";
+import { Random } from "../../src/base/random.ts";
+import { pick } from "../fuzz/commands/generator.ts";
+import { encodeRequest, RespTestClient } from "../server/resp-client.ts";
+import { TestCluster } from "./harness.ts";
+
+const USUAL = [
+  "GET K",
+  "GET K",
+  "get K",
+  "SET K V",
+  "SET K V",
+  "set K V",
+  "SET K V NX",
+  "SET K V xx EX 1000",
+  "SETEX K 1000 V",
+  "SETNX K V",
+  "DEL K",
+  "EXISTS K",
+  "INCR N",
+  "DECRBY N 3",
+  "GET N",
+  "EXPIRE K 1000",
+  "HSET H f V",
+  "HGET H f",
+  "HGETALL H",
+  "HDEL H f",
+  "RPUSH L V",
+  "LPOP L",
+];
+const UNUSUAL = [
+  "INCR K",
+  "GET H",
+  "HGET K f",
+  "SET H V",
+  "DEL H N",
+  "SET K V EX 0",
+  "SET K V GET",
+  "GET",
+  "PING",
+  "PERSIST K",
+  "MGET K N",
+  "NOSUCH K",
+  "MULTI;SET K V;GET K;EXEC",
+  "SELECT 1;SET K V;GET K;SELECT 0",
+  "CLIENT REPLY SKIP;SET K V",
+  "READONLY",
+  "READWRITE",
+];
+
+function drawPipeline(random: Random) {
+  const isUsual = random.nextBelow(2) === 0;
+  return Array.from({ length: random.nextBetween(1, 40) }, () => {
+    const line = pick(random, isUsual || random.nextBelow(6) !== 0 ? USUAL : UNUSUAL);
+    const key = random.nextBelow(12);
+    const length = pick(random, isUsual ? [0, 3, 64, 64, 64, 600] : [3, 64, 999, 1_000, 7_000, 50_000]);
+    return { line, key, value: String.fromCharCode(random.nextBelow(256)).repeat(length) };
+  });
+}
+
+async function play(client: RespTestClient, prefix: string, pipeline: ReturnType<typeof drawPipeline>) {
+  const requests = pipeline.flatMap(({ line, key, value }) =>
+    line.split(";").map((command) => {
+      const argumentOf = (word: string) =>
+        word === "V" ? value : /^[KNHL]$/.test(word) ? `${prefix}${word}${key}` : word;
+      return encodeRequest(...command.split(" ").map(argumentOf));
+    }),
+  );
+  client.write(requests.join("") + encodeRequest("ECHO", "end"));
+  const replies: string[] = [];
+  while (replies.at(-1) !== "$3\r\nend\r\n") replies.push((await client.rawReply()).replaceAll(prefix, ""));
+  return replies;
+}
+
+async function connect(port: number) {
+  const client = await RespTestClient.open(port);
+  onTestFinished(() => client.destroy());
+  return client;
+}
+
+async function infoNumber(client: RespTestClient, section: string, pattern: RegExp) {
+  return Number(pattern.exec(String(await client.ask("INFO", section)))?.[1] ?? 0);
+}
+
+const onBytePath = (client: RespTestClient) => infoNumber(client, "stats", /crema_byte_path_commands:(\d+)/);
+
+test("both paths give the same replies, and count and log their commands alike", async () => {
+  const cluster = new TestCluster();
+  const [, node] = await cluster.start(3, { shards: "4", "slow-request": "0" });
+  const [bytes, general] = [await connect(node.respPort), await connect(node.respPort)];
+  await bytes.ask("ACL", "SETUSER", "restricted", "on", ">password", "~*", "+@all", "-lolwut");
+  await general.ask("AUTH", "restricted", "password");
+  const random = new Random(0, 48);
+  const setCalls = () => infoNumber(bytes, "commandstats", /cmdstat_set:calls=(\d+)/);
+  for (let round = 0; round < 150; round++) {
+    if (round === 75) for (const client of [bytes, general]) await client.ask("HELLO", "3");
+    const pipeline = drawPipeline(random);
+    const [before, callsBefore] = [await onBytePath(bytes), await setCalls()];
+    const expected = await play(general, "<general>", pipeline);
+    const callsBetween = await setCalls();
+    expect(await onBytePath(bytes)).toBe(before);
+    expect(await play(bytes, "<bytes-->", pipeline)).toEqual(expected);
+    expect((await setCalls()) - callsBetween).toBe(callsBetween - callsBefore);
+  }
+
+  await bytes.ask("READWRITE");
+  const before = await onBytePath(bytes);
+  expect(await bytes.ask("INCR", "counted")).toBe(1);
+  expect(await bytes.ask("GET", "counted")).toBe("1");
+  await bytes.ask("READONLY");
+  await expect
+    .poll(async () => [await bytes.ask("GET", "counted"), (await onBytePath(bytes)) - before > 2])
+    .toEqual(["1", true]);
+
+  await bytes.ask("CONFIG", "SET", "slowlog-log-slower-than", "0");
+  await bytes.ask("set", "slow", "value", "Ex", "100");
+  await bytes.ask("GET", "slow");
+  const logged = await bytes.ask("SLOWLOG", "GET", "2");
+  expect(logged.map((entry) => entry[3])).toEqual([
+    ["GET", "slow"],
+    ["set", "slow", "value", "Ex", "100"],
+  ]);
+});
+
+test("a client that stops sending gets all its replies, and one that does not read them is held back", async () => {
+  const [node] = await new TestCluster().start(1, { shards: "4" });
+  const [client, observer] = [await connect(node.respPort), await connect(node.respPort)];
+  for (let count = 0; count < 400; count++) await client.ask("INCR", "warm");
+  client.socket.end(encodeRequest("INCR", "n").repeat(20));
+  expect(await client.untilClosed()).toBe(Array.from({ length: 20 }, (_, at) => `:${at + 1}\r\n`).join(""));
+
+  const value = "v".repeat(16_000);
+  await observer.ask("SET", "k", value);
+  const reader = await connect(node.respPort);
+  await reader.ask("READONLY");
+  reader.socket.pause();
+  reader.write(encodeRequest("GET", "k").repeat(2_500));
+  const outputBytes = async () =>
+    Math.max(
+      ...[...String(await observer.ask("CLIENT", "LIST")).matchAll(/omem=(\d+)/g)].map(([, bytes]) =>
+        Number(bytes),
+      ),
+    );
+  await expect.poll(outputBytes).toBeGreaterThan(1_000_000);
+  expect(await outputBytes()).toBeLessThan(5_000_000);
+  reader.socket.resume();
+  for (let left = 2_500; left > 0; left--) expect((await reader.reply()) === value).toBe(true);
+});

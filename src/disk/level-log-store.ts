@@ -191,6 +191,10 @@ export class LevelLogStore implements LogStore {
     this.#append(changes, done);
   }
 
+  startWriting(): void {
+    this.#queue.start();
+  }
+
   beginCheckpoint(group: GroupId): CheckpointWriter {
     this.#counters.checkpointsBegun++;
     return this.#files.begin(group);

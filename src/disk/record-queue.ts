@@ -106,6 +106,11 @@ export class RecordQueue {
     this.#schedule();
   }
 
+  /** Begins to write what waits now instead of at the end of the turn. */
+  start(): void {
+    if (this.#failure === null) void this.#drain();
+  }
+
   /** Removes the records `from` .. `to - 1`, some at a time, between the writes. */
   remove(from: number, to: number): Promise<void> {
     if (this.#failure !== null || this.#closed) return Promise.reject(this.#refusal());

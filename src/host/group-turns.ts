@@ -155,7 +155,11 @@ export class GroupTurns {
         this.#parts.fail(group, error);
       }
     }
-    if (writes.length > 0) this.#write(writes, receipts);
+    if (writes.length > 0) {
+      this.#write(writes, receipts);
+      // The sync overlaps with applying and sending.
+      this.#parts.store.startWriting?.();
+    }
     this.#apply(dirty, deadlineMs);
     dirty.length = 0;
     this.#served = dirty;
@@ -204,7 +208,8 @@ export class GroupTurns {
     const ready = group.raft.ready();
     this.#parts.probe?.ready(group, ready);
     const checkpoint = group.takeReady(ready);
-    for (const message of ready.messages) this.#outbox.post(group.id, message);
+    for (const message of ready.messages)
+      if (!group.acks.isRepeated(message)) this.#outbox.post(group.id, message);
     for (const node of ready.snapshotsWanted) this.#parts.onSnapshotWanted(group.id, node);
     const { persist } = ready;
     if (persist !== null) this.#countEntries(group, persist.entries);
@@ -254,7 +259,7 @@ export class GroupTurns {
         } catch (thrown) {
           this.#parts.fail(group, thrown);
         }
-        if (!group.closed) this.mark(group);
+        if (!group.closed && group.raft.hasReady()) this.mark(group);
       }
     });
   }

@@ -355,7 +355,7 @@ export class MultiRaft {
     } catch (error) {
       this.#fail(group, error);
     }
-    this.markDirty(id);
+    if (!group.closed) this.#turns.mark(group);
   }
 
   /**
@@ -437,6 +437,7 @@ export class MultiRaft {
     for (const group of this.#groups.values()) {
       if (this.#store.durable) group.lookAtCheckpoint();
       if (this.#standing !== "leads") group.handOver();
+      group.acks.tick();
       if (group.raft.quiesced) continue;
       this.#guarded(group, () => group.raft.tick());
       if (group.raft.hasReady() || group.holdsCommands) this.markDirty(group.id);

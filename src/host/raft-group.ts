@@ -4,6 +4,7 @@
  * A command enters by `submit`, shares one entry with all others of its turn, and leaves through its sink when that very
  * entry (same index AND same term) is applied. A waiter is never answered by another leader's entry.
  */
+
 import type { GroupId, LogIndex, NodeId } from "../base/ids.ts";
 import { logIndex, SYSTEM_GROUP } from "../base/ids.ts";
 import type { LateResult } from "../base/late-result.ts";
@@ -25,6 +26,7 @@ import type { GroupObserver as Observer } from "./observers.ts";
 import type { HostOptions } from "./options.ts";
 import { EntryGuard, type Halt } from "./quarantine/entry-guard.ts";
 import { isSkipRecord, NO_COMMANDS } from "./quarantine/skip-record.ts";
+import { RepeatedAcks } from "./repeated-acks.ts";
 import { isShortOfSpace, type Standing } from "./standing.ts";
 import type { OutcomeSink, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
 import { Succession } from "./succession.ts";
@@ -66,6 +68,7 @@ export class RaftGroup<Result> {
   #awaitsSuccessor = false;
   /** Waits to be served by its host; the host's own mark. */
   isDirty = false;
+  readonly acks = new RepeatedAcks();
   /** Messages that other replicas have sent to this one. */
   messagesStepped = 0;
   /** Indexes of snapshots being sent: the log behind the oldest is kept for their receivers. */

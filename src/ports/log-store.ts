@@ -135,6 +135,8 @@ export interface LogStore {
   load(): Promise<StoredPast>;
   /** Makes one turn's writes of all groups durable, atomically and with one sync. */
   write(writes: readonly GroupWrite[], done: StoreDone): void;
+  /** A hint that this turn will probably write nothing more, so a store that gathers the writes of a turn may begin now. */
+  startWriting?(): void;
   /** Begins a checkpoint of `group` for a later `write` or `checkpoint`. Only in durable mode. */
   beginCheckpoint(group: GroupId): CheckpointWriter;
   /**

@@ -189,6 +189,8 @@ describe("what callers of a node were told", () => {
   test("is asked of a leader of release 0.1.0, which does not tell how far it is, until another one leads", async () => {
     await stored("released", "old");
     const { leader, follower } = rolesFor("released");
+    // Before cluster version 3 requests are sent singly.
+    const singly = vi.spyOn(follower.version, "allows").mockImplementation((needed) => needed < 3);
     const respond = vi
       .spyOn(leader.forwarding, "respond")
       .mockImplementation((channel, { number, value }) => {
@@ -204,6 +206,7 @@ describe("what callers of a node were told", () => {
     expect(await cluster.settle(follower.cache.get("released"))).toBe("new");
     expect(follower.cache.peek("released")).toBeUndefined();
     respond.mockRestore();
+    singly.mockRestore();
     expect(await cluster.settle(follower.cache.get("released"))).toBe("new");
     expect(follower.cache.peek("released")).toBe("new");
   });

@@ -9,9 +9,10 @@
  *  - Once: a write keeps its session and sequence over all attempts, and the shard applies a sequence once. It goes on
  *    under another session only when no earlier attempt can have been applied.
  */
+
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import { type GroupId, groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
+import type { NodeId, ShardId } from "../base/ids.ts";
 import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
 import { replySizeError } from "../replica/request-limits.ts";
@@ -21,6 +22,7 @@ import { type BatchLane, LaneBatches } from "./batches/lane-batches.ts";
 import type { BatchKind, RequestBatch } from "./batches/request-batch.ts";
 import type { RequestEncoder } from "./forwarding.ts";
 import type { LaneDeps } from "./lane-deps.ts";
+import { LeaderSearch } from "./leader-search.ts";
 import { LocalReads } from "./local-reads.ts";
 import {
   busyError,
@@ -35,20 +37,12 @@ import { RequestList } from "./request-list.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
 
-/** Routes tried at once one after the other; then the lane waits for news or the next sweep. */
-const HOPS_AT_ONCE_MAX = 3;
-
-/** Sweeps without any answer, while requests are in flight, until the leader is doubted. */
-const SILENT_SWEEPS_MAX = 12;
-/** After so many, and again and again, another replica is asked who leads: a node without one hears of a new leader late. */
-const CALM_SWEEPS = 4;
-
 const writer = new ByteWriter(4_096);
 
 export class ShardLane implements BatchLane, RequestEncoder {
   readonly shard: ShardId;
   readonly localReads: LocalReads;
-  readonly #group: GroupId;
+  readonly #search: LeaderSearch;
   readonly #node: LaneDeps;
   readonly #session = new SenderSession();
   #opening: PendingRequest | null = null;
@@ -60,15 +54,16 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #lacksRoom = false;
   /** Counts how often everything unanswered was sent from the beginning. */
   #round = 0;
-  #hopsAtOnce = 0;
-  #silentSweeps = 0;
-  #probes = 0;
+  /** Requests are being handed out. A synchronous refusal may make its caller add another, which must not overtake the rest. */
+  #isSending = false;
+  /** Some requests wait to be sent although the lane has not stalled. */
+  #hasUnsent = false;
   /** Where the requests in flight went. */
   #target: NodeId | null = null;
 
   constructor(shard: ShardId, node: LaneDeps) {
     this.shard = shard;
-    this.#group = groupOfShard(shard);
+    this.#search = new LeaderSearch(shard, node);
     this.#node = node;
     this.localReads = new LocalReads(node.shards);
     this.#batches = new LaneBatches(this, this.#session, this.#pending, node.batching);
@@ -132,7 +127,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Sends it where the others went. If somebody else leads by now, all go there, oldest first. */
   #dispatch(request: PendingRequest): void {
     if (this.#stalled || this.#opening !== null) return;
-    const target = this.#route();
+    this.#hasUnsent ||= this.#isSending;
+    if (this.#hasUnsent) return;
+    const target = this.#search.route();
     if (target === null || (this.#target !== null && target !== this.#target && this.#pending.size > 1)) {
       this.#resume();
     } else if (!this.#send(request, target)) {
@@ -142,8 +139,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** As {@link #dispatch}, but unless the batch can follow the others at once, it is dissolved. */
   dispatchBatch(batch: RequestBatch): void {
-    const isUsual = !this.#stalled && this.#opening === null;
-    const target = isUsual ? this.#route() : null;
+    const isUsual = !this.#stalled && this.#opening === null && !this.#isSending && !this.#hasUnsent;
+    const target = isUsual ? this.#search.route() : null;
     if (target === null || target !== (this.#target ?? target)) {
       this.#batches.dissolve();
       if (isUsual) this.#resume();
@@ -151,14 +148,26 @@ export class ShardLane implements BatchLane, RequestEncoder {
     }
     this.#target = target;
     batch.round = this.#round;
-    if (batch.send(this.#node, target)) return;
+    this.#isSending = true;
+    const isSent = batch.send(this.#node, target);
+    this.#isSending = false;
+    if (isSent) return;
     this.#batches.dissolve();
     this.#stallForRoom();
   }
 
+  noteUnsent(): void {
+    this.#hasUnsent = true;
+  }
+
+  sendUnsent(): void {
+    if (!this.#hasUnsent || this.#isSending || this.#stalled || this.#opening !== null) return;
+    this.#lacksRoom = true;
+    this.#resume();
+  }
+
   onBatchedReply(kind: BatchKind, index: number): void {
-    this.#hopsAtOnce = 0;
-    this.#silentSweeps = 0;
+    this.#search.onReply();
     if (kind === "write") this.localReads.floor.acknowledged(index);
     if (this.#pending.size === 0) this.#rest();
   }
@@ -169,9 +178,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
    */
   routeChanged(): void {
     if (this.#pending.size === 0 && this.#opening === null) return;
-    const target = this.#route();
+    const target = this.#search.route();
     if (target === null || (target === this.#target && !this.#stalled)) return;
-    if (this.#hopsAtOnce++ < HOPS_AT_ONCE_MAX) this.#resume();
+    if (this.#search.mayHop()) this.#resume();
     else this.#stall();
   }
 
@@ -183,18 +192,12 @@ export class ShardLane implements BatchLane, RequestEncoder {
       if (request.isPersistent && request.uncertain > 0) request.outliveDeadline();
       else this.#finish(request, null, this.#lateError(request));
     }
-    this.#hopsAtOnce = 0;
+    this.#search.onSweep();
     for (const request of this.localReads.takeLate()) this.#dispatch(request);
+    const leader = this.#target;
     if (this.#stalled) this.#tryAgain();
-    else if (this.#pending.size > 0 && this.#target !== null) this.#noticeSilence(this.#target);
-  }
-
-  /** `leader` has answered nothing since the last sweep. */
-  #noticeSilence(leader: NodeId): void {
-    if (++this.#silentSweeps % CALM_SWEEPS === 0) this.#askBeside(leader);
-    if (this.#silentSweeps < SILENT_SWEEPS_MAX) return;
-    this.#silentSweeps = 0;
-    this.#node.leaderSilent(this.shard, leader);
+    else if (this.#pending.size > 0 && leader !== null)
+      this.#search.onSilence(leader, () => this.#askBeside(leader));
   }
 
   /** One that was never sent because others filled the link has not missed a leader. */
@@ -204,8 +207,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   onReply(request: PendingRequest, reply: Reply, index: number): void {
     if (request.finished) return;
-    this.#hopsAtOnce = 0;
-    this.#silentSweeps = 0;
+    this.#search.onReply();
     if (request === this.#opening) {
       this.#opened(reply);
     } else if (reply instanceof ErrorReply && reply.code === "session-expired") {
@@ -289,7 +291,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** Nobody to send to, and nobody can be elected: whoever asked is better told now than at the deadline. */
   #tryAgain(): void {
-    const loss = this.#route() === null ? this.#node.quorumLoss(this.shard) : null;
+    const loss = this.#search.route() === null ? this.#node.quorumLoss(this.shard) : null;
     if (loss === null) this.#resume();
     else this.#refuseWithoutQuorum(noQuorumError(this.shard, loss));
   }
@@ -329,21 +331,14 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#lacksRoom = true;
   }
 
-  /** Whom to send to: this node when it leads, else the leader it has heard of when the link is up. */
-  #route(): NodeId | null {
-    if (this.#node.shards.group(this.shard)?.isLeader === true) return this.#node.self;
-    const { leader } = this.#node.leaders.get(this.#group);
-    if (leader === null || leader === this.#node.self) return null;
-    return this.#node.channel(leader) === null ? null : leader;
-  }
-
   /**
    * Sends everything unanswered again, in order, to the leader, or the rest of it, if only the link was full; or asks one replica after the
    * other who leads.
    */
   #resume(): void {
     this.#batches.dissolve();
-    const target = this.#route();
+    this.#hasUnsent = false;
+    const target = this.#search.route();
     if (target === null) {
       this.#stall();
       this.#probe();
@@ -358,12 +353,16 @@ export class ShardLane implements BatchLane, RequestEncoder {
       return;
     }
     const round = this.#round;
+    const wasSending = this.#isSending;
+    this.#isSending = true;
     for (const request of this.#pending.select(
       ({ inFlight, round: sent }) => inFlight === 0 || sent !== round,
     )) {
-      if (this.#stalled) return;
+      if (this.#stalled) break;
       if (!request.finished && !this.#send(request, target)) this.#stallForRoom();
     }
+    this.#isSending = wasSending;
+    this.sendUnsent();
   }
 
   /**
@@ -376,8 +375,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     if (request === null || request.inFlight > 0) return;
     // No majority can confirm anything: some replica may be new enough by itself.
     if (isLost) request.confirmedFrom = 0;
-    const others = this.#node.replicas(this.shard).filter((node) => node !== this.#node.self);
-    const target = others[this.#probes++ % Math.max(1, others.length)];
+    const target = this.#search.nextReplica(null);
     // The replica may have fenced this round when it refused an earlier probe.
     this.#round++;
     if (target !== undefined) this.#send(request, target);
@@ -387,10 +385,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #askBeside(leader: NodeId): void {
     this.#batches.dissolve();
     const request = this.#opening ?? this.#pending.first;
-    const others = this.#node
-      .replicas(this.shard)
-      .filter((node) => node !== this.#node.self && node !== leader);
-    const asked = others[this.#probes++ % Math.max(1, others.length)];
+    const asked = this.#search.nextReplica(leader);
     if (request === null || asked === undefined) return;
     this.#send(request, asked);
     this.#target = leader;
@@ -484,6 +479,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #rest(): void {
     this.#round++;
     this.#stalled = false;
+    this.#hasUnsent = false;
     this.#target = null;
     if (this.#opening !== null) this.#opening.finished = true;
     this.#opening = null;

@@ -150,3 +150,14 @@ test("a client that stops sending gets all its replies, and one that does not re
   reader.socket.resume();
   for (let left = 2_500; left > 0; left--) expect((await reader.reply()) === value).toBe(true);
 });
+
+test("a bulk load into a node that has just started loses no write", async () => {
+  const [node] = await new TestCluster().start(1, { "request-timeout": "60s" });
+  const client = await connect(node.respPort);
+  const count = 30_000;
+  client.socket.end(
+    Array.from({ length: count }, (_, at) => encodeRequest("SET", `key:${at}`, "value")).join(""),
+  );
+  expect((await client.untilClosed()) === "+OK\r\n".repeat(count)).toBe(true);
+  expect(await (await connect(node.respPort)).ask("DBSIZE")).toBe(count);
+});

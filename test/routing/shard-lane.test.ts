@@ -2,9 +2,13 @@
  * What a lane hands to the shard it leads, when the shard's refusal of others makes their clients ask for more within the call; and what it
  * sends to another node whose link is full.
  */
+
 import { expect, test } from "vitest";
 import type { CremaError } from "../../src/base/errors.ts";
 import { bootNonce, nodeId, type ShardId, shardId } from "../../src/base/ids.ts";
+import type { AttemptSink } from "../../src/contracts/attempt.ts";
+import { proposeSingly } from "../../src/replica/batched-requests.ts";
+import { Batcher } from "../../src/routing/batches/batcher.ts";
 import type { LaneDeps } from "../../src/routing/lane-deps.ts";
 import { PendingRequest } from "../../src/routing/pending-request.ts";
 import { ShardLane } from "../../src/routing/shard-lane.ts";
@@ -121,4 +125,80 @@ test("a session that is opened before anybody writes follows the leadership", ()
   leader = second;
   lane.routeChanged();
   expect(asked).toEqual([first, second]);
+});
+
+/** A lane on the leader. `onProposal` decides each write at once or never. */
+function leadingLane(onProposal: (key: string, sink: AttemptSink) => void) {
+  const proposed: string[] = [];
+  const due: (() => void)[] = [];
+  const batcher = new Batcher(
+    { nowMs: () => 0 },
+    (work) => due.push(work),
+    () => {},
+  );
+  const shards = {
+    group: () => ({ isLeader: true }),
+    propose(_shard: ShardId, command: Uint8Array, sink: AttemptSink) {
+      const [key] = decodeSessionOp(new ByteReader(command)).command.keys ?? [];
+      if (key === undefined) return sink.answered(1, 1);
+      proposed.push(key);
+      onProposal(key, sink);
+    },
+    proposeBatch: (shard, commands, sink) => proposeSingly(shards, shard, commands, sink),
+  };
+  const lane = new ShardLane(shardId(0), {
+    self: nodeId("00000000000000aa"),
+    boot: bootNonce("00000000000000bb"),
+    shards,
+    batching: batcher,
+    version: { allows: () => true },
+    replicas: () => [],
+    finish: (request, reply, error) => (error === null ? request.complete(reply) : request.abandon(error)),
+    counters: { retries: 0, busy: 0, sessionsOpened: 0 },
+  });
+  lane.prepare();
+  const sinkOf = (fail = () => {}) => ({ reply: () => {}, fail });
+  return {
+    lane,
+    proposed,
+    batched: (key: string, fail?) =>
+      batcher.write(lane.openBatches, { type: "delete", keys: [key] }, DEADLINE_MS, sinkOf(fail)),
+    single: (key: string) =>
+      lane.add(
+        new PendingRequest(
+          lane,
+          "write",
+          shardId(0),
+          { type: "delete", keys: [key] },
+          null,
+          DEADLINE_MS,
+          sinkOf(),
+        ),
+      ),
+    endTurn: () => {
+      for (const work of due.splice(0)) work();
+    },
+  };
+}
+
+test("a batch that is dissolved while it is still open is sent at the end of its turn, before later requests", () => {
+  const { lane, proposed, batched, endTurn } = leadingLane(() => {});
+  batched("slow");
+  endTurn();
+  batched("open");
+  // The leader's silence makes the lane look for another one.
+  for (let sweeps = 0; sweeps < 4; sweeps++) lane.sweep(0);
+  batched("later");
+  endTurn();
+  expect(proposed).toEqual(["slow", "open", "later"]);
+});
+
+test("a write that a refused caller adds does not overtake the rest of the batch", () => {
+  const { proposed, batched, single, endTurn } = leadingLane(
+    (key, sink) => key === "refused" && sink.dropped("capacity"),
+  );
+  batched("refused", () => single("added"));
+  batched("second");
+  endTurn();
+  expect(proposed).toEqual(["refused", "second", "added"]);
 });

@@ -22,6 +22,10 @@ export interface BatchLane extends RequestOwner {
   readonly shard: ShardId;
   /** Sends a sealed batch, or dissolves it. */
   dispatchBatch(batch: RequestBatch): void;
+  /** The lane holds single requests that were never sent. Later ones must wait for them. */
+  noteUnsent(): void;
+  /** Sends these, if it can. */
+  sendUnsent(): void;
   /** A batched request has been answered at `index`, and its caller is about to be notified. */
   onBatchedReply(kind: BatchKind, index: number): void;
 }
@@ -79,16 +83,20 @@ export class LaneBatches implements BatchOwner {
 
   /** Sends the open batches. */
   seal(): void {
-    if (this.#open.length === 0) return;
-    for (const batch of this.#enlistOpen()) if (!batch.isDissolved) this.#lane.dispatchBatch(batch);
+    if (this.#open.length !== 0)
+      for (const batch of this.#enlistOpen()) if (!batch.isDissolved) this.#lane.dispatchBatch(batch);
+    this.#lane.sendUnsent();
   }
 
-  /** Replaces every batch, open ones too, by single requests in the same order. Sends nothing. */
+  /** Replaces every batch, open ones too, by single requests in the same order. Those that were not sent leave with the next {@link seal}, which is due. */
   dissolve(): void {
     if (this.#open.length !== 0) this.#enlistOpen();
     if (this.#listed === 0) return;
     this.#listed = 0;
-    for (const batch of this.#pending.batches()) this.#pending.replace(batch, batch.dissolve(this.#lane));
+    for (const batch of this.#pending.batches()) {
+      if (!batch.isSent) this.#lane.noteUnsent();
+      this.#pending.replace(batch, batch.dissolve(this.#lane));
+    }
   }
 
   /** Whether the deadline of a batched request has passed. */

@@ -96,6 +96,10 @@ export class RequestBatch implements BatchSink {
     return this.count === BATCH_REQUESTS_MAX || this.writer.length >= BATCH_BYTES_AIM;
   }
 
+  get isSent(): boolean {
+    return this.#isSent;
+  }
+
   get isDissolved(): boolean {
     return this.#requests !== null;
   }

@@ -1,0 +1,62 @@
+/** How a lane finds the leader of its shard: from what this node knows, or by asking the shard's replicas in turn. */
+import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
+import type { LaneDeps } from "./lane-deps.ts";
+
+/** Routes tried at once one after the other; then the lane waits for news or the next sweep. */
+const HOPS_AT_ONCE_MAX = 3;
+/** Sweeps without any answer, while requests are in flight, until the leader is doubted. */
+const SILENT_SWEEPS_MAX = 12;
+/** After so many, and again and again, another replica is asked who leads: a node without one hears of a new leader late. */
+const CALM_SWEEPS = 4;
+
+export class LeaderSearch {
+  readonly #shard: ShardId;
+  readonly #node: LaneDeps;
+  #hopsAtOnce = 0;
+  #silentSweeps = 0;
+  #probes = 0;
+
+  constructor(shard: ShardId, node: LaneDeps) {
+    this.#shard = shard;
+    this.#node = node;
+  }
+
+  /** Whom to send to: this node when it leads, else the leader it has heard of when the link is up. */
+  route(): NodeId | null {
+    const { self, shards, leaders } = this.#node;
+    if (shards.group(this.#shard)?.isLeader === true) return self;
+    const { leader } = leaders.get(groupOfShard(this.#shard));
+    if (leader === null || leader === self) return null;
+    return this.#node.channel(leader) === null ? null : leader;
+  }
+
+  /** The next replica to ask, other than this node and `except`. */
+  nextReplica(except: NodeId | null): NodeId | undefined {
+    const others = this.#node
+      .replicas(this.#shard)
+      .filter((node) => node !== this.#node.self && node !== except);
+    return others[this.#probes++ % Math.max(1, others.length)];
+  }
+
+  /** Counts a change of route. Returns whether it may be followed at once. */
+  mayHop(): boolean {
+    return this.#hopsAtOnce++ < HOPS_AT_ONCE_MAX;
+  }
+
+  onReply(): void {
+    this.#hopsAtOnce = 0;
+    this.#silentSweeps = 0;
+  }
+
+  onSweep(): void {
+    this.#hopsAtOnce = 0;
+  }
+
+  /** `leader` has answered nothing since the last sweep. Now and then this calls `askAnother`, and later reports the leader. */
+  onSilence(leader: NodeId, askAnother: () => void): void {
+    if (++this.#silentSweeps % CALM_SWEEPS === 0) askAnother();
+    if (this.#silentSweeps < SILENT_SWEEPS_MAX) return;
+    this.#silentSweeps = 0;
+    this.#node.leaderSilent(this.#shard, leader);
+  }
+}

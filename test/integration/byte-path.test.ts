@@ -152,7 +152,7 @@ test("a client that stops sending gets all its replies, and one that does not re
 });
 
 test("a bulk load into a node that has just started loses no write", async () => {
-  const [node] = await new TestCluster().start(1, { "request-timeout": "60s" });
+  const [node] = await new TestCluster().start(1);
   const client = await connect(node.respPort);
   const count = 30_000;
   client.socket.end(

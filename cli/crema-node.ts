@@ -16,7 +16,7 @@ try {
     environment: process.env,
     onTerminal: process.stdout.isTTY === true,
   });
-  if (settings.printOnly) process.stdout.write(escapeLines(configText(settings)));
+  if (settings.printFormat !== null) process.stdout.write(escapeLines(configText(settings)));
   else await runDaemon(settings);
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;

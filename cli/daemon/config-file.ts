@@ -1,14 +1,36 @@
 /**
- * Settings from a JSON file: one object whose fields are named like the flags, without the dashes in front.
+ * Settings from a JSON, TOML or YAML file: one object whose fields are named like the flags, without the dashes in front.
  * `{ "seed": ["10.0.0.5:7946"], "resp-port": 6380, "no-http": true }`
  */
 import { readFileSync } from "node:fs";
+import { extname } from "node:path";
 import { didYouMean } from "../nearest-name.ts";
 import { UsageError } from "../usage-error.ts";
-import { decodeText, readFields } from "./config-text.ts";
-import { FILE_FLAGS, FLAGS, type FlagValues, readFlag } from "./flags.ts";
+import {
+  BACKSLASH_ADVICE,
+  type ConfigField,
+  type ConfigFormat,
+  decodeText,
+  isJsonObject,
+  readFields,
+} from "./config-text.ts";
+import { readTomlFields } from "./config-toml.ts";
+import { readYamlFields } from "./config-yaml.ts";
+import { FILE_FLAGS, FLAGS, type FlagName, type FlagValues, readFlag } from "./flags.ts";
 
-/** Reads the file. Throws `UsageError` naming the file and the field for whatever is wrong with it. */
+const EXTENSIONS: Readonly<Record<string, ConfigFormat>> = {
+  ".json": "json",
+  ".jsonc": "json",
+  ".toml": "toml",
+  ".yaml": "yaml",
+  ".yml": "yaml",
+};
+const READERS = { json: readFields, toml: readTomlFields, yaml: readYamlFields } as const;
+
+/** What the escapes in a double-quoted `C:\new` or `C:\ProgramData` turn into. */
+const ESCAPED_IN_PATH = /^[A-Za-z]:.*[\p{Cc}\u00a0\u2028\u2029]|^\.{1,2}[\p{Cc}\u00a0\u2028\u2029]/su;
+
+/** Reads the file. Throws `UsageError` naming the file, the line and the field for whatever is wrong with it. */
 export function readConfigFile(path: string): FlagValues {
   let bytes: Uint8Array;
   try {
@@ -16,37 +38,58 @@ export function readConfigFile(path: string): FlagValues {
   } catch (error) {
     throw new UsageError(`cannot read the configuration file: ${messageOf(error)}`);
   }
-  const values = fieldsOf(bytes, path).map(([field, value]) => {
-    const flag = FILE_FLAGS.find((name) => name === field);
-    if (flag === undefined)
-      throw new UsageError(`${path}: unknown field "${field}"${didYouMean(field, FILE_FLAGS)}`);
-    return readFlag(flag, fieldTexts(flag, value, path), `${path}: "${field}"`);
+  const { format, fields } = parse(bytes, path);
+  const values = fields.map(({ name, value, line }) => {
+    const place = line === null ? path : `${path}: line ${line}`;
+    const flag = FILE_FLAGS.find((known) => known === name);
+    if (flag !== undefined) return readField(flag, value, format, `${place}: "${name}"`);
+    const isSection = typeof value === "object" && value !== null && !Array.isArray(value);
+    const advice = isSection ? "; settings belong at the top level" : didYouMean(name, FILE_FLAGS);
+    throw new UsageError(`${place}: unknown field "${name}"${advice}`);
   });
   return Object.assign({}, ...values);
 }
 
-function fieldsOf(bytes: Uint8Array, path: string): ReturnType<typeof readFields> {
+function parse(bytes: Uint8Array, path: string): { format: ConfigFormat; fields: readonly ConfigField[] } {
   try {
-    return readFields(decodeText(bytes));
+    const text = decodeText(bytes).replace(/\r\n?/g, "\n");
+    const format = formatOf(path, text);
+    return { format, fields: READERS[format](text) };
   } catch (error) {
     throw new UsageError(`${path}: ${messageOf(error)}`);
   }
+}
+
+/** The extension decides, or else the first setting. JSON is read under any name, as in earlier releases. */
+function formatOf(path: string, text: string): ConfigFormat {
+  const named = EXTENSIONS[extname(path).toLowerCase()];
+  if (named === "json" || isJsonObject(text)) return "json";
+  if (named !== undefined) return named;
+  const first = text.split("\n").find((line) => !/^\s*(#|$)/.test(line)) ?? "";
+  if (/^\s*(["']?[\w.-]+["']?\s*=|\[[\w.-]+\])/.test(first)) return "toml";
+  return /^(\s*["']?[\w.-]+["']?\s*:|---|%YAML)/.test(first) ? "yaml" : "json";
 }
 
 function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-function fieldTexts(field: keyof typeof FLAGS, value: unknown, path: string): readonly string[] {
-  const list = Array.isArray(value) && FLAGS[field].repeats ? value : [value];
-  return list.map((element: unknown) => {
-    if (FLAGS[field].placeholder === null && typeof element !== "boolean") {
-      throw new UsageError(`${path}: "${field}" must be true or false`);
-    }
-    if (typeof element === "string" || typeof element === "number" || typeof element === "boolean")
-      return String(element);
-    throw new UsageError(
-      `${path}: "${field}" must be a string or a number${FLAGS[field].repeats ? ", or a list of them" : ""}`,
-    );
+function readField(flag: FlagName, value: unknown, format: ConfigFormat, origin: string): FlagValues {
+  const { repeats, placeholder } = FLAGS[flag];
+  const isPath = placeholder === "file" || placeholder === "dir";
+  const texts = (Array.isArray(value) && repeats ? value : [value]).map((element: unknown) => {
+    // YAML's scalars arrive as text, which the switch reads itself.
+    if (placeholder === null && typeof element !== (format === "yaml" ? "string" : "boolean"))
+      throw new UsageError(`${origin} must be true or false`);
+    if (typeof element !== "string" && typeof element !== "number" && typeof element !== "boolean")
+      throw new UsageError(`${origin} must be a string or a number${repeats ? ", or a list of them" : ""}`);
+    if (format !== "json" && isPath && ESCAPED_IN_PATH.test(`${element}`))
+      throw new UsageError(`${origin} contains a control character; ${BACKSLASH_ADVICE}`);
+    return String(element);
   });
+  const read = readFlag(flag, texts, origin);
+  // The spelling of a number is lost: 1.10 would become "1.1", and 0x10 "16".
+  if (format === "toml" && typeof value === "number" && typeof read[flag] === "string")
+    throw new UsageError(`${origin} is text: put its value in quotes`);
+  return read;
 }

@@ -5,6 +5,8 @@ import { NODE_OPTIONS } from "../../src/config/option-table.ts";
 import { DEFAULT_NODE_OPTIONS } from "../../src/config/options.ts";
 import { formatByteSize } from "../byte-size.ts";
 import { formatDuration } from "../duration.ts";
+import { tomlText } from "./config-toml.ts";
+import { yamlText } from "./config-yaml.ts";
 import { SECRET_FLAGS } from "./flags.ts";
 import type { DaemonSettings } from "./settings.ts";
 
@@ -32,5 +34,7 @@ export function configText(settings: DaemonSettings): string {
     "log-format": logFormat,
     "exit-with-parent": exitWithParent,
   });
+  if (settings.printFormat === "toml") return tomlText(fields);
+  if (settings.printFormat === "yaml") return yamlText(fields);
   return `${JSON.stringify(fields, null, 2)}\n`;
 }

@@ -5,6 +5,20 @@
 import type { Node, ParseError } from "jsonc-parser";
 import { onDemand } from "../on-demand.ts";
 
+export const CONFIG_FORMATS = ["json", "toml", "yaml"] as const;
+export type ConfigFormat = (typeof CONFIG_FORMATS)[number];
+
+/** One top-level field of a configuration file. */
+export interface ConfigField {
+  readonly name: string;
+  readonly value: unknown;
+  /** Counted from 1; null if unknown. */
+  readonly line: number | null;
+}
+
+export const BACKSLASH_ADVICE =
+  "a backslash in double quotes begins an escape: put a Windows path in single quotes";
+
 const UTF16: readonly [encoding: string, first: number, second: number][] = [
   ["utf-16le", 0xff, 0xfe],
   ["utf-16be", 0xfe, 0xff],
@@ -16,38 +30,63 @@ const OTHER_FORMAT = /^[ \t]*[\w.-]+[ \t]*[=:]/m;
 /** The text of a file. Throws an `Error` that names the cause when `bytes` are none. */
 export function decodeText(bytes: Uint8Array): string {
   const wide = UTF16.find(([, first, second]) => bytes[0] === first && bytes[1] === second);
+  const notText = new Error("the file is not UTF-8 text: save it as UTF-8");
+  let text: string;
   try {
-    return new TextDecoder(wide?.[0] ?? "utf-8", { fatal: true }).decode(bytes);
+    text = new TextDecoder(wide?.[0] ?? "utf-8", { fatal: true }).decode(bytes);
   } catch {
-    throw new Error("the file is not UTF-8 text: save it as UTF-8");
+    throw notText;
   }
+  // UTF-32, and UTF-16 without a byte order mark, decode without an error.
+  if (text.includes("\0")) throw notText;
+  return text;
+}
+
+/** Whether `text` is one JSON object, with or without comments. */
+export function isJsonObject(text: string): boolean {
+  if (!/^\s*[{/]/.test(text)) return false;
+  const errors: ParseError[] = [];
+  onDemand<typeof import("jsonc-parser")>("jsonc-parser").parseTree(text, errors, {
+    allowTrailingComma: true,
+  });
+  return errors.length === 0;
 }
 
 /** The fields of the one object in `text`, in their order. Throws an `Error` that names line, column and cause. */
-export function readFields(text: string): readonly (readonly [name: string, value: unknown])[] {
+export function readFields(text: string): readonly ConfigField[] {
   const jsonc = onDemand<typeof import("jsonc-parser")>("jsonc-parser");
   const errors: ParseError[] = [];
   const root = jsonc.parseTree(text, errors, { allowTrailingComma: true });
   const [error] = errors;
   if (error !== undefined && !/^\s*\{/m.test(text) && OTHER_FORMAT.test(text))
-    throw new Error('the file must be JSON, not TOML, YAML or INI, for example { "resp-port": 6380 }');
+    throw new Error(
+      'expected JSON, such as { "resp-port": 6380 }: name a TOML or YAML file *.toml or *.yaml',
+    );
   if (error !== undefined)
     throw new Error(
       `${placeOf(text, error.offset)}: ${causeOf(text, error, jsonc.printParseErrorCode(error.error))}`,
     );
   if (root?.type !== "object")
     throw new Error("the file must contain one JSON object with settings as fields");
-  const fields = new Map<string, unknown>();
+  const fields = new Map<string, ConfigField>();
   for (const { children } of root.children ?? []) {
     const [name, value] = children as [Node, Node];
     if (fields.has(name.value))
       throw new Error(`${placeOf(text, name.offset)}: "${name.value}" is given twice`);
-    fields.set(name.value, jsonc.getNodeValue(value));
+    fields.set(name.value, {
+      name: name.value,
+      value: jsonc.getNodeValue(value),
+      line: lineAt(text, name.offset),
+    });
   }
-  return [...fields];
+  return [...fields.values()];
 }
 
-function placeOf(text: string, offset: number): string {
+export function lineAt(text: string, offset: number): number {
+  return text.slice(0, offset).split("\n").length;
+}
+
+export function placeOf(text: string, offset: number): string {
   const before = text.slice(0, offset).split("\n");
   return `line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`;
 }

@@ -10,6 +10,7 @@ import { isBinding, isNameOrAny, type OptionDescription } from "../../src/config
 import { formatByteSize, parseByteSize } from "../byte-size.ts";
 import { formatDuration, parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
+import { CONFIG_FORMATS, type ConfigFormat } from "./config-text.ts";
 
 /** One setting of the daemon. `Value` is what the program works with. */
 export interface Flag<Value> {
@@ -29,6 +30,9 @@ export interface FlagWords {
   readonly defaultText?: string;
   readonly placeholder?: string;
 }
+
+const ON: readonly string[] = ["true", "1", "yes", "on"];
+const OFF: readonly string[] = ["false", "0", "no", "off"];
 
 /** The largest size that is shown and taken; a program may say more. */
 const BYTES_TYPED_MAX = 2 ** 50;
@@ -203,11 +207,24 @@ export function choiceFlag<Choice extends string>(
 /** True when named on the command line; `true` or `false` elsewhere. */
 export function switchFlag(words: FlagWords): Flag<boolean> {
   const flag = singleValue(described(words, ""), (text, origin) => {
-    if (["true", "1", "yes", "on"].includes(text.toLowerCase())) return true;
-    if (["false", "0", "no", "off"].includes(text.toLowerCase())) return false;
+    if (ON.includes(text.toLowerCase())) return true;
+    if (OFF.includes(text.toLowerCase())) return false;
     throw new UsageError(`${origin}: '${text}' is neither true nor false`);
   });
   return { ...flag, placeholder: null };
+}
+
+/** A switch that may name a file format. On without one means JSON; null is off. */
+export function formatFlag(words: FlagWords): Flag<ConfigFormat | null> {
+  const format = choiceFlag(CONFIG_FORMATS, { ...words, placeholder: "[format]" });
+  return {
+    ...format,
+    read(texts, origin) {
+      const text = (texts.at(-1) ?? "").trim().toLowerCase();
+      if (text === "" || ON.includes(text)) return "json";
+      return OFF.includes(text) ? null : format.read([text], origin);
+    },
+  };
 }
 
 function described(words: FlagWords, placeholder: string): Omit<Flag<never>, "read" | "repeats"> {

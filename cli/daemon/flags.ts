@@ -6,16 +6,18 @@
 import type { OptionDescription, OptionGroup, OptionValue } from "../../src/config/option-kinds.ts";
 import { NODE_OPTIONS } from "../../src/config/option-table.ts";
 import { DEFAULT_HTTP_PORT, DEFAULT_RESP_PORT } from "../../src/config/options.ts";
-import { choiceFlag, type Flag, flagOfOption, switchFlag, textFlag } from "./flag.ts";
+import { choiceFlag, type Flag, flagOfOption, formatFlag, switchFlag, textFlag } from "./flag.ts";
 
 const PROCESS_FLAGS = Object.freeze({
   "no-resp": switchFlag({ meaning: "disable the Redis port" }),
   "no-http": switchFlag({ meaning: "disable the HTTP port" }),
   config: textFlag(4_096, {
-    meaning: "JSON file with any of these settings, comments allowed",
+    meaning: "JSON, TOML or YAML file with any of these settings",
     placeholder: "file",
   }),
-  "print-config": switchFlag({ meaning: "print the effective settings in --config format and exit" }),
+  "print-config": formatFlag({
+    meaning: "print the effective settings as json (default), toml or yaml, and exit",
+  }),
   "log-level": choiceFlag(["trace", "debug", "info", "warn", "error", "fatal", "silent"], {
     placeholder: "level",
     meaning: "minimum level: trace, debug, info, warn, error, fatal, silent",

@@ -29,7 +29,7 @@ export function helpText(): string {
   for (const [command, meaning] of EXAMPLES) lines.push(`  ${command}`, `      ${meaning}`);
   lines.push(
     "",
-    `Every setting can also be given in the environment (--resp-port is ${environmentName("resp-port")}) and in a JSON file`,
+    `Every setting can also be given in the environment (--resp-port is ${environmentName("resp-port")}) and in a file`,
     "named by --config. The command line takes precedence, then the environment, then the file.",
   );
   return lines.join("\n");

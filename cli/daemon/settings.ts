@@ -12,6 +12,7 @@ import {
 import { UsageError } from "../usage-error.ts";
 import { readCommandLine } from "./command-line.ts";
 import { readConfigFile } from "./config-file.ts";
+import type { ConfigFormat } from "./config-text.ts";
 import { readEnvironment } from "./environment.ts";
 import type { FlagValues } from "./flags.ts";
 
@@ -25,8 +26,8 @@ export interface DaemonSettings {
   /** Stop when the IPC channel to the starting process closes. */
   readonly exitWithParent: boolean;
   readonly warnings: readonly string[];
-  /** Nothing else is wanted than to see them. */
-  readonly printOnly: boolean;
+  /** Print the settings in this format instead of running a node. */
+  readonly printFormat: ConfigFormat | null;
 }
 
 export interface SettingSources {
@@ -49,7 +50,7 @@ export function resolveDaemonSettings(sources: SettingSources): DaemonSettings {
     logFormat: values["log-format"] ?? (sources.onTerminal ? "pretty" : "json"),
     exitWithParent: values["exit-with-parent"] ?? false,
     warnings: environment.warnings,
-    printOnly: values["print-config"] ?? false,
+    printFormat: values["print-config"] ?? null,
   };
 }
 

@@ -44,7 +44,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   cli: system(
     `index sim run/followed-files.ts config net/secret/key-ring.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts base`,
-    "node:* jsonc-parser yargs yargs-parser pino pino-pretty",
+    "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
 
   // Entry points of the package.

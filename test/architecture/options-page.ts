@@ -8,7 +8,7 @@ import { NODE_OPTIONS } from "../../src/config/option-table.ts";
 const INTRODUCTION = `# Options
 
 \`crema-node\` takes these settings as flags. Each can also be given in the environment (\`--resp-port\`
-is \`CREMA_RESP_PORT\`) and in a JSON file named by \`--config\`, without the dashes. The command line
+is \`CREMA_RESP_PORT\`) and in a file named by \`--config\`, without the dashes. The command line
 wins over the environment, and the environment over the file:
 
 \`\`\`json

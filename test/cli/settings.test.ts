@@ -206,7 +206,9 @@ describe("crema-node settings", () => {
       "CREMA_PORT: 'tcp://10.0.0.1:7946' is not an integer 0 .. 65535",
     );
     const path = configFile({ "resp-port": "x" });
-    expect(refusal(`--config ${path}`)).toBe(`${path}: "resp-port": 'x' is not an integer 0 .. 65535`);
+    expect(refusal(`--config ${path}`)).toBe(
+      `${path}: line 1: "resp-port": 'x' is not an integer 0 .. 65535`,
+    );
   });
 
   it.each([

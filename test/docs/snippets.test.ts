@@ -3,7 +3,8 @@
  * prints. `commands.test.ts` runs the commands, `programs.test.ts` the TypeScript.
  */
 import { describe, expect, it } from "vitest";
-import { readFields } from "../../cli/daemon/config-text.ts";
+import { type ConfigField, readFields } from "../../cli/daemon/config-text.ts";
+import { readTomlFields } from "../../cli/daemon/config-toml.ts";
 import { environmentName, FILE_FLAGS, FLAG_NAMES, readFlag } from "../../cli/daemon/flags.ts";
 import { COMMANDS } from "../../cli/operator/command-line.ts";
 import { parseAclFile } from "../../src/access/acl-file.ts";
@@ -29,8 +30,9 @@ const CHECKS: Readonly<Record<string, (text: string) => void | Promise<void>>> =
   ts: () => undefined,
   // Only the tutorial's JavaScript is executed. Other documents use `ts`.
   js: (text) => expect(snippetsIn(TUTORIAL).map((snippet) => snippet.text)).toContain(text),
-  json: checkJson,
+  json: (text) => checkSettings(readFields(text)),
   yaml: (text) => void readYaml(text),
+  toml: (text) => checkSettings(readTomlFields(text)),
   ini: (text) => {
     for (const line of text.split("\n")) expect(line).toMatch(/^(\[\w+\]|[\w-]+=.*|[#;].*|)$/);
   },
@@ -90,11 +92,10 @@ const NO_COMMANDS: Readonly<Record<string, string>> = {
 };
 
 /** Settings for `--config`, or any other document. */
-function checkJson(text: string): void {
-  const fields = readFields(text);
+function checkSettings(fields: readonly ConfigField[]): void {
   const settings = new Map(FILE_FLAGS.map((name) => [name as string, name]));
-  if (!fields.some(([name]) => settings.has(name))) return;
-  for (const [name, value] of fields) {
+  if (!fields.some(({ name }) => settings.has(name))) return;
+  for (const { name, value } of fields) {
     const flag = settings.get(name);
     if (flag === undefined) throw new Error(`there is no setting "${name}"`);
     readFlag(flag, [value].flat().map(String), name);

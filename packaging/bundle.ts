@@ -25,6 +25,8 @@ const LIBRARY = {
   "rate-limiter-flexible": "src/adapters/rate-limiter-flexible.ts",
   next: "src/adapters/next.ts",
   unstorage: "src/adapters/unstorage.ts",
+  sqlite: "src/disk/sqlite-eventual-storage.ts",
+  lmdb: "src/disk/lmdb-eventual-storage.ts",
   testing: "test/conformance/testing.ts",
 };
 

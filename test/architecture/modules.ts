@@ -102,7 +102,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   contracts: deterministic("config cluster host transport ports shard base"),
   config: deterministic("base"),
   net: system("transport/name-cache.ts ports wire base"),
-  disk: system("eventual/storage.ts ports wire raft/entry.ts raft/tombstone.ts base", "node:* level"),
+  disk: system("eventual/storage.ts ports wire raft/entry.ts raft/tombstone.ts base", "node:* level lmdb"),
   cluster: deterministic("host transport scheduler ports wire raft placement base"),
   eventual: deterministic("transport ports wire store/memory-cost.ts placement crdt base"),
   pubsub: deterministic("transport ports wire base"),

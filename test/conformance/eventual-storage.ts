@@ -87,6 +87,17 @@ export const EVENTUAL_STORAGE_CLAIMS: readonly EventualStorageClaim[] = [
     },
   },
   {
+    title: "keys of 66,000 bytes that differ only at their end are kept apart",
+    check: async (subject) => {
+      const long = "k".repeat(66_000);
+      await inOneLife(subject, [
+        [put(`${long}a`, "1"), put(`${long}b`, "2"), put(`${long}c`, "3")],
+        [remove(`${long}b`)],
+      ]);
+      await expectStored(subject, { [`${long}a`]: "1", [`${long}c`]: "3" });
+    },
+  },
+  {
     title: "closing twice is closing once",
     check: async (subject) => {
       const storage = await opened(subject);

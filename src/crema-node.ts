@@ -251,7 +251,8 @@ export class CremaNode extends CremaCache {
   /**
    * Joins the cluster of one of `seeds`. A node that is waiting for a cluster tries them at once. A node that is alone
    * in its own cluster and has had no writes abandons it and joins under a new id; with `force` it also discards its
-   * data. Any other node rejects with CREMA_CLUSTER_MISMATCH.
+   * data. Otherwise the nodes at `seeds` join this node's cluster, if they are waiting for one or are alone in an empty
+   * one. If neither side can move, it rejects with CREMA_CLUSTER_MISMATCH.
    */
   async join(
     seeds: readonly (string | Address)[],

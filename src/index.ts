@@ -54,6 +54,7 @@ export {
   MEMORY_BYTES_MIN,
   type NodeOptions,
 } from "./config/options.ts";
+export type { SeedProvider, SeedRequest } from "./config/seed-provider.ts";
 export type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
 export type { NodeEvent } from "./contracts/node-events.ts";

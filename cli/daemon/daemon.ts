@@ -50,7 +50,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   log.info(
     seeds === undefined || seeds.length === 0
       ? "starting without seeds"
-      : `starting with seeds ${seeds.join(", ")}`,
+      : `starting with seeds ${seeds.map(withoutArguments).join(", ")}`,
   );
   const onEvent = (event: NodeEvent): void => {
     log[eventLevel(event)]({ event: event.type }, describeEvent(event));
@@ -167,6 +167,11 @@ function announce(log: Logger, node: CremaNode): void {
     http: node.httpAddress === null ? null : formatAddress(node.httpAddress),
   };
   log.info(line, READY_MESSAGE);
+}
+
+/** The arguments of an `exec:` seed may hold a token. */
+function withoutArguments(seed: string): string {
+  return seed.replace(/^(exec:\s*\S+)\s.*/s, "$1 ...");
 }
 
 function startFailure(error: unknown): string {

@@ -7,6 +7,7 @@ import { parseAddress } from "../../src/base/address.ts";
 import { unreachable } from "../../src/base/assert.ts";
 import { parseFsync } from "../../src/base/fsync-policy.ts";
 import { isBinding, isNameOrAny, type OptionDescription } from "../../src/config/option-kinds.ts";
+import { isProviderSeed, parseSeedSource, splitSeeds } from "../../src/config/seed-source.ts";
 import { formatByteSize, parseByteSize } from "../byte-size.ts";
 import { formatDuration, parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
@@ -88,7 +89,7 @@ function defaultOf({ type, default: value }: OptionDescription): string | null {
 
 /** Seeds: comma-separated, repeatable. The texts are kept as given; the node resolves them again and again. */
 export function addressesFlag(words: FlagWords): Flag<readonly string[]> {
-  return severalValues(described(words, "host:port"), checkAddress);
+  return severalValues(described(words, "host:port"), checkSeed, splitSeeds);
 }
 
 /** Names of a machine, or `*`: comma-separated, repeatable. */
@@ -255,13 +256,14 @@ function singleValue<Value>(
 function severalValues(
   description: Omit<Flag<never>, "read" | "repeats">,
   check: (text: string, origin: string) => void,
+  split: (text: string) => readonly string[] = (text) => text.split(","),
 ): Flag<readonly string[]> {
   return {
     ...description,
     repeats: true,
     read(texts, origin) {
       const values = texts
-        .flatMap((text) => text.split(","))
+        .flatMap(split)
         .map((text) => text.trim())
         .filter((text) => text !== "");
       if (values.length === 0) throw new UsageError(`${origin} needs a value: ${description.placeholder}`);
@@ -273,6 +275,15 @@ function severalValues(
 
 function neither(zeroIsNone: boolean): string {
   return zeroIsNone ? "neither 0 nor " : "not ";
+}
+
+function checkSeed(text: string, origin: string): void {
+  try {
+    if (isProviderSeed(text)) parseSeedSource(text);
+    else checkAddress(text, origin);
+  } catch (error) {
+    throw error instanceof TypeError ? new UsageError(`${origin}: ${error.message}`) : error;
+  }
 }
 
 function checkAddress(text: string, origin: string): void {

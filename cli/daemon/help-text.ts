@@ -18,6 +18,10 @@ const EXAMPLES: readonly (readonly [command: string, meaning: string])[] = [
     "crema-node --seed a:7946,b:7946,c:7946 --host 0.0.0.0 --secret-file cluster.key",
     "run on a, b and c to form one cluster",
   ],
+  [
+    "crema-node --seed aws:tag=crema=prod --bootstrap-expect 3 --host 0.0.0.0 --secret-file cluster.key",
+    "run on EC2 instances with this tag to form one cluster",
+  ],
 ];
 
 /** At most 110 columns wide. */

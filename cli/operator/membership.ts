@@ -13,7 +13,7 @@ import { writeOutcome } from "./outcome.ts";
 export const joinCommand: OperatorCommand = {
   name: "join",
   usage: "<seed..>",
-  meaning: "make the node at --http contact other members",
+  meaning: "bring the node at --http and the given nodes into one cluster, from either side",
   flags: [
     {
       name: "force",
@@ -22,7 +22,7 @@ export const joinCommand: OperatorCommand = {
     },
     JSON_FLAG,
   ],
-  examples: [["$0 join 10.0.0.9:7946", "join the cluster that 10.0.0.9 belongs to"]],
+  examples: [["$0 join 10.0.0.9:7946", "join the cluster of 10.0.0.9, or bring that node into this one"]],
   async run(given, context) {
     const { cluster } = context;
     cluster.requireOne("join");

@@ -3,7 +3,8 @@
  */
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import type { Address } from "../base/address.ts";
-import { type NodeOptions, parseSeed, resolveNodeOptions } from "../config/options.ts";
+import { fixedSeeds, type NodeOptions, resolveNodeOptions } from "../config/options.ts";
+import type { SeedProvider } from "../config/seed-provider.ts";
 
 /** The options that clients share with nodes. */
 const SHARED = [
@@ -20,8 +21,11 @@ type SharedOptions = Pick<NodeOptions, (typeof SHARED)[number]>;
 
 /** Options of {@link CremaClient.connect}. The inherited ones work as for nodes. @see docs/reference/options.md */
 export interface GivenClientOptions extends Partial<SharedOptions> {
-  /** Cluster addresses (`host:port`) of one or more nodes. The others are discovered through them. */
-  readonly nodes: readonly (string | Address)[];
+  /**
+   * Cluster addresses (`host:port`) of one or more nodes, or providers of them, as in a node's `seeds`. The other nodes
+   * are discovered through them.
+   */
+  readonly nodes: readonly (string | Address | SeedProvider)[];
   /** How long `connect` tries to reach a node, in milliseconds. Default 10,000. */
   readonly connectTimeoutMs?: number;
   /** Aborts `connect`. */
@@ -45,5 +49,6 @@ export function resolveClientOptions(given: GivenClientOptions): ClientOptions {
     if (!SHARED.some((known) => known === name)) throw new TypeError(`unknown client option '${name}'`);
   if (!(connectTimeoutMs >= 1 && connectTimeoutMs <= CONNECT_TIMEOUT_MS_MAX))
     throw new RangeError(`option connectTimeoutMs must be 1 .. ${CONNECT_TIMEOUT_MS_MAX}`);
-  return { ...resolveNodeOptions(shared), nodes: nodes.map(parseSeed), connectTimeoutMs };
+  const options = resolveNodeOptions({ ...shared, seeds: nodes });
+  return { ...options, nodes: fixedSeeds(options), connectTimeoutMs };
 }

@@ -22,6 +22,7 @@ import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { BatchSink } from "../contracts/attempt.ts";
+import type { SeedProvider } from "../config/seed-provider.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import { EventualKeyspace } from "../node/keyspaces/eventual-keyspace.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
@@ -51,6 +52,8 @@ export interface ClientPorts {
   /** Only dials. */
   readonly streams: Streams;
   readonly keyHash: KeyHash;
+  /** Default: none. */
+  readonly seedProviders?: readonly SeedProvider[];
 }
 
 export interface ClientSettings {
@@ -106,6 +109,7 @@ export class ClusterClient {
       links: this.links,
       calls: this.#calls,
       nodes: settings.nodes,
+      providers: ports.seedProviders ?? [],
       onMap: (map, previous) => this.#follow(map, previous),
       onSuccessor: (map, previous) => this.onSuccessor(map, previous),
     });

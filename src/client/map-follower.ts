@@ -10,16 +10,21 @@ import type { Random } from "../base/random.ts";
 import { decodeMap } from "../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
+import { SeedPoller } from "../cluster/seeds/seed-poller.ts";
+import { DEFAULT_CLUSTER_PORT } from "../config/options.ts";
+import type { SeedProvider } from "../config/seed-provider.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
-import { findSuccessor } from "./successor.ts";
+import { findSuccessor, PROBED_MEMBERS_MAX } from "./successor.ts";
 
 /** How often a member is asked whether there is a newer map. */
 const REFRESH_MS = 5_000;
 /** Least time between two fetches, however much seems wrong. */
 const PAUSE_MS = 250;
+/** How often `begin` looks whether a provider has listed an address. */
+const FIRST_LIST_MS = 20;
 const CALL_TIMEOUT_MS = 2_000;
 /** What trying again cannot mend. */
 const FINAL: ReadonlySet<CremaErrorCode> = new Set(["CREMA_PROTOCOL", "CREMA_SECRET_MISMATCH"]);
@@ -31,6 +36,8 @@ export interface MapFollowerParts {
   readonly calls: Rpc;
   /** Whom the program named. */
   readonly nodes: readonly Address[];
+  /** Polled only while no member answers: a fleet has many more clients than nodes. */
+  readonly providers: readonly SeedProvider[];
   /** A newer map has come. */
   readonly onMap: (map: ClusterMap, previous: ClusterMap | null) => void;
   /** The cluster of `previous` is gone, and that of `map` has taken its place. */
@@ -39,6 +46,7 @@ export interface MapFollowerParts {
 
 export class MapFollower {
   readonly #parts: MapFollowerParts;
+  readonly #poller: SeedPoller;
   #map: ClusterMap | null = null;
   #timer: Timer | null = null;
   #askedAtMs = Number.NEGATIVE_INFINITY;
@@ -53,6 +61,9 @@ export class MapFollower {
 
   constructor(parts: MapFollowerParts) {
     this.#parts = parts;
+    // Failures of providers are reported by `begin`.
+    const ignore = (): void => {};
+    this.#poller = new SeedPoller({ ...parts, port: DEFAULT_CLUSTER_PORT, onChange: ignore, log: ignore });
   }
 
   get map(): ClusterMap | null {
@@ -64,15 +75,19 @@ export class MapFollower {
    * with CREMA_PROTOCOL or CREMA_SECRET_MISMATCH.
    */
   async begin(timeoutMs: number, isAborted: () => boolean): Promise<void> {
-    const { clock, nodes, random } = this.#parts;
+    const { clock, random } = this.#parts;
     const untilMs = clock.nowMs() + timeoutMs;
-    const order = random.shuffle([...nodes]);
     const reasons = new Map<string, string>();
+    const timeLeftMs = (): number => {
+      if (isAborted() || this.#closed) throw new CremaError("CREMA_ABORTED", "connecting was aborted");
+      if (clock.nowMs() >= untilMs) throw unreachable(reasons, this.#poller.problems, timeoutMs);
+      return untilMs - clock.nowMs();
+    };
+    this.#poller.setPace("fast");
     while (this.#map === null) {
-      for (const address of order) {
-        if (isAborted() || this.#closed) throw new CremaError("CREMA_ABORTED", "connecting was aborted");
-        const leftMs = untilMs - clock.nowMs();
-        if (leftMs <= 0) throw unreachable(reasons, timeoutMs);
+      timeLeftMs();
+      for (const address of random.shuffle([...this.#named])) {
+        const leftMs = timeLeftMs();
         try {
           await this.#askAddress(address, Math.min(CALL_TIMEOUT_MS, leftMs));
           if (this.#map !== null) break;
@@ -82,8 +97,10 @@ export class MapFollower {
           reasons.set(formatAddress(address), error.message);
         }
       }
-      if (this.#map === null) await new Promise<void>((resolve) => clock.setTimer(PAUSE_MS, resolve));
+      const pauseMs = reasons.size === 0 ? FIRST_LIST_MS : PAUSE_MS;
+      if (this.#map === null) await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
     }
+    this.#poller.setPace("off");
     this.#later(REFRESH_MS);
   }
 
@@ -109,6 +126,7 @@ export class MapFollower {
 
   close(): void {
     this.#closed = true;
+    this.#poller.close();
     this.#timer?.cancel();
   }
 
@@ -129,18 +147,23 @@ export class MapFollower {
       this.#failures++;
       if (this.#hasMetForeign) await succeeds(this.#seekSuccessor());
     }
+    // A single failure is usually a single member.
+    this.#poller.setPace(this.#failures > 1 ? "fast" : "off");
     this.#isAsking = false;
     this.#later(this.#failures === 0 ? REFRESH_MS : PAUSE_MS * Math.min(this.#failures, 8));
   }
 
   async #seekSuccessor(): Promise<void> {
-    const { calls, clock, nodes, random } = this.#parts;
+    const { calls, clock, random } = this.#parts;
     const map = this.#map;
     if (map === null || this.#closed) return;
     const found = await findSuccessor({
       calls,
       random,
-      nodes,
+      nodes: [
+        ...this.#parts.nodes,
+        ...random.shuffle([...this.#poller.addresses]).slice(0, PROBED_MEMBERS_MAX),
+      ],
       map,
       silentMs: clock.nowMs() - this.#failingSinceMs,
     });
@@ -154,12 +177,13 @@ export class MapFollower {
 
   /** A member to whom there is a connection; without one any member and who was named, in turn. */
   async #askSomebody(): Promise<void> {
-    const { links, calls, nodes, random } = this.#parts;
+    const { links, calls, random } = this.#parts;
+    const nodes = this.#named;
     const members = this.#map?.members ?? [];
     const spokenTo = members.filter(({ nodeId }) => links.isUp(nodeId));
     const asked = spokenTo.length > 0 && this.#failures < 2 ? spokenTo : members;
     const member = asked[random.nextBelow(Math.max(1, asked.length))];
-    const named = nodes[random.nextBelow(nodes.length)];
+    const named = nodes[random.nextBelow(Math.max(1, nodes.length))];
     if (named !== undefined && (member === undefined || this.#failures % 2 === 1))
       await this.#askAddress(named, CALL_TIMEOUT_MS);
     else if (member !== undefined)
@@ -181,6 +205,10 @@ export class MapFollower {
         `${formatAddress(address)} is not in this client's cluster`,
       );
     this.#take(value);
+  }
+
+  get #named(): readonly Address[] {
+    return [...this.#parts.nodes, ...this.#poller.addresses];
   }
 
   get #known(): number {
@@ -220,8 +248,12 @@ function tooOld(who: string): CremaError {
   );
 }
 
-function unreachable(reasons: ReadonlyMap<string, string>, timeoutMs: number): CremaError {
-  const each = [...reasons].map(([address, reason]) => `${address}: ${reason}`).join("; ");
+function unreachable(
+  reasons: ReadonlyMap<string, string>,
+  problems: readonly string[],
+  timeoutMs: number,
+): CremaError {
+  const each = [...[...reasons].map(([address, reason]) => `${address}: ${reason}`), ...problems].join("; ");
   return new CremaError("CREMA_UNREACHABLE", `no node responded within ${timeoutMs} ms. ${each}`, {
     retryable: true,
   });

@@ -18,7 +18,7 @@ export const SILENCE_MS = 10_000;
 /** The same when the new cluster is smaller: it may be a restarted node on the client's side of a partition. */
 export const SILENCE_FOR_SMALLER_MS = 120_000;
 /** A larger cluster is judged by a sample of its members. */
-const PROBED_MEMBERS_MAX = 32;
+export const PROBED_MEMBERS_MAX = 32;
 const PROBE_TIMEOUT_MS = 2_000;
 
 /** What was found at an address. */

@@ -5,6 +5,7 @@
 import { parseAddress } from "../base/address.ts";
 import { parseFsync } from "../base/fsync-policy.ts";
 import { keyspaceFlags } from "./keyspace-flags.ts";
+import { CUSTOM_PREFIX, isProviderSeed, parseSeedSource } from "./seed-source.ts";
 
 /** Where an option stands in `--help` and on the reference page. */
 export type OptionGroup = "finding" | "listening" | "security" | "cluster" | "disk" | "holding" | "process";
@@ -61,7 +62,10 @@ export function addresses<const Flag extends string | null>(
 ): OptionSpec<readonly string[], Flag> {
   const check = (name: string, texts: readonly string[]): void => {
     if (!Array.isArray(texts)) throw new TypeError(`option ${name} must be a list of host:port`);
-    for (const text of texts) checkAddress(name, text);
+    for (const text of texts) {
+      if (typeof text !== "string" || !isProviderSeed(text)) checkAddress(name, text);
+      else if (!text.startsWith(CUSTOM_PREFIX)) parseSeedSource(text);
+    }
   };
   return { ...words, type: { kind: "addresses" }, default: Object.freeze([]), check };
 }

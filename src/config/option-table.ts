@@ -42,13 +42,14 @@ const DAY_MS = 24 * HOUR_MS;
 /** In the order of `--help` and the reference. */
 export const NODE_OPTIONS = Object.freeze({
   /**
-   * `host:port` of nodes to join. If empty, the node founds a new cluster, unless an existing cluster had a member at this
+   * `host:port` of nodes to join, or providers of such addresses: `file:PATH`, `exec:COMMAND`, `aws:tag=KEY=VALUE`,
+   * `k8s:SELECTOR`, `mdns:NAME`. If empty, the node founds a new cluster, unless an existing cluster had a member at this
    * address.
    */
   seeds: addresses({
     flag: "seed",
     group: "finding",
-    meaning: "address of a node to join; repeatable. None: found a new cluster",
+    meaning: "node to join, or file:, exec:, aws:, k8s:, mdns:; repeatable. None: found",
   }),
   /**
    * `auto`: found a cluster when the seeds agree; `never`: only join; `force`: found a cluster alone and immediately, even
@@ -59,7 +60,10 @@ export const NODE_OPTIONS = Object.freeze({
     group: "finding",
     meaning: "auto: found if seeds agree; never: only join; force: found now",
   }),
-  /** Number of seeds that must respond before a cluster is founded; 0 = a majority of the seed list. */
+  /**
+   * Number of seeds that must respond before a cluster is founded; 0 = a majority of the seed list, or with a seed
+   * provider that the node only joins.
+   */
   bootstrapExpect: integer(0, [0, 1_000], {
     flag: "bootstrap-expect",
     group: "finding",

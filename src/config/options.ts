@@ -11,6 +11,8 @@ import {
 } from "../base/address.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
+import type { SeedProvider } from "./seed-provider.ts";
+import { CUSTOM_PREFIX, isProviderSeed } from "./seed-source.ts";
 
 export {
   DEFAULT_CLUSTER_PORT,
@@ -27,16 +29,18 @@ export type NodeOptions = { readonly [Name in keyof OptionTable]: OptionValue<Op
 
 /**
  * The options of {@link CremaNode.open}. All are optional, and a seed can also be an address, such as another node's
- * `clusterAddress`.
+ * `clusterAddress`, or a {@link SeedProvider}.
  */
 export type GivenNodeOptions = Partial<Omit<NodeOptions, "seeds">> & {
-  readonly seeds?: readonly (string | Address)[];
+  readonly seeds?: readonly (string | Address | SeedProvider)[];
 };
 
 /** The default value of every node option. */
 export const DEFAULT_NODE_OPTIONS: NodeOptions = Object.freeze(
   Object.fromEntries(Object.entries(NODE_OPTIONS).map(([name, { default: value }]) => [name, value])),
 ) as NodeOptions;
+
+const POLL_INTERVAL_MS_MAX = 86_400_000;
 
 /** The default Redis port of `crema-node`. */
 export const DEFAULT_RESP_PORT = 6380;
@@ -77,7 +81,23 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   return Object.freeze(options);
 }
 
-function seedText(seed: string | Address): string {
+/** Whether `seed` is a provider object. Throws `TypeError` for one whose other members are invalid. */
+export function isSeedProvider(seed: unknown): seed is SeedProvider {
+  const { list, name, intervalMs = 1 } = (seed ?? {}) as Partial<SeedProvider>;
+  if (typeof list !== "function") return false;
+  if (typeof name !== "string" || name === "") throw new TypeError("a seed provider needs a name");
+  if (!Number.isFinite(intervalMs) || intervalMs < 1 || intervalMs > POLL_INTERVAL_MS_MAX)
+    throw new RangeError(`seed provider ${name}: intervalMs must be 1 .. ${POLL_INTERVAL_MS_MAX}`);
+  return true;
+}
+
+/** The seeds that are addresses or names, without the providers. */
+export function fixedSeeds({ seeds }: Pick<NodeOptions, "seeds">): readonly Address[] {
+  return seeds.filter((seed) => !isProviderSeed(seed)).map(parseSeed);
+}
+
+function seedText(seed: string | Address | SeedProvider): string {
+  if (isSeedProvider(seed)) return `${CUSTOM_PREFIX}${seed.name}`;
   if (typeof seed !== "object" || seed === null) return seed;
   if (typeof seed.host === "string" && typeof seed.port === "number") return formatAddress(seed);
   throw new TypeError(`option seeds: ${JSON.stringify(seed)} is not an address`);

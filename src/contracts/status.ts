@@ -89,7 +89,7 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
   readonly system: GroupStatus;
   readonly shards: readonly ShardStatus[];
-  /** Human-readable problems with the responding node's address or network. Absent if there are none. */
+  /** Human-readable problems with the responding node's address, network or seeds. Absent if there are none. */
   readonly problems?: readonly string[];
 }
 

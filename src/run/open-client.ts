@@ -6,6 +6,7 @@ import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { Random } from "../base/random.ts";
 import { type GivenClientOptions, resolveClientOptions } from "../client/client-options.ts";
 import { RejoiningClient } from "../client/rejoining-client.ts";
+import { openProviders } from "../discovery/open-providers.ts";
 import { SystemClock } from "../net/system-clock.ts";
 import { openDialling } from "../net/tcp-connections.ts";
 import { loadKeyHash } from "../placement/key-hash.ts";
@@ -16,6 +17,7 @@ export async function openClient(given: GivenClientOptions): Promise<RejoiningCl
   const options = resolveClientOptions(given);
   return openOrClose(async (onFailure) => {
     const sockets = onFailure.add(new CloseStack());
+    const seedProviders = await openProviders(given.nodes, sockets);
     const secret = sockets.add(await openSecret(options));
     const streams = sockets.add(openDialling(secret === null ? {} : { security: secret.security.links }));
     const seed = randomBytes(8);
@@ -23,6 +25,7 @@ export async function openClient(given: GivenClientOptions): Promise<RejoiningCl
       clock: new SystemClock(),
       random: new Random(seed.readUInt32BE(0), seed.readUInt32BE(4)),
       streams: { ...streams, close: () => sockets.close() },
+      seedProviders,
       keyHash: await loadKeyHash(),
     };
     const client = onFailure.add(new RejoiningClient(ports, options));

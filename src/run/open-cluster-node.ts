@@ -79,6 +79,7 @@ async function open(world: World, given: NodeOptions, resources: CloseStack): Pr
       streams,
       datagrams,
       resolver,
+      seedProviders: world.seedProviders,
       machine: SYSTEM_MACHINE,
       ...(whereabouts === null ? {} : { whereabouts }),
       ...(memory === null ? {} : { memory }),

@@ -24,7 +24,7 @@ import { Lifecycle } from "../node/lifecycle/lifecycle.ts";
 import { NodeSupervisor } from "../node/lifecycle/node-supervisor.ts";
 import { drainOther, ShutdownRequests } from "../node/lifecycle/shutdown-requests.ts";
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
-import { refuseGivingUp } from "../node/membership/cluster-switch.ts";
+import { bringInOrGiveUp } from "../node/membership/cluster-switch.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
 import { shardsOf } from "../placement/shard-map.ts";
 import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
@@ -195,7 +195,7 @@ export class RunningNode {
     if (this.node.clusterId === null) return this.node.join(addresses, timeoutMs);
     const found = (await Promise.all(addresses.map((seed) => this.#world.resolver.resolve(seed)))).flat();
     if (this.#knows(found)) return;
-    await refuseGivingUp(this.node, found, timeoutMs, options);
+    if (!(await bringInOrGiveUp(this.node, found, timeoutMs, options))) return;
     this.#lives.succeed("this node is discarding its cluster", addresses);
     await this.#lives.change;
     await this.node.join([], timeoutMs);

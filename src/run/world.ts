@@ -2,11 +2,14 @@
  * What a machine gives to a node, and what stays when the node comes back under a new id: clocks, names, listeners, the data directory.
  */
 
+import { isLoopbackHost } from "../base/address.ts";
 import type { CloseStack } from "../base/close-stack.ts";
 import type { CremaError } from "../base/errors.ts";
-import { type GivenNodeOptions, type NodeOptions, parseSeed } from "../config/options.ts";
+import { fixedSeeds, type GivenNodeOptions, type NodeOptions } from "../config/options.ts";
+import type { SeedProvider } from "../config/seed-provider.ts";
 import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
 import { NodeEvents } from "../contracts/node-events.ts";
+import { openProviders } from "../discovery/open-providers.ts";
 import type { DataDirectory } from "../disk/data-directory.ts";
 import type { Replica } from "../eventual/replica.ts";
 import type { EventualStorage } from "../eventual/storage.ts";
@@ -44,6 +47,7 @@ export interface World {
   readonly clock: SystemClock;
   readonly turns: WatchedTurns;
   readonly resolver: DnsResolver;
+  readonly seedProviders: readonly SeedProvider[];
   /** null: others dial what the user has said. */
   readonly whereabouts: MachineWhereabouts | null;
   readonly keyHash: KeyHash;
@@ -89,8 +93,15 @@ export async function openWorld(
   const resolver = new DnsResolver({
     onFailure: (host, error) => log("debug", `cannot resolve ${host}: ${error.message}`),
   });
-  const warning = await refuseLoopbackHost(options, options.seeds.map(parseSeed), resolver);
+  const warning = await refuseLoopbackHost(options, fixedSeeds(options), resolver);
   if (warning !== null) log("warn", warning);
+  const seedProviders = await openProviders(given.seeds ?? [], resources);
+  const remote = seedProviders.find(({ name }) => /^(aws|k8s|mdns):/.test(name));
+  if (remote !== undefined && options.advertise === null && isLoopbackHost(options.host))
+    log(
+      "warn",
+      `the machines that ${remote.name} lists cannot reach this node at ${options.host}: set --host`,
+    );
   const clock = new SystemClock();
   const events = new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`));
   resources.defer(() => events.clear());
@@ -102,6 +113,7 @@ export async function openWorld(
   const world: World = {
     clock,
     resolver,
+    seedProviders,
     whereabouts,
     keyHash: await loadKeyHash(),
     events,

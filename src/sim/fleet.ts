@@ -12,6 +12,7 @@ import { parseFsync } from "../base/fsync-policy.ts";
 import type { ClusterId } from "../base/ids.ts";
 import { Random } from "../base/random.ts";
 import { type NodeOptions, resolveNodeOptions } from "../config/options.ts";
+import type { SeedProvider } from "../config/seed-provider.ts";
 import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
 import type { Replica } from "../eventual/replica.ts";
 import type { HostProbe } from "../host/multi-raft-events.ts";
@@ -55,9 +56,11 @@ export interface FleetObserver {
 }
 
 /** What one command line says beyond that of all the others, and of which release its program is. */
-export interface BootOptions extends Partial<Pick<NodeOptions, "bootstrap" | "zone" | "weight" | "shards">> {
+export interface BootOptions
+  extends Partial<Pick<NodeOptions, "bootstrap" | "bootstrapExpect" | "zone" | "weight" | "shards">> {
   /** The caller sees to it that the program can read the disk. */
   readonly speaks?: VersionRange;
+  readonly provider?: SeedProvider;
 }
 
 export interface FleetParts {
@@ -212,13 +215,18 @@ export class Fleet {
   }
 
   /** Starts a process on `machine`. `seeds`: what its command line names; none founds a cluster of its own. */
-  boot(machine: Machine, seeds: readonly Address[], { speaks, ...options }: BootOptions = {}): FleetLife {
+  boot(
+    machine: Machine,
+    seeds: readonly Address[],
+    { speaks, provider, ...options }: BootOptions = {},
+  ): FleetLife {
     if (machine.life !== null) throw new Error(`machine ${machine.number} runs a process already`);
     machine.speaks = speaks;
+    machine.seedProviders = provider === undefined ? [] : [provider];
     const resolved = resolveNodeOptions({
       ...this.#parts.nodeOptions,
       ...options,
-      seeds: seeds.map(formatAddress),
+      seeds: [...seeds, ...machine.seedProviders],
       insecure: true,
       ...(this.#parts.advertisesNames === true ? { advertise: `m${machine.number}.test` } : {}),
     });
@@ -250,6 +258,7 @@ export class Fleet {
         streams,
         resolver: this.#parts.resolver ?? { resolve: (seed) => this.#resolve(seed) },
         ...(this.#parts.moves === true ? { whereabouts: whereaboutsOf(machine) } : {}),
+        seedProviders: machine.seedProviders ?? [],
         ...memory,
         ...releaseOn(machine),
         ...(this.replicaFor === null ? {} : { replica: this.replicaFor(machine, isSuccessor) }),

@@ -3,6 +3,7 @@
  */
 import type { Address } from "../base/address.ts";
 import type { VersionRange } from "../base/cluster-version.ts";
+import type { SeedProvider } from "../config/seed-provider.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { StoreFormat } from "../ports/log-store.ts";
 import type { Whereabouts } from "../ports/machine.ts";
@@ -36,6 +37,8 @@ export interface Machine {
   format: number;
   /** What the program there speaks; undefined: that of the program at hand. */
   speaks: VersionRange | undefined;
+  /** The seed providers on its command line. */
+  seedProviders?: readonly SeedProvider[];
   /** How its clocks go; obeyed by lives that begin afterwards. */
   clocks: ProcessClockOptions;
 }

@@ -64,7 +64,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      shard store raft swim placement crdt base`,
   ),
   run: system(
-    `http server client node changes routing replica contracts config net disk cluster eventual pubsub host
+    `http server client node changes routing replica contracts discovery config net disk cluster eventual pubsub host
      scheduler ports access commands/command-table.ts wire placement base`,
   ),
   http: system(
@@ -100,6 +100,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "contracts config cluster host transport scheduler ports wire shard store raft placement/shard-map.ts base",
   ),
   contracts: deterministic("config cluster host transport ports shard base"),
+  discovery: system("config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
   config: deterministic("base"),
   net: system("transport/name-cache.ts ports wire base"),
   disk: system("eventual/storage.ts ports wire raft/entry.ts raft/tombstone.ts base", "node:* level lmdb"),

@@ -38,6 +38,11 @@ export class FoundingBallot {
     return this.#accepts.size;
   }
 
+  /** Every node that promised has accepted. */
+  get isUnanimous(): boolean {
+    return [...this.#promises.keys()].every((nodeId) => this.#accepts.has(nodeId));
+  }
+
   /** Everybody who promised, this node first, the rest by id. */
   voters(founder: MemberIdentity): MemberIdentity[] {
     const others = [...this.#promises.values()].filter(({ nodeId }) => nodeId !== founder.nodeId);

@@ -23,7 +23,7 @@ import {
 } from "./messages.ts";
 import { FoundingProbes, isUnheard, type ProbedAddress } from "./probes.ts";
 import { FoundingProposer } from "./proposer.ts";
-import { FoundingReports } from "./reports.ts";
+import { FoundingReports, whyOnlyJoining } from "./reports.ts";
 import { SeedList, sameSeeds } from "./seed-list.ts";
 
 export { type AcceptorState, EMPTY_ACCEPTOR_STATE } from "./acceptor.ts";
@@ -52,6 +52,8 @@ export interface FoundingStart {
   readonly self: MemberIdentity;
   /** As configured, parsed. */
   readonly seeds: readonly Address[];
+  /** The seeds come from providers: nothing is founded before {@link Founding.seedsListed}. */
+  readonly isProvided?: boolean;
   readonly options: FoundingOptions;
   readonly random: Random;
   readonly nowMs: number;
@@ -95,12 +97,15 @@ export class Founding {
   /** A decided value without this node among its voters: worth one attempt, after which the seeds are asked again. */
   #announced: FoundingValue | null = null;
   #listens: boolean;
+  /** Every provider has answered. */
+  #isListed: boolean;
 
   constructor(start: FoundingStart) {
     this.#self = start.self;
     this.#options = start.options;
     this.#random = start.random;
-    this.#seeds = new SeedList(start.seeds);
+    this.#seeds = new SeedList(start.seeds, start.isProvided === true ? start.options.bootstrapExpect : null);
+    this.#isListed = !this.#seeds.isProvided;
     this.#probes = new FoundingProbes(start.random, start.nowMs);
     this.#met = new FoundingProbes(start.random, start.nowMs);
     this.#acceptor = new FoundingAcceptor(start.acceptor, start.onPersist);
@@ -131,9 +136,23 @@ export class Founding {
     return this.#phase !== "probing";
   }
 
+  /** No cluster is known, and none has been decided. */
+  get isSeeking(): boolean {
+    return this.#phase === "probing" && !this.#clusterKnown();
+  }
+
   /** For a successor of this object, made because the seeds changed. */
   get acceptorState(): AcceptorState {
     return this.#acceptor.state;
+  }
+
+  /** The providers list `seeds` now. `isComplete`: each of them has answered at least once. */
+  seedsListed(seeds: readonly Address[], isComplete: boolean, nowMs: number): void {
+    if (this.#phase === "settled") return;
+    this.#seeds.replace(seeds);
+    this.#isListed = isComplete;
+    this.#probes.setAddresses(this.#seeds.addresses, nowMs);
+    this.advance(nowMs);
   }
 
   /** The addresses behind `seed` now. Until a name was looked up once, nothing is founded. */
@@ -151,8 +170,10 @@ export class Founding {
   membersMet(addresses: readonly Address[], nowMs: number): void {
     if (this.#phase === "settled") return;
     const asked = new Map<string, Address>();
+    // An address that has become a seed is answered as a seed, and would stay unheard here.
     for (const each of this.#met.all)
-      if (each.heard !== null || isUnheard(each)) asked.set(each.text, each.address);
+      if (each.heard !== null || (isUnheard(each) && this.#probes.get(each.text) === null))
+        asked.set(each.text, each.address);
     for (const address of addresses) {
       const text = formatAddress(address);
       if (asked.size < MET_MAX && this.#probes.get(text) === null) asked.set(text, address);
@@ -356,17 +377,12 @@ export class Founding {
   }
 
   get #mayPropose(): boolean {
-    return this.#options.bootstrap === "auto" && this.#named;
+    return this.#options.bootstrap === "auto" && this.#named && this.#isListed;
   }
 
   #obstacle(nowMs: number): string | null {
-    if (this.#seeds.isEmpty) return "this node may only join a cluster, and has no seeds";
-    if (this.#options.bootstrap === "never")
-      return "no seed belongs to a cluster, and this node may only join one";
-    if (!this.#named) {
-      return `no seed belongs to a cluster, and none of ${this.#seeds.texts.join(", ")} is this node: it will only join`;
-    }
-    return this.#proposer.obstacle(nowMs);
+    if (this.#mayPropose && !this.#seeds.isEmpty) return this.#proposer.obstacle(nowMs);
+    return whyOnlyJoining(this.#seeds, this.#options, this.#isListed);
   }
 
   #clusterKnown(): boolean {

@@ -8,12 +8,14 @@ import { CremaError } from "../../base/errors.ts";
 import type { ClusterId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { KeyHashName } from "../../base/slots.ts";
+import type { SeedProvider } from "../../config/seed-provider.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Machine } from "../../ports/machine.ts";
 import type { Resolver } from "../../ports/network.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
+import { SeedPoller } from "../seeds/seed-poller.ts";
 import {
   type AcceptorState,
   decodeFoundingAnswer,
@@ -41,6 +43,9 @@ export type JoiningReport =
 export interface JoiningParts {
   readonly identity: () => MemberIdentity;
   readonly seeds: readonly Address[];
+  readonly providers: readonly SeedProvider[];
+  /** The port of provided addresses that name none. */
+  readonly providedPort: number;
   readonly options: {
     readonly bootstrap: FoundingOptions["bootstrap"];
     readonly bootstrapExpect: number;
@@ -93,7 +98,13 @@ export class Joining {
   readonly #speakers = new Map<string, Speaker>();
   /** null before the start: until then this node does not know what it will say of itself. */
   #founding: Founding | null = null;
+  /** null: this node has no providers. */
+  readonly #poller: SeedPoller | null;
+  #fixedSeeds: readonly Address[];
+  /** The fixed seeds, and those that the providers list. */
   #seeds: readonly Address[];
+  /** Counts changes of `#seeds`, so that a slow lookup cannot bring back an older list. */
+  #listings = 0;
   #timer: Timer | null = null;
   #resolveTimer: Timer | null = null;
   #joining = false;
@@ -105,7 +116,19 @@ export class Joining {
 
   constructor(parts: JoiningParts) {
     this.#parts = parts;
+    this.#fixedSeeds = parts.seeds;
     this.#seeds = parts.seeds;
+    this.#poller =
+      parts.providers.length === 0
+        ? null
+        : new SeedPoller({
+            providers: parts.providers,
+            port: parts.providedPort,
+            clock: parts.clock,
+            random: parts.random.fork(),
+            onChange: () => this.#listed(),
+            log: (level, message) => parts.onReport({ type: "log", level, message }),
+          });
     this.#resolver = new SeedResolver({
       ...parts,
       advertised: () => parts.identity().address,
@@ -130,12 +153,21 @@ export class Joining {
 
   /** What stands between this node and a cluster, for people. */
   get waitingFor(): string {
-    return this.#waitingFor;
+    return [this.#waitingFor, ...this.providerProblems].join("; ");
+  }
+
+  get providerProblems(): readonly string[] {
+    return this.#poller?.problems ?? [];
+  }
+
+  /** This node runs, and knows of no cluster. */
+  get isSeeking(): boolean {
+    return !this.#closed && this.#parts.control.clusterId === null && this.#founding?.isSeeking === true;
   }
 
   /** Somebody has told this node of others. */
   get hasSeeds(): boolean {
-    return this.#seeds.length > 0;
+    return this.#seeds.length > 0 || this.#poller !== null;
   }
 
   /** A member of `clusterId` speaks to this address, though this node has no cluster. @see Founding.spokenTo */
@@ -151,14 +183,22 @@ export class Joining {
   start(): void {
     this.#waitingFor = "this node is checking whether an existing cluster expects a member at its address";
     this.#founding = this.#newFounding();
+    this.#poller?.announce(this.#parts.identity().address);
+    this.#poller?.setPace(this.#parts.control.clusterId === null ? "fast" : "slow");
     this.#resolveForEver();
     this.#drive();
+  }
+
+  /** This node has entered a cluster. */
+  entered(): void {
+    if (this.#founding !== null) this.#poller?.setPace("slow");
   }
 
   /** More seeds, given while running: tried at once, unless this node belongs to a cluster already. */
   addSeeds(seeds: readonly Address[]): void {
     const news = seeds.filter((seed) => !this.#seeds.some((known) => sameAddress(known, seed)));
     if (news.length === 0 || this.#closed) return;
+    this.#fixedSeeds = [...this.#fixedSeeds, ...news];
     this.#seeds = [...this.#seeds, ...news];
     this.#resolveForEver();
     if (this.#parts.control.clusterId !== null || this.#founding === null) return;
@@ -169,6 +209,7 @@ export class Joining {
   /** This node has another address: it says so to whoever asks, and the names of the seeds are looked up now. */
   moved(): void {
     if (this.#founding === null || this.#closed) return;
+    this.#poller?.announce(this.#parts.identity().address);
     if (this.#parts.control.clusterId === null) this.#founding = this.#newFounding();
     this.#resolveForEver();
     this.#drive();
@@ -178,6 +219,17 @@ export class Joining {
     this.#closed = true;
     this.#timer?.cancel();
     this.#resolveTimer?.cancel();
+    this.#poller?.close();
+  }
+
+  #listed(): void {
+    const { addresses = [], isComplete = true } = this.#poller ?? {};
+    this.#seeds = [...this.#fixedSeeds, ...addresses];
+    this.#listings++;
+    this.#resolver.prune();
+    this.#founding?.seedsListed(this.#seeds, isComplete, this.#parts.clock.nowMs());
+    this.#resolveForEver();
+    this.#drive();
   }
 
   #answer(message: FoundingMessage, speaks: number): unknown {
@@ -193,11 +245,13 @@ export class Joining {
   #newFounding(): Founding {
     const { identity, options, speaks, random, clock } = this.#parts;
     const { bootstrap, bootstrapExpect, foundingDelayMs, shards, replicationFactor, keyHash } = options;
+    const isProvided = this.#poller !== null;
     const founding = new Founding({
       self: identity(),
       seeds: this.#seeds,
+      isProvided,
       options: {
-        bootstrap,
+        bootstrap: isProvided && bootstrap === "auto" && bootstrapExpect === 0 ? "never" : bootstrap,
         bootstrapExpect,
         foundingDelayMs,
         shardCount: shards,
@@ -213,6 +267,7 @@ export class Joining {
       // What was promised under the old list of seeds, or in an earlier life, still binds.
       ...this.#promised(),
     });
+    if (this.#poller?.isComplete === true) founding.seedsListed(this.#seeds, true, clock.nowMs());
     for (const { from, clusterId } of this.#speakers.values())
       founding.spokenTo(from, clusterId, clock.nowMs());
     return founding;
@@ -359,7 +414,7 @@ export class Joining {
 
   #resolveForEver(): void {
     this.#resolveTimer?.cancel();
-    if (this.#closed || this.#seeds.length === 0) return;
+    if (this.#closed || !this.hasSeeds) return;
     this.#resolveTimer = this.#parts.clock.setTimer(RESOLVE_MS, () => this.#resolveForEver());
     void this.#resolveAll(this.#seeds);
   }
@@ -367,14 +422,17 @@ export class Joining {
   /** Each name on its own: a slow one keeps nobody waiting. */
   async #resolveAll(seeds: readonly Address[]): Promise<void> {
     const { clock } = this.#parts;
+    const listing = this.#listings;
     const found = await Promise.all(
       seeds.map(async (seed) => {
+        // A provider may list hundreds of addresses, which stand for themselves.
+        if (this.#poller !== null && isIpAddress(seed.host)) return [seed];
         const addresses = await this.#resolver.resolve(seed);
         if (!this.#closed) this.#founding?.seedsResolved(seed, addresses, clock.nowMs());
         this.#drive();
         return addresses;
       }),
     );
-    if (!this.#closed) this.#parts.onSeedsResolved(found.flat());
+    if (!this.#closed && listing === this.#listings) this.#parts.onSeedsResolved(found.flat());
   }
 }

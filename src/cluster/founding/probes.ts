@@ -164,6 +164,11 @@ export function isUnheard({ from, failure }: ProbedAddress): boolean {
   return from === null && failure === null;
 }
 
+/** Whether the machine refused the last connection, which shows that no node runs there. Silence could be a partition. */
+export function isVacant(each: ProbedAddress | null): boolean {
+  return each?.failure?.includes("ECONNREFUSED") === true;
+}
+
 function isFresh(each: ProbedAddress, nowMs: number): boolean {
   return nowMs - each.answeredAtMs <= ANSWER_FRESH_MS;
 }

@@ -3,6 +3,9 @@
  * may be decided already, accept, tell everybody. Proposing again is always safe; it is only made rare, by rank, by
  * holding back while another proposes, and by jittered pauses after a lost ballot.
  *
+ * Lists from providers differ, so their majorities need not intersect. There a ballot needs every listed node that may be running, and
+ * at least `bootstrapExpect` nodes, in both phases (docs/decisions/0051-seed-providers.md).
+ *
  * @see Paxos Made Simple §2.2-2.4
  */
 import { formatAddress, sameAddress } from "../../base/address.ts";
@@ -23,7 +26,7 @@ import {
   type FoundingSender,
   type FoundingValue,
 } from "./messages.ts";
-import type { FoundingProbes, ProbedAddress } from "./probes.ts";
+import { type FoundingProbes, isVacant, type ProbedAddress } from "./probes.ts";
 import { type SeedList, sameSeeds } from "./seed-list.ts";
 
 /** A ballot that lacks a majority this long is given up. */
@@ -107,6 +110,9 @@ export class FoundingProposer {
       return `${founders.length} of ${seeds.slotCount} seeds can take part in founding a cluster, ${wanted} are needed`;
     }
     const silent = seeds.unanswered((text) => probes.processAt(text, nowMs));
+    const unknown = this.#mayBeRunning(silent);
+    if (unknown.length > 0)
+      return `no response from ${unknown.join(", ")}, which may belong to a cluster: nothing is founded while a provider lists a silent address`;
     if (!this.#silentLongEnough(silent, nowMs)) {
       return `no response from ${silent.join(", ")} yet: waiting up to ${options.foundingDelayMs} ms before founding the cluster`;
     }
@@ -147,6 +153,9 @@ export class FoundingProposer {
         if (answer.promised !== null && compareBallots(answer.promised, ballot.ballot) > 0) {
           this.#roundSeen = Math.max(this.#roundSeen, answer.promised.round);
           this.#lose(nowMs);
+        } else if (this.#parts.seeds.isProvided && answer.reason !== "never") {
+          // That node may know of a cluster, or help to found another one.
+          this.#lose(nowMs);
         } else if (answer.reason !== "ballot") {
           ballot.answeredAt(at.text, identity.boot);
         }
@@ -157,9 +166,10 @@ export class FoundingProposer {
     }
   }
 
-  /** A majority of the seed list. */
+  /** A majority of the seed list; with providers, at least the expected number too. */
   get #quorum(): number {
     const { seeds, options } = this.#parts;
+    if (seeds.isProvided) return Math.max(options.bootstrapExpect, Math.floor(seeds.slotCount / 2) + 1);
     return Math.floor(Math.max(seeds.slotCount, options.bootstrapExpect) / 2) + 1;
   }
 
@@ -173,6 +183,12 @@ export class FoundingProposer {
     const responders = probes.responders(nowMs);
     responders.set(self.boot, { identity: self, seeds: seeds.texts, mayFound: true });
     return [...responders.values()].filter(({ mayFound }) => mayFound);
+  }
+
+  /** Those of the `silent` addresses that a ballot cannot do without. A fixed list needs only its majority. */
+  #mayBeRunning(silent: readonly string[]): readonly string[] {
+    const { seeds, probes } = this.#parts;
+    return seeds.isProvided ? silent.filter((text) => !isVacant(probes.get(text))) : [];
   }
 
   #silentLongEnough(addresses: readonly string[], nowMs: number): boolean {
@@ -198,6 +214,8 @@ export class FoundingProposer {
     const ballot = { round: this.#roundSeen, nodeId: self.nodeId };
     const promised = acceptor.prepare(ballot);
     assert(promised, "a proposer's own ballot is above all it has promised", { round: ballot.round });
+    // A node may have started since its address last refused a connection.
+    if (this.#parts.seeds.isProvided) for (const each of this.#parts.probes.all) each.failure = null;
     this.#ballot = new FoundingBallot(ballot, nowMs, PHASE_TIMEOUT_MS);
     this.#ballot.promised(self, acceptor.state.accepted, options.speaks);
   }
@@ -223,7 +241,8 @@ export class FoundingProposer {
     }
     const { value } = ballot;
     if (value !== null) {
-      if (ballot.acceptCount >= this.#quorum) {
+      const isAgreed = !this.#parts.seeds.isProvided || ballot.isUnanimous;
+      if (isAgreed && ballot.acceptCount >= this.#quorum) {
         this.#decided(value);
         return;
       }
@@ -239,6 +258,9 @@ export class FoundingProposer {
     const open = seeds.unanswered(
       (text) => ballot.processAt(text) ?? (probes.get(text)?.self ? self.boot : null),
     );
+    // A provider's list may have changed since enough had promised.
+    if (seeds.isProvided && (!seeds.isResolved || ballot.promiseCount < this.#quorum)) return false;
+    if (this.#mayBeRunning(open).length > 0) return false;
     if (open.length === 0) return true;
     return nowMs >= ballot.enoughSinceMs + VOTERS_GRACE_MS && this.#silentLongEnough(open, nowMs);
   }

@@ -3,7 +3,8 @@
  */
 import { type Address, formatAddress } from "../../base/address.ts";
 import type { ClusterId } from "../../base/ids.ts";
-import type { FoundingAction, FoundingResponder } from "./messages.ts";
+import type { FoundingAction, FoundingOptions, FoundingResponder } from "./messages.ts";
+import type { SeedList } from "./seed-list.ts";
 
 /** A founding that goes well is over before this: what it waits for meanwhile is not worth a line. */
 const QUIET_MS = 1_000;
@@ -85,4 +86,16 @@ export class FoundingReports {
       `has [${own.join(", ")}], ${text}. Give every founding node the same list`;
     this.#emit({ type: "report", level: "warn", code: "seed-mismatch", message });
   }
+}
+
+/** Why a node proposes no founding. `isListed`: all its providers have answered. */
+export function whyOnlyJoining(seeds: SeedList, options: FoundingOptions, isListed: boolean): string {
+  const none = "no seed belongs to a cluster";
+  if (seeds.isEmpty) return "this node may only join a cluster, and has no seeds";
+  if (!isListed) return "not every seed provider has answered yet";
+  if (seeds.isProvided && options.bootstrapExpect === 0)
+    return `${none}, and founding one from a seed provider needs --bootstrap-expect`;
+  if (options.bootstrap === "never") return `${none}, and this node may only join one`;
+  if (seeds.isProvided) return `${none}, and the seed providers do not list this node yet`;
+  return `${none}, and none of ${seeds.texts.join(", ")} is this node: it will only join`;
 }

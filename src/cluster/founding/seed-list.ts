@@ -25,26 +25,38 @@ export type ProcessAt = (address: string) => BootNonce | null;
 export class SeedList {
   /** Lower case, sorted, without duplicates: equal for equal lists, however they were written down. */
   readonly texts: readonly string[];
-  readonly #seeds: readonly ConfiguredSeed[];
+  /** The list comes from providers: it changes, and differs between nodes. @see docs/decisions/0051-seed-providers.md */
+  readonly isProvided: boolean;
+  #seeds: readonly ConfiguredSeed[] = [];
 
-  constructor(seeds: readonly Address[]) {
-    const byText = new Map<string, Address>();
-    for (const { host, port } of seeds) {
-      const seed = { host: host.toLowerCase(), port };
-      byText.set(formatAddress(seed), seed);
-    }
-    this.texts = [...byText.keys()].sort();
-    this.#seeds = [...byText].map(([text, seed]) => ({
-      seed,
-      text,
-      addresses: new Map([[text, seed]]),
-      slots: 1,
-      resolved: isIpAddress(seed.host),
-    }));
+  /** `expected`: for a list from providers, the nodes needed to found. Such nodes compare this number instead of their lists. */
+  constructor(seeds: readonly Address[], expected: number | null = null) {
+    this.isProvided = expected !== null;
+    this.replace(seeds);
+    this.texts = this.isProvided
+      ? [`a provider with --bootstrap-expect ${expected}`]
+      : this.#seeds.map(({ text }) => text).sort();
   }
 
+  /** Takes a new list from the providers. What is known of the seeds that stay is kept. */
+  replace(seeds: readonly Address[]): void {
+    const before = new Map(this.#seeds.map((each) => [each.text, each]));
+    const after = new Map<string, ConfiguredSeed>();
+    for (const { host, port } of seeds) {
+      const seed = { host: host.toLowerCase(), port };
+      const text = formatAddress(seed);
+      const resolved = isIpAddress(seed.host);
+      after.set(
+        text,
+        before.get(text) ?? { seed, text, addresses: new Map([[text, seed]]), slots: 1, resolved },
+      );
+    }
+    this.#seeds = [...after.values()];
+  }
+
+  /** The node was given no seeds. A provider that lists nobody yet is still a seed. */
   get isEmpty(): boolean {
-    return this.#seeds.length === 0;
+    return this.#seeds.length === 0 && !this.isProvided;
   }
 
   /** Processes that may have a say: a majority of this number founds. */

@@ -71,6 +71,12 @@ export class SeedResolver implements Resolver {
     );
   }
 
+  /** Forgets the answers for seeds that a provider no longer lists. */
+  prune(): void {
+    const listed = new Set(this.#parts.seeds().map(formatAddress));
+    for (const text of this.#known.keys()) if (!listed.has(text)) this.#known.delete(text);
+  }
+
   async #lookUp(seed: Address): Promise<readonly Address[]> {
     const found = await this.#parts.resolver.resolve(seed).catch(() => []);
     if (found.length > 0) this.#known.set(formatAddress(seed), found);

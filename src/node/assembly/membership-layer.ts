@@ -6,6 +6,7 @@ import { Listening } from "../../cluster/founding/listening.ts";
 import { Shutdown } from "../lifecycle/shutdown.ts";
 import { ClusterProbe, listenMs } from "../membership/cluster-probe.ts";
 import { Neighbours } from "../membership/cluster-switch.ts";
+import { Invitations } from "../membership/invitations.ts";
 import { MemberAddresses } from "../membership/member-addresses.ts";
 import { Membership } from "../membership/membership.ts";
 import { OtherClusters } from "../membership/other-clusters.ts";
@@ -31,6 +32,7 @@ export interface MembershipLayer {
   readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
   readonly neighbours: Neighbours;
+  readonly invitations: Invitations;
   readonly portWatch: PortWatch;
   readonly releases: MemberReleases;
   readonly figures: MemberMetrics;
@@ -40,7 +42,7 @@ export interface MembershipLayer {
   readonly rebalancing: Rebalancing;
   readonly sweep: NodeSweep;
   readonly shutdown: Shutdown;
-  /** Problems with the node's address or network that do not keep it from serving. */
+  /** Problems with the node's address, network or seeds that do not keep it from serving. */
   problems(): readonly string[];
 }
 
@@ -109,7 +111,9 @@ export function createMembershipLayer({
 
   const releases = new MemberReleases();
   const problems = (): readonly string[] =>
-    ownAddress.problem === null ? portWatch.problems() : [ownAddress.problem, ...portWatch.problems()];
+    [ownAddress.problem, ...portWatch.problems(), membership.seedProblem].filter(
+      (problem) => problem !== null,
+    );
   const serving = { ...node, otherClusters, membership };
   return {
     membership,
@@ -118,6 +122,7 @@ export function createMembershipLayer({
     loneStarts,
     otherClusters,
     neighbours: new Neighbours(calls, nodeId),
+    invitations: new Invitations(node, calls, (member) => membership.invited(member)),
     portWatch,
     releases,
     figures: new MemberMetrics(nodeId, calls),

@@ -13,26 +13,58 @@ import { shardsOf } from "../../placement/shard-map.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { lossNow } from "../lifecycle/leave-check.ts";
+import type { Invitations } from "./invitations.ts";
 
 /** A member that can ask who lives elsewhere. */
 export interface MovingMember extends Member {
   readonly neighbours: Neighbours;
+  readonly invitations: Invitations;
+}
+
+/**
+ * Carries out a join order on a node that has a cluster. Resolves with false if the nodes at `addresses` have joined that cluster, and
+ * with true if `node` must give it up for theirs. Rejects if neither side can move.
+ */
+export async function bringInOrGiveUp(
+  node: MovingMember,
+  addresses: readonly Address[],
+  timeoutMs: number,
+  options: JoinOptions,
+): Promise<boolean> {
+  // For a moment after it was founded it is not known to be empty.
+  await node.waitFor(() => !wasAlwaysAlone(node) || isWritten(node) !== null, timeoutMs);
+  const mayMove = options.force === true || isLoneAndEmpty(node);
+  // A node that is about to join another cluster must not draw others into the one that it gives up.
+  const isForeign = (address: Address): Promise<boolean> => node.neighbours.isForeign(address);
+  if (options.force !== true && !(mayMove && (await Promise.all(addresses.map(isForeign))).includes(true))) {
+    const invitees = await Promise.all(addresses.map((address) => node.invitations.invite(address)));
+    if (await node.invitations.admitted(invitees, timeoutMs)) return false;
+    const late = invitees
+      .filter(({ state }) => state === "waiting")
+      .map(({ address }) => formatAddress(address));
+    if (late.length > 0)
+      throw new CremaError(
+        "CREMA_TIMEOUT",
+        `not all of ${late.join(", ")} have joined yet; they keep trying`,
+        { retryable: true },
+      );
+  }
+  await refuseGivingUp(node, addresses, options);
+  return true;
 }
 
 /** Rejects with CREMA_CLUSTER_MISMATCH when `node` must stay where it is, and before it would go for nothing with CREMA_UNREACHABLE. */
-export async function refuseGivingUp(
+async function refuseGivingUp(
   node: MovingMember,
   members: readonly Address[],
-  timeoutMs: number,
   { force = false }: JoinOptions,
 ): Promise<void> {
-  // For a moment after it was founded it is not known to be empty.
-  await node.waitFor(() => !wasAlwaysAlone(node) || isWritten(node) !== null, timeoutMs);
   if (isLoneAndEmpty(node)) return;
   const own = `this node belongs to cluster ${node.control.clusterId}`;
   if (node.control.map?.members.length !== 1)
     throw refused(
-      `${own}, which has other members, and clusters never merge. Make it leave, then restart it with the other cluster's --seed`,
+      `${own}, which has other members, and clusters never merge. Make it leave, then restart it with the other cluster's --seed. ` +
+        `To bring ${members.map(formatAddress).join(", ") || "the other node"} into this cluster instead, check that it runs, and run 'crema join' there`,
     );
   const loss = await lossNow(node);
   const lost = loss === null ? "" : ` It holds ${lossText(loss)}: save the data with 'crema backup'.`;
@@ -77,7 +109,7 @@ export function isWritten(node: Member): boolean | null {
   return known ? false : null;
 }
 
-const METHOD_WHO = "node.who";
+export const METHOD_WHO = "node.who";
 const ASK_TIMEOUT_MS = 2_000;
 
 /**

@@ -12,7 +12,7 @@ import { NodeMemory } from "../../cluster/node-memory.ts";
 import { Relocation } from "../../cluster/relocation.ts";
 import { Returning } from "../../cluster/returning.ts";
 import type { StoreVersion } from "../../cluster/store-version.ts";
-import { parseSeed } from "../../config/options.ts";
+import { DEFAULT_CLUSTER_PORT, fixedSeeds } from "../../config/options.ts";
 import type { LogLevel, NodeEvent } from "../../contracts/node-events.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
@@ -27,6 +27,7 @@ import type { ShardMoves } from "../status/shard-moves.ts";
 import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
 import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
 import type { Encounter } from "./other-clusters.ts";
+import { SeedWatch } from "./seed-watch.ts";
 
 /** A node that a cluster may take in, and give up again. */
 export interface BelongingNode extends SeekingMember {
@@ -55,6 +56,7 @@ export class Membership {
   readonly #parts: MembershipDeps;
   readonly #memory: NodeMemory;
   readonly #joining: Joining;
+  readonly #seedWatch: SeedWatch;
   readonly #relocation: Relocation;
   readonly #returning: Returning;
   /** Its next life will know of this one: it may tell others of itself. */
@@ -69,7 +71,9 @@ export class Membership {
     this.#memory = new NodeMemory(ports.store, node, past, storeVersion);
     this.#joining = new Joining({
       identity,
-      seeds: options.seeds.map(parseSeed),
+      seeds: fixedSeeds(options),
+      providers: ports.seedProviders ?? [],
+      providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
       options,
       speaks,
       clock,
@@ -87,6 +91,12 @@ export class Membership {
       onReport: (report) => this.#reported(report),
       onRefusedForEver: (address) => this.outcast([address]),
     });
+    this.#seedWatch = new SeedWatch({
+      node,
+      calls,
+      addresses: () => node.otherClusters.seeds,
+      providerProblems: () => this.#joining.providerProblems,
+    });
     this.#relocation = new Relocation({ identity, control, clock });
     this.#returning = new Returning({
       identity,
@@ -102,6 +112,11 @@ export class Membership {
   /** What stands between this node and a cluster, for people. */
   get waitingFor(): string {
     return this.#joining.waitingFor;
+  }
+
+  /** Why new nodes with this node's seeds could not join its cluster; null if they could. */
+  get seedProblem(): string | null {
+    return this.#seedWatch.problem;
   }
 
   get formerBoots(): readonly BootNonce[] {
@@ -139,6 +154,14 @@ export class Membership {
     this.#joining.addSeeds(seeds);
   }
 
+  /** The member at `address` invites this node. Returns false if the node has a cluster, or has found one. */
+  invited(address: Address): boolean {
+    if (!this.#joining.isSeeking) return false;
+    this.#parts.node.log("info", `invited to the cluster of ${formatAddress(address)}`);
+    this.#joining.addSeeds([address]);
+    return true;
+  }
+
   /** A member of `clusterId` at `from` speaks to this node, which has no cluster. */
   spokenTo(from: Address, clusterId: ClusterId): void {
     if (!this.#parts.node.lifecycle.isClosed) this.#joining.spokenTo(from, clusterId);
@@ -165,6 +188,8 @@ export class Membership {
     node.links.identityChanged();
     node.gossip.updateMeta({ clusterId });
     node.lookout.look();
+    this.#joining.entered();
+    this.#seedWatch.start();
     node.loneStarts.tell();
     // Somebody took it in.
     if (!founded && ports.past?.node?.clusterId !== clusterId) node.otherClusters.companyMet();
@@ -215,6 +240,7 @@ export class Membership {
 
   close(): void {
     this.#joining.close();
+    this.#seedWatch.close();
     this.#returning.close();
     this.#relocation.close();
   }

@@ -15,6 +15,7 @@ import { minorityPartition } from "./minority-partition.ts";
 import { movingMachines, resolverDown } from "./moving-machines.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
 import { onePowerCut, powerCut } from "./power-cut.ts";
+import { disjointLists, overlappingLists } from "./provider-lists.ts";
 import { rebalancing } from "./rebalancing.ts";
 import { rollingReplacement, safeToStop } from "./rolling-replacement.ts";
 import { loseSixOfNine, scaleOutAndIn } from "./scaling.ts";
@@ -36,6 +37,8 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   freshFleet,
   seedsDown,
   emptySeed,
+  disjointLists,
+  overlappingLists,
   founderReturns,
   foreignDisk,
   wholeFleetMoves,

@@ -6,6 +6,7 @@ import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
 import { COLLECTION_MUTANTS } from "./collection-mutants.ts";
 import { COMPUTED_MUTANTS } from "./computed-mutants.ts";
 import { DATA_MUTANTS } from "./data-mutants.ts";
+import { DISCOVERY_MUTANTS } from "./discovery-mutants.ts";
 import { EVENTUAL_MUTANTS } from "./eventual-mutants.ts";
 import { EXPIRY_MUTANTS } from "./expiry-mutants.ts";
 import { FOUND_BUGS } from "./found-bugs.ts";
@@ -20,6 +21,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...RAFT_MUTANTS,
   ...HOST_MUTANTS,
   ...CLUSTER_MUTANTS,
+  ...DISCOVERY_MUTANTS,
   ...CACHE_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...COLLECTION_MUTANTS,

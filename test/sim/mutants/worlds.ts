@@ -163,6 +163,10 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   },
   /** TTLs run while leaders, majorities and whole fleets are down. */
   downtime: { patience: 1, scenario: "downtime", options: {} },
+  /** Seed providers whose lists have nothing in common. */
+  "disjoint-lists": { patience: 1, scenario: "disjoint-lists", options: {} },
+  /** Seed providers whose lists share one node, which a partition may hide. */
+  "overlapping-lists": { patience: 1, scenario: "overlapping-lists", options: {} },
   /** Replicas of Redis follow while answers are late or lost, and leaders change. */
   feeds: {
     patience: 3,

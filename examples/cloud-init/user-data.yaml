@@ -1,11 +1,10 @@
 #cloud-config
 # User data for a group of machines that grows and shrinks by itself: each is one Crema node in memory.
 #
-# Founding. A machine counts itself as one of the group once its address stands behind the name in CREMA_SEED, so addresses have to
-# be registered when a machine starts, not when it is ready. Where the name leads to a load balancer, which shows no machine itself,
-# write CREMA_BOOTSTRAP=never here and found the cluster once, by hand, on a machine with `crema-node --bootstrap force`.
+# Founding. The machines find each other by the EC2 tag in CREMA_SEED. Have the group give that tag to its instances at launch, and give
+# them a role that allows ec2:DescribeInstances. For other clouds, docs/guides/discovery.md has seeds that need no AWS SDK.
 #
-# Growing. A new machine finds any member through the name, joins, and is given its share while clients go on.
+# Growing. A new machine finds any member by the tag, joins, and is given its share while clients go on.
 #
 # Shrinking. Terminating a machine shuts it down in order, systemd sends SIGTERM, and the node hands over what it holds before the
 # network goes. One machine at a time; several at once are served one after the other, each within its own budget. A machine
@@ -30,10 +29,9 @@ write_files:
   - path: /etc/crema/crema-node.env
     permissions: "0644"
     content: |
-      # The same on every machine. The name has the addresses of all machines of the group, or SRV records at _crema._tcp.<name>.
-      CREMA_SEED=crema.internal.example:7946
-      # As many as the group has at first: nothing is founded before so many have met, however much of the group the name shows.
-      # Not smaller than the number of machines that may start at once while there is no cluster.
+      # The same on every machine: the running instances whose tag "crema" has the value "production".
+      CREMA_SEED=aws:tag=crema=production
+      # No cluster is founded before this many machines have met. Keep it above half of the machines that start while there is no cluster.
       CREMA_BOOTSTRAP_EXPECT=3
       CREMA_HOST=0.0.0.0
       # Leaves time for a gigabyte of replicas to move away when a machine is taken out. TimeoutStopSec of the unit is longer.
@@ -125,6 +123,7 @@ write_files:
     content: |
       #!/bin/sh
       # Node.js 26 from nodejs.org, checked against its list of checksums, and what `npm pack` made, from a path or an address.
+      # The AWS SDK is for the aws: seed.
       set -eu
       package="${CREMA_PACKAGE:-put-the-address-of-the-packed-file-here}"
       case "$package" in
@@ -147,21 +146,23 @@ write_files:
       curl --fail --silent --show-error --location --retry 5 --output "$archive" "$release/$archive"
       echo "$line" | sha256sum --check --quiet
       tar -xzf "$archive" -C "$prefix" --strip-components=1
-      PATH="$prefix/bin:$PATH" npm install --global --prefix "$prefix" --allow-remote=root --allow-git=root "$package"
+      PATH="$prefix/bin:$PATH" npm install --global --prefix "$prefix" --allow-remote=root --allow-git=root "$package" @aws-sdk/client-ec2@3
       cd /
       rm -r "$folder"
   - path: /usr/local/sbin/describe-machine
     permissions: "0755"
     content: |
       #!/bin/sh
-      # What differs from machine to machine: the address that others dial, and the zone, which cloud-init knows from the provider.
+      # What differs from machine to machine: the address that others dial, and the zone and region, which cloud-init knows from the provider.
       set -eu
       address="$(hostname -I | cut -d " " -f 1)"
       zone="$(cloud-init query availability_zone 2>/dev/null || true)"
       case "$zone" in null|None|none) zone="" ;; esac
+      region="$(cloud-init query region 2>/dev/null || true)"
       {
         echo "CREMA_ADVERTISE=$address"
         echo "CREMA_ZONE=$zone"
+        case "$region" in ""|null|None|none) ;; *) echo "AWS_REGION=$region" ;; esac
       } > "${1:-/etc/crema/machine.env}"
 
 runcmd:

@@ -12,8 +12,40 @@
 # secret (docs/guides/security.md), add `--dry-run=client -o yaml | kubectl apply -f -` to the second line. Pods take it within two minutes,
 # without a restart.
 
-# How the nodes find each other: one name for all of them. It must name pods that are not ready: before the cluster is founded
-# none of them is.
+# The nodes find each other by listing the pods of their namespace. This also shows them the pods' plain environment variables, but no Secret.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: crema-memory
+  labels:
+    app.kubernetes.io/name: crema-memory
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: crema-memory
+  labels:
+    app.kubernetes.io/name: crema-memory
+rules:
+  - apiGroups: [""]
+    resources: ["pods"]
+    verbs: ["list"]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: crema-memory
+  labels:
+    app.kubernetes.io/name: crema-memory
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: crema-memory
+subjects:
+  - kind: ServiceAccount
+    name: crema-memory
+---
+# One name for all pods, ready or not: for Prometheus, and for the `nodes` of a CremaClient that may not list pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -90,7 +122,8 @@ spec:
     spec:
       # A Service called crema would put CREMA_PORT=tcp://... into the environment, which is no port.
       enableServiceLinks: false
-      automountServiceAccountToken: false
+      serviceAccountName: crema-memory
+      automountServiceAccountToken: true
       # The wait of the preStop hook (60 s), the drain after it (60 s), and some patience.
       terminationGracePeriodSeconds: 135
       securityContext:
@@ -118,12 +151,10 @@ spec:
         - name: crema-node
           image: crema-node
           env:
-            # The name has as many addresses as there are pods, looked up again every ten seconds.
+            # The running pods with this label, ready or not.
             - name: CREMA_SEED
-              value: crema-memory-peers:7946
-            # And it may have fewer at the moment a pod looks: the first one sees only itself, and would take itself for the whole list.
-            # With the number of replicas here nothing is founded before so many pods have met, and two groups of pods that do not see
-            # each other cannot both be a majority of them. Not smaller than the number of pods that may be started at once.
+              value: k8s:app.kubernetes.io/name=crema-memory
+            # No cluster is founded before this many pods have met. Keep it above half of the pods that start while there is no cluster.
             - name: CREMA_BOOTSTRAP_EXPECT
               value: "3"
             - name: CREMA_HOST

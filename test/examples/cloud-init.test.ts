@@ -115,7 +115,7 @@ describe("the user data", () => {
   it("has settings that crema-node takes, and founds nothing before several machines have met", () => {
     const { node, warnings } = settingsOf(settings, flagsInUnit(contentOf(UNIT), folder));
     expect(warnings).toEqual([]);
-    expect(node).toMatchObject({ seeds: ["crema.internal.example:7946"], bootstrapExpect: 3, dataDir: null });
+    expect(node).toMatchObject({ seeds: ["aws:tag=crema=production"], bootstrapExpect: 3, dataDir: null });
     expect(node.maxMemoryBytes).toBeGreaterThan(0);
   });
 });
@@ -127,7 +127,7 @@ describe("the script that installs", () => {
     const { status, stderr } = run(script, { curl: curl("right"), uname: machine("x86_64") });
     expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
     expect(readFileSync(join(folder, "npm-was-asked"), "utf8").trim()).toBe(
-      `install --global --prefix ${join(folder, "usr")} --allow-remote=root --allow-git=root ${PACKED}`,
+      `install --global --prefix ${join(folder, "usr")} --allow-remote=root --allow-git=root ${PACKED} @aws-sdk/client-ec2@3`,
     );
   });
 
@@ -164,5 +164,6 @@ describe("the script that describes the machine", () => {
     expect(run("/usr/local/sbin/describe-machine", tools, [path]).status).toBe(0);
     const { node } = settingsOf(readEnvironmentFile(readFileSync(path, "utf8")));
     expect(node).toMatchObject({ advertise: "10.0.0.7", zone });
+    expect(readEnvironmentFile(readFileSync(path, "utf8")).AWS_REGION ?? "").toBe(zone);
   });
 });

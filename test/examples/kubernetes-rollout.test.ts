@@ -81,6 +81,8 @@ class Pods {
     // One machine stands for many: a pod takes its own address only, and its own folder.
     environment.CREMA_HOST = address;
     environment.CREMA_SECRET_FILE = this.#secret.path;
+    // A file stands in for the API server, which test/discovery covers.
+    if (environment.CREMA_SEED?.startsWith("k8s:")) environment.CREMA_SEED = `file:${hosts}.pods`;
     if (environment.CREMA_DATA_DIR !== undefined)
       environment.CREMA_DATA_DIR = join(this.root, `data-${name}`);
     const pod = new Pod(name, address, hosts, environment);
@@ -108,6 +110,7 @@ class Pods {
   #show(to: Pod, pods: readonly Pod[]): void {
     const lines = ["127.0.0.1 localhost", ...pods.map((pod) => `${pod.address} ${this.#nameOf(pod)}`)];
     writeFileSync(to.hosts, `${lines.join("\n")}\n`);
+    writeFileSync(`${to.hosts}.pods`, pods.map(({ address }) => address).join("\n"));
   }
 }
 
@@ -223,7 +226,7 @@ const WORKLOADS = [
 ];
 
 it.for(LONG_TESTS ? WORKLOADS : WORKLOADS.slice(0, 1))(
-  "$file: one cluster, whatever DNS shows at first, and an update without a lost or failed write",
+  "$file: one cluster, whatever the seeds show at first, and an update without a lost or failed write",
   async ({ file, kind, alone }, { skip }) => {
     if (!hasNamespaces) skip("no mount namespaces can be made here");
     const hasDisks = kind === "StatefulSet";

@@ -241,10 +241,10 @@ describe("how the pods found one cluster", () => {
     });
   });
 
-  it("in memory: one name, and nothing before as many pods have met as there are replicas", () => {
+  it("in memory: the pods of its label, and nothing before as many pods have met as there are replicas", () => {
     const spec = workloadIn("deployment.yaml", "Deployment");
     expect(settingsIn(spec)).toMatchObject({
-      seeds: ["crema-memory-peers:7946"],
+      seeds: [`k8s:${Object.entries(spec.template.metadata.labels)[0]?.join("=")}`],
       bootstrapExpect: spec.replicas,
     });
   });

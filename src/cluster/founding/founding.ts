@@ -151,6 +151,9 @@ export class Founding {
     if (this.#phase === "settled") return;
     this.#seeds.replace(seeds);
     this.#isListed = isComplete;
+    // With nobody to probe, no later step would report this.
+    if (seeds.length === 0)
+      this.#reports.waiting(`waiting: ${whyOnlyJoining(this.#seeds, this.#options, isComplete)}`);
     this.#probes.setAddresses(this.#seeds.addresses, nowMs);
     this.advance(nowMs);
   }

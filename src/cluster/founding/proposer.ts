@@ -110,7 +110,8 @@ export class FoundingProposer {
       return `${founders.length} of ${seeds.slotCount} seeds can take part in founding a cluster, ${wanted} are needed`;
     }
     const silent = seeds.unanswered((text) => probes.processAt(text, nowMs));
-    const unknown = this.#mayBeRunning(silent);
+    // During a ballot the addresses are being tried again.
+    const unknown = this.#ballot === null ? this.#mayBeRunning(silent) : [];
     if (unknown.length > 0)
       return `no response from ${unknown.join(", ")}, which may belong to a cluster: nothing is founded while a provider lists a silent address`;
     if (!this.#silentLongEnough(silent, nowMs)) {

@@ -1,0 +1,126 @@
+/** `k8s:` seeds against a real API server, with the Role of the example, or against a mock of its list of pods. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer, request } from "node:https";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { parseAllDocuments } from "yaml";
+import { folder, formsOneCluster, listed, servers, start, until } from "./isolated.mjs";
+
+const file = (name) => join(folder, name);
+for (const name of ["server", "other"]) {
+  const key = `-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ${name}.key`;
+  const line = `req -x509 ${key} -out ${name}.crt -days 2 -subj /CN=${name} -addext subjectAltName=IP:127.0.0.1`;
+  execFileSync("openssl", line.split(" "), { cwd: folder, stdio: "ignore" });
+}
+const cert = readFileSync(file("server.crt"));
+
+const pod = (name, app, phase, podIP, ports = []) => ({
+  metadata: { name, labels: { app } },
+  spec: { serviceAccountName: "crema-memory", containers: [{ name: "main", image: "none", ports }] },
+  status: { phase, podIP },
+});
+const PODS = [
+  ...[1, 2, 3].map((at) => pod(`crema-${at}`, "crema", "Running", `10.8.0.${at}`)),
+  pod("pending", "crema", "Pending", undefined),
+  pod("failed", "crema", "Failed", "10.8.0.4"),
+  ...Array.from({ length: 120 }, (_, at) =>
+    pod(`many-${at}`, "many", "Running", `10.8.1.${at + 1}`, [{ name: "cluster", containerPort: 7000 }]),
+  ),
+];
+
+async function admin(method, path, body) {
+  const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
+  const headers = { authorization: "Bearer admin", "content-type": type };
+  const [response] = await once(
+    request({ host: "127.0.0.1", port: 6443, method, path, headers, ca: cert }).end(JSON.stringify(body)),
+    "response",
+  );
+  const answer = await text(response);
+  assert.ok(response.statusCode < 300, answer);
+  return JSON.parse(answer);
+}
+
+/** Returns the tokens of a service account that may list pods, and of one that may not. */
+async function startApiServer() {
+  writeFileSync(file("tokens.csv"), "admin,admin,1,system:masters\n");
+  const etcd = "http://127.0.0.1:2379";
+  start(join(servers, "etcd"), ["--listen-client-urls", etcd, "--advertise-client-urls", etcd]);
+  const flags = `--etcd-servers=${etcd} --bind-address=127.0.0.1 --advertise-address=10.8.9.1 --service-cluster-ip-range=10.7.0.0/24
+    --tls-cert-file=server.crt --tls-private-key-file=server.key --token-auth-file=tokens.csv --authorization-mode=RBAC
+    --service-account-issuer=test --service-account-key-file=other.crt --service-account-signing-key-file=other.key`;
+  start(join(servers, "kube-apiserver"), flags.split(/\s+/));
+  const core = "/api/v1/namespaces/default";
+  await until("the API server runs", () => admin("GET", core));
+  const example = readFileSync(
+    new URL("../../../examples/kubernetes/deployment.yaml", import.meta.url),
+    "utf8",
+  );
+  for (const object of parseAllDocuments(example).map((document) => document.toJS())) {
+    const group = object.apiVersion === "v1" ? "/api" : "/apis";
+    await admin(
+      "POST",
+      `${group}/${object.apiVersion}/namespaces/default/${object.kind.toLowerCase()}s?fieldValidation=Strict`,
+      object,
+    );
+  }
+  await admin("POST", `${core}/serviceaccounts`, { metadata: { name: "other" } });
+  for (const { status, ...rest } of PODS) {
+    await admin("POST", `${core}/pods`, rest);
+    await admin("PATCH", `${core}/pods/${rest.metadata.name}/status`, { status });
+  }
+  const token = async (name) =>
+    (await admin("POST", `${core}/serviceaccounts/${name}/token`, { spec: {} })).status.token;
+  return [await token("crema-memory"), await token("other")];
+}
+
+async function startMock() {
+  const server = createServer(
+    { cert, key: readFileSync(file("server.key")) },
+    ({ url, headers }, response) => {
+      const { pathname, searchParams: query } = new URL(url, "https://127.0.0.1");
+      const send = (code, body) =>
+        response.writeHead(code, { "content-type": "application/json" }).end(JSON.stringify(body));
+      if (headers.authorization !== "Bearer allowed" || pathname !== "/api/v1/namespaces/default/pods")
+        return send(403, { kind: "Status", message: "pods is forbidden" });
+      const found = PODS.filter(
+        ({ metadata, status }) =>
+          query.get("labelSelector") === `app=${metadata.labels.app}` &&
+          query.get("fieldSelector") === `status.phase=${status.phase}`,
+      );
+      const from = Number(query.get("continue"));
+      const to = from + Number(query.get("limit"));
+      send(200, {
+        kind: "PodList",
+        metadata: to < found.length ? { continue: String(to) } : {},
+        items: found.slice(from, to),
+      });
+    },
+  );
+  await once(server.listen(6443, "127.0.0.1").unref(), "listening");
+  return ["allowed", "other"];
+}
+
+const seed = (selector) => `k8s:${selector};account=${folder}`;
+await assert.rejects(listed(seed("app=crema")), /only in a pod/);
+Object.assign(process.env, { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: "6443" });
+await assert.rejects(listed(seed("app=crema")), /automountServiceAccountToken/);
+const [allowed, forbidden] = await (servers === undefined ? startMock() : startApiServer());
+writeFileSync(file("namespace"), "default");
+writeFileSync(file("token"), forbidden);
+copyFileSync(file("other.crt"), file("ca.crt"));
+await assert.rejects(listed(seed("app=crema")), /certificate/);
+copyFileSync(file("server.crt"), file("ca.crt"));
+await assert.rejects(listed(seed("app=crema")), /403: pods is forbidden.*Role/);
+writeFileSync(file("token"), `${allowed}\n`);
+assert.deepEqual(await listed(seed("app=crema;port=1")), ["10.8.0.1:1", "10.8.0.2:1", "10.8.0.3:1"]);
+await assert.rejects(listed(seed("app=crema;namespace=kube-system")), /403/);
+assert.deepEqual(await listed(seed("app=none")), []);
+assert.equal(
+  new Set((await listed(seed("app=many"))).filter((address) => address.endsWith(":7000"))).size,
+  120,
+);
+await formsOneCluster(seed("app=crema"), ["10.8.0.1", "10.8.0.2", "10.8.0.3"]);
+process.exit(0);

@@ -42,6 +42,7 @@ export type {
   RebalanceProgress,
 } from "./cluster/rebalancing/rebalance-progress.ts";
 export type { RecoveryPlan, RecoveryStep } from "./cluster/recovery/recovery-plan.ts";
+export type { SeedProvider, SeedRequest } from "./cluster/seeds/seed-provider.ts";
 export type { OldMember, UpgradePlan } from "./cluster/upgrade.ts";
 export {
   DEFAULT_CLUSTER_PORT,
@@ -54,7 +55,6 @@ export {
   MEMORY_BYTES_MIN,
   type NodeOptions,
 } from "./config/options.ts";
-export type { SeedProvider, SeedRequest } from "./config/seed-provider.ts";
 export type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
 export type { NodeEvent } from "./contracts/node-events.ts";

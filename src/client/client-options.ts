@@ -3,8 +3,8 @@
  */
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import type { Address } from "../base/address.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import { fixedSeeds, type NodeOptions, resolveNodeOptions } from "../config/options.ts";
-import type { SeedProvider } from "../config/seed-provider.ts";
 
 /** The options that clients share with nodes. */
 const SHARED = [

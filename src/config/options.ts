@@ -9,9 +9,9 @@ import {
   isWildcardHost,
   parseAddress,
 } from "../base/address.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
-import type { SeedProvider } from "./seed-provider.ts";
 import { CUSTOM_PREFIX, isProviderSeed } from "./seed-source.ts";
 
 export {

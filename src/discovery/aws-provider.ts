@@ -1,6 +1,6 @@
 /** `aws:tag=KEY=VALUE`: running EC2 instances. Credentials, region and endpoint come from the SDK's usual sources. */
 import type { Instance } from "@aws-sdk/client-ec2";
-import type { SeedProvider } from "../config/seed-provider.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { AwsSource } from "../config/seed-source.ts";
 import { loadPackage } from "./load-package.ts";
 

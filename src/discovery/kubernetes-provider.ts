@@ -9,7 +9,7 @@ import type { IncomingMessage } from "node:http";
 import { get, type RequestOptions } from "node:https";
 import { join } from "node:path";
 import type { Address } from "../base/address.ts";
-import type { SeedProvider } from "../config/seed-provider.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { KubernetesSource } from "../config/seed-source.ts";
 
 const ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";

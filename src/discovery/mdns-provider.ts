@@ -17,7 +17,7 @@ import {
   isWildcardHost,
   parseAddress,
 } from "../base/address.ts";
-import type { SeedProvider, SeedRequest } from "../config/seed-provider.ts";
+import type { SeedProvider, SeedRequest } from "../cluster/seeds/seed-provider.ts";
 import { loadPackage } from "./load-package.ts";
 
 const SERVICE = "_crema._tcp.local";

@@ -2,8 +2,8 @@
 import type { Address } from "../base/address.ts";
 import { unreachable } from "../base/assert.ts";
 import type { CloseStack } from "../base/close-stack.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import { isSeedProvider } from "../config/options.ts";
-import type { SeedProvider } from "../config/seed-provider.ts";
 import { isProviderSeed, parseSeedSource } from "../config/seed-source.ts";
 
 /** The providers among `seeds`, registered in `resources`. Rejects with `TypeError` if one cannot work in this process. */

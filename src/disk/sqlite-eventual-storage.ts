@@ -74,7 +74,9 @@ async function openFile(path: string): Promise<SqliteThread> {
   return new SqliteThread(path, SETUP);
 }
 
-function explain(path: string, cause: unknown): CremaError {
+function explain(path: string, cause: unknown): Error {
+  // The driver is not installed.
+  if (cause instanceof TypeError) return cause;
   const code = String(errorCode(cause));
   if (code.startsWith("SQLITE_BUSY"))
     return new CremaError("CREMA_STORE_LOCKED", `${path} is in use: each node needs its own file`, { cause });

@@ -94,6 +94,6 @@ function driverPath(): string {
   try {
     return createRequire(import.meta.url).resolve("libsql");
   } catch (cause) {
-    throw new Error("crema-node/sqlite needs the package libsql: run 'npm install libsql'", { cause });
+    throw new TypeError("crema-node/sqlite needs the package libsql: run 'npm install libsql'", { cause });
   }
 }

@@ -3,7 +3,7 @@
  */
 import type { VersionRange } from "../base/cluster-version.ts";
 import type { Random } from "../base/random.ts";
-import type { SeedProvider } from "../config/seed-provider.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
 import type { Replica } from "../eventual/replica.ts";
 import type { HostProbe } from "../host/multi-raft-events.ts";
@@ -25,6 +25,8 @@ export interface NodePorts {
   readonly resolver: Resolver;
   /** The providers that the node's seeds name. Their owner closes them. Default: none. */
   readonly seedProviders?: readonly SeedProvider[];
+  /** The port of provided addresses that name none. Default 7946. */
+  readonly providedPort?: number;
   /** Default: one that knows neither its name nor its addresses. */
   readonly machine?: Machine;
   /** Absent: the address that this node was told to advertise, or to listen on, stays what it is. */

@@ -80,6 +80,7 @@ async function open(world: World, given: NodeOptions, resources: CloseStack): Pr
       datagrams,
       resolver,
       seedProviders: world.seedProviders,
+      providedPort: world.providedPort,
       machine: SYSTEM_MACHINE,
       ...(whereabouts === null ? {} : { whereabouts }),
       ...(memory === null ? {} : { memory }),

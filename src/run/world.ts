@@ -5,8 +5,13 @@
 import { isLoopbackHost } from "../base/address.ts";
 import type { CloseStack } from "../base/close-stack.ts";
 import type { CremaError } from "../base/errors.ts";
-import { fixedSeeds, type GivenNodeOptions, type NodeOptions } from "../config/options.ts";
-import type { SeedProvider } from "../config/seed-provider.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
+import {
+  DEFAULT_CLUSTER_PORT,
+  fixedSeeds,
+  type GivenNodeOptions,
+  type NodeOptions,
+} from "../config/options.ts";
 import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
 import { NodeEvents } from "../contracts/node-events.ts";
 import { openProviders } from "../discovery/open-providers.ts";
@@ -48,6 +53,8 @@ export interface World {
   readonly turns: WatchedTurns;
   readonly resolver: DnsResolver;
   readonly seedProviders: readonly SeedProvider[];
+  /** The configured cluster port. The options of a later instance name the bound port instead, even if the system chose it. */
+  readonly providedPort: number;
   /** null: others dial what the user has said. */
   readonly whereabouts: MachineWhereabouts | null;
   readonly keyHash: KeyHash;
@@ -114,6 +121,7 @@ export async function openWorld(
     clock,
     resolver,
     seedProviders,
+    providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
     whereabouts,
     keyHash: await loadKeyHash(),
     events,

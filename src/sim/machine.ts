@@ -3,7 +3,7 @@
  */
 import type { Address } from "../base/address.ts";
 import type { VersionRange } from "../base/cluster-version.ts";
-import type { SeedProvider } from "../config/seed-provider.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { StoreFormat } from "../ports/log-store.ts";
 import type { Whereabouts } from "../ports/machine.ts";

@@ -147,6 +147,12 @@ it("a client follows a program's provider to a new cluster, and closes it", asyn
   expect(provider.close).toHaveBeenCalledOnce();
 });
 
+it("a listed host without a port has the node's own port", async () => {
+  const [port] = await freePorts(1);
+  const seeds = [{ name: "registry", list: async () => ["127.0.0.1"] }];
+  expect((await launch({ port, seeds, bootstrapExpect: 1 }).opened).clusterId).not.toBeNull();
+});
+
 it("a client names the provider that gave it no address", async () => {
   const provider = { name: "registry", list: () => Promise.reject(new Error("denied")) };
   await expect(CremaClient.connect({ nodes: [provider], connectTimeoutMs: 200 })).rejects.toMatchObject({

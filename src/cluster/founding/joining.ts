@@ -8,7 +8,6 @@ import { CremaError } from "../../base/errors.ts";
 import type { ClusterId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { KeyHashName } from "../../base/slots.ts";
-import type { SeedProvider } from "../../config/seed-provider.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Machine } from "../../ports/machine.ts";
 import type { Resolver } from "../../ports/network.ts";
@@ -16,6 +15,7 @@ import type { Rpc } from "../../transport/rpc.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import { SeedPoller } from "../seeds/seed-poller.ts";
+import type { SeedProvider } from "../seeds/seed-provider.ts";
 import {
   type AcceptorState,
   decodeFoundingAnswer,

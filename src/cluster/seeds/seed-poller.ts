@@ -4,8 +4,8 @@
  */
 import { type Address, formatAddress, isWildcardHost, parseAddress } from "../../base/address.ts";
 import type { Random } from "../../base/random.ts";
-import type { SeedProvider } from "../../config/seed-provider.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import type { SeedProvider } from "./seed-provider.ts";
 
 export const LIST_TIMEOUT_MS = 10_000;
 /** Of a longer list the first addresses in sorted order are used, which are the same on all machines. */

@@ -5,15 +5,14 @@
 
 import { type Address, formatAddress } from "../../base/address.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { NodeId } from "../../base/ids.ts";
 import { lossText } from "../../cluster/loss.ts";
 import type { JoinOptions } from "../../contracts/admin-api.ts";
 import type { Member } from "../../contracts/member.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
-import type { Rpc } from "../../transport/rpc.ts";
 import { lossNow } from "../lifecycle/leave-check.ts";
 import type { Invitations } from "./invitations.ts";
+import type { Neighbours } from "./neighbours.ts";
 
 /** A member that can ask who lives elsewhere. */
 export interface MovingMember extends Member {
@@ -107,27 +106,4 @@ export function isWritten(node: Member): boolean | null {
     known &&= group?.isReadyLeader === true;
   }
   return known ? false : null;
-}
-
-export const METHOD_WHO = "node.who";
-const ASK_TIMEOUT_MS = 2_000;
-
-/**
- * Who lives at an address: asked before anything is given up for them.
- */
-export class Neighbours {
-  readonly #calls: Rpc;
-
-  constructor(calls: Rpc, self: NodeId) {
-    this.#calls = calls;
-    calls.handle(METHOD_WHO, () => self);
-  }
-
-  /** Whether a member of another cluster answers at `address`: it refuses the link. */
-  isForeign(address: Address): Promise<boolean> {
-    return this.#calls.callAddress(address, METHOD_WHO, null, { timeoutMs: ASK_TIMEOUT_MS }).then(
-      () => false,
-      (error: unknown) => error instanceof CremaError && error.code === "CREMA_CLUSTER_MISMATCH",
-    );
-  }
 }

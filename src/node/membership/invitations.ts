@@ -8,7 +8,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { Rpc } from "../../transport/rpc.ts";
-import { METHOD_WHO } from "./cluster-switch.ts";
+import { METHOD_WHO } from "./neighbours.ts";
 import type { OwnAddress } from "./own-address.ts";
 
 const METHOD_INVITE = "cluster.invite";

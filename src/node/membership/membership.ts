@@ -73,7 +73,7 @@ export class Membership {
       identity,
       seeds: fixedSeeds(options),
       providers: ports.seedProviders ?? [],
-      providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
+      providedPort: ports.providedPort ?? DEFAULT_CLUSTER_PORT,
       options,
       speaks,
       clock,

@@ -7,7 +7,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Rpc } from "../../transport/rpc.ts";
-import { METHOD_WHO } from "./cluster-switch.ts";
+import { METHOD_WHO } from "./neighbours.ts";
 import type { OwnAddress } from "./own-address.ts";
 
 const CHECK_MS = 4_000;

@@ -3,7 +3,7 @@
  * of one of the two conditions in docs/decisions/0051-seed-providers.md, and the checker `one-cluster` demands a single cluster.
  */
 import type { Address } from "../../base/address.ts";
-import type { SeedProvider } from "../../config/seed-provider.ts";
+import type { SeedProvider } from "../../cluster/seeds/seed-provider.ts";
 import type { Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
@@ -78,7 +78,7 @@ export const overlappingLists: Scenario = {
       await world.whole("the cluster recovers after a node has left", WHOLE_LIMIT_MS);
     }
     world.workload.stop();
-    platform.launch(1);
+    [platform.unlucky] = platform.launch(1);
     await world.pass(STARTS_WITHIN_MS);
     await platform.recover("a fleet whose first machines are gone");
     await world.until("no member warns of its seeds", RELISTED_LIMIT_MS, () => {
@@ -92,6 +92,9 @@ class Platform {
   readonly expected: number;
   /** Whether the list of `asker` has `listed`, once the lag has passed. */
   shows: (asker: Machine, listed: Machine) => boolean = () => true;
+  /** No list has this machine, and its first call fails: only its own retry can lead it to the cluster. */
+  unlucky: Machine | undefined;
+  readonly #hasAsked = new Set<Machine>();
   readonly #world: ScenarioWorld;
   readonly #listedFromMs = new Map<Machine, number>();
   /** Set when a machine is first seen to be gone. */
@@ -144,9 +147,12 @@ class Platform {
   async #list(asker: Machine): Promise<readonly Address[]> {
     const world = this.#world;
     const luck = world.random.nextFloat();
+    const mustFail = asker === this.unlucky && !this.#hasAsked.has(asker);
+    this.#hasAsked.add(asker);
     if (luck < HANG_RATE) return new Promise(() => {});
-    if (luck < FAILURE_RATE) throw new Error("the platform is throttling requests");
+    if (luck < FAILURE_RATE || mustFail) throw new Error("the platform is throttling requests");
     return [...this.#listedFromMs].flatMap(([machine, fromMs]) => {
+      if (machine === this.unlucky) return [];
       if (machine.lost && !this.#listedUntilMs.has(machine))
         this.#listedUntilMs.set(machine, world.nowMs + world.drawMs(LAG_MS));
       const isCurrent =

@@ -58,7 +58,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
         replace: "    if (each.failure === null) this.#schedule(each);\n    if (isChanged)",
       },
     ],
-    world: "disjoint-lists",
+    world: "overlapping-lists",
     caughtBy: ["scenario"],
   },
 ]);

@@ -1,5 +1,5 @@
 /** The interface through which nodes and clients ask a platform for addresses. `src/discovery` has the built-in providers. */
-import type { Address } from "../base/address.ts";
+import type { Address } from "../../base/address.ts";
 
 /** The argument of {@link SeedProvider.list}. */
 export interface SeedRequest {

@@ -2,6 +2,8 @@
  * The life of one `crema-node` process: open, say so, serve, leave in order, exit.
  * Exit codes: 0 left as told, 1 failed or told twice, 2 asked for something impossible.
  */
+
+import { withoutArguments } from "../../src/config/seed-source.ts";
 import {
   CremaError,
   type CremaErrorCode,
@@ -167,11 +169,6 @@ function announce(log: Logger, node: CremaNode): void {
     http: node.httpAddress === null ? null : formatAddress(node.httpAddress),
   };
   log.info(line, READY_MESSAGE);
-}
-
-/** The arguments of an `exec:` seed may hold a token. */
-function withoutArguments(seed: string): string {
-  return seed.replace(/^(exec:\s*\S+)\s.*/s, "$1 ...");
 }
 
 function startFailure(error: unknown): string {

@@ -41,6 +41,11 @@ export function splitSeeds(text: string): readonly string[] {
   return at < 0 ? parts : [...parts.slice(0, at), parts.slice(at).join(",")];
 }
 
+/** A seed for logs and reports: the arguments of an `exec:` seed may hold a token. */
+export function withoutArguments(seed: string): string {
+  return seed.replace(/^(exec:\s*\S+)\s.*/s, "$1 ...");
+}
+
 /** Parses a seed for which {@link isProviderSeed} holds. Throws a `TypeError` that shows the right form. */
 export function parseSeedSource(text: string): SeedSource {
   const [, kind, rest = ""] = PREFIX.exec(text) ?? [];

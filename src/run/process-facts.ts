@@ -6,6 +6,7 @@ import { getHeapStatistics } from "node:v8";
 import type { OptionDescription } from "../config/option-kinds.ts";
 import { NODE_OPTIONS } from "../config/option-table.ts";
 import type { NodeOptions } from "../config/options.ts";
+import { withoutArguments } from "../config/seed-source.ts";
 import type { RecentPast } from "./recent-past.ts";
 import { VERSION } from "./version.ts";
 
@@ -20,7 +21,7 @@ export function processFacts(options: NodeOptions, recent: RecentPast): object {
     heapBytesMax: getHeapStatistics().heap_size_limit,
     time: new Date().toISOString(),
     uptimeSeconds: Math.round(process.uptime()),
-    options: withoutSecrets(options),
+    options: withoutSecrets({ ...options, seeds: options.seeds.map(withoutArguments) }),
     events: recent.events,
     log: recent.lines,
   };

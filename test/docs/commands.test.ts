@@ -29,6 +29,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
     "test/integration/security/users.test.ts and redis-tls.test.ts run it",
   ],
   [/^npx crema-node --eventual-keys/, "test/integration/eventual.test.ts runs it"],
+  [/^npx crema-node .*--print-config/, "test/cli/config-formats.test.ts prints and loads each format"],
   [/^npx crema local/, "test/integration/local-command.test.ts runs it"],
   [/^npx crema sim/, "test/cli/sim-*.test.ts run it, with fewer seeds"],
   [/^npm run example/, "test/examples/examples.test.ts runs each"],

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { DEFAULT_NODE_OPTIONS } from "../../src/config/options.ts";
-import { plainFlags, withoutSecrets } from "../../src/run/process-facts.ts";
+import { plainFlags, processFacts, withoutSecrets } from "../../src/run/process-facts.ts";
+import { RecentPast } from "../../src/run/recent-past.ts";
 
 test("an option that is secret, or that nobody knows, is named without its value", () => {
   const table = { secret: { isSecret: true }, port: {} } as const;
@@ -10,6 +11,11 @@ test("an option that is secret, or that nobody knows, is named without its value
     other: "left out",
   });
   expect(withoutSecrets(DEFAULT_NODE_OPTIONS)).toEqual(DEFAULT_NODE_OPTIONS);
+});
+
+test("the arguments of a seed's command are left out", () => {
+  const options = { ...DEFAULT_NODE_OPTIONS, seeds: ["a:1", "exec:list --token s3cr3t"] };
+  expect(JSON.stringify(processFacts(options, new RecentPast()))).toContain('["a:1","exec:list ..."]');
 });
 
 test("of the flags of Node.js only switches and numbers are told", () => {

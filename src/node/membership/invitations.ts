@@ -14,8 +14,8 @@ import type { OwnAddress } from "./own-address.ts";
 const METHOD_INVITE = "cluster.invite";
 const CALL_TIMEOUT_MS = 2_000;
 const PING_MS = 250;
-/** A lone node gives way at its second meeting with another cluster, and gossip reports a meeting every 5 s. */
-const GIVING_WAY_MS = 8_000;
+/** A lone node leaves its empty cluster at its second meeting with another cluster, and gossip reports a meeting every 5 s. */
+const SWITCH_WAIT_MS = 8_000;
 
 /** What answered at an address. `waiting`: a node without a cluster, which has accepted. `foreign`: a member of another cluster. */
 export type Invitee =
@@ -67,7 +67,7 @@ export class Invitations {
       invitees.filter((each) => each.state === state && !this.#isMember(each));
     const isSettled = (): boolean =>
       missing("waiting").length === 0 &&
-      (missing("foreign").length === 0 || clock.nowMs() - startMs >= GIVING_WAY_MS);
+      (missing("foreign").length === 0 || clock.nowMs() - startMs >= SWITCH_WAIT_MS);
     while (!isSettled() && clock.nowMs() - startMs < timeoutMs && this.#node.control.isListed) {
       // Links between clusters are refused, but gossip is heard. A ping for this node's own id claims nobody's address.
       for (const { address } of missing("foreign")) gossip.look(address, nodeId);

@@ -10,6 +10,7 @@
 
 import { closeSync, openSync, readSync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
+import { freeBuffer } from "../base/free-buffer.ts";
 import { errorCode, isError } from "../base/system-error.ts";
 import { crc32c } from "../wire/crc32c.ts";
 import { lz4Compress, lz4Decompress } from "../wire/lz4.ts";
@@ -81,15 +82,23 @@ export class CheckpointEncoder {
 
   async #flush(): Promise<void> {
     const parts = this.#parts;
+    const bytes = this.#partsBytes;
     this.#parts = [];
     this.#partsBytes = 0;
-    await this.#file.writev(parts);
+    const { bytesWritten } = await this.#file.writev(parts);
+    // A disk that fills up during a write reports only how much it took.
+    if (bytesWritten < bytes) throw new Error(`the disk took ${bytesWritten} of ${bytes} bytes`);
+    for (const part of parts) if (part.length > BLOCK_HEADER_BYTES) freeBuffer(part.buffer);
   }
 }
 
-/** The slices of the file at `path`, in order, each checked. Throws {@link CheckpointDamage}, or what the file system says. */
+/** The slices of the file at `path`, in order, each checked and valid until the next is requested. Throws {@link CheckpointDamage}, or what the file system says. */
 export function* readCheckpoint(path: string): Generator<Uint8Array, void> {
-  for (const { stored, sliceBytes } of readBlocks(path)) yield decompress(path, stored, sliceBytes);
+  for (const { stored, sliceBytes } of readBlocks(path)) {
+    const slice = decompress(path, stored, sliceBytes);
+    yield slice;
+    freeBuffer(slice.buffer);
+  }
 }
 
 /** Why the file at `path` is of no use; null when every checksum in it is right. */
@@ -170,6 +179,7 @@ function checksumOf(checksums: readonly number[]): number {
 class FileReader {
   readonly #path: string;
   readonly #file: number;
+  #buffer = Buffer.alloc(0);
   offset = 0;
 
   constructor(path: string, file: number) {
@@ -177,8 +187,10 @@ class FileReader {
     this.#file = file;
   }
 
+  /** The result is valid until the next call. */
   take(bytes: number): Buffer {
-    const buffer = Buffer.allocUnsafe(bytes);
+    if (bytes > this.#buffer.length) this.#buffer = Buffer.allocUnsafe(bytes + (bytes >>> 2));
+    const buffer = this.#buffer.subarray(0, bytes);
     let filled = 0;
     while (filled < bytes) {
       const read = readSync(this.#file, buffer, filled, bytes - filled, this.offset + filled);

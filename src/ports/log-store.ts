@@ -52,7 +52,7 @@ export interface GroupWrite {
 export interface StoredGroup {
   readonly group: GroupId;
   readonly base: LogBase;
-  /** The slices of the state machine at `base`, read lazily and once. null is the initial state. */
+  /** The slices of the state machine at `base`, read lazily and once. Each need be valid only until the next is read. null is the initial state. */
   readonly checkpoint: Iterable<Uint8Array> | null;
   readonly hardState: HardState;
   readonly entries: readonly Entry[];

@@ -13,30 +13,32 @@ const TABLES = tables();
 
 /** The checksum of `bytes` from `start` up to, and not including, `end`: 0 .. 2^32-1. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  const stepsEnd = end - ((end - start) % SLICES);
+  let crc = steps(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, stepsEnd);
+  for (let at = stepsEnd; at < end; at++) {
+    crc = (TABLES[(crc ^ (bytes[at] as number)) & 0xff] as number) ^ (crc >>> 8);
+  }
+  return ~crc >>> 0;
+}
+
+/** A function of its own: V8 compiles the loop during the first call, and would deoptimize at any code after it. */
+function steps(view: DataView, start: number, end: number): number {
   const tables = TABLES;
-  const stepsEnd = end - (SLICES - 1);
   let crc = -1;
-  let at = start;
-  for (; at < stepsEnd; at += SLICES) {
-    crc ^=
-      (bytes[at] as number) |
-      ((bytes[at + 1] as number) << 8) |
-      ((bytes[at + 2] as number) << 16) |
-      ((bytes[at + 3] as number) << 24);
+  for (let at = start; at < end; at += SLICES) {
+    crc ^= view.getInt32(at, true);
+    const high = view.getInt32(at + 4, true);
     crc =
       (tables[1792 + (crc & 0xff)] as number) ^
       (tables[1536 + ((crc >>> 8) & 0xff)] as number) ^
       (tables[1280 + ((crc >>> 16) & 0xff)] as number) ^
       (tables[1024 + (crc >>> 24)] as number) ^
-      (tables[768 + (bytes[at + 4] as number)] as number) ^
-      (tables[512 + (bytes[at + 5] as number)] as number) ^
-      (tables[256 + (bytes[at + 6] as number)] as number) ^
-      (tables[bytes[at + 7] as number] as number);
+      (tables[768 + (high & 0xff)] as number) ^
+      (tables[512 + ((high >>> 8) & 0xff)] as number) ^
+      (tables[256 + ((high >>> 16) & 0xff)] as number) ^
+      (tables[high >>> 24] as number);
   }
-  for (; at < end; at++) {
-    crc = (tables[(crc ^ (bytes[at] as number)) & 0xff] as number) ^ (crc >>> 8);
-  }
-  return ~crc >>> 0;
+  return crc;
 }
 
 function tables(): Int32Array {

@@ -550,7 +550,7 @@ function slices(...parts: string[]): readonly Uint8Array[] {
 }
 
 function texts(checkpoint: Iterable<Uint8Array> | null): string[] {
-  return [...(checkpoint ?? [])].map((slice) => new TextDecoder().decode(slice));
+  return Array.from(checkpoint ?? [], (slice) => new TextDecoder().decode(slice));
 }
 
 /** Entries with their data as text: a store may answer views of any kind. */

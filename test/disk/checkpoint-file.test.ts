@@ -37,7 +37,7 @@ describe("a checkpoint file", () => {
     expect(readFileSync(path).length).toBe(bytes);
     expect(bytes).toBeLessThan(200);
     expect(checkpointDamage(path)).toBeNull();
-    expect([...readCheckpoint(path)].map((slice) => Buffer.from(slice))).toEqual(SLICES);
+    expect(Array.from(readCheckpoint(path), (slice) => Buffer.from(slice))).toEqual(SLICES);
   });
 
   it("that is cut anywhere, or longer than it should be, is damaged", async () => {

@@ -127,7 +127,7 @@ export function stateText({ node, groups, tombstones, damaged }: StoredPast): st
     group,
     base,
     hardState,
-    checkpoint: checkpoint === null ? null : [...checkpoint].map(text),
+    checkpoint: checkpoint === null ? null : Array.from(checkpoint, text),
     entries: entries.map((entry) => (entry.kind === "data" ? { ...entry, data: text(entry.data) } : entry)),
   }));
   const record = node === null ? null : [node.nodeId, node.boots];

@@ -4,7 +4,7 @@
  * @see docs/decisions/0046-computed-values.md
  */
 
-const GUARD_PREFIX = "crema:load:";
+export const GUARD_PREFIX = "crema:load:";
 const GUARD_START = GUARD_PREFIX.charCodeAt(0);
 
 /** The value of a guard while a load is in flight. */

@@ -60,7 +60,7 @@ export class BackupSource implements BulkSource {
       revision: cache.revision,
       takenAtMs: wallMs,
     });
-    this.#snapshot = cache.beginSnapshot(true);
+    this.#snapshot = cache.beginSnapshot("plain");
   }
 
   next(bytesMax: number): Uint8Array | null {

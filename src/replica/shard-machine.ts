@@ -54,6 +54,8 @@ export class ShardMachine implements StateMachine<Reply> {
   limitsOf: ((pendingBytes: number) => EntryLimits | null) | null = null;
   /** The clock marks for those entries; null: the logged ones are recent enough. */
   marksOf: (() => ClockMarks | null) | null = null;
+  /** Whether the cluster version allows key blocks in snapshots; null: it does not. */
+  allowsKeyBlocks: (() => boolean) | null = null;
   /** @see StateMachine.onLeading */
   onLeading: (() => void) | null = null;
   /** Of nodes whose clients wait here. */
@@ -143,7 +145,7 @@ export class ShardMachine implements StateMachine<Reply> {
   }
 
   beginSnapshot(): SnapshotSource {
-    const source = this.cache.beginSnapshot();
+    const source = this.cache.beginSnapshot(this.allowsKeyBlocks?.() === true ? "blocks" : "entries");
     const writer = new ByteWriter(SLICE_BYTES_USUAL);
     return {
       next: (maxBytes) => {

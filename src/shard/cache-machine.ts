@@ -42,7 +42,7 @@ import { SessionCommands } from "./sessions/session-commands.ts";
 import type { LocalStringSink } from "./shard-api.ts";
 import { ShardState } from "./shard-state.ts";
 import { ShardSnapshotSink } from "./snapshot/snapshot-sink.ts";
-import { ShardSnapshotSource } from "./snapshot/snapshot-source.ts";
+import { ShardSnapshotSource, type SnapshotForm } from "./snapshot/snapshot-source.ts";
 import { stateDigest } from "./snapshot/state-digest.ts";
 import type { CacheStatistics } from "./statistics.ts";
 import { keysOf } from "./transactions/keys-of.ts";
@@ -396,15 +396,15 @@ export class CacheMachine {
 
   /**
    * Starts a snapshot of this moment, which is read in slices while more entries are applied. Several may run
-   * at once. `isPlain`: it has nothing that only spares a replica work.
+   * at once.
    */
-  beginSnapshot(isPlain = false): ShardSnapshotSource {
-    return new ShardSnapshotSource(this.#shard, this.#transactions.records(), isPlain);
+  beginSnapshot(form: SnapshotForm = "entries"): ShardSnapshotSource {
+    return new ShardSnapshotSource(this.#shard, this.#transactions.records(), form);
   }
 
   /** Likewise, but a collection of any size is one record: for a reader in this process. */
   beginWholeSnapshot(): ShardSnapshotSource {
-    return new ShardSnapshotSource(this.#shard, [], true, Number.POSITIVE_INFINITY);
+    return new ShardSnapshotSource(this.#shard, [], "plain", Number.POSITIVE_INFINITY);
   }
 
   /**

@@ -2,7 +2,13 @@
  * An index of the load guards and tag records in one keyspace. It is derived from the keys, so snapshots and digests do not contain it.
  * @see src/base/computed-keys.ts
  */
-import { guardedKeyOf, TAG_RECORD_PREFIX, TAG_SCORE_MAX, TAG_SCORE_MIN } from "../base/computed-keys.ts";
+import {
+  GUARD_PREFIX,
+  guardedKeyOf,
+  TAG_RECORD_PREFIX,
+  TAG_SCORE_MAX,
+  TAG_SCORE_MIN,
+} from "../base/computed-keys.ts";
 import { SortedSet } from "./collections/sorted-set.ts";
 import { entryBytes } from "./memory-cost.ts";
 import type { StoredValue } from "./value-table.ts";
@@ -34,6 +40,14 @@ export function isTagRecord(key: string, entry: Entry): boolean {
     value instanceof SortedSet &&
     value.countBelow(TAG_SCORE_MAX, false) > value.countBelow(TAG_SCORE_MIN, false)
   );
+}
+
+/** Whether the key whose `length` bytes lie at `start` is named like a guard or a tag record. Other keys never concern the index. */
+export function mayBeComputed(bytes: Uint8Array, start: number, length: number): boolean {
+  const prefix = bytes[start] === RECORD_START ? TAG_RECORD_PREFIX : GUARD_PREFIX;
+  if (length < prefix.length) return false;
+  for (let at = 0; at < prefix.length; at++) if (bytes[start + at] !== prefix.charCodeAt(at)) return false;
+  return true;
 }
 
 export class ComputedIndex {

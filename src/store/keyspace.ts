@@ -57,12 +57,28 @@ export interface FrozenEntry {
   readonly momentMs: number;
 }
 
+/** Consecutive keys of a snapshot, encoded. The bytes depend only on replicated state. @see engine/key-block.ts */
+export interface KeyBlock {
+  readonly keys: number;
+  /** Keys of the whole snapshot, for sizing the index. */
+  readonly totalKeys: number;
+  readonly bytes: Uint8Array;
+}
+
 /** The keys at one moment, read while the keyspace changes. Close it or read it to its end: until then it makes changes slower. */
 export interface KeyspaceSnapshot {
   /** The next key in order of creation; null after the last. */
   next(): FrozenEntry | null;
-  /** Changed keys whose former state is held for this snapshot. */
+  /**
+   * The next keys as a block that ends with the first key beyond `bytesMax`. Returns null if there is no key, or if its value is too large for a
+   * block: call {@link KeyspaceSnapshot.next} then.
+   */
+  nextBlock(bytesMax: number): KeyBlock | null;
+  /** Lets later blocks overwrite the bytes of all that were returned so far. */
+  releaseBlocks(): void;
+  /** Changed keys whose former state is held for this snapshot, and the memory that takes. */
   readonly keptCount: number;
+  readonly keptBytes: number;
   close(): void;
 }
 
@@ -136,6 +152,11 @@ export interface Keyspace {
   /** A cursor over the keys created after revision `after`. With a `database` above 0 it visits only that one; otherwise all. */
   cursor(after?: number, database?: number): KeyCursor;
   snapshot(): KeyspaceSnapshot;
+  /**
+   * Adds the keys of an untrusted block, and returns the creation revision of the last one. They must be absent, and created after all other keys
+   * and not after `revisionMax`. Otherwise it throws `CREMA_PROTOCOL`, and the keyspace must be discarded.
+   */
+  loadBlock(block: KeyBlock, revisionMax: number, heat: number): number;
   /** Another keyspace of the same kind. */
   createEmpty(): Keyspace;
   /** Lets the keyspace reorganize its memory. To be called now and then, when no collection is being changed. */

@@ -37,6 +37,7 @@ const WAIT = 66;
 const CLOCK = 90;
 /** In front of an entry that has one. */
 const MOMENT = 91;
+const BLOCK = 92;
 const LOCK = 80;
 const TOKENS = 81;
 const SCRIPT = 120;
@@ -57,7 +58,7 @@ export function encodeSnapshotChunk(writer: ByteWriter, chunk: SnapshotChunk): v
   writer.patchU32(0, crc32(writer.view(), CRC_BYTES));
 }
 
-/** Throws `WireError` if the chunk is damaged. Keeps no view of `bytes`. */
+/** Throws `WireError` if the chunk is damaged. Key blocks are views of `bytes`; nothing else is. */
 export function decodeSnapshotChunk(bytes: Uint8Array): SnapshotChunk {
   const reader = new ByteReader(bytes);
   const expected = reader.u32();
@@ -140,6 +141,12 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       kind.write(writer, record.value);
       return;
     }
+    case "block":
+      writer.u8(BLOCK);
+      writer.varint(record.keys);
+      writer.varint(record.totalKeys);
+      writer.bytes(record.bytes);
+      return;
     case "end":
       writer.u8(END);
       writer.varint(record.sessions);
@@ -184,6 +191,8 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       return { type: "library", source: reader.latin1(SCRIPT_BYTES_MAX) };
     case MORE:
       return decodeMore(reader);
+    case BLOCK:
+      return { type: "block", keys: reader.varint(), totalKeys: reader.varint(), bytes: reader.bytes() };
     case CLAIM:
       return decodeClaim(reader);
     case DECISION:

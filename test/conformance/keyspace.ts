@@ -215,11 +215,10 @@ class Model {
     }
   }
 
-  check(key, entry, record) {
-    same(this.keyspace.has(key), record !== undefined, "has");
+  check(key, entry, record, keyspace = this.keyspace) {
+    same(keyspace.has(key), record !== undefined, "has");
     same(entry === undefined, record === undefined, "get");
     if (entry === undefined) return;
-    const { keyspace } = this;
     const { value, version, createdRevision } = entry;
     const times = { expiresAtMs: keyspace.expiryOf(entry), momentMs: keyspace.momentOf(entry) };
     this.compare({ key, value, version, createdRevision, ...times }, record);
@@ -241,6 +240,8 @@ class Model {
         this.snapshots.push({
           snapshot: keyspace.snapshot(),
           expected: [...this.records.values()].reverse(),
+          // With a copy, the snapshot is read in blocks.
+          copy: random.nextBelow(2) === 0 ? keyspace.createEmpty() : null,
         });
       const [after, database] = [random.nextBelow(this.revision + 1), random.nextBelow(2) * 2];
       if (this.cursors.length < 3)
@@ -255,7 +256,18 @@ class Model {
     this.cursors = this.cursors.filter((each) => random.nextBelow(2) === 0 || this.moveCursor(each));
   }
 
-  readSnapshot({ snapshot, expected }) {
+  readSnapshot({ snapshot, expected, copy }) {
+    const block = copy === null ? null : snapshot.nextBlock(1 + this.random.nextBelow(300));
+    if (block !== null) {
+      const lastCreated = copy.loadBlock(block, this.revision, 0);
+      snapshot.releaseBlocks();
+      for (let left = block.keys; left > 0; left--) {
+        const record = expected.pop();
+        this.check(record.key, copy.get(record.key), record, copy);
+        if (left === 1) same(lastCreated, record.createdRevision, "last revision of a block");
+      }
+      return true;
+    }
     const found = snapshot.next();
     this.compare(found, expected.pop());
     return found !== null;

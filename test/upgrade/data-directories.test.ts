@@ -6,6 +6,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { readCheckpoint } from "../../src/disk/checkpoint-file.ts";
+import { decodeSnapshotChunk } from "../../src/wire/snapshot-codec.ts";
 import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
@@ -76,6 +78,14 @@ class Tenant {
 const formatOf = (folder: string): unknown =>
   JSON.parse(readFileSync(join(folder, "crema.json"), "utf8")).format;
 
+/** The types of the records in the checkpoints of shards. */
+function recordTypesIn(folder: string): string[] {
+  return readdirSync(folder)
+    .filter((file) => /^group-[1-9].*\.ckpt$/.test(file))
+    .flatMap((file) => Array.from(readCheckpoint(join(folder, file)), decodeSnapshotChunk))
+    .flatMap(({ records }) => records.map(({ type }) => type));
+}
+
 it.for(OLD_RELEASES)(
   "a directory of %s goes to this release and back whole, until its cluster is upgraded",
   async (release, context) => {
@@ -97,6 +107,10 @@ it.for(OLD_RELEASES)(
         expect(await crema(node, "upgrade")).toMatchObject({ code: 0, errors: "" });
         await waitUntil("the directory says so", 5_000, () => formatOf(folder) === 3 || null);
         await node.terminate();
+        // The first of these writes checkpoints with key blocks, and the second starts from them.
+        await (await tenant.live(undefined)).kill();
+        await (await tenant.live(undefined)).terminate();
+        expect(recordTypesIn(join(folder, "checkpoints"))).toContain("block");
         const refused = tenant.launch(old);
         expect(await refused.exited).toMatchObject({ code: 1 });
         expect(refused.lines.join("\n")).toMatch(

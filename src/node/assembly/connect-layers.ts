@@ -120,6 +120,7 @@ function createShardMachine(node: NodeLayers, shard: ShardId): ShardMachine {
   machine.onHolding = () => capacity.changed(shard, machine.cache);
   machine.limitsOf = (pendingBytes) =>
     version.allows(SINCE.meteredEntries) ? capacity.gate.limitsOf(shard, machine.cache, pendingBytes) : null;
+  machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
   machine.marksOf = () => shardClocks.marksFor(shard);
   machine.onLeading = () => shardClocks.beginLeading(shard);
   return machine;

@@ -1,10 +1,11 @@
 /**
  * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
  * header; clock marks; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
- * revisions, which is the order of the map), a large collection followed by the rest of it; end.
+ * revisions, which is the order of the map), singly or in blocks, a large collection followed by the rest of it; end.
  */
 import type { BootNonce, NodeId } from "../../base/ids.ts";
 import type { ClockMarks } from "../../store/clock-marks.ts";
+import type { KeyBlock } from "../../store/keyspace.ts";
 import type { Collection, StoredValue } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
@@ -72,6 +73,11 @@ export interface SnapshotMore {
   readonly value: Collection;
 }
 
+/** Consecutive entries with small values. Needs `SINCE.keyBlocks`. Its bytes are valid until the next chunk is read or decoded. */
+export interface SnapshotBlock extends KeyBlock {
+  readonly type: "block";
+}
+
 /** Shows that nothing is missing. */
 export interface SnapshotEnd {
   readonly type: "end";
@@ -94,6 +100,7 @@ export type SnapshotRecord =
   | SnapshotLibrary
   | SnapshotEntry
   | SnapshotMore
+  | SnapshotBlock
   | SnapshotEnd;
 
 /** A slice of a snapshot, small enough to be one message. */

@@ -21,6 +21,7 @@ import { SessionTable } from "../sessions/session-table.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import type {
+  SnapshotBlock,
   SnapshotChunk,
   SnapshotEnd,
   SnapshotEntry,
@@ -70,8 +71,9 @@ export class ShardSnapshotSink {
     if (chunk.sequence !== this.#chunks) {
       throw damaged(`expected chunk ${this.#chunks}, got chunk ${chunk.sequence}`);
     }
-    this.#chunks++;
     for (const record of chunk.records) this.#take(record);
+    // Not counted before, so that nothing can follow a chunk that failed.
+    this.#chunks++;
     this.#keyspace.maintain();
   }
 
@@ -138,6 +140,9 @@ export class ShardSnapshotSink {
       case "more":
         this.#takeMore(record);
         return;
+      case "block":
+        this.#takeBlock(record);
+        return;
       case "end":
         this.#takeEnd(record);
         return;
@@ -197,6 +202,13 @@ export class ShardSnapshotSink {
     if (expiresAtMs !== null) this.#keyspace.setExpiry(key, entry, expiresAtMs, record.momentMs);
     this.#entry = entry;
     this.#key = key;
+  }
+
+  #takeBlock(block: SnapshotBlock): void {
+    this.#checkLast();
+    this.#entry = null;
+    const heat = this.#shard.meter?.fresh() ?? 0;
+    this.#lastCreated = this.#keyspace.loadBlock(block, this.#header?.revision ?? 0, heat);
   }
 
   #takeMore({ value }: SnapshotMore): void {

@@ -27,6 +27,12 @@ const RECORD_BYTES = 32;
 /** A larger collection is told in parts of so many bytes. */
 const PART_BYTES = 64 * 1024;
 
+/**
+ * How a snapshot carries keys. `blocks`: in bulk where values are small, which needs `SINCE.keyBlocks`. `entries`: one record each. `plain`: also
+ * one record each, with whole members and nothing that only spares a replica work.
+ */
+export type SnapshotForm = "blocks" | "entries" | "plain";
+
 /** A session as it was, detached from the live one. */
 interface FrozenSession {
   readonly record: SnapshotSession;
@@ -47,7 +53,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
   readonly #locks: readonly LockTableRecord[];
   readonly #scripts: readonly (readonly [name: string, source: string])[];
   readonly #libraries: readonly Library[];
-  readonly #isPlain: boolean;
+  readonly #form: SnapshotForm;
   readonly #partBytes: number;
   readonly #walk: Generator<undefined, void>;
   #slice: SnapshotRecord[] = [];
@@ -60,15 +66,15 @@ export class ShardSnapshotSource implements PreImageKeeper {
   readonly #sessionsLeft: Set<Session>;
   readonly #frozen = new Map<Session, FrozenSession>();
 
-  /** `transactions`: what is to be told of them. `isPlain`: each record of an entry has whole members. */
+  /** `transactions`: what is to be told of them. */
   constructor(
     shard: ShardState,
     transactions: readonly TransactionRecord[],
-    isPlain: boolean,
+    form: SnapshotForm,
     partBytes = PART_BYTES,
   ) {
     this.#shard = shard;
-    this.#isPlain = isPlain;
+    this.#form = form;
     this.#partBytes = partBytes;
     this.#transactions = transactions;
     this.#waits = shard.waits.records();
@@ -105,6 +111,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
     const records: SnapshotRecord[] = [];
     this.#slice = records;
     this.#room = maxBytes;
+    this.#entries.releaseBlocks();
     if (this.#walk.next().done === true) this.close();
     return records.length === 0 ? null : { sequence: this.#chunks++, records };
   }
@@ -142,7 +149,15 @@ export class ShardSnapshotSource implements PreImageKeeper {
     for (const record of this.#waits) if (this.#add(record)) yield;
     for (const record of this.#locks) if (this.#add(record)) yield;
     let entries = 0;
-    for (let entry = this.#entries.next(); entry !== null; entry = this.#entries.next()) {
+    for (;;) {
+      const block = this.#form === "blocks" ? this.#entries.nextBlock(this.#room) : null;
+      if (block !== null) {
+        entries += block.keys;
+        if (this.#add({ type: "block", ...block })) yield;
+        continue;
+      }
+      const entry = this.#entries.next();
+      if (entry === null) break;
       entries++;
       const record = entryRecord(entry);
       if (typeof record.value !== "string") yield* this.#addEntry(record);
@@ -159,7 +174,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
       return;
     }
     let isFirst = true;
-    for (const part of collectionKindOf(value).split(value, this.#partBytes, this.#isPlain)) {
+    for (const part of collectionKindOf(value).split(value, this.#partBytes, this.#form === "plain")) {
       if (this.#add(isFirst ? { ...record, value: part } : { type: "more", value: part })) yield;
       isFirst = false;
     }
@@ -203,6 +218,7 @@ function freeze(session: Session): FrozenSession {
 
 function recordBytes(record: SnapshotRecord): number {
   if (record.type === "entry") return RECORD_BYTES + record.key.length + plainBytesOf(record.value);
+  if (record.type === "block") return record.bytes.length;
   if (record.type === "script" || record.type === "library") return RECORD_BYTES + record.source.length;
   if (record.type === "more") return RECORD_BYTES + plainBytesOf(record.value);
   if (record.type === "reply") return RECORD_BYTES + replyBytes(record.reply);

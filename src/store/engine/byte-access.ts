@@ -23,7 +23,7 @@ import { type RecordValues, SLACK_BYTES } from "./record-values.ts";
 import { NO_ADDRESS, offsetOf, type Segment, type SegmentPool } from "./segment.ts";
 
 /** The parts of a keyspace that byte access works on. */
-export interface EngineParts {
+export interface ByteAccessParts {
   readonly hasher: KeyHasher;
   readonly pool: SegmentPool;
   readonly index: HashIndex;
@@ -35,11 +35,11 @@ export interface EngineParts {
 }
 
 export class ByteAccess implements ByteKeyspace {
-  readonly #parts: EngineParts;
+  readonly #parts: ByteAccessParts;
   /** The selected record. An address, not a segment, so that selecting stores no pointer. */
   #address = NO_ADDRESS;
 
-  constructor(parts: EngineParts) {
+  constructor(parts: ByteAccessParts) {
     this.#parts = parts;
   }
 
@@ -48,7 +48,7 @@ export class ByteAccess implements ByteKeyspace {
   }
 
   prefetch(hashes: Int32Array, count: number): void {
-    this.#parts.index.prefetch(hashes, count);
+    this.#parts.index.prefetchRecords(hashes, count);
   }
 
   select(hash: number, key: DataView, start: number, length: number): boolean {

@@ -13,8 +13,13 @@ const PAGE_SLOTS = 4_096;
 const PAGE_SLOTS_MIN = 16;
 /** A fuller page is doubled or split. */
 const LOAD_MAX = 0.8;
+/** A page is split into at most 16. That bounds the pause, and the memory that a false expectation takes. */
+const SPLIT_BITS_MAX = 4;
 /** Two sibling pages with fewer keys than this together are merged. */
 const MERGED_KEYS_MAX = PAGE_SLOTS / 4;
+
+/** Keeps the reads of a prefetch from being optimized away. */
+const prefetched = new Int32Array(1);
 
 class Page {
   /** Hash and address of each slot in turn. */
@@ -75,16 +80,22 @@ export class HashIndex {
   }
 
   /**
-   * Reads the slots of the first `count` hashes and then their records, and overwrites the hashes. JavaScript has no prefetch instruction, but
-   * the processor overlaps the cache misses of a short loop whose iterations are independent.
+   * Reads the slots of the first `count` hashes into the processor's cache. JavaScript has no prefetch instruction, but the processor overlaps the
+   * cache misses of a short loop whose iterations are independent.
    */
-  prefetch(hashes: Int32Array, count: number): void {
+  prefetchSlots(hashes: Int32Array, count: number): void {
     let loaded = 0;
     for (let index = 0; index < count; index++) {
       const hash = hashes[index] as number;
       const { slots, mask } = this.#pageOf(hash);
       loaded ^= slots[(hash << 1) & mask] as number;
     }
+    prefetched[0] = loaded;
+  }
+
+  /** Like {@link prefetchSlots}, and then reads the records too. Overwrites the hashes. */
+  prefetchRecords(hashes: Int32Array, count: number): void {
+    this.prefetchSlots(hashes, count);
     for (let index = 0; index < count; index++) {
       const hash = hashes[index] as number;
       const { slots, mask } = this.#pageOf(hash);
@@ -92,6 +103,7 @@ export class HashIndex {
       while (slots[at] !== hash && slots[at + 1] !== NO_ADDRESS) at = (at + 2) & mask;
       hashes[index] = slots[at + 1] as number;
     }
+    let loaded = 0;
     for (let index = 0; index < count; index++) {
       const address = hashes[index] as number;
       if (address === NO_ADDRESS) continue;
@@ -100,15 +112,30 @@ export class HashIndex {
       loaded ^=
         (bytes[record] as number) ^ (bytes[Math.min(record + CACHE_LINE_BYTES, bytes.length - 1)] as number);
     }
-    // The compiler would remove loads whose result is unused.
-    hashes[0] = loaded;
+    prefetched[0] = loaded;
+  }
+
+  /**
+   * Adds the record at `address`, unless the index has its key. Returns whether it did. If the index is going to have `expectedKeys`, it grows in
+   * larger steps.
+   */
+  addIfAbsent(hash: number, address: number, expectedKeys: number): boolean {
+    const page = this.#pageOf(hash);
+    const { slots, mask } = page;
+    let at = (hash << 1) & mask;
+    for (; slots[at + 1] !== NO_ADDRESS; at = (at + 2) & mask)
+      if (slots[at] === hash && this.#haveSameKey(slots[at + 1] as number, address)) return false;
+    slots[at] = hash;
+    slots[at + 1] = address;
+    if (++page.count > (slots.length / 2) * LOAD_MAX) this.#grow(page, hash, expectedKeys);
+    return true;
   }
 
   /** Adds a key that is absent. */
   add(hash: number, address: number): void {
     const page = this.#pageOf(hash);
     page.add(hash, address);
-    if (page.count > (page.slots.length / 2) * LOAD_MAX) this.#grow(page, hash);
+    if (page.count > (page.slots.length / 2) * LOAD_MAX) this.#grow(page, hash, 0);
   }
 
   move(hash: number, from: number, to: number): void {
@@ -154,19 +181,26 @@ export class HashIndex {
     );
   }
 
-  #grow(page: Page, hash: number): void {
+  #haveSameKey(first: number, second: number): boolean {
+    const { view } = this.#pool.segmentOf(second);
+    const at = offsetOf(second);
+    return this.#hasKey(first, view, at + HEADER_BYTES, keyBytesAt(view, at));
+  }
+
+  #grow(page: Page, hash: number, expectedKeys: number): void {
     const { depth } = page;
     const slotCount = page.slots.length / 2;
     if (slotCount < PAGE_SLOTS) {
       this.#install(new Page(2 * slotCount, depth), hash);
     } else {
-      if (depth === this.#depth) {
+      let bits = 1;
+      while (bits < SPLIT_BITS_MAX && expectedKeys / 2 ** (depth + bits) > PAGE_SLOTS * LOAD_MAX) bits++;
+      for (; this.#depth < depth + bits; this.#depth++)
         this.#directory = this.#directory.flatMap((each) => [each, each]);
-        this.#depth++;
-      }
-      const bit = 1 << (31 - depth);
-      this.#install(new Page(PAGE_SLOTS, depth + 1), hash & ~bit);
-      this.#install(new Page(PAGE_SLOTS, depth + 1), hash | bit);
+      const shift = 32 - depth - bits;
+      const prefix = (hash >>> shift) & -(1 << bits);
+      for (let part = 0; part < 1 << bits; part++)
+        this.#install(new Page(PAGE_SLOTS, depth + bits), (prefix | part) << shift);
     }
     this.#redistribute(page);
   }

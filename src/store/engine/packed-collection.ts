@@ -35,6 +35,21 @@ export function accountedBytesOfPacked(packed: string): number {
   return reader.varint();
 }
 
+/** The tag and the fields, without the accounted bytes. */
+export function fieldsOfPacked(packed: string): string {
+  let last = 1;
+  while (packed.charCodeAt(last) > 0x7f) last++;
+  return packed.charAt(0) + packed.slice(last + 1);
+}
+
+/** The inverse of {@link fieldsOfPacked}. */
+export function packedOfFields(fields: string, accountedBytes: number): string {
+  const writer = new StringWriter();
+  writer.u8(fields.charCodeAt(0));
+  writer.varint(accountedBytes);
+  return writer.text + fields.slice(1);
+}
+
 class StringWriter implements ValueWriter {
   text = "";
 
@@ -58,7 +73,7 @@ class StringWriter implements ValueWriter {
   }
 }
 
-/** Reads only what this process wrote, so it checks no limits. */
+/** Reads only what this process wrote or validated, so it checks no limits. */
 class StringReader implements ValueReader {
   readonly #text: string;
   #at = 0;

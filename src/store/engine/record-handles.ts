@@ -160,7 +160,11 @@ export function keyAt({ bytes, view }: Segment, at: number): string {
 }
 
 export function databaseAt({ bytes, view }: Segment, at: number): number {
-  if (keyBytesAt(view, at) < DATABASE_MARK_BYTES || bytes[at + HEADER_BYTES] !== DATABASE_MARK_START)
-    return 0;
-  return databaseOf(readLatin1(bytes, at + HEADER_BYTES, DATABASE_MARK_BYTES));
+  return databaseOfBytes(bytes, at + HEADER_BYTES, keyBytesAt(view, at));
+}
+
+/** The database of the key whose `length` bytes lie at `start`. */
+export function databaseOfBytes(bytes: Uint8Array, start: number, length: number): number {
+  if (length < DATABASE_MARK_BYTES || bytes[start] !== DATABASE_MARK_START) return 0;
+  return databaseOf(readLatin1(bytes, start, DATABASE_MARK_BYTES));
 }

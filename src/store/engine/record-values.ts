@@ -120,6 +120,23 @@ export class RecordValues {
     this.#fit(segment, at, 0);
   }
 
+  /** The packed form of a collection that is not an object. */
+  readPacked(segment: Segment, at: number): string {
+    return this.#text(segment, at);
+  }
+
+  writePacked(segment: Segment, at: number, packed: string): void {
+    this.#writeText(segment, at, packed, true);
+  }
+
+  /** Gives a new record a block of the value log for a string of `length` bytes, which the caller writes. Returns the block. */
+  allocateOverflow(segment: Segment, at: number, length: number): number {
+    const block = this.#overflow.allocate(segment.addressOf(at), length);
+    segment.view.setInt32(valueAt(segment.view, at), block, true);
+    setPlace(segment.view, at, OVERFLOW, false);
+    return block;
+  }
+
   /** Makes a packed collection an object that can be changed in place: the one that {@link RecordValues.read} returned last. */
   unpack(segment: Segment, at: number): void {
     if (!isCollectionAt(segment.view, at) || placeAt(segment.view, at) === OBJECT) return;

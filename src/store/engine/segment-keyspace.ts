@@ -13,6 +13,7 @@ import { NO_MOMENT } from "../clock-marks.ts";
 import { ComputedIndex } from "../computed-index.ts";
 import {
   type ExpiryItem,
+  type KeyBlock,
   type KeyCursor,
   type Keyspace,
   type KeyspaceSnapshot,
@@ -24,9 +25,9 @@ import {
   EXPIRY_OVERHEAD_BYTES,
   OUTSIDE_HEAP_BYTES_MIN,
 } from "../memory-cost.ts";
-import { PreImageSnapshot } from "../pre-image-snapshot.ts";
 import { bytesOf, type StoredValue } from "../value-table.ts";
 import { ByteAccess } from "./byte-access.ts";
+import { BlockLoader, type EngineParts } from "./block-loader.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
 import { HashIndex } from "./hash-index.ts";
 import { type HashSeed, KeyHasher } from "./key-hasher.ts";
@@ -44,6 +45,7 @@ import {
 import { databaseAt, keyAt, RecordCursor, RecordEntry, type Records } from "./record-handles.ts";
 import { RecordValues } from "./record-values.ts";
 import { NO_ADDRESS, offsetOf, type Segment, SegmentPool } from "./segment.ts";
+import { SegmentSnapshot } from "./segment-snapshot.ts";
 
 /** Up to this length a loop copies a key faster than Node.js does. */
 const LOOP_BYTES_MAX = 48;
@@ -68,7 +70,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     moved: (from, segment, at) => this.#moved(from, segment, at),
     databaseAt,
   });
-  readonly #snapshots: PreImageSnapshot[] = [];
+  readonly #snapshots: SegmentSnapshot[] = [];
   /** Keys by database. That of database 0 is not counted here. */
   readonly #databaseKeys: number[] = new Array(DATABASES).fill(0);
   #otherKeys = 0;
@@ -231,11 +233,27 @@ export class SegmentKeyspace implements Keyspace, Records {
 
   snapshot(): KeyspaceSnapshot {
     const snapshots = this.#snapshots;
-    const snapshot: PreImageSnapshot = new PreImageSnapshot(this, this.#lastCreated, () =>
+    const snapshot: SegmentSnapshot = new SegmentSnapshot(this, this.#parts(), this.#lastCreated, () =>
       snapshots.splice(snapshots.indexOf(snapshot), 1),
     );
     snapshots.push(snapshot);
     return snapshot;
+  }
+
+  loadBlock(block: KeyBlock, revisionMax: number, heat: number): number {
+    const loader = new BlockLoader(this.#parts(), this.#lastCreated, heat);
+    loader.load(block, revisionMax);
+    this.#lastCreated = loader.lastCreated;
+    this.size += block.keys;
+    this.keyBytes += loader.keyBytes;
+    this.valueBytes += loader.valueBytes;
+    for (let database = 1; database < DATABASES; database++) {
+      const keys = loader.databaseKeys[database] as number;
+      this.#otherKeys += keys;
+      this.#databaseKeys[database] = (this.#databaseKeys[database] as number) + keys;
+    }
+    for (const key of loader.computedKeys) this.computed.added(key, this.get(key) as RecordEntry);
+    return loader.lastCreated;
   }
 
   createEmpty(): Keyspace {
@@ -252,6 +270,17 @@ export class SegmentKeyspace implements Keyspace, Records {
 
   isOffHeap(entry: RecordEntry): boolean {
     return this.values.isOffHeap(entry.locate(), entry.at);
+  }
+
+  #parts(): EngineParts {
+    return {
+      pool: this.#pool,
+      log: this.#log,
+      index: this.#index,
+      hasher: this.#hasher,
+      expiries: this.#expiries,
+      values: this.values,
+    };
   }
 
   #find(key: string): number {

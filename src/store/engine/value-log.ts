@@ -26,13 +26,20 @@ export class ValueLog {
 
   /** Stores `value` for the record at address `owner`, and returns the address of its block. */
   add(owner: number, value: string): number {
-    const bytes = BLOCK_HEADER_BYTES + aligned(value.length);
+    const block = this.allocate(owner, value.length);
+    writeLatin1(this.#pool.segmentOf(block).bytes, valueOffsetOf(block), value);
+    return block;
+  }
+
+  /** As {@link ValueLog.add}, but the caller writes the `length` bytes, at {@link valueOffsetOf}. */
+  allocate(owner: number, length: number): number {
+    const bytes = BLOCK_HEADER_BYTES + aligned(length);
     const segment = this.#tailFor(bytes);
     const at = segment.take(bytes);
     this.#liveBytes += bytes;
     segment.view.setInt32(at, owner, true);
     segment.view.setUint16(at + 4, bytes, true);
-    write(segment, at, value);
+    segment.view.setUint16(at + 6, length, true);
     return segment.addressOf(at);
   }
 
@@ -118,6 +125,11 @@ export class ValueLog {
     this.#full.delete(segment);
     this.#pool.release(segment);
   }
+}
+
+/** Where the value of a block lies in its segment. */
+export function valueOffsetOf(block: number): number {
+  return offsetOf(block) + BLOCK_HEADER_BYTES;
 }
 
 function write({ bytes, view }: Segment, at: number, value: string): void {

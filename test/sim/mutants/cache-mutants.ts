@@ -37,9 +37,37 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key that changes while a snapshot is read is handed out as it is now: the snapshot mixes two moments.",
     edits: [
       {
-        file: "src/store/pre-image-snapshot.ts",
+        file: "src/store/engine/segment-snapshot.ts",
         find: "    const created = entry.createdRevision;\n",
         replace: "    const created = entry.isString ? 0 : entry.createdRevision;\n",
+      },
+    ],
+    world: "load",
+    caughtBy: ["replicas-equal"],
+  },
+  {
+    name: "block-loses-version",
+    what: "A key block omits the version of an overwritten key: the replica that loads it takes the creation revision instead.",
+    edits: [
+      {
+        file: "src/store/engine/key-block.ts",
+        find: "    if (version !== createdRevision) {",
+        replace: "    if (version < createdRevision) {",
+      },
+    ],
+    world: "load",
+    caughtBy: ["replicas-equal"],
+  },
+  {
+    name: "block-skips-pre-image",
+    what: "A key block takes a changed key from its segment instead of its pre-image: the snapshot mixes two moments.",
+    edits: [
+      {
+        file: "src/store/engine/segment-snapshot.ts",
+        find: "      if (created < this.#preImages.firstCreated && ",
+        replace:
+          "      if (created !== END && created === this.#preImages.firstCreated) this.#preImages.takeFirst();\n" +
+          "      if (created < this.#preImages.firstCreated && ",
       },
     ],
     world: "load",

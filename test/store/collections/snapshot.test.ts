@@ -99,7 +99,7 @@ describe("a snapshot with a sorted set", () => {
   }
 
   it("makes the same replica whether or not it tells the order, which backups leave out", () => {
-    const plain = drained(shard.machine.beginSnapshot(true));
+    const plain = drained(shard.machine.beginSnapshot("plain"));
     const members = plain.flatMap(({ records }) =>
       records.map((record) => ("value" in record ? (record.value as SortedSet).size : 0)),
     );

@@ -5,8 +5,9 @@
  * replicas and never leave the store.
  */
 import { assert } from "../../base/assert.ts";
+import { ARENAS, SLOT_BYTES, type Slot } from "./arenas.ts";
 
-export const SEGMENT_BYTES = 256 * 1024;
+export const SEGMENT_BYTES = SLOT_BYTES;
 export const NO_ADDRESS = 0;
 
 const SEGMENT_BYTES_MIN = 512;
@@ -14,13 +15,14 @@ const OFFSET_BITS = 15;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
 /** With full-sized segments, 32 GiB per keyspace. */
 const IDS_MAX = 2 ** (32 - OFFSET_BITS);
-/** Released buffers that are kept for reuse. V8 starts a full collection for every 64 MiB of new buffers. */
-const SPARES_MAX = 2;
 
 export class Segment {
   readonly id: number;
+  /** Both may begin anywhere in their buffer. */
   readonly bytes: Uint8Array;
   readonly view: DataView;
+  /** null: a small segment, with a buffer of its own. */
+  readonly slot: Slot | null;
   /** Records lie below this offset. */
   usedBytes = 0;
   /** The part of that which is not garbage. */
@@ -32,10 +34,12 @@ export class Segment {
   /** In the key log: how many keys each database above 0 has here; null if none had any. */
   databaseKeys: Uint16Array | null = null;
 
-  constructor(id: number, buffer: ArrayBufferLike) {
+  constructor(id: number, bytes: number, slot: Slot | null) {
+    const buffer = slot?.arena.buffer ?? new ArrayBuffer(bytes);
     this.id = id;
-    this.bytes = new Uint8Array(buffer);
-    this.view = new DataView(buffer);
+    this.bytes = new Uint8Array(buffer, slot?.offset ?? 0, bytes);
+    this.view = new DataView(buffer, slot?.offset ?? 0, bytes);
+    this.slot = slot;
   }
 
   get freeBytes(): number {
@@ -75,14 +79,14 @@ export function copyRecord(from: Segment, fromAt: number, to: Segment, toAt: num
   for (let at = 0; at < length; at += 4) target.setInt32(toAt + at, source.getInt32(fromAt + at, true), true);
 }
 
-/** The segments of one keyspace, by id. They are freed together when the keyspace is garbage. */
+/** The segments of one keyspace, by id. They are freed together when the pool is garbage, so whatever uses one must hold the pool. */
 export class SegmentPool {
   readonly #byId: (Segment | null)[] = [null];
   readonly #freeIds: number[] = [];
-  readonly #spares: ArrayBufferLike[] = [];
+  #slots: Set<Slot> | null = null;
   #allocatedBytes = 0;
 
-  /** Memory of all segments and spare buffers. */
+  /** Memory of all segments. */
   get allocatedBytes(): number {
     return this.#allocatedBytes;
   }
@@ -97,12 +101,8 @@ export class SegmentPool {
     while (bytes < SEGMENT_BYTES && (bytes < 4 * recordBytes || 4 * bytes < logBytes)) bytes *= 2;
     const id = this.#freeIds.pop() ?? this.#byId.length;
     assert(id < IDS_MAX, "the segments of a keyspace have addresses", { id });
-    let buffer = bytes === SEGMENT_BYTES ? this.#spares.pop() : undefined;
-    if (buffer === undefined) {
-      buffer = new ArrayBuffer(bytes);
-      this.#allocatedBytes += bytes;
-    }
-    const segment = new Segment(id, buffer);
+    const segment = new Segment(id, bytes, bytes === SEGMENT_BYTES ? this.#takeSlot() : null);
+    this.#allocatedBytes += bytes;
     this.#byId[id] = segment;
     return segment;
   }
@@ -111,12 +111,17 @@ export class SegmentPool {
     segment.isReleased = true;
     this.#byId[segment.id] = null;
     this.#freeIds.push(segment.id);
-    const { buffer, length } = segment.bytes;
-    const isSpare =
-      length === SEGMENT_BYTES &&
-      this.#spares.length < SPARES_MAX &&
-      this.#allocatedBytes > 4 * SPARES_MAX * SEGMENT_BYTES;
-    if (isSpare) this.#spares.push(buffer);
-    else this.#allocatedBytes -= length;
+    this.#allocatedBytes -= segment.bytes.length;
+    if (segment.slot !== null && this.#slots?.delete(segment.slot) === true) ARENAS.giveBack(segment.slot);
+  }
+
+  #takeSlot(): Slot {
+    if (this.#slots === null) {
+      this.#slots = new Set();
+      ARENAS.giveBackAfter(this, this.#slots);
+    }
+    const slot = ARENAS.take();
+    this.#slots.add(slot);
+    return slot;
   }
 }

@@ -17,6 +17,7 @@ import { eventLevel } from "../event-level.ts";
 import { HeapGrowth } from "./heap-growth.ts";
 import { inlineMore } from "./inlining.ts";
 import { type Logger, openLog } from "./log.ts";
+import { MemoryWatch } from "./memory-watch.ts";
 import { READY_MESSAGE } from "./ready-line.ts";
 import type { DaemonSettings } from "./settings.ts";
 
@@ -43,7 +44,8 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   process.on("unhandledRejection", die);
 
   inlineMore();
-  new HeapGrowth().watch();
+  const growth = new HeapGrowth();
+  growth.watch();
   const stop = new StopRequest(log);
   stop.watchSignals();
   if (settings.exitWithParent) stop.watchParent();
@@ -73,6 +75,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
     log.info("stopped before joining a cluster");
     process.exit(0);
   }
+  new MemoryWatch(growth).watch(() => node.metrics().gauges);
   if (await Promise.race([untilReady(node), stop.requested.then(() => false)])) announce(log, node);
   await stop.requested;
   try {

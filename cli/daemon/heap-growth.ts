@@ -13,6 +13,7 @@ const MEBIBYTE = 1_024 ** 2;
 /** Alive and garbage together: beyond, up to a quarter of it was alive when it was collected last. */
 const SMALL_BYTES_MAX = 256 * MEBIBYTE;
 const SMALL_GROWING_PERCENT = 300;
+const TIGHT_GROWING_PERCENT = 100;
 /** V8's own judgement. */
 const UNSET_PERCENT = 0;
 const LOOK_INTERVAL_MS = 1_000;
@@ -29,6 +30,8 @@ const V8: HeapControl = {
 };
 
 export class HeapGrowth {
+  /** Memory is short, so a small heap only doubles. */
+  isTight = false;
   readonly #heap: HeapControl;
   #percent = UNSET_PERCENT;
 
@@ -44,7 +47,8 @@ export class HeapGrowth {
   }
 
   look(): void {
-    const percent = this.#heap.usedBytes() <= SMALL_BYTES_MAX ? SMALL_GROWING_PERCENT : UNSET_PERCENT;
+    const whileSmall = this.isTight ? TIGHT_GROWING_PERCENT : SMALL_GROWING_PERCENT;
+    const percent = this.#heap.usedBytes() <= SMALL_BYTES_MAX ? whileSmall : UNSET_PERCENT;
     if (percent === this.#percent) return;
     this.#percent = percent;
     this.#heap.setGrowingPercent(percent);

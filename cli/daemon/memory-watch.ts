@@ -1,0 +1,84 @@
+/**
+ * Adapts garbage collection to the data of the node. Only the daemon does this, because it affects the whole process.
+ *
+ * V8 collects when a program allocates. After `FLUSHALL`, a move of shards or the replay of a log, an idle node would keep the dropped buffers
+ * indefinitely, so a collection is started here. And near a small memory limit, garbage is a large share of the process, so the heap grows less.
+ */
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import type { HeapGrowth } from "./heap-growth.ts";
+
+const MEBIBYTE = 1_024 ** 2;
+const LOOK_INTERVAL_MS = 1_000;
+/** A collection must free this much, and this share of what remains. */
+const DROPPED_BYTES_MIN = 32 * MEBIBYTE;
+const DROPPED_SHARE_MIN = 1 / 8;
+/** The collection blocks the thread, for about 10 ms if little data is on the heap. */
+const HEAP_DATA_BYTES_MAX = 64 * MEBIBYTE;
+const TIGHT_USED_RATIO_MIN = 0.75;
+/** Above this, the 50 MiB that a slower growth saves do not matter. */
+const TIGHT_BYTES_MAX = 1_024 * MEBIBYTE;
+/** Large values need the fast growth. @see heap-growth.ts */
+const TIGHT_ENTRY_BYTES_MAX = 16 * 1_024;
+
+type Gauges = Readonly<Record<string, number>>;
+
+export class MemoryWatch {
+  readonly #growth: Pick<HeapGrowth, "isTight">;
+  readonly #collect: () => void;
+  /** The most that was held since the last collection. */
+  #dataBytesMax = 0;
+  #logBytesMax = 0;
+  #droppedBytes = 0;
+  /** The first collection finds the dropped keyspaces, and the second frees the arenas that they have left empty. */
+  #isSecondDue = false;
+
+  constructor(growth: Pick<HeapGrowth, "isTight">, collect: () => void = collectGarbage) {
+    this.#growth = growth;
+    this.#collect = collect;
+  }
+
+  /** Looks from time to time while the process lives, without keeping it alive. */
+  watch(gauges: () => Gauges): void {
+    this.look(gauges());
+    setInterval(() => this.look(gauges()), LOOK_INTERVAL_MS).unref();
+  }
+
+  look(gauges: Gauges): void {
+    const { cache_accounted_bytes: accountedBytes = 0, cache_replica_keys: keys = 0 } = gauges;
+    this.#growth.isTight =
+      (gauges.capacity_used_ratio ?? 0) >= TIGHT_USED_RATIO_MIN &&
+      accountedBytes <= Math.min(TIGHT_BYTES_MAX, keys * TIGHT_ENTRY_BYTES_MAX);
+    if (this.#isSecondDue) this.#collect();
+    this.#isSecondDue = this.#collectIfDropped(gauges);
+  }
+
+  #collectIfDropped(gauges: Gauges): boolean {
+    const { cache_heap_bytes: heapBytes = 0, raft_log_bytes: logBytes = 0 } = gauges;
+    const dataBytes = heapBytes + (gauges.cache_off_heap_bytes ?? 0);
+    this.#dataBytesMax = Math.max(this.#dataBytesMax, dataBytes);
+    this.#logBytesMax = Math.max(this.#logBytesMax, logBytes);
+    const droppedBefore = this.#droppedBytes;
+    this.#droppedBytes = this.#dataBytesMax - dataBytes + this.#logBytesMax - logBytes;
+    const bytesMin = Math.max(DROPPED_BYTES_MIN, dataBytes * DROPPED_SHARE_MIN);
+    const hasSettled = Math.abs(this.#droppedBytes - droppedBefore) < MEBIBYTE;
+    if (this.#droppedBytes < bytesMin || !hasSettled || heapBytes > HEAP_DATA_BYTES_MAX) return false;
+    // A running snapshot may still hold the dropped data.
+    if ((gauges.cache_snapshots_open ?? 0) > 0) return false;
+    this.#dataBytesMax = dataBytes;
+    this.#logBytesMax = logBytes;
+    this.#collect();
+    return true;
+  }
+}
+
+let collector: (() => void) | null = null;
+
+function collectGarbage(): void {
+  if (collector === null) {
+    // The flag affects only contexts that are created later.
+    setFlagsFromString("--expose-gc");
+    collector = runInNewContext("gc") as () => void;
+  }
+  collector();
+}

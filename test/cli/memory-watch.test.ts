@@ -1,0 +1,47 @@
+import { expect, test } from "vitest";
+import { HeapGrowth } from "../../cli/daemon/heap-growth.ts";
+import { MemoryWatch } from "../../cli/daemon/memory-watch.ts";
+
+const MIB = 2 ** 20;
+
+/** The looks at which garbage is collected. */
+function collectedAt(gauge, mebibytes, others = {}): number[] {
+  const looks = [];
+  let look = 0;
+  const watch = new MemoryWatch({ isTight: false }, () => looks.push(look));
+  for (; look < mebibytes.length; look++) watch.look({ [gauge]: mebibytes[look] * MIB, ...others });
+  return looks;
+}
+
+test.each(["cache_off_heap_bytes", "cache_heap_bytes", "raft_log_bytes"])(
+  "garbage is collected twice when %s has stopped falling",
+  (gauge) => expect(collectedAt(gauge, [100, 400, 200, 10, 10, 10, 10])).toEqual([4, 5]),
+);
+
+test("garbage is not collected for a small gain, during a snapshot, or if that would take long", () => {
+  const gauge = "cache_off_heap_bytes";
+  expect(collectedAt(gauge, [30, 0, 0])).toEqual([]);
+  expect(collectedAt(gauge, [4_000, 3_800, 3_800])).toEqual([]);
+  expect(collectedAt(gauge, [400, 0, 0], { cache_snapshots_open: 1 })).toEqual([]);
+  expect(collectedAt(gauge, [4_000, 0, 0], { cache_heap_bytes: 500 * MIB })).toEqual([]);
+});
+
+test.each([
+  { ratio: 0.9, mebibytes: 240, keys: 200_000, percent: 100 },
+  { ratio: 0.5, mebibytes: 120, keys: 100_000, percent: 300 },
+  { ratio: 0.9, mebibytes: 4_000, keys: 4e6, percent: 300 },
+  { ratio: 0.9, mebibytes: 240, keys: 240, percent: 300 },
+])(
+  "with $keys keys at $ratio of the limit, the heap grows by $percent %",
+  ({ ratio, mebibytes, keys, percent }) => {
+    const set = [];
+    const growth = new HeapGrowth({ usedBytes: () => 40 * MIB, setGrowingPercent: (each) => set.push(each) });
+    new MemoryWatch(growth).look({
+      capacity_used_ratio: ratio,
+      cache_accounted_bytes: mebibytes * MIB,
+      cache_replica_keys: keys,
+    });
+    growth.look();
+    expect(set).toEqual([percent]);
+  },
+);

@@ -39,7 +39,7 @@ import type { DiskOptions } from "./disk-options.ts";
 import { FreeSpace } from "./free-space.ts";
 import { LateSync } from "./late-sync.ts";
 import type { RecordDatabase } from "./level-database.ts";
-import { readLog } from "./read-log.ts";
+import { finishReplay, readLog } from "./read-log.ts";
 import { RecordQueue } from "./record-queue.ts";
 import { SlotFile } from "./slot-file.ts";
 import { logError } from "./store-error.ts";
@@ -168,7 +168,7 @@ export class LevelLogStore implements LogStore {
         fsync,
         log,
       });
-      const replayed = replay.finish((machine) => this.#damageOf(machine));
+      const replayed = await finishReplay(replay, this.#database, (file) => this.#files.damage(file));
       this.#index = replay.index;
       this.#sequence = replay.index.lastSequence;
       this.#node = replayed.node;
@@ -430,10 +430,6 @@ export class LevelLogStore implements LogStore {
 
   #newestOf(group: GroupId): number {
     return this.#newest.get(group) ?? 0;
-  }
-
-  #damageOf(machine: StoredMachine): string | null {
-    return isFile(machine) ? this.#files.damage(machine) : null;
   }
 
   #name(group: GroupId, index: number, machine: StoredMachine): void {

@@ -5,8 +5,13 @@
 
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
 import { errorCode } from "../base/system-error.ts";
-import { decodeStoreRecord } from "../wire/log-store/store-record.ts";
-import { EVERY_RECORD, StoreReplay } from "../wire/log-store/store-replay.ts";
+import { type CheckpointFile, decodeStoreRecord } from "../wire/log-store/store-record.ts";
+import {
+  EVERY_RECORD,
+  type MachineCheck,
+  type Replayed,
+  StoreReplay,
+} from "../wire/log-store/store-replay.ts";
 import { votesIn } from "../wire/vote-codec.ts";
 import type { RecordDatabase } from "./level-database.ts";
 import type { SyncMark } from "./sync-mark.ts";
@@ -25,7 +30,7 @@ export interface LogParts {
   readonly log: (level: "warn", message: string) => void;
 }
 
-/** Rejects with CREMA_STORE_DAMAGED, or with what the file system says. Then the next start finds the same. */
+/** Reads the index of the log, and none of its entries. Rejects with CREMA_STORE_DAMAGED, or with what the file system says. Then the next start finds the same. */
 export async function readLog(parts: LogParts): Promise<StoreReplay> {
   const { database, logPath, mark, cells, checkpointsKept, fsync, log } = parts;
   const marked = await mark.readFrom(cells);
@@ -38,7 +43,7 @@ export async function readLog(parts: LogParts): Promise<StoreReplay> {
   }
   if (marked !== null) await mark.keepWhileOpening(marked);
   await database.open();
-  const replay = new StoreReplay(checkpointsKept, synced);
+  const replay = new StoreReplay(checkpointsKept, synced, false);
   let lost = 0;
   for await (const bytes of database.values(synced.from ?? 0)) {
     if (replay.add(bytes)) continue;
@@ -71,4 +76,20 @@ function holdsNode(bytes: Uint8Array): boolean {
 function missingIsSound(error: unknown): null {
   if (errorCode(error) === "ENOENT") return null;
   throw error;
+}
+
+/** Reads the entries that a start needs. `damageOf` is called once for each file, because it reads all of it. */
+export async function finishReplay(
+  replay: StoreReplay,
+  database: RecordDatabase,
+  damageOf: (checkpoint: CheckpointFile) => string | null,
+): Promise<Replayed> {
+  const damages = new Map<string, string | null>();
+  const check: MachineCheck = (machine) => {
+    if (machine === null || !("file" in machine)) return null;
+    if (!damages.has(machine.file)) damages.set(machine.file, damageOf(machine));
+    return damages.get(machine.file) ?? null;
+  };
+  await replay.readEntries(check, (from) => database.values(from));
+  return replay.finish(check);
 }

@@ -1,6 +1,9 @@
 /** Committed entries of one replica that wait to be applied, oldest first. */
 import type { Entry } from "../raft/entry.ts";
 
+/** A replayed log is queued whole, and its applied entries must not stay in memory until the last one is applied. */
+const DROPPED_MAX = 64;
+
 export class ApplyQueue {
   #entries: Entry[] = [];
   #head = 0;
@@ -28,6 +31,10 @@ export class ApplyQueue {
   drop(count: number): void {
     this.#head += count;
     if (this.#head >= this.#entries.length) this.clear();
+    else if (this.#head >= DROPPED_MAX && 8 * this.#head >= this.#entries.length) {
+      this.#entries = this.#entries.slice(this.#head);
+      this.#head = 0;
+    }
   }
 
   clear(): void {

@@ -56,6 +56,7 @@ interface UnderWay {
 }
 
 const SLICE_BYTES_MAX = 64 * 1024;
+const SLICES_PER_TURN_MAX = 16;
 /** After a failure the next attempt waits so long at least. */
 const RETRY_MS = 5_000;
 
@@ -89,6 +90,7 @@ export class GroupCheckpoints {
   /** Entries of so many bytes were given to the store. */
   appended(bytes: number): void {
     this.#logBytes += bytes;
+    if (this.#inLine) this.#parts.line.logGrew(bytes);
   }
 
   /** Takes a checkpoint if one is due: after entries were applied, and now and then. */
@@ -156,7 +158,8 @@ export class GroupCheckpoints {
     this.#step(this.#underWay);
   }
 
-  #step(underWay: UnderWay): void {
+  /** `slicesLeft`: how many more may be read in this turn if checkpoints are behind. */
+  #step(underWay: UnderWay, slicesLeft = SLICES_PER_TURN_MAX): void {
     if (this.#underWay !== underWay) return;
     const slice = underWay.source.next(underWay.sizes.next());
     if (slice === null) {
@@ -164,10 +167,14 @@ export class GroupCheckpoints {
       return;
     }
     underWay.bytes += slice.length;
-    const next = (): void => this.#parts.background.queue("checkpoint", () => this.#step(underWay));
+    const { line, clock, background } = this.#parts;
+    line.written(slice.length);
+    const step = (): void => this.#step(underWay);
+    const next = (): void => (line.isBehind ? clock.defer(step) : background.queue("checkpoint", step));
     const taken = underWay.writer.write(new Uint8Array(slice));
-    if (taken === undefined) next();
-    else taken.then(next, (error: unknown) => this.#failed(underWay, error));
+    if (taken !== undefined) taken.then(next, (error: unknown) => this.#failed(underWay, error));
+    else if (line.isBehind && slicesLeft > 1) this.#step(underWay, slicesLeft - 1);
+    else next();
   }
 
   #finish(underWay: UnderWay): void {

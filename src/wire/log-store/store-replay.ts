@@ -11,6 +11,7 @@ import type { SnapshotMetadata } from "../../raft/messages.ts";
 import type { HardState } from "../../raft/ready.ts";
 import { startingVote, type Tombstone } from "../../raft/tombstone.ts";
 import { WireError } from "../wire-error.ts";
+import { ReplayMemory } from "./replay-memory.ts";
 import { type CheckpointAt, endOfLog, type IndexedGroup, StoreIndex } from "./store-index.ts";
 import {
   decodeStoreRecord,
@@ -81,8 +82,12 @@ export class StoreReplay {
   readonly index: StoreIndex;
   readonly #records = new Map<number, StoreRecord>();
   readonly #synced: Synced;
+  readonly #keepsEntries: boolean;
+  #isEmpty = true;
 
-  constructor(checkpointsKept: number, synced = ALL_SYNCED) {
+  /** Without `keepsEntries`, records that hold only entries are indexed and dropped; {@link StoreReplay.readEntries} reads the needed ones again. */
+  constructor(checkpointsKept: number, synced = ALL_SYNCED, keepsEntries = true) {
+    this.#keepsEntries = keepsEntries;
     this.index = new StoreIndex(checkpointsKept);
     this.#synced = synced;
   }
@@ -93,13 +98,18 @@ export class StoreReplay {
    * tell which group the damage concerns.
    */
   add(bytes: Uint8Array): boolean {
-    const due = this.#records.size === 0 ? this.#synced.from : this.index.lastSequence + 1;
+    const due = this.#isEmpty ? this.#synced.from : this.index.lastSequence + 1;
     const record = this.#decode(bytes, due);
     if (due !== null && record.sequence !== due) {
       if (due > this.#synced.to) return false;
       throw damaged(`record ${due} is missing: the next record is ${record.sequence}`);
     }
-    this.#records.set(record.sequence, record);
+    this.#isEmpty = false;
+    if (
+      this.#keepsEntries ||
+      record.sections.some(({ header }) => header.type !== "group" || header.base !== null)
+    )
+      this.#records.set(record.sequence, record);
     this.index.note(record.sequence, bytes.length, record.sections);
     return true;
   }
@@ -110,6 +120,33 @@ export class StoreReplay {
     const { lastSequence } = this.index;
     if (to !== EVERY_RECORD && lastSequence < to)
       throw damaged(`record ${lastSequence + 1} is missing, although all records up to ${to} were synced`);
+  }
+
+  /**
+   * Keeps the entries that follow each group's newest usable checkpoint. `read` yields the records from a sequence on. `check` must answer as it
+   * will in {@link StoreReplay.finish}.
+   */
+  async readEntries(check: MachineCheck, read: (from: number) => AsyncIterable<Uint8Array>): Promise<void> {
+    const wanted = new Map<GroupId, { readonly records: Set<number>; readonly memory: ReplayMemory }>();
+    let from = Number.POSITIVE_INFINITY;
+    for (const [group, { checkpoints, segments }] of this.index.groups) {
+      const usable = checkpoints.findLast((each) => typeof this.#checkpoint(group, each, check) !== "string");
+      const needed = segments.filter(({ last }) => usable !== undefined && last > usable.base.index);
+      const memory = new ReplayMemory(needed.reduce((sum, { bytes }) => sum + bytes, 0));
+      wanted.set(group, { records: new Set(needed.map(({ at }) => at)), memory });
+      from = Math.min(from, needed[0]?.at ?? from);
+    }
+    if (from === Number.POSITIVE_INFINITY) return;
+    for await (const bytes of read(from)) {
+      const { sequence, sections } = this.#decode(bytes, from++);
+      const isWhole = this.#records.has(sequence);
+      const kept = sections.flatMap((section) => {
+        const group = section.header.type === "group" ? wanted.get(section.header.group) : undefined;
+        if (group?.records.has(sequence) === true) return [withEntriesIn(group.memory, section)];
+        return isWhole ? [section] : [];
+      });
+      if (kept.length > 0) this.#records.set(sequence, { sequence, sections: kept });
+    }
   }
 
   /** `check` is called for the checkpoints that would be used. Throws CREMA_STORE_DAMAGED. */
@@ -246,6 +283,17 @@ export class StoreReplay {
     const { term, vote } = startingVote(indexed.hardState, before);
     return { term, vote, lastIndex: last?.lastIndex ?? end.index, lastTerm: last?.lastTerm ?? end.term };
   }
+}
+
+/** The section of a group with a copy of its entries, which does not refer to their record. */
+function withEntriesIn(memory: ReplayMemory, section: Section): Section {
+  if (section.damaged) return section;
+  const read = section.read() as GroupChange;
+  const entries = read.entries.map((entry) =>
+    entry.kind === "data" ? { ...entry, data: memory.keep(entry.data) } : entry,
+  );
+  const change = { ...read, entries };
+  return { header: section.header, bytes: section.bytes, damaged: false, read: () => change };
 }
 
 function isGroup(header: Section["header"], group: GroupId, first: number): boolean {

@@ -5,7 +5,8 @@
 import { assert } from "../../base/assert.ts";
 import { detached } from "../flat-string.ts";
 import { packLzf, unpackLzf } from "./lzf.ts";
-import { type PackedTexts, packedBytes } from "./packed-texts.ts";
+import { NO_TEXTS, type PackedTexts, packedBytes } from "./packed-texts.ts";
+import { type PageForm, SealedText } from "./page-seals.ts";
 
 /** A longer page, which has one long text, stays as it is: to read it would hold the turn up. */
 const COMPRESSED_BYTES_MAX = 32 * 1024;
@@ -52,13 +53,20 @@ export class CompressedPage {
   }
 }
 
-export type ListPage = PackedTexts | CompressedPage;
+export type ListPage = PackedTexts | CompressedPage | SealedText;
+
+export const LIST_PAGE_FORM: PageForm<ListPage> = {
+  textOf: (page) => (typeof page === "string" || page instanceof SealedText ? page : null),
+  sealed: (_, text) => text,
+};
 
 export function plainPage(page: ListPage): PackedTexts {
+  if (page instanceof SealedText) return page.read();
   return page instanceof CompressedPage ? page.texts() : page;
 }
 
 export function plainBytes(page: ListPage): number {
+  if (page instanceof SealedText) return packedBytes(NO_TEXTS) + page.length;
   return page instanceof CompressedPage ? page.plainBytes : packedBytes(page);
 }
 

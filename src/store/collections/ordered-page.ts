@@ -15,6 +15,7 @@ import {
   type TextPlace,
   TextReader,
 } from "./packed-texts.ts";
+import type { PageForm, SealedText } from "./page-seals.ts";
 
 export interface OrderedPage {
   /** Not greater than any key of the page. */
@@ -25,6 +26,33 @@ export interface OrderedPage {
   /** Of each member: {@link headOf} its key, the number of its fields if it has other names, names and values. */
   readonly texts: PackedTexts;
 }
+
+/** A page whose texts lie outside the heap. Reading them copies them. */
+class SealedPage implements OrderedPage {
+  readonly first: string;
+  readonly count: number;
+  readonly names: readonly string[];
+  readonly sealed: SealedText;
+
+  constructor({ first, count, names }: OrderedPage, sealed: SealedText) {
+    this.first = first;
+    this.count = count;
+    this.names = names;
+    this.sealed = sealed;
+  }
+
+  get texts(): string {
+    return this.sealed.read();
+  }
+}
+
+export const ORDERED_PAGE_FORM: PageForm<OrderedPage> = {
+  textOf(page) {
+    if (page instanceof SealedPage) return page.sealed;
+    return typeof page.texts === "string" ? page.texts : null;
+  },
+  sealed: (page, text) => new SealedPage(page, text),
+};
 
 /** Names and values in turn. */
 export type Fields = readonly string[];
@@ -50,7 +78,9 @@ export function emptyPage(first: string, fields: Fields, like: OrderedPage | und
 }
 
 export function pageBytes(page: OrderedPage): number {
-  let bytes = PAGE_BYTES + page.first.length + packedBytes(page.texts);
+  const textBytes =
+    page instanceof SealedPage ? packedBytes(NO_TEXTS) + page.sealed.length : packedBytes(page.texts);
+  let bytes = PAGE_BYTES + page.first.length + textBytes;
   for (const name of page.names) bytes += NAME_BYTES + name.length;
   return bytes;
 }

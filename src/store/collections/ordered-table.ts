@@ -16,6 +16,7 @@ import {
   fieldsIn,
   indexOf,
   membersOf,
+  ORDERED_PAGE_FORM,
   type OrderedMember,
   type OrderedPage,
   pageBytes,
@@ -26,6 +27,7 @@ import {
   withoutRange,
 } from "./ordered-page.ts";
 import { packedBytes, readPacked, writePacked } from "./packed-texts.ts";
+import { PageSeals, SEALED_COLLECTION_BYTES_MIN } from "./page-seals.ts";
 
 /** Where a page ends and another begins. */
 export interface PageLimits {
@@ -39,6 +41,8 @@ export class OrderedTable {
   #pages: OrderedPage[] = [];
   #size = 0;
   #bytes = 0;
+  /** null until the table has been large. */
+  #seals: PageSeals<OrderedPage> | null = null;
 
   constructor(limits: PageLimits) {
     this.#limits = limits;
@@ -52,6 +56,11 @@ export class OrderedTable {
   /** What the pages take in memory. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Bytes of the pages that lie outside the heap. */
+  get sealedBytes(): number {
+    return this.#seals?.sealedBytes ?? 0;
   }
 
   /** In order. */
@@ -204,6 +213,7 @@ export class OrderedTable {
     copy.#pages = this.#pages.slice();
     copy.#size = this.#size;
     copy.#bytes = this.#bytes;
+    copy.#seals = this.#seals?.copy() ?? null;
     return copy;
   }
 
@@ -313,14 +323,29 @@ export class OrderedTable {
     if (at === this.#pages.length) this.#pages.push(page);
     else this.#pages.splice(at, 0, page);
     this.#bytes += pageBytes(page);
+    this.#seals?.count(page, 1);
+    this.#seal();
   }
 
   #setPage(at: number, page: OrderedPage): void {
     this.#bytes += pageBytes(page) - pageBytes(this.#pages[at] as OrderedPage);
+    this.#seals?.count(this.#pages[at] as OrderedPage, -1);
+    this.#seals?.count(page, 1);
     this.#pages[at] = page;
+    this.#seal();
   }
 
   #removePages(at: number, count: number): void {
-    for (const page of this.#pages.splice(at, count)) this.#bytes -= pageBytes(page);
+    for (const page of this.#pages.splice(at, count)) {
+      this.#bytes -= pageBytes(page);
+      this.#seals?.count(page, -1);
+    }
+    this.#seal();
+  }
+
+  #seal(): void {
+    if (this.#seals === null && this.#bytes < SEALED_COLLECTION_BYTES_MIN) return;
+    this.#seals ??= new PageSeals(ORDERED_PAGE_FORM, this.#pages);
+    this.#seals.sweep(this.#pages);
   }
 }

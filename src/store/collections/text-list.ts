@@ -59,6 +59,11 @@ export class TextList {
     return typeof this.#texts === "string" ? 0 : this.#texts.savedBetween(first, last);
   }
 
+  /** Bytes that lie outside the heap. */
+  get sealedBytes(): number {
+    return typeof this.#texts === "string" ? 0 : this.#texts.sealedBytes;
+  }
+
   /** A flag of the snapshot format that replicas of release 0.2.0 read, and must agree on. It has no effect on the layout. */
   get isLong(): boolean {
     return (this.#form & 1) === 1;
@@ -208,6 +213,7 @@ export class TextList {
 
   #close(pages: TextPages, changed: "at-ends" | "anywhere" = "at-ends"): void {
     if (this.depth > 0) pages.compress(this.depth, changed);
+    pages.seal();
     this.#take(pages);
   }
 

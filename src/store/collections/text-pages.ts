@@ -5,7 +5,14 @@
 import type { ValueReader, ValueWriter } from "../../base/field-codec.ts";
 import type { TextHash } from "../text-hash.ts";
 import type { Work } from "../work.ts";
-import { CompressedPage, type ListPage, plainBytes, plainPage, savedBytes } from "./compressed-page.ts";
+import {
+  CompressedPage,
+  LIST_PAGE_FORM,
+  type ListPage,
+  plainBytes,
+  plainPage,
+  savedBytes,
+} from "./compressed-page.ts";
 import {
   append,
   countTexts,
@@ -18,6 +25,7 @@ import {
   TextReader,
   writePacked,
 } from "./packed-texts.ts";
+import { PageSeals, SEALED_COLLECTION_BYTES_MIN, SealedText } from "./page-seals.ts";
 
 /** A page has no more, unless it has one text only. */
 const PAGE_BYTES_MAX = 2_048;
@@ -52,6 +60,8 @@ export class TextPages {
   /** What the pages would take if none were compressed, and by how much they take less. */
   #bytes = 0;
   #savedBytes = 0;
+  /** null until the list has been large. */
+  #seals: PageSeals<ListPage> | null = null;
 
   get size(): number {
     return this.#size;
@@ -64,6 +74,18 @@ export class TextPages {
 
   get savedBytes(): number {
     return this.#savedBytes;
+  }
+
+  /** Bytes of the pages that lie outside the heap. */
+  get sealedBytes(): number {
+    return this.#seals?.sealedBytes ?? 0;
+  }
+
+  /** To be called after each change. */
+  seal(): void {
+    if (this.#seals === null && this.#bytes < SEALED_COLLECTION_BYTES_MIN) return;
+    this.#seals ??= new PageSeals(LIST_PAGE_FORM, this.#pages);
+    this.#seals.sweep(this.#pages);
   }
 
   /** By how much the texts from `first` to `last` grow when they are read, with their neighbours on the same pages. */
@@ -95,7 +117,7 @@ export class TextPages {
   #turn(at: number, isCompressed: boolean): boolean {
     const page = this.#pages[at] as ListPage;
     if (page instanceof CompressedPage === isCompressed) return false;
-    this.#setPage(at, page instanceof CompressedPage ? page.texts() : new CompressedPage(page), 0);
+    this.#setPage(at, page instanceof CompressedPage ? page.texts() : new CompressedPage(plainPage(page)), 0);
     return true;
   }
 
@@ -103,6 +125,7 @@ export class TextPages {
   get only(): string | null {
     if (this.#pages.length > 1) return null;
     const page = this.#pages[0] ?? NO_TEXTS;
+    if (page instanceof SealedText) return page.read();
     return typeof page === "string" ? page : null;
   }
 
@@ -197,6 +220,7 @@ export class TextPages {
     this.#size = 0;
     this.#bytes = 0;
     this.#savedBytes = 0;
+    if (this.#seals !== null) this.#seals = new PageSeals(LIST_PAGE_FORM, []);
     let index = 0;
     let next = 0;
     for (const [at, page] of before.#pages.entries()) {
@@ -254,6 +278,7 @@ export class TextPages {
     copy.#size = this.#size;
     copy.#bytes = this.#bytes;
     copy.#savedBytes = this.#savedBytes;
+    copy.#seals = this.#seals?.copy() ?? null;
     return copy;
   }
 
@@ -340,6 +365,8 @@ export class TextPages {
     const before = this.#pages[at] as ListPage;
     this.#bytes += plainBytes(page) - plainBytes(before);
     this.#savedBytes += savedBytes(page) - savedBytes(before);
+    this.#seals?.count(before, -1);
+    this.#seals?.count(page, 1);
     this.#pages[at] = page;
     this.#counts[at] = (this.#counts[at] as number) + more;
     this.#size += more;
@@ -350,6 +377,7 @@ export class TextPages {
   }
 
   #add(page: ListPage, count: number): void {
+    this.#seals?.count(page, 1);
     this.#pages.push(page);
     this.#counts.push(count);
     this.#size += count;
@@ -385,7 +413,9 @@ export class TextPages {
       this.#size -= this.#counts[at] as number;
       this.#bytes -= plainBytes(this.#pages[at] as ListPage) + COUNT_BYTES;
       this.#savedBytes -= savedBytes(this.#pages[at] as ListPage);
+      this.#seals?.count(this.#pages[at] as ListPage, -1);
     }
+    if (this.#seals !== null) for (const page of added.#pages) this.#seals.count(page, 1);
     this.#size += added.#size;
     this.#bytes += added.#bytes;
     this.#pages.splice(from, count, ...added.#pages);

@@ -5,7 +5,7 @@
  * - a string of up to 16 KiB in the value log;
  * - a longer string in a chunk outside the heap;
  * - a small collection packed like a string. It is an object only while it is being changed;
- * - a larger collection as an object on the heap. Hashes, sets and sorted sets move most of their pages outside it.
+ * - a larger collection as an object on the heap, which moves most of its pages outside it.
  */
 
 import { readLatin1, writeLatin1 } from "../../base/latin1.ts";

@@ -10,6 +10,7 @@ export const listKind: CollectionKind<TextList> = {
   sizeOf: (list) => list.size,
   bytesOf: (list) => list.bytes,
   savedBytesOf: (list) => list.savedBytes,
+  sealedBytesOf: (list) => list.sealedBytes,
   freeze: (list) => list.copy(),
   split: (list, bytesMax) => list.split(bytesMax),
   join: (list, next) => list.join(next),

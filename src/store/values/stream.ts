@@ -9,6 +9,7 @@ export const streamKind: CollectionKind<Stream> = {
   create: () => new Stream(),
   sizeOf: (stream) => stream.size,
   bytesOf: (stream) => stream.bytes,
+  sealedBytesOf: (stream) => stream.entries.sealedBytes + stream.groups.table.sealedBytes,
   freeze: (stream) => stream.copy(),
   split: (stream, bytesMax) => stream.split(bytesMax),
   join: (stream, next) => stream.join(next),

@@ -72,6 +72,26 @@ it("replicas of 0.2.0 and of this release apply one log to the same values", asy
   }
 });
 
+it("snapshots travel from 0.2.0 to this release and back until the cluster is upgraded", async (context) => {
+  const release = oldReleaseWithPlainLinks(context, "0.2.0");
+  const cluster = new TestCluster();
+  const founder = cluster.launch(FLAGS, [], [], release);
+  const { cluster: seed } = await founder.untilReady();
+  const keys = Array.from({ length: KEYS }, (_, at) => `key:${at}`);
+  const writer = await RespClient.open(founder.respPort);
+  await Promise.all(keys.map((key) => writer.ask("SET", key, key)));
+  writer.close();
+  const member = await cluster.add({ seed, ...FLAGS });
+  await cluster.untilSettled();
+  expect(await founder.terminate()).toMatchObject({ code: 0 });
+  const late = cluster.launch({ seed: (await member.untilReady()).cluster, ...FLAGS }, [], [], release);
+  await late.untilReady();
+  await cluster.untilSettled();
+  expect(await member.terminate()).toMatchObject({ code: 0 });
+  const reader = await RespClient.open(late.respPort);
+  expect(await Promise.all(keys.map((key) => reader.ask("GET", key)))).toEqual(keys);
+});
+
 it("clients of 0.2.0 and of this release work with a cluster of either, also across its upgrade", async (context) => {
   const release = oldReleaseWithPlainLinks(context, "0.2.0");
   const released = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);

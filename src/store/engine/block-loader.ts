@@ -2,6 +2,8 @@
  * Loads key blocks: validates each record, copies it into the key log, and indexes it with this process' hash seed. Strings never pass through
  * V8's heap. A collection is decoded once to validate it, and stored packed.
  */
+
+import { copyBytes } from "../../base/argument-bytes.ts";
 import { DATABASES } from "../../base/databases.ts";
 import type { ValueReader } from "../../base/field-codec.ts";
 import { readLatin1 } from "../../base/latin1.ts";
@@ -10,7 +12,7 @@ import { type KeyBlock, NEVER_MS } from "../keyspace.ts";
 import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../value-table.ts";
 import type { ExpiryHeap } from "./expiry-heap.ts";
 import type { HashIndex } from "./hash-index.ts";
-import { copyBytes, KeyBlockReader } from "./key-block.ts";
+import { KeyBlockReader } from "./key-block.ts";
 import type { KeyHasher } from "./key-hasher.ts";
 import type { KeyLog } from "./key-log.ts";
 import { packedOfFields } from "./packed-collection.ts";
@@ -101,7 +103,7 @@ export class BlockLoader {
     }
     const { pool, values } = this.#parts;
     const block = values.allocateOverflow(segment, at, valueBytes);
-    copyBytes(reader, keyAt + keyBytes, pool.segmentOf(block), valueOffsetOf(block), valueBytes);
+    copyBytes(reader.view, keyAt + keyBytes, pool.segmentOf(block).view, valueOffsetOf(block), valueBytes);
   }
 
   #addCollection(reader: KeyBlockReader): void {
@@ -125,7 +127,7 @@ export class BlockLoader {
     const start = at + HEADER_BYTES;
     setVersion(view, at, reader.version);
     setHeat(view, at, this.#heat);
-    copyBytes(reader, reader.keyAt, segment, start, copiedBytes);
+    copyBytes(reader.view, reader.keyAt, segment.view, start, copiedBytes);
     hashes[this.#unindexed] = hasher.hash(view, start, keyBytes);
     addresses[this.#unindexed++] = segment.addressOf(at);
     if (expiresAtMs !== NEVER_MS)

@@ -11,6 +11,7 @@
  * state. It contains no addresses, heat, padding or deleted data, so the layout of segments may change without a new format.
  * @see docs/guides/durability.md#formats
  */
+import { copyBytes } from "../../base/argument-bytes.ts";
 import { NAME_BYTES_MAX } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ValueReader } from "../../base/field-codec.ts";
@@ -27,25 +28,11 @@ const EXPIRY = 4;
 const MOMENT = 8;
 const RECORD_HEADER_BYTES_MAX = 1 + 3 + 3 + 4 * 8;
 const BUFFER_BYTES_MIN = 1_024;
-/** Up to this length a loop is faster than creating a view. */
-const LOOP_BYTES_MAX = 160;
 
 /** Two views on the same memory, such as a segment. */
 export interface Memory {
   readonly bytes: Uint8Array;
   readonly view: DataView;
-}
-
-export function copyBytes(from: Memory, fromAt: number, to: Memory, toAt: number, length: number): void {
-  if (length > LOOP_BYTES_MAX) {
-    to.bytes.set(from.bytes.subarray(fromAt, fromAt + length), toAt);
-    return;
-  }
-  const source = from.view;
-  const target = to.view;
-  let at = 0;
-  for (; at + 4 <= length; at += 4) target.setInt32(toAt + at, source.getInt32(fromAt + at, true), true);
-  for (; at < length; at++) target.setUint8(toAt + at, source.getUint8(fromAt + at));
 }
 
 /** Writes blocks one after the other into a buffer that is reused. */
@@ -98,7 +85,7 @@ export class KeyBlockWriter implements Memory {
   }
 
   append(from: Memory, at: number, length: number): void {
-    copyBytes(from, at, this, this.#end, length);
+    copyBytes(from.view, at, this.view, this.#end, length);
     this.#end += length;
   }
 

@@ -15,6 +15,8 @@ const DROPPED_BYTES_MIN = 32 * MEBIBYTE;
 const DROPPED_SHARE_MIN = 1 / 8;
 /** The collection blocks the thread, for about 10 ms if little data is on the heap. */
 const HEAP_DATA_BYTES_MAX = 64 * MEBIBYTE;
+/** So a rebalance causes one collection at its end, and none for each shard. */
+const STEADY_LOOKS_MIN = 4;
 const TIGHT_USED_RATIO_MIN = 0.75;
 /** Above this, the 50 MiB that a slower growth saves do not matter. */
 const TIGHT_BYTES_MAX = 1_024 * MEBIBYTE;
@@ -30,6 +32,7 @@ export class MemoryWatch {
   #dataBytesMax = 0;
   #logBytesMax = 0;
   #droppedBytes = 0;
+  #steadyLooks = 0;
   /** The first collection finds the dropped keyspaces, and the second frees the arenas that they have left empty. */
   #isSecondDue = false;
 
@@ -61,10 +64,12 @@ export class MemoryWatch {
     const droppedBefore = this.#droppedBytes;
     this.#droppedBytes = this.#dataBytesMax - dataBytes + this.#logBytesMax - logBytes;
     const bytesMin = Math.max(DROPPED_BYTES_MIN, dataBytes * DROPPED_SHARE_MIN);
-    const hasSettled = Math.abs(this.#droppedBytes - droppedBefore) < MEBIBYTE;
-    if (this.#droppedBytes < bytesMin || !hasSettled || heapBytes > HEAP_DATA_BYTES_MAX) return false;
     // A running snapshot may still hold the dropped data.
-    if ((gauges.cache_snapshots_open ?? 0) > 0) return false;
+    const isMoving = (gauges.cache_snapshots_open ?? 0) + (gauges.snapshots_receiving ?? 0) > 0;
+    const isSteady = !isMoving && Math.abs(this.#droppedBytes - droppedBefore) < MEBIBYTE;
+    this.#steadyLooks = isSteady ? this.#steadyLooks + 1 : 0;
+    if (this.#droppedBytes < bytesMin || this.#steadyLooks < STEADY_LOOKS_MIN) return false;
+    if (heapBytes > HEAP_DATA_BYTES_MAX) return false;
     this.#dataBytesMax = dataBytes;
     this.#logBytesMax = logBytes;
     this.#collect();

@@ -4,18 +4,18 @@ import { MemoryWatch } from "../../cli/daemon/memory-watch.ts";
 
 const MIB = 2 ** 20;
 
-/** The looks at which garbage is collected. */
+/** The looks at which garbage is collected. The last size stays. */
 function collectedAt(gauge, mebibytes, others = {}): number[] {
   const looks = [];
   let look = 0;
   const watch = new MemoryWatch({ isTight: false }, () => looks.push(look));
-  for (; look < mebibytes.length; look++) watch.look({ [gauge]: mebibytes[look] * MIB, ...others });
+  for (; look < 20; look++) watch.look({ [gauge]: (mebibytes[look] ?? mebibytes.at(-1)) * MIB, ...others });
   return looks;
 }
 
 test.each(["cache_off_heap_bytes", "cache_heap_bytes", "raft_log_bytes"])(
   "garbage is collected twice when %s has stopped falling",
-  (gauge) => expect(collectedAt(gauge, [100, 400, 200, 10, 10, 10, 10])).toEqual([4, 5]),
+  (gauge) => expect(collectedAt(gauge, [100, 400, 200, 10])).toEqual([7, 8]),
 );
 
 test("garbage is not collected for a small gain, during a snapshot, or if that would take long", () => {

@@ -223,7 +223,7 @@ export class CremaNode extends CremaCache {
     return shardsOf(node.control.map).groups.map((group) => node.leaderOf(group));
   }
 
-  /** Resolves when this node knows a leader for every shard. Rejects with CREMA_NOT_READY after `timeoutMs` (default 30,000). */
+  /** Resolves when this node knows a leader for every shard, and has replayed the logs of those it leads. Rejects with CREMA_NOT_READY after `timeoutMs` (default 30,000). */
   async waitUntilReady(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     if (await this.#running.node.waitFor(() => this.#running.node.notReadyReason() === null, timeoutMs)) {
       // Whoever listens hears it first.

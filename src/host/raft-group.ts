@@ -125,6 +125,11 @@ export class RaftGroup<Result> {
     );
   }
 
+  /** Leads, but is still applying the log that it found on disk. With gigabytes of log that takes longer than requests wait. */
+  get isReplayingLeader(): boolean {
+    return this.isLeader && !this.isReadyLeader && !this.isHalted && this.raft.applied < this.heldAtStart;
+  }
+
   /** The machine cannot pass an entry. It serves nothing, although the replica may lead. */
   get isHalted(): boolean {
     return this.guard.halt !== null;

@@ -10,7 +10,7 @@ import { ownHindrance, type ServingMember } from "./member-health.ts";
 /** Shards that a ready node looks at each time: all of a cluster of the default size, a part of a larger one. */
 const SHARDS_AT_ONCE = 64;
 
-/** null when `node` is a member of its cluster and knows a leader of every shard. */
+/** null when `node` is a member of its cluster, knows a leader of every shard, and has replayed the logs of those that it leads. */
 export function notReadyReason(node: ServingMember): string | null {
   const { map } = node.control;
   return map === null ? reasonOfNode(node) : (reasonOfNode(node) ?? reasonOfShards(node, shardsOf(map)));
@@ -46,7 +46,8 @@ export class ReadinessWatch {
     for (let rest = count; rest > 0; rest--) {
       // Where one is missing it is looked at first the next time.
       if (this.#nextShard >= groups.length) this.#nextShard = 0;
-      if (this.#node.leaderOf(groups[this.#nextShard] as GroupId) === null) return false;
+      const group = groups[this.#nextShard] as GroupId;
+      if (this.#node.leaderOf(group) === null || isReplaying(this.#node, group)) return false;
       this.#nextShard++;
     }
     return true;
@@ -57,6 +58,10 @@ function reasonOfNode(node: ServingMember): string | null {
   return ownHindrance(node)?.reason ?? null;
 }
 
+function isReplaying(node: ServingMember, group: GroupId): boolean {
+  return node.groups.get(group)?.isReplayingLeader === true;
+}
+
 function reasonOfShards(node: ServingMember, shards: ShardSet): string | null {
   let without = 0;
   let lost = 0;
@@ -65,7 +70,10 @@ function reasonOfShards(node: ServingMember, shards: ShardSet): string | null {
     without++;
     if (quorumLoss(node, group) !== null) lost++;
   }
-  if (without === 0) return null;
+  if (without === 0) {
+    const replaying = shards.groups.filter((group) => isReplaying(node, group)).length;
+    return replaying === 0 ? null : `replaying the logs of ${replaying} of ${shards.count} shards`;
+  }
   const reason = `no leader known for ${without} of ${shards.count} shards`;
   return lost === 0
     ? reason

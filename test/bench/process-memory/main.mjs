@@ -15,7 +15,6 @@ import { fileURLToPath } from "node:url";
 
 const PROGRAM = fileURLToPath(new URL("../../../lib/crema-node.js", import.meta.url));
 const PIPELINED = 500;
-const REPLAY_ATTEMPTS_MAX = 60;
 const IDLE_MS = 15_000;
 
 const [scenario, millions = "1", valueBytes = "64"] = process.argv.slice(2);
@@ -48,7 +47,6 @@ const SCENARIOS = {
     await fill(node);
     await node.kill();
     const again = await start("--data-dir", folder);
-    await again.untilReplayed();
     await again.run("read back", count, (at) => ["EXISTS", keyOf(at)], PIPELINED, ":1");
     await again.idle();
   },
@@ -84,17 +82,6 @@ async function start(...flags) {
   await report("ready");
   return {
     kill,
-    /** A node is ready before it has applied its logs, and reads time out meanwhile. */
-    async untilReplayed() {
-      for (let left = REPLAY_ATTEMPTS_MAX; ; left--) {
-        try {
-          await send(port, PIPELINED, (at) => ["EXISTS", keyOf(at)]);
-          return report("replayed");
-        } catch (error) {
-          if (left === 0 || !error.message.includes("CLUSTERDOWN")) throw error;
-        }
-      }
-    },
     idle: () => sleep(IDLE_MS).then(() => report(`${IDLE_MS / 1_000} s later`)),
     run: (what, ...load) => send(port, ...load).then(() => report(what)),
   };

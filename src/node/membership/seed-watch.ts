@@ -8,6 +8,7 @@ import type { Member } from "../../contracts/member.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { METHOD_WHO } from "./neighbours.ts";
+import type { OtherClusters } from "./other-clusters.ts";
 import type { OwnAddress } from "./own-address.ts";
 
 const CHECK_MS = 4_000;
@@ -18,7 +19,7 @@ const ASK_TIMEOUT_MS = 2_000;
 const SHOWN_MAX = 5;
 
 export interface SeedWatchDeps {
-  readonly node: Member & { readonly ownAddress: OwnAddress };
+  readonly node: Member & { readonly ownAddress: OwnAddress; readonly otherClusters: OtherClusters };
   readonly calls: Rpc;
   /** The addresses behind the seeds, as last resolved. */
   readonly addresses: () => readonly Address[];
@@ -61,6 +62,8 @@ export class SeedWatch {
   async #check(): Promise<void> {
     const { node, addresses } = this.#deps;
     this.start();
+    // This node's data belongs to another cluster than its seeds lead to. It has said so, with better advice.
+    if (node.otherClusters.refusal !== null) return;
     const seeds = addresses();
     const isLed = seeds.some((seed) => this.#isKnownMember(seed)) || (await this.#askSome(seeds));
     if (this.#isClosed) return;

@@ -17,6 +17,7 @@ const PROGRAMS = {
 const LIBRARY = {
   index: "src/index.ts",
   client: "src/client-index.ts",
+  local: "src/local/index.ts",
   keyv: "src/keyv.ts",
   opentelemetry: "src/opentelemetry.ts",
   "express-session": "src/adapters/express-session.ts",

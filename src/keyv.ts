@@ -7,13 +7,26 @@
  * does not import Keyv.
  */
 import { EventEmitter } from "node:events";
-import type { Namespace } from "./api/namespace.ts";
-import type { CremaCache } from "./crema-cache.ts";
 
 /** Options of {@link KeyvCrema}. */
 export interface KeyvCremaOptions {
   /** Key prefix, followed by a colon. `clear()` removes only keys with this prefix. Default `keyv`. */
   readonly prefix?: string;
+}
+
+/** What the adapter needs of a node or client. */
+export interface KeyvBackend {
+  namespace(name: string): KeyvEntries;
+}
+
+/** The keys below one prefix. Any result may be a promise. */
+export interface KeyvEntries {
+  get(key: string): unknown;
+  getMany(keys: readonly string[]): unknown[] | Promise<unknown[]>;
+  put(key: string, value: unknown, options: { readonly ttlMs?: number }): unknown;
+  delete(key: string): boolean | Promise<boolean>;
+  keys(): Iterable<string> | AsyncIterable<string>;
+  clear(): unknown;
 }
 
 /** A longer time-to-live, such as `Infinity`, means none. */
@@ -25,9 +38,9 @@ export class KeyvCrema extends EventEmitter {
   readonly opts: Record<string, unknown> = { dialect: "redis", url: "" };
   /** Assigned by Keyv 5. If several instances share this store, the last assignment wins. */
   declare namespace?: string | undefined;
-  readonly #cache: CremaCache;
+  readonly #cache: KeyvBackend;
   readonly #prefix: string;
-  readonly #entries: Namespace<unknown>;
+  readonly #entries: KeyvEntries;
   /** Every namespace that was assigned. A key that begins with one of them and a colon was prefixed by Keyv 5. */
   readonly #namespaces = new Set<string>();
   #isNamespaceTracked = false;
@@ -35,8 +48,8 @@ export class KeyvCrema extends EventEmitter {
   /** Keyv 5 has prefixed a key that begins with a colon, so `namespace::key` is not a form that this store made. */
   #getsPrefixedKeys = false;
 
-  /** Creates a store that uses `cache`. */
-  constructor(cache: CremaCache, { prefix = "keyv" }: KeyvCremaOptions = {}) {
+  /** Creates a store that uses `cache`, which is a node or client. */
+  constructor(cache: KeyvBackend, { prefix = "keyv" }: KeyvCremaOptions = {}) {
     super();
     this.#cache = cache;
     this.#prefix = prefix;
@@ -114,7 +127,7 @@ export class KeyvCrema extends EventEmitter {
     }
   }
 
-  #part(namespace: string | undefined): Namespace<unknown> {
+  #part(namespace: string | undefined): KeyvEntries {
     return namespace ? this.#cache.namespace(`${this.#prefix}:${namespace}`) : this.#entries;
   }
 

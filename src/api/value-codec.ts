@@ -2,7 +2,6 @@
 import { CremaError } from "../base/errors.ts";
 import type { Codec } from "./cache-api.ts";
 import type { CacheValue } from "./cache-values.ts";
-import type { DataSource } from "./data-source.ts";
 
 /**
  * `packed` stores strings as they are and other values as MessagePack: objects, arrays, `Date`, `Uint8Array`, bigint,
@@ -19,12 +18,17 @@ const JSON_CODEC: Codec<unknown> = Object.freeze({
   decode: (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes)),
 });
 
+/** Provides the `packed` codec: a node, a client or an embedded store. */
+interface PackedSource {
+  readonly cache: { readonly packed: Codec<unknown> };
+}
+
 export class ValueCodec<Value> {
-  readonly #source: () => DataSource;
+  readonly #source: () => PackedSource;
   /** null: `packed`, which is loaded with the first node or client. */
   readonly #given: Codec<Value> | null;
 
-  constructor(source: () => DataSource, codec: CodecChoice<Value> = "packed") {
+  constructor(source: () => PackedSource, codec: CodecChoice<Value> = "packed") {
     if (typeof codec === "string" && codec !== "packed" && codec !== "json")
       throw new TypeError(
         `codec must be 'packed', 'json' or an object with encode and decode, got '${codec}'`,

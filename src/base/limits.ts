@@ -66,3 +66,8 @@ export const LIST_DEPTH_MAX = 1_000;
 
 /** Reading a string up to this length copies it. A longer one is shared, and may keep a megabyte of memory alive while it is referenced. */
 export const COPIED_BYTES_MAX = 16 * 1024;
+
+/** A key of an embedded store. With the list of a long value's blocks it must fit one block. */
+export const LOCAL_KEY_BYTES_MAX = 32 * 1024;
+/** A value, collection or session of an embedded store. */
+export const LOCAL_VALUE_BYTES_MAX = 256 * 1024 * 1024;

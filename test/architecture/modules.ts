@@ -52,7 +52,12 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "crema-cache api contracts/call-options.ts base/errors.ts",
     "node:* express-session rate-limiter-flexible",
   ),
-  keyv: system("crema-cache api", "node:events"),
+  // The embedded store shares collections, codecs and checksums with the cluster. Of `api/cache-api.ts` it imports one type.
+  local: system(
+    `keyv api/cache-api.ts api/value-codec.ts contracts/call-options.ts disk/store-error.ts wire/binary-text.ts wire/crc32c.ts
+     wire/packed-values.ts store base`,
+  ),
+  keyv: system("", "node:events"),
   opentelemetry: system("crema-cache contracts base", "@opentelemetry/api"),
   index: deterministic(`crema-node ${PUBLIC_TYPES}`),
   "client-index": deterministic(`crema-client client ${PUBLIC_TYPES}`),

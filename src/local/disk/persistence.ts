@@ -1,0 +1,305 @@
+/**
+ * Makes a private store durable. The engine reports each change, and the changes of one call go to the log as one frame
+ * before the call returns. Snapshots are written a step at a time by the writes that make them necessary.
+ *
+ * After a failed sync nobody knows what the disk holds, so writes are refused until the store is opened again. A full disk
+ * only refuses writes until there is space.
+ */
+import { CremaError } from "../../base/errors.ts";
+import { isError } from "../../base/system-error.ts";
+import { isNoSpace } from "../../disk/store-error.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Journal } from "../engine/journal.ts";
+import type { Key } from "../engine/key.ts";
+import type { Source } from "../engine/value-bytes.ts";
+import type { DiskSettings, Part } from "../options.ts";
+import { Change, ChangeBuffer } from "./changes.ts";
+import { FrameFile, syncDirectoryOf } from "./frame-file.ts";
+import { type Loaded, load } from "./loading.ts";
+import { SnapshotWriter } from "./snapshot-writer.ts";
+import { StoreDirectory } from "./store-directory.ts";
+
+/** Bytes of a running snapshot that are written for each byte of the log. */
+const SNAPSHOT_PACE = 4;
+
+export class Persistence implements Journal {
+  readonly #engine: Engine;
+  readonly #directory: StoreDirectory;
+  readonly #settings: DiskSettings;
+  /** Changes that are in memory but not yet in the log. */
+  readonly #pending = new ChangeBuffer();
+  #log: FrameFile;
+  #snapshot: SnapshotWriter | null = null;
+  /** The generation and size of the newest complete snapshot. */
+  #base: number;
+  #snapshotBytes: number;
+  /** Bytes logged since the last snapshot began. */
+  #logBytes: number;
+  #syncTimer: NodeJS.Timeout | null = null;
+  #syncDueMs = Number.POSITIVE_INFINITY;
+  #failure: CremaError | null = null;
+
+  private constructor(engine: Engine, directory: StoreDirectory, settings: DiskSettings, loaded: Loaded) {
+    this.#engine = engine;
+    this.#directory = directory;
+    this.#settings = settings;
+    this.#log = loaded.log;
+    this.#base = loaded.base;
+    this.#snapshotBytes = loaded.snapshotBytes;
+    this.#logBytes = loaded.logBytes;
+  }
+
+  /** Loads a directory into an empty engine, and logs the engine's changes from then on. */
+  static async open(engine: Engine, settings: DiskSettings, part: Part | null): Promise<Persistence> {
+    let directory: StoreDirectory | null = null;
+    let loaded: Loaded | null = null;
+    try {
+      directory = await StoreDirectory.open(settings.directory, part);
+      const opened = directory;
+      loaded = withoutLimits(engine, () => load(engine, opened));
+      const persistence = new Persistence(engine, directory, settings, loaded);
+      engine.context.journal = persistence;
+      engine.reclaimer.enforceLimits();
+      return persistence;
+    } catch (error) {
+      loaded?.log.close();
+      directory?.release();
+      throw diskError(settings.directory, error, false);
+    }
+  }
+
+  put(key: Key, type: number, value: Source, expiresAtMs: number): void {
+    this.#pending.add(Change.PUT, key, type, value, 0, expiresAtMs);
+  }
+
+  append(key: Key, from: number, value: Source, expiresAtMs: number): void {
+    this.#pending.add(Change.APPEND, key, 0, value, from, expiresAtMs);
+  }
+
+  expire(key: Key, expiresAtMs: number): void {
+    this.#pending.add(Change.EXPIRE, key, 0, "", 0, expiresAtMs);
+  }
+
+  remove(key: Key): void {
+    this.#pending.add(Change.REMOVE, key);
+  }
+
+  clear(): void {
+    this.#pending.add(Change.CLEAR, null);
+  }
+
+  interrupt(): void {
+    this.#fail(new Error("an exception interrupted a write"));
+  }
+
+  /** Throws if the log takes no changes. The call has then changed nothing. */
+  beginWrites(): void {
+    if (this.#failure !== null) throw this.#failure;
+    if (this.#pending.payloadBytes > 0) this.#flush(false);
+  }
+
+  /** Logs the changes of a call. If it throws, they are in memory and may or may not become durable. */
+  endWrites(): void {
+    if (this.#pending.payloadBytes === 0) return;
+    this.#flush(true);
+    const isDue = this.#logBytes > this.#settings.snapshotLogBytes + this.#snapshotBytes;
+    if (this.#snapshot === null && !isDue) return;
+    this.#inBackground(() => {
+      if (this.#snapshot === null) this.#beginSnapshot();
+      while (this.#snapshot !== null && this.#snapshot.file.length < SNAPSHOT_PACE * this.#logBytes)
+        this.#stepSnapshot();
+    });
+  }
+
+  /** Continues a running snapshot, by at least one step. Returns whether none is running any more. */
+  continueSnapshot(hasTime: () => boolean): boolean {
+    this.#inBackground(() => {
+      do this.#stepSnapshot();
+      while (this.#snapshot !== null && hasTime());
+    });
+    return this.#snapshot === null;
+  }
+
+  snapshot(): void {
+    try {
+      this.#dropSnapshot();
+      this.#beginSnapshot();
+      while (this.#snapshot !== null) this.#stepSnapshot();
+    } catch (error) {
+      this.#dropSnapshot();
+      throw diskError(this.#directory.path, error, false);
+    }
+  }
+
+  /** Releases everything, and then throws if acknowledged writes may not be durable. */
+  close(): void {
+    try {
+      this.#dropSnapshot();
+      this.beginWrites();
+      this.#syncAndMark();
+    } finally {
+      this.#cancelSyncTimer();
+      try {
+        this.#log.close();
+      } finally {
+        this.#directory.release();
+      }
+    }
+  }
+
+  #flush(isAmbiguous: boolean): void {
+    const { frame } = this.#pending;
+    try {
+      this.#log.append(frame);
+    } catch (error) {
+      if (!isNoSpace(error)) this.#fail(error);
+      // The unfinished snapshot may hold the space that the log needs.
+      else this.#dropSnapshot();
+      throw diskError(this.#directory.path, error, isAmbiguous);
+    }
+    this.#pending.reset();
+    this.#logBytes += frame.length;
+    const { fsync } = this.#settings;
+    // The timer cannot fire while the program writes in a loop.
+    if (fsync.type === "always" || (fsync.type === "interval" && performance.now() >= this.#syncDueMs))
+      this.#sync(isAmbiguous);
+    else if (fsync.type === "interval" && this.#syncTimer === null) {
+      this.#syncDueMs = performance.now() + fsync.intervalMs;
+      this.#syncTimer = setTimeout(
+        () => this.#inBackground(() => this.#syncAndMark()),
+        fsync.intervalMs,
+      ).unref();
+    }
+  }
+
+  #sync(isAmbiguous = false): void {
+    this.#cancelSyncTimer();
+    if (this.#failure !== null) throw this.#failure;
+    try {
+      this.#log.sync();
+    } catch (error) {
+      throw this.#fail(error, isAmbiguous);
+    }
+  }
+
+  /** Syncs, and ends the log with an empty frame, by which damage to any earlier frame is told from a torn write. */
+  #syncAndMark(): void {
+    this.#sync();
+    if (this.#pending.payloadBytes > 0) return;
+    try {
+      this.#log.append(this.#pending.frame);
+    } catch (error) {
+      // All changes are durable without it.
+      if (!isNoSpace(error)) throw diskError(this.#directory.path, error, false);
+    }
+  }
+
+  #cancelSyncTimer(): void {
+    if (this.#syncTimer !== null) clearTimeout(this.#syncTimer);
+    this.#syncTimer = null;
+    this.#syncDueMs = Number.POSITIVE_INFINITY;
+  }
+
+  #beginSnapshot(): void {
+    // A failed attempt is repeated when the log has grown as much again.
+    this.#logBytes = 0;
+    this.#sync();
+    const generation = this.#log.generation + 1;
+    const log = FrameFile.create(this.#directory.pathOf("log", generation), generation, this.#log.length);
+    try {
+      log.publish();
+    } catch (error) {
+      log.discard();
+      throw error;
+    }
+    const previous = this.#log;
+    this.#log = log;
+    try {
+      previous.close();
+      syncDirectoryOf(log.path);
+    } catch (error) {
+      throw this.#fail(error);
+    }
+    const file = FrameFile.create(this.#directory.pathOf("snapshot", generation), generation, 0);
+    this.#snapshot = new SnapshotWriter(this.#engine, file);
+  }
+
+  #stepSnapshot(): void {
+    if (this.#snapshot === null || !this.#snapshot.step()) return;
+    const { file } = this.#snapshot;
+    // The snapshot may contain any change made so far, so the log must not lose one.
+    this.#sync();
+    file.publish();
+    this.#snapshot = null;
+    file.close();
+    syncDirectoryOf(file.path);
+    const fallback = this.#base;
+    this.#base = file.generation;
+    this.#snapshotBytes = file.length;
+    this.#directory.removeBefore(fallback);
+  }
+
+  #dropSnapshot(): void {
+    const snapshot = this.#snapshot;
+    this.#snapshot = null;
+    snapshot?.file.discard();
+  }
+
+  /** Runs work that no caller has asked for. Its failure is a warning; if the log has failed, the next write throws too. */
+  #inBackground(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      const { message, code } = diskError(this.#directory.path, error, false);
+      process.emitWarning(`a snapshot or sync of an embedded store failed: ${message}`, { code });
+      this.#dropSnapshot();
+    }
+  }
+
+  /** Refuses all further writes. Returns the error for the call that met the failure. */
+  #fail(cause: unknown, ambiguous = false): CremaError {
+    const message = `the log in ${this.#directory.path} failed, and writes are refused until the store is opened again: ${reasonOf(cause)}`;
+    this.#failure ??= new CremaError("CREMA_STORE_UNWRITABLE", message, { cause });
+    return new CremaError("CREMA_STORE_UNWRITABLE", message, { cause, ambiguous });
+  }
+}
+
+/**
+ * The log records every eviction and expiry, so loading must cause none of its own. The same keys can also need a little
+ * more memory than they did before, and a full store must still open.
+ */
+function withoutLimits(engine: Engine, work: () => Loaded): Loaded {
+  const { context } = engine;
+  const { pool, entriesMax, nowMs } = context;
+  const { limit } = pool;
+  pool.limit = context.control.owners.length;
+  context.entriesMax = Number.POSITIVE_INFINITY;
+  context.nowMs = () => Number.NEGATIVE_INFINITY;
+  try {
+    return work();
+  } finally {
+    pool.limit = limit;
+    context.entriesMax = entriesMax;
+    context.nowMs = nowMs;
+  }
+}
+
+function diskError(directory: string, cause: unknown, ambiguous: boolean): CremaError {
+  if (cause instanceof CremaError) return cause;
+  if (!isNoSpace(cause))
+    return new CremaError(
+      "CREMA_STORE_UNWRITABLE",
+      `cannot use the directory ${directory}: ${reasonOf(cause)}`,
+      { cause, ambiguous },
+    );
+  const options = { cause, ambiguous, retryable: !ambiguous };
+  return new CremaError(
+    "CREMA_DISK_FULL",
+    `the disk of the directory ${directory} is full: free some space`,
+    options,
+  );
+}
+
+function reasonOf(error: unknown): string {
+  return isError(error) ? error.message : String(error);
+}

@@ -1,0 +1,138 @@
+/**
+ * The directory of a persistent store:
+ *
+ *   crema.json      what this is, and in which format
+ *   lock-<random>   the socket of the store that has it open
+ *   log-<n>         changes, in the order of the generations n
+ *   snapshot-<n>    the keys as they were while log n was written; valid together with the logs from n on
+ */
+import {
+  closeSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { CremaError } from "../../base/errors.ts";
+import type { Part } from "../options.ts";
+import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
+import { syncDirectoryOf, TEMPORARY_SUFFIX } from "./frame-file.ts";
+
+const PRODUCT = "crema-node/local";
+const FORMAT = 1;
+const DESCRIPTION = "crema.json";
+const OWNER_ONLY = 0o700;
+const PART_NAME = /^part-\d+-of-(\d+)$/;
+
+export type FileKind = "log" | "snapshot";
+
+export class StoreDirectory {
+  readonly path: string;
+  readonly release: () => void;
+
+  private constructor(path: string, release: () => void) {
+    this.path = path;
+    this.release = release;
+  }
+
+  /** Creates the directory if necessary, and locks it. A foreign or newer one is refused before anything in it changes. */
+  static async open(given: string, part: Part | null): Promise<StoreDirectory> {
+    const root = resolve(given);
+    makeDirectory(root);
+    if (part !== null) checkParts(root, part.count);
+    const path = part === null ? root : join(root, `part-${part.index}-of-${part.count}`);
+    makeDirectory(path);
+    isDescribed(path);
+    const directory = new StoreDirectory(path, await lockDirectory(path));
+    try {
+      for (const name of readdirSync(path)) if (name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(path, name));
+      if (!isDescribed(path)) describe(path);
+    } catch (error) {
+      directory.release();
+      throw error;
+    }
+    return directory;
+  }
+
+  pathOf(kind: FileKind, generation: number): string {
+    return join(this.path, `${kind}-${String(generation).padStart(8, "0")}`);
+  }
+
+  /** Ascending. */
+  generations(kind: FileKind): number[] {
+    const pattern = new RegExp(`^${kind}-(\\d+)$`);
+    const numbers = readdirSync(this.path).flatMap((name) => pattern.exec(name)?.[1] ?? []);
+    return numbers.map(Number).sort((left, right) => left - right);
+  }
+
+  /** Deletes the files before a generation. Snapshots go first, so that none is left without its logs. */
+  removeBefore(generation: number): void {
+    for (const kind of ["snapshot", "log"] as const)
+      for (const old of this.generations(kind)) if (old < generation) rmSync(this.pathOf(kind, old));
+  }
+}
+
+function makeDirectory(path: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  if (mkdirSync(path, { recursive: true, mode: OWNER_ONLY }) !== undefined) syncDirectoryOf(path);
+}
+
+function refusal(path: string, problem: string): CremaError {
+  return new CremaError("CREMA_STORE_FORMAT", `${path} ${problem}`);
+}
+
+/** With another number of parts, keys would be looked for in the wrong one. */
+function checkParts(root: string, count: number): void {
+  const other = readdirSync(root).find(
+    (name) => name !== "lost+found" && PART_NAME.exec(name)?.[1] !== String(count),
+  );
+  if (other !== undefined)
+    throw refusal(root, `contains ${other}, so it is not the directory of a store with ${count} parts`);
+}
+
+/** False for an empty directory. Throws CREMA_STORE_FORMAT. */
+function isDescribed(path: string): boolean {
+  const names = readdirSync(path);
+  if (!names.includes(DESCRIPTION)) {
+    const isHarmless = (name: string): boolean =>
+      name === "lost+found" || name === DESCRIPTION + TEMPORARY_SUFFIX || LOCK_NAME.test(name);
+    const other = names.find((name) => !isHarmless(name));
+    if (other === undefined) return false;
+    throw refusal(path, `is not empty and not the directory of an embedded store (it contains ${other})`);
+  }
+  const { product, format } = parseDescription(readFileSync(join(path, DESCRIPTION), "utf8"));
+  if (product !== PRODUCT) throw refusal(path, "is not the directory of an embedded store");
+  if (format !== FORMAT)
+    throw refusal(
+      path,
+      `has format ${format}, but this release reads ${FORMAT}: use the release that wrote it`,
+    );
+  return true;
+}
+
+function parseDescription(text: string): { readonly product?: unknown; readonly format?: unknown } {
+  try {
+    return Object(JSON.parse(text));
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}
+
+function describe(path: string): void {
+  const target = join(path, DESCRIPTION);
+  const descriptor = openSync(target + TEMPORARY_SUFFIX, "w");
+  try {
+    writeFileSync(descriptor, `${JSON.stringify({ product: PRODUCT, format: FORMAT })}\n`);
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+  renameSync(target + TEMPORARY_SUFFIX, target);
+  syncDirectoryOf(target);
+}

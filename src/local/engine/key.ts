@@ -1,0 +1,160 @@
+/**
+ * Keys as the engine takes them: bytes in a `DataView`, followed by zeros up to a multiple of 8, with their hash.
+ */
+import { Buffer } from "node:buffer";
+import { types } from "node:util";
+import { CremaError } from "../../base/errors.ts";
+import { LOCAL_KEY_BYTES_MAX } from "../../base/limits.ts";
+import type { KeyHasher } from "../../store/engine/key-hasher.ts";
+import { hasLoneSurrogate } from "../text.ts";
+import { padded } from "./layout.ts";
+
+/** Zeros after a key. The hasher reads one word beyond it. */
+const SLACK_BYTES = 16;
+const STAGE_BYTES = 256;
+/** Longer keys are copied by Node.js, which is faster per byte but costs a call. */
+const LOOP_BYTES_MAX = 48;
+const SLAB_BYTES = 8_192;
+
+export class Key {
+  readonly hasher: KeyHasher;
+  view: DataView;
+  offset = 0;
+  byteLength = 0;
+  hash = 0;
+
+  constructor(hasher: KeyHasher, view: DataView) {
+    this.hasher = hasher;
+    this.view = view;
+  }
+
+  /** Makes this the key of `byteLength` bytes at `offset`. */
+  point(view: DataView, offset: number, byteLength: number): this {
+    this.view = view;
+    this.offset = offset;
+    this.byteLength = byteLength;
+    this.hash = this.hasher.hash(view, offset, byteLength);
+    return this;
+  }
+
+  /** A view, not a copy. */
+  bytes(): Buffer {
+    return Buffer.from(this.view.buffer, this.view.byteOffset + this.offset, this.byteLength);
+  }
+}
+
+/** Converts the keys of callers. The result is valid until the next conversion, so no call allocates. */
+export class KeyStage {
+  #bytes = Buffer.alloc(STAGE_BYTES);
+  #view = viewOf(this.#bytes);
+  readonly #key: Key;
+
+  constructor(hasher: KeyHasher) {
+    this.#key = new Key(hasher, this.#view);
+  }
+
+  /** Throws `TypeError` for what is no key, and CREMA_KEY_INVALID. */
+  load(key: unknown): Key {
+    let length: number;
+    if (typeof key === "string") length = this.#copyText(key);
+    else if (key instanceof Uint8Array) length = this.#copyBytes(key);
+    else return this.#loadOther(key);
+    const view = this.#view;
+    view.setInt32(length, 0);
+    view.setInt32(length + 4, 0);
+    return this.#key.point(view, 0, length);
+  }
+
+  #loadOther(key: unknown): Key {
+    if (key instanceof Key) return key.hasher === this.#key.hasher ? key : this.load(key.bytes());
+    // Under Jest, arrays may come from another realm.
+    if (types.isUint8Array(key)) return this.load(new Uint8Array(key));
+    throw new TypeError("a key must be a string, a Uint8Array or a prepared key");
+  }
+
+  #copyText(key: string): number {
+    const { length } = key;
+    if (length === 0 || length > LOOP_BYTES_MAX) return this.#encode(key);
+    const view = this.#view;
+    let allUnits = 0;
+    let at = 0;
+    for (; at + 4 <= length; at += 4) {
+      const first = key.charCodeAt(at);
+      const second = key.charCodeAt(at + 1);
+      const third = key.charCodeAt(at + 2);
+      const fourth = key.charCodeAt(at + 3);
+      allUnits |= first | second | third | fourth;
+      view.setInt32(at, first | (second << 8) | (third << 16) | (fourth << 24), true);
+    }
+    for (; at < length; at++) {
+      const unit = key.charCodeAt(at);
+      allUnits |= unit;
+      view.setUint8(at, unit);
+    }
+    return allUnits < 0x80 ? length : this.#encode(key);
+  }
+
+  #encode(key: string): number {
+    const length = Buffer.byteLength(key);
+    this.#reserve(length);
+    if (length !== key.length && hasLoneSurrogate(key))
+      throw new CremaError(
+        "CREMA_KEY_INVALID",
+        "a key must not contain a lone surrogate, which UTF-8 cannot encode",
+      );
+    return this.#bytes.write(key);
+  }
+
+  #copyBytes(key: Uint8Array): number {
+    const { length } = key;
+    if (length === 0 || length > LOOP_BYTES_MAX) {
+      this.#reserve(length);
+      this.#bytes.set(key);
+      return length;
+    }
+    const view = this.#view;
+    let at = 0;
+    for (; at + 4 <= length; at += 4) {
+      const low = (key[at] as number) | ((key[at + 1] as number) << 8);
+      view.setInt32(at, low | ((key[at + 2] as number) << 16) | ((key[at + 3] as number) << 24), true);
+    }
+    for (; at < length; at++) view.setUint8(at, key[at] as number);
+    return length;
+  }
+
+  #reserve(length: number): void {
+    if (length === 0 || length > LOCAL_KEY_BYTES_MAX)
+      throw new CremaError(
+        "CREMA_KEY_INVALID",
+        `a key must have 1 to ${LOCAL_KEY_BYTES_MAX} bytes, got ${length}`,
+      );
+    if (length + SLACK_BYTES <= this.#bytes.length) return;
+    this.#bytes = Buffer.alloc(2 * length + SLACK_BYTES);
+    this.#view = viewOf(this.#bytes);
+  }
+}
+
+let slab = new DataView(new ArrayBuffer(0));
+let slabUsed = 0;
+
+/** A copy that stays valid. Copies share buffers of 8 KiB, as small `Buffer`s do. */
+export function retainedKey(key: Key): Key {
+  const size = padded(key.byteLength + 4);
+  if (slabUsed + size > slab.byteLength) {
+    slab = new DataView(new ArrayBuffer(Math.max(size, SLAB_BYTES)));
+    slabUsed = 0;
+  }
+  copyKey(key, slab, slabUsed);
+  slabUsed += size;
+  return new Key(key.hasher, slab).point(slab, slabUsed - size, key.byteLength);
+}
+
+/** Copies a key with its padding. */
+export function copyKey({ view, offset, byteLength }: Key, target: DataView, targetOffset: number): void {
+  for (let at = 0, end = padded(byteLength); at < end; at += 4)
+    target.setInt32(targetOffset + at, view.getInt32(offset + at, true), true);
+}
+
+function viewOf(bytes: Buffer): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}

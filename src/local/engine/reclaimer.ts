@@ -1,0 +1,124 @@
+/**
+ * Decides which stripe gives up memory, and how. The limits belong to the whole store, so a write to one stripe may evict
+ * from another. Expired keys go first, then garbage, and live keys only if the policy allows it.
+ */
+import {
+  compact,
+  EXPIRY_LOOKS,
+  evictEntry,
+  evictSegment,
+  GARBAGE_BEFORE_EVICTION,
+  GARBAGE_BEFORE_REFUSAL,
+  sweepExpired,
+} from "./cleaning.ts";
+import { Counter, Field } from "./control.ts";
+import type { Engine } from "./engine.ts";
+import { NONE } from "./layout.ts";
+import { rebuild } from "./repair.ts";
+import type { Stripe } from "./stripe.ts";
+
+const ALL_SEGMENTS = Number.POSITIVE_INFINITY;
+/** Segments in a row whose used records get a second chance. The next one is evicted whole, which bounds the pause. */
+const SPARED_SEGMENTS_MAX = 32;
+/** Other threads may take the room that a write has made. It gives up after this many attempts. */
+const ATTEMPTS_MAX = 10_000;
+
+export class Reclaimer {
+  readonly #engine: Engine;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  /** Makes room for `blocks` blocks, or with 0 for one entry. Returns whether the write should be tried again. */
+  makeRoom(blocks: number, attempts: number): boolean {
+    if (attempts >= ATTEMPTS_MAX) return false;
+    if (blocks === 0) return this.#freeEntry();
+    const { pool } = this.#engine.context;
+    let steps = 0;
+    for (let free = pool.free, spared = 0; steps === 0 || free < blocks; steps++) {
+      const sparesUsed = spared < SPARED_SEGMENTS_MAX;
+      // Another thread may have freed memory meanwhile, and compaction may have left room in the tail.
+      if (!this.#freeMemory(sparesUsed)) return steps > 0 || (attempts === 0 && pool.free >= blocks);
+      spared = pool.free > free || !sparesUsed ? 0 : spared + 1;
+      free = pool.free;
+    }
+    return true;
+  }
+
+  /** Evicts until a store that was loaded beyond its limits is within them, if the policy allows it. */
+  enforceLimits(): void {
+    const { pool, control, entriesMax } = this.#engine.context;
+    while (control.total(Field.ENTRIES) > entriesMax && this.#freeEntry());
+    while (pool.free < 0 && this.#freeMemory(false));
+    pool.trim();
+  }
+
+  /** Does one step of the maintenance that a stripe needs at `nowMs`. Returns false if it needs none. */
+  maintain(stripe: Stripe, nowMs: number): boolean {
+    return this.#engine.exclusive(
+      stripe,
+      () =>
+        sweepExpired(stripe, nowMs, ALL_SEGMENTS) ||
+        compact(stripe, GARBAGE_BEFORE_EVICTION) ||
+        shrink(stripe),
+    );
+  }
+
+  #freeEntry(): boolean {
+    const { stripes, context } = this.#engine;
+    if (context.control.total(Field.ENTRIES) < context.entriesMax) return true;
+    if (context.usesMax === 0) return stripes.some((stripe) => this.#sweep(stripe, ALL_SEGMENTS));
+    let fullest = stripes[0] as Stripe;
+    for (const stripe of stripes)
+      if (stripe.state.get(Field.ENTRIES) > fullest.state.get(Field.ENTRIES)) fullest = stripe;
+    if (!this.#sweep(fullest, EXPIRY_LOOKS)) this.#engine.exclusive(fullest, evictEntry);
+    return true;
+  }
+
+  /** Does one step towards a free block. Returns false if nothing is left to do. */
+  #freeMemory(sparesUsed: boolean): boolean {
+    const engine = this.#engine;
+    const victim = engine.context.usesMax === 0 ? null : this.#stripeWithOldestSegment();
+    if (victim === null) return engine.stripes.some((stripe) => this.#freeWithoutEviction(stripe));
+    if (!this.#sweep(victim, EXPIRY_LOOKS))
+      engine.exclusive(
+        victim,
+        () => shrink(victim) || compact(victim, GARBAGE_BEFORE_EVICTION) || evictSegment(victim, sparesUsed),
+      );
+    return true;
+  }
+
+  #freeWithoutEviction(stripe: Stripe): boolean {
+    const work = (): boolean => compact(stripe, GARBAGE_BEFORE_REFUSAL) || shrink(stripe);
+    return this.#sweep(stripe, ALL_SEGMENTS) || this.#engine.exclusive(stripe, work);
+  }
+
+  #sweep(stripe: Stripe, looksMax: number): boolean {
+    const earliest = stripe.state.counter(Counter.EARLIEST_EXPIRY);
+    if (earliest === Number.POSITIVE_INFINITY) return false;
+    const nowMs = stripe.context.nowMs();
+    return earliest <= nowMs && this.#engine.exclusive(stripe, () => sweepExpired(stripe, nowMs, looksMax));
+  }
+
+  /** Reads without locks: a stale answer only picks a slightly younger segment. */
+  #stripeWithOldestSegment(): Stripe | null {
+    let oldest: Stripe | null = null;
+    let oldestSerial = Number.POSITIVE_INFINITY;
+    for (const stripe of this.#engine.stripes) {
+      const segment = stripe.state.get(Field.OLDEST);
+      if (segment === NONE) continue;
+      const serial = stripe.log.serialOf(segment);
+      if (oldest !== null && !(serial < oldestSerial)) continue;
+      oldest = stripe;
+      oldestSerial = serial;
+    }
+    return oldest;
+  }
+}
+
+function shrink(stripe: Stripe): boolean {
+  if (!stripe.index.isSparse) return false;
+  rebuild(stripe);
+  return true;
+}

@@ -1,0 +1,146 @@
+/**
+ * The layout of a record. Each part is padded to 8 bytes.
+ *
+ *   header      key length (16 bits), flags (8), type (8), value length (32), version (double)
+ *   key
+ *   expiry      if EXPIRES: milliseconds since 1970, or infinity (double)
+ *   extension   if EXTENDED: origin (double), capacity (32), number of extents (32), address of each extent (32)
+ *   inline      the bytes of the value that follow those in its extents
+ *
+ * A record is extended if its value is too long for a segment, or has room to grow. Functions take the view of a chunk and
+ * the offset of the record in it.
+ */
+import { PAYLOAD_BYTES, padded } from "./layout.ts";
+
+export const HEADER_BYTES = 16;
+const FLAGS_AT = 2;
+const TYPE_AT = 3;
+const LENGTH_AT = 4;
+const VERSION_AT = 8;
+const EXPIRY_BYTES = 8;
+const CAPACITY_AT = 8;
+const EXTENT_COUNT_AT = 12;
+const EXTENTS_AT = 16;
+
+export const DEAD = 1;
+export const EXTENDED = 2;
+/** The value is known to be ASCII, so reading it as a string needs no decoding. */
+export const ASCII = 4;
+export const EXPIRES = 8;
+
+/** What a key holds. The numbers are stored on disk. */
+export const ValueType = Object.freeze({ BYTES: 0, HASH: 1, LIST: 2, SET: 3, SORTED_SET: 4, SESSION: 5 });
+
+export const NEVER = Number.POSITIVE_INFINITY;
+
+export function keyLengthOf(view: DataView, at: number): number {
+  return view.getUint16(at, true);
+}
+
+export function flagsOf(view: DataView, at: number): number {
+  return view.getUint8(at + FLAGS_AT);
+}
+
+export function typeOf(view: DataView, at: number): number {
+  return view.getUint8(at + TYPE_AT);
+}
+
+export function lengthOf(view: DataView, at: number): number {
+  return view.getInt32(at + LENGTH_AT, true);
+}
+
+export function versionOf(view: DataView, at: number): number {
+  return view.getFloat64(at + VERSION_AT, true);
+}
+
+export function setHeader(view: DataView, at: number, keyLength: number, flags: number, type: number): void {
+  view.setInt32(at, keyLength | (flags << 16) | (type << 24), true);
+}
+
+export function setLengthAndVersion(view: DataView, at: number, length: number, version: number): void {
+  view.setInt32(at + LENGTH_AT, length, true);
+  view.setFloat64(at + VERSION_AT, version, true);
+}
+
+export function markDead(view: DataView, at: number): void {
+  view.setUint8(at + FLAGS_AT, flagsOf(view, at) | DEAD);
+}
+
+function keyEnd(view: DataView, at: number): number {
+  return at + HEADER_BYTES + padded(keyLengthOf(view, at));
+}
+
+export function expiryOf(view: DataView, at: number): number {
+  return (flagsOf(view, at) & EXPIRES) === 0 ? NEVER : view.getFloat64(keyEnd(view, at), true);
+}
+
+/** Only for a record with the flag {@link EXPIRES}. */
+export function setExpiry(view: DataView, at: number, expiresAtMs: number): void {
+  view.setFloat64(keyEnd(view, at), expiresAtMs, true);
+}
+
+/** The offset of the extension, or of the value of a record without one. */
+export function bodyOf(view: DataView, at: number): number {
+  return keyEnd(view, at) + ((flagsOf(view, at) & EXPIRES) === 0 ? 0 : EXPIRY_BYTES);
+}
+
+export function isExtended(view: DataView, at: number): boolean {
+  return (flagsOf(view, at) & EXTENDED) !== 0;
+}
+
+/** The version at which the value of an extended record was last replaced. Since then it has only been appended to. */
+export function originOf(view: DataView, at: number): number {
+  return view.getFloat64(bodyOf(view, at), true);
+}
+
+export function setOrigin(view: DataView, at: number, version: number): void {
+  view.setFloat64(bodyOf(view, at), version, true);
+}
+
+export function capacityOf(view: DataView, at: number): number {
+  if (!isExtended(view, at)) return padded(lengthOf(view, at));
+  return view.getInt32(bodyOf(view, at) + CAPACITY_AT, true);
+}
+
+export function extentCountOf(view: DataView, at: number): number {
+  return isExtended(view, at) ? view.getInt32(bodyOf(view, at) + EXTENT_COUNT_AT, true) : 0;
+}
+
+export function extentOf(view: DataView, at: number, index: number): number {
+  return view.getInt32(bodyOf(view, at) + EXTENTS_AT + 4 * index, true);
+}
+
+export function extentsOf(view: DataView, at: number): number[] {
+  return Array.from({ length: extentCountOf(view, at) }, (_, index) => extentOf(view, at, index));
+}
+
+export function setExtension(view: DataView, at: number, capacity: number, extents: readonly number[]): void {
+  const body = bodyOf(view, at);
+  view.setInt32(body + CAPACITY_AT, capacity, true);
+  view.setInt32(body + EXTENT_COUNT_AT, extents.length, true);
+  for (const [index, extent] of extents.entries()) view.setInt32(body + EXTENTS_AT + 4 * index, extent, true);
+}
+
+/** The offset of the inline bytes. */
+export function inlineOf(view: DataView, at: number): number {
+  const body = bodyOf(view, at);
+  return isExtended(view, at) ? body + EXTENTS_AT + padded(4 * extentCountOf(view, at)) : body;
+}
+
+export function sizeOf(view: DataView, at: number): number {
+  return sizeFor(keyLengthOf(view, at), flagsOf(view, at), capacityOf(view, at), extentCountOf(view, at));
+}
+
+/** The bytes that a record takes in its segment. */
+export function sizeFor(keyLength: number, flags: number, capacity: number, extentCount: number): number {
+  const front = HEADER_BYTES + padded(keyLength) + ((flags & EXPIRES) === 0 ? 0 : EXPIRY_BYTES);
+  if ((flags & EXTENDED) === 0) return front + padded(capacity);
+  const inline = Math.max(0, capacity - extentCount * PAYLOAD_BYTES);
+  return front + EXTENTS_AT + padded(4 * extentCount) + padded(inline);
+}
+
+/** The extents that an extended record needs. The rest of its value lies inline if that fits a segment. */
+export function extentCountFor(keyLength: number, capacity: number): number {
+  const whole = Math.floor(capacity / PAYLOAD_BYTES);
+  return sizeFor(keyLength, EXTENDED | EXPIRES, capacity, whole) <= PAYLOAD_BYTES ? whole : whole + 1;
+}

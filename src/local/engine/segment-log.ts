@@ -1,0 +1,194 @@
+/**
+ * The segments of one stripe, from oldest to newest. Records are appended to the tail segment.
+ *
+ * Segments are the source of truth after a thread was terminated. A record counts from the single store that advances
+ * `USED_BYTES` over it, until the single store that marks it dead. A repair recomputes everything else in this file.
+ */
+import type { BlockPool } from "./block-pool.ts";
+import { Counter, Field, type StripeState } from "./control.ts";
+import {
+  addressOfBlock,
+  advance,
+  BLOCK_HEADER_BYTES,
+  Block,
+  blockNumberOf,
+  NONE,
+  offsetOf,
+  PAYLOAD_BYTES,
+} from "./layout.ts";
+import type { Memory } from "./memory.ts";
+import { DEAD, expiryOf, flagsOf, markDead, NEVER, sizeOf } from "./record.ts";
+
+const CURSORS = [Field.COMPACTION_CURSOR, Field.EXPIRY_CURSOR];
+
+export class SegmentLog {
+  /** Set when a write opens a segment, and reset by the cleaner in the same call. */
+  hasGrown = false;
+  readonly #memory: Memory;
+  readonly #pool: BlockPool;
+  readonly #state: StripeState;
+
+  constructor(memory: Memory, pool: BlockPool, state: StripeState) {
+    this.#memory = memory;
+    this.#pool = pool;
+    this.#state = state;
+  }
+
+  /** Forgets all segments, without changing them. */
+  reset(): void {
+    for (const field of [Field.SEGMENTS, Field.OLDEST, Field.NEWEST, Field.TAIL, Field.HAND, ...CURSORS])
+      this.#state.set(field, 0);
+    this.#state.setCounter(Counter.RECORD_BYTES, 0);
+    this.#state.setCounter(Counter.DEAD_BYTES, 0);
+    this.#state.setCounter(Counter.EARLIEST_EXPIRY, NEVER);
+  }
+
+  /** Makes an existing segment the newest, and counts its records again. */
+  adopt(segment: number): void {
+    const usedBytes = this.#memory.field(segment, Block.USED_BYTES);
+    let deadBytes = usedBytes;
+    this.#link(segment);
+    this.eachLive(segment, (record) => {
+      deadBytes -= sizeOf(this.#memory.view(record), offsetOf(record));
+      this.noteExpiry(record);
+    });
+    this.#memory.setField(segment, Block.DEAD_BYTES, deadBytes);
+    this.#state.count(Counter.RECORD_BYTES, usedBytes);
+    this.#state.count(Counter.DEAD_BYTES, deadBytes);
+  }
+
+  /** The address at which the next record of `size` bytes is to be written, or none if memory is full. */
+  reserve(size: number, mayUseSpare: boolean): number {
+    let tail = this.#state.get(Field.TAIL);
+    if (tail === NONE || this.#memory.field(tail, Block.USED_BYTES) + size > PAYLOAD_BYTES) {
+      tail = this.#open(mayUseSpare);
+      if (tail === NONE) return NONE;
+    }
+    return advance(tail, BLOCK_HEADER_BYTES + this.#memory.field(tail, Block.USED_BYTES));
+  }
+
+  /** Commits the complete record at the reserved address. */
+  commit(record: number, size: number): void {
+    const tail = this.#state.get(Field.TAIL);
+    this.#memory.setField(tail, Block.USED_BYTES, this.#memory.field(tail, Block.USED_BYTES) + size);
+    this.#state.count(Counter.RECORD_BYTES, size);
+    this.noteExpiry(record);
+  }
+
+  kill(record: number): void {
+    const view = this.#memory.view(record);
+    const size = sizeOf(view, offsetOf(record));
+    const segment = segmentOf(record);
+    markDead(view, offsetOf(record));
+    this.#memory.setField(segment, Block.DEAD_BYTES, this.#memory.field(segment, Block.DEAD_BYTES) + size);
+    this.#state.count(Counter.DEAD_BYTES, size);
+  }
+
+  /** Keeps the earliest expiry of the segment and the stripe at or before that of a record. */
+  noteExpiry(record: number): void {
+    const expiresAtMs = expiryOf(this.#memory.view(record), offsetOf(record));
+    if (expiresAtMs === NEVER) return;
+    const segment = segmentOf(record);
+    if (expiresAtMs < this.earliestExpiry(segment)) this.setEarliestExpiry(segment, expiresAtMs);
+    if (expiresAtMs < this.#state.counter(Counter.EARLIEST_EXPIRY))
+      this.#state.setCounter(Counter.EARLIEST_EXPIRY, expiresAtMs);
+  }
+
+  serialOf(segment: number): number {
+    return this.#memory.view(segment).getFloat64(offsetOf(segment) + Block.SERIAL, true);
+  }
+
+  earliestExpiry(segment: number): number {
+    return this.#memory.view(segment).getFloat64(offsetOf(segment) + Block.EARLIEST_EXPIRY, true);
+  }
+
+  setEarliestExpiry(segment: number, timeMs: number): void {
+    this.#memory.view(segment).setFloat64(offsetOf(segment) + Block.EARLIEST_EXPIRY, timeMs, true);
+  }
+
+  eachLive(segment: number, visit: (record: number) => void): void {
+    const view = this.#memory.view(segment);
+    const end = advance(segment, BLOCK_HEADER_BYTES + this.#memory.field(segment, Block.USED_BYTES));
+    for (let record = advance(segment, BLOCK_HEADER_BYTES); record < end; ) {
+      const at = offsetOf(record);
+      if ((flagsOf(view, at) & DEAD) === 0) visit(record);
+      record = advance(record, sizeOf(view, at));
+    }
+  }
+
+  /** Returns the segment at a cursor and moves the cursor on, in a circle. The stripe must have a segment. */
+  next(cursor: number): number {
+    const segment = this.#state.get(cursor) || this.#state.get(Field.OLDEST);
+    this.#state.set(cursor, this.#memory.field(segment, Block.NEWER));
+    return segment;
+  }
+
+  /** Lets no further record into a segment. */
+  seal(segment: number): void {
+    if (this.#state.get(Field.TAIL) === segment) this.#state.set(Field.TAIL, NONE);
+  }
+
+  /** Whether the stripe has a spare block, or can get one. */
+  ensureSpare(): boolean {
+    if (this.#state.get(Field.SPARE) === NONE) this.#state.set(Field.SPARE, this.#pool.claim(this.#state));
+    return this.#state.get(Field.SPARE) !== NONE;
+  }
+
+  /** Frees a segment whose records are all dead. */
+  release(segment: number): void {
+    const memory = this.#memory;
+    const state = this.#state;
+    const older = memory.field(segment, Block.OLDER);
+    const newer = memory.field(segment, Block.NEWER);
+    this.seal(segment);
+    if (older === NONE) {
+      state.set(Field.OLDEST, newer);
+      state.set(Field.HAND, 0);
+    } else memory.setField(older, Block.NEWER, newer);
+    if (newer === NONE) state.set(Field.NEWEST, older);
+    else memory.setField(newer, Block.OLDER, older);
+    for (const cursor of CURSORS) if (state.get(cursor) === segment) state.set(cursor, newer);
+    state.add(Field.SEGMENTS, -1);
+    state.count(Counter.RECORD_BYTES, -memory.field(segment, Block.USED_BYTES));
+    state.count(Counter.DEAD_BYTES, -memory.field(segment, Block.DEAD_BYTES));
+    memory.setField(segment, Block.IS_SEGMENT, 0);
+    if (state.get(Field.SPARE) === NONE) state.set(Field.SPARE, segment);
+    else this.#pool.release(state, segment);
+  }
+
+  #open(mayUseSpare: boolean): number {
+    const segment = this.#pool.claim(this.#state) || (mayUseSpare ? this.#takeSpare() : NONE);
+    if (segment === NONE) return NONE;
+    this.#memory.setField(segment, Block.USED_BYTES, 0);
+    this.#memory.setField(segment, Block.DEAD_BYTES, 0);
+    this.#memory.view(segment).setFloat64(offsetOf(segment) + Block.SERIAL, this.#pool.nextSerial(), true);
+    // Last, so that a repair never reads the records of the block's former life.
+    this.#memory.setField(segment, Block.IS_SEGMENT, 1);
+    this.#link(segment);
+    this.hasGrown ||= !mayUseSpare;
+    return segment;
+  }
+
+  #takeSpare(): number {
+    const spare = this.#state.get(Field.SPARE);
+    this.#state.set(Field.SPARE, NONE);
+    return spare;
+  }
+
+  #link(segment: number): void {
+    const state = this.#state;
+    const newest = state.get(Field.NEWEST);
+    this.#memory.setField(segment, Block.OLDER, newest);
+    this.#memory.setField(segment, Block.NEWER, NONE);
+    this.setEarliestExpiry(segment, NEVER);
+    if (newest === NONE) state.set(Field.OLDEST, segment);
+    else this.#memory.setField(newest, Block.NEWER, segment);
+    state.set(Field.NEWEST, segment);
+    state.set(Field.TAIL, segment);
+    state.add(Field.SEGMENTS, 1);
+  }
+}
+
+function segmentOf(record: number): number {
+  return addressOfBlock(blockNumberOf(record));
+}

@@ -1,0 +1,141 @@
+/**
+ * Copies values into and out of records, whether they lie inline or in extents.
+ *
+ * A reader without a lock may see a record that is being overwritten. Whatever it sees, these functions end, write only to
+ * the target, and at worst throw. The caller then finds that the stripe has changed, and reads again.
+ */
+import { Buffer } from "node:buffer";
+import { assert } from "../../base/assert.ts";
+import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
+import { LOCAL_VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { BLOCK_HEADER_BYTES, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
+import type { Memory } from "./memory.ts";
+import { bodyOf, extentCountOf, extentOf, inlineOf, isExtended, lengthOf } from "./record.ts";
+
+/** Bytes, or a string with one byte in each code unit. */
+export type Source = Uint8Array | string;
+
+/** Up to this length a loop is faster than creating a view for `set`. */
+const LOOP_BYTES_MAX = 128;
+
+/** The length of a record's value, checked so that a torn header cannot cause a huge allocation. */
+export function valueLength(view: DataView, at: number): number {
+  const length = lengthOf(view, at);
+  if (length >>> 0 > PAYLOAD_BYTES)
+    assert(
+      length > 0 && length <= Math.min(LOCAL_VALUE_BYTES_MAX, (extentCountOf(view, at) + 1) * PAYLOAD_BYTES),
+      "a value fits its record",
+    );
+  return length;
+}
+
+/** Copies `length` bytes of a value, starting at `from`, to `target`. */
+export function readValue(
+  memory: Memory,
+  record: number,
+  from: number,
+  length: number,
+  target: Uint8Array,
+  targetOffset: number,
+): void {
+  const view = memory.view(record);
+  const at = offsetOf(record);
+  if (!isExtended(view, at)) copyOut(memory, record, bodyOf(view, at) + from, length, target, targetOffset);
+  else
+    eachPiece(memory, record, from, length, (address, offset, done, bytes) =>
+      copyOut(memory, address, offset, bytes, target, targetOffset + done),
+    );
+}
+
+/** Part of a value as a string with one byte in each code unit. */
+export function readBinary(memory: Memory, record: number, from: number, length: number): string {
+  const view = memory.view(record);
+  const at = offsetOf(record);
+  if (extentCountOf(view, at) === 0)
+    return readLatin1(memory.bytes(record), inlineOf(view, at) + from, length);
+  const copy = Buffer.allocUnsafe(length);
+  readValue(memory, record, from, length, copy, 0);
+  return readLatin1(copy, 0, length);
+}
+
+/** Writes `source` into the value of a record, starting at `from`. */
+export function writeValue(memory: Memory, record: number, from: number, source: Source): void {
+  const view = memory.view(record);
+  const at = offsetOf(record);
+  if (extentCountOf(view, at) === 0) copyIn(memory.bytes(record), inlineOf(view, at) + from, source);
+  else
+    eachPiece(memory, record, from, source.length, (address, offset, done, bytes) => {
+      const piece =
+        typeof source === "string" ? source.slice(done, done + bytes) : source.subarray(done, done + bytes);
+      copyIn(memory.bytes(address), offset, piece);
+    });
+}
+
+/** Copies `length` bytes, a multiple of 8, from one address to another. */
+export function copyWithin(memory: Memory, from: number, to: number, length: number): void {
+  const fromOffset = offsetOf(from);
+  const toOffset = offsetOf(to);
+  if (length > 2 * LOOP_BYTES_MAX) {
+    memory.bytes(to).set(memory.window(from, fromOffset, length), toOffset);
+    return;
+  }
+  const source = memory.view(from);
+  const target = memory.view(to);
+  for (let done = 0; done < length; done += 8) {
+    target.setInt32(toOffset + done, source.getInt32(fromOffset + done, true), true);
+    target.setInt32(toOffset + done + 4, source.getInt32(fromOffset + done + 4, true), true);
+  }
+}
+
+/** Visits the contiguous pieces of a range of a value. `done`: bytes of the range before the piece. */
+function eachPiece(
+  memory: Memory,
+  record: number,
+  from: number,
+  length: number,
+  visit: (address: number, offset: number, done: number, bytes: number) => void,
+): void {
+  const view = memory.view(record);
+  const at = offsetOf(record);
+  const extentCount = extentCountOf(view, at);
+  for (let done = 0; done < length; ) {
+    const index = Math.floor((from + done) / PAYLOAD_BYTES);
+    const within = from + done - index * PAYLOAD_BYTES;
+    const bytes = Math.min(length - done, PAYLOAD_BYTES - within);
+    if (index < extentCount) {
+      const extent = extentOf(view, at, index);
+      visit(extent, offsetOf(extent) + BLOCK_HEADER_BYTES + within, done, bytes);
+    } else visit(record, inlineOf(view, at) + within, done, bytes);
+    done += bytes;
+  }
+}
+
+function copyIn(target: Buffer, offset: number, source: Source): void {
+  if (typeof source === "string") writeLatin1(target, offset, source);
+  else target.set(source, offset);
+}
+
+function copyOut(
+  memory: Memory,
+  address: number,
+  offset: number,
+  length: number,
+  target: Uint8Array,
+  targetOffset: number,
+): void {
+  if (length > LOOP_BYTES_MAX) {
+    target.set(memory.window(address, offset, length), targetOffset);
+    return;
+  }
+  const view = memory.view(address);
+  let done = 0;
+  for (; done + 4 <= length; done += 4) {
+    const word = view.getInt32(offset + done, true);
+    const to = targetOffset + done;
+    target[to] = word;
+    target[to + 1] = word >> 8;
+    target[to + 2] = word >> 16;
+    target[to + 3] = word >> 24;
+  }
+  for (; done < length; done++) target[targetOffset + done] = view.getUint8(offset + done);
+}

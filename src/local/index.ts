@@ -1,0 +1,39 @@
+/** `crema-node/local`: stores that live in this process, without network or consensus. */
+export type { Codec } from "../api/cache-api.ts";
+export type { CodecChoice } from "../api/value-codec.ts";
+export { CremaError, type CremaErrorCode } from "../base/errors.ts";
+export type { StoreHash } from "./collections/store-hash.ts";
+export type { StoreList } from "./collections/store-list.ts";
+export type { StoreSession } from "./collections/store-session.ts";
+export type { StoreSet } from "./collections/store-set.ts";
+export type {
+  RankOptions,
+  ScoreBounds,
+  ScoredValue,
+  StoreSortedSet,
+} from "./collections/store-sorted-set.ts";
+export type { EmbeddedStore } from "./embedded-store.ts";
+export { KeyvLocal } from "./keyv-local.ts";
+export { LocalStore } from "./local-store.ts";
+export type {
+  LocalStoreOptions,
+  Part,
+  PersistentStoreOptions,
+  SetOptions,
+  SharedStoreOptions,
+  StoreOptions,
+  TtlOptions,
+} from "./options.ts";
+export { type Packed, PackedValues, type PackedValuesOptions } from "./packed-values.ts";
+export { partOf } from "./parts.ts";
+export { SharedStore, type SharedStoreHandle } from "./shared-store.ts";
+export type {
+  MaintainOptions,
+  PreparedKey,
+  StoredType,
+  StoreKey,
+  StoreStats,
+  StoreValue,
+  VersionedValue,
+} from "./store-types.ts";
+export type { CodecOptions, TypedStore } from "./typed-store.ts";

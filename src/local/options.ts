@@ -1,0 +1,194 @@
+/** The options of embedded stores and of their calls. Unknown options are refused, so a misspelled limit is noticed. */
+import { type FsyncPolicy, parseFsync } from "../base/fsync-policy.ts";
+import { checkOptions } from "../contracts/call-options.ts";
+import { BLOCKS_PER_STRIPE_MIN, type EngineSettings } from "./engine/engine.ts";
+import { blocksIn, MEMORY_BYTES_MAX } from "./engine/layout.ts";
+
+/** Options of both kinds of store. */
+export interface StoreOptions {
+  /** Limit on the memory of keys, values, index and garbage together. 1 MiB to 16 GiB, which is the default. */
+  readonly maxBytes?: number;
+  /** Limit on the number of keys. Default: none. */
+  readonly maxEntries?: number;
+  /** What happens at a limit. With `none`, writes fail with `CREMA_CAPACITY`. Default: `lru`. */
+  readonly eviction?: "lru" | "lfu" | "none";
+  /** Heap memory that each thread may use to keep collections decoded. Default: 32 MiB. */
+  readonly decodedBytesMax?: number;
+  /** Makes a view from `getView` unusable when its lifetime ends, and detects writes to it. Slow. Default: false. */
+  readonly debug?: boolean;
+}
+
+/** One of the parts into which {@link partOf} divides the keys. */
+export interface Part {
+  /** 0 to `count - 1`. */
+  readonly index: number;
+  readonly count: number;
+}
+
+/** Options of {@link LocalStore}. */
+export interface LocalStoreOptions extends StoreOptions {
+  /** Makes this store one part of a larger one. It gets its share of the limits, and refuses to store keys of other parts. */
+  readonly part?: Part;
+}
+
+/** Options of {@link LocalStore.open}. */
+export interface PersistentStoreOptions extends LocalStoreOptions {
+  /** Holds the log and the snapshots. It is created if it does not exist. Each part uses a subdirectory. */
+  readonly directory: string;
+  /** When the log is synced, as for the `fsync` option of a node. Default: `always`. */
+  readonly fsync?: "always" | "never" | `interval:${number}`;
+  /** A snapshot begins when the log has grown by this many bytes plus the size of the last snapshot. Default: 16 MiB. */
+  readonly snapshotLogBytes?: number;
+}
+
+/** Options of {@link SharedStore.create}. */
+export interface SharedStoreOptions extends StoreOptions {
+  /** As for any store, but required: this much address space is reserved at once, and becomes resident as it is used. */
+  readonly maxBytes: number;
+  /** Number of write locks: a power of two up to 64. Default: one for each 4 MiB. */
+  readonly stripes?: number;
+  /** A call fails with `CREMA_BUSY` after waiting this long for a thread that is alive. Default: 30,000. */
+  readonly lockTimeoutMs?: number;
+}
+
+/** Options of writes that can set an expiry. */
+export interface TtlOptions {
+  /** Time to live in milliseconds, or 0 for none. */
+  readonly ttlMs?: number;
+}
+
+/** Options of {@link EmbeddedStore.set}. Without `ttlMs` or `keepTtl`, the key no longer expires. */
+export interface SetOptions extends TtlOptions {
+  /** Keeps the key's current expiry. */
+  readonly keepTtl?: boolean;
+  /** Writes only if the key does not exist. */
+  readonly ifAbsent?: boolean;
+  /** Writes only if the key exists. */
+  readonly ifPresent?: boolean;
+}
+
+/** What a thread's store needs besides its engine. */
+export interface StoreSettings {
+  readonly decodedBytesMax: number;
+  readonly debug: boolean;
+  readonly part: Part | null;
+}
+
+export interface DiskSettings {
+  readonly directory: string;
+  readonly fsync: FsyncPolicy;
+  readonly snapshotLogBytes: number;
+}
+
+export interface Settings {
+  readonly engine: EngineSettings;
+  readonly store: StoreSettings;
+}
+
+const MIB = 1024 * 1024;
+const STRIPES_MAX = 64;
+const BYTES_PER_STRIPE = 4 * MIB;
+export const PARTS_MAX = 65_536;
+/** Half of what an integer can hold exactly, so that adding the time keeps it exact. */
+const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
+
+const COMMON = { maxBytes: true, maxEntries: true, eviction: true, decodedBytesMax: true, debug: true };
+const LOCAL = { ...COMMON, part: true };
+const PERSISTENT = { ...LOCAL, directory: true, fsync: true, snapshotLogBytes: true };
+const SHARED = { ...COMMON, stripes: true, lockTimeoutMs: true };
+export const TTL_OPTIONS = Object.freeze({ ttlMs: true });
+export const SET_OPTIONS = Object.freeze({ ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true });
+
+export function resolveLocalOptions(options: LocalStoreOptions): Settings {
+  if (typeof options === "object" && options !== null && Reflect.get(options, "directory") !== undefined)
+    throw new TypeError("a store with a directory is opened with `await LocalStore.open(options)`");
+  checkOptions(options, LOCAL);
+  const { part } = options;
+  if (part === undefined) return resolve(options, null, 1, 0);
+  const count = checkedInteger("part.count", part.count, 1, PARTS_MAX);
+  return resolve(options, { index: checkedInteger("part.index", part.index, 0, count - 1), count }, 1, 0);
+}
+
+export function resolvePersistentOptions(options: PersistentStoreOptions): [LocalStoreOptions, DiskSettings] {
+  checkOptions(options, PERSISTENT);
+  const { directory, fsync = "always", snapshotLogBytes = 16 * MIB, ...others } = options;
+  if (typeof directory !== "string" || directory === "") throw new TypeError("directory must be a path");
+  const policy = parseFsync(fsync);
+  if (policy === null)
+    throw new RangeError(`fsync must be 'always', 'never' or 'interval:<1 to 60000 ms>', got '${fsync}'`);
+  checkedInteger("snapshotLogBytes", snapshotLogBytes, 1, Number.MAX_SAFE_INTEGER);
+  return [others, { directory, fsync: policy, snapshotLogBytes }];
+}
+
+export function resolveSharedOptions(options: SharedStoreOptions): Settings {
+  checkOptions(options, SHARED);
+  const maxBytes = checkedInteger("maxBytes", options.maxBytes, MIB, MEMORY_BYTES_MAX);
+  const fitting = 2 ** Math.floor(Math.log2(Math.max(1, maxBytes / BYTES_PER_STRIPE)));
+  const { stripes = Math.min(fitting, STRIPES_MAX), lockTimeoutMs = 30_000 } = options;
+  if (!Number.isInteger(Math.log2(checkedInteger("stripes", stripes, 1, STRIPES_MAX))))
+    throw new RangeError(`stripes must be a power of two, got ${stripes}`);
+  if (blocksIn(maxBytes) < 2 * BLOCKS_PER_STRIPE_MIN * stripes)
+    throw new RangeError(`${stripes} stripes need a maxBytes of ${stripes / 2} MiB, got ${maxBytes}`);
+  return resolve(
+    options,
+    null,
+    stripes,
+    checkedInteger("lockTimeoutMs", lockTimeoutMs, 1, Number.MAX_SAFE_INTEGER),
+  );
+}
+
+function resolve(options: StoreOptions, part: Part | null, stripes: number, lockTimeoutMs: number): Settings {
+  const { maxBytes, maxEntries, eviction = "lru", decodedBytesMax = 32 * MIB, debug = false } = options;
+  if (eviction !== "lru" && eviction !== "lfu" && eviction !== "none")
+    throw new RangeError(`eviction must be 'lru', 'lfu' or 'none', got '${eviction}'`);
+  if (typeof debug !== "boolean") throw new TypeError(`debug must be a boolean, got ${debug}`);
+  const parts = part?.count ?? 1;
+  const shareOf = (name: string, limit: number, min: number, max: number): number =>
+    Math.floor(checkedInteger(name, limit, min * parts, max * parts) / parts);
+  const [low = 0, high = 0] = crypto.getRandomValues(new Int32Array(2));
+  return {
+    engine: {
+      maxBytes:
+        maxBytes === undefined ? MEMORY_BYTES_MAX : shareOf("maxBytes", maxBytes, MIB, MEMORY_BYTES_MAX),
+      maxEntries:
+        maxEntries === undefined ? Number.POSITIVE_INFINITY : shareOf("maxEntries", maxEntries, 1, 2 ** 31),
+      eviction,
+      stripes,
+      lockTimeoutMs,
+      seed: [low, high],
+    },
+    store: {
+      decodedBytesMax: checkedInteger("decodedBytesMax", decodedBytesMax, 0, Number.MAX_SAFE_INTEGER),
+      debug,
+      part,
+    },
+  };
+}
+
+/** Throws `RangeError` unless `value` is an integer from `min` to `max`. */
+export function checkedInteger(name: string, value: number, min: number, max: number): number {
+  if (!Number.isInteger(value) || value < min || value > max)
+    throw new RangeError(`${name} must be an integer from ${min} to ${max}, got ${value}`);
+  return value;
+}
+
+/** The time at which a key expires; infinity for a `ttlMs` of 0. */
+export function expiryAfter(ttlMs: number): number {
+  if (typeof ttlMs !== "number" || !(ttlMs >= 0 && ttlMs <= TTL_MS_MAX))
+    throw new RangeError(`ttlMs must be 0 .. ${TTL_MS_MAX}, got ${ttlMs}`);
+  return ttlMs === 0 ? Number.POSITIVE_INFINITY : Date.now() + Math.max(1, Math.floor(ttlMs));
+}
+
+/** The expiry that {@link TtlOptions} ask for, or `fallback` if they name none. */
+export function expiryOption(options: TtlOptions | undefined, fallback: number): number {
+  if (options === undefined) return fallback;
+  checkOptions(options, TTL_OPTIONS);
+  const { ttlMs } = options;
+  return ttlMs === undefined ? fallback : expiryAfter(ttlMs);
+}
+
+/** Throws `RangeError` for what cannot be added to a counter. */
+export function checkStep(by: number | bigint): void {
+  if (typeof by === "bigint" ? BigInt.asIntN(64, by) !== by : !Number.isSafeInteger(by))
+    throw new RangeError(`by must be a safe integer or a bigint of 64 bits, got ${by}`);
+}

@@ -1,0 +1,102 @@
+/**
+ * What a store and its collections, sessions and typed views have in common: the engine, the conversion of keys, and the
+ * steps around every write.
+ */
+import { CremaError } from "../base/errors.ts";
+import { DecodedCache } from "./collections/decoded-cache.ts";
+import type { Persistence } from "./disk/persistence.ts";
+import type { Engine, Writer } from "./engine/engine.ts";
+import { type Key, KeyStage } from "./engine/key.ts";
+import { DONE, NO_ROOM } from "./engine/write.ts";
+import type { Part, StoreSettings } from "./options.ts";
+import { partOf } from "./parts.ts";
+import type { StoredType, StoreKey } from "./store-types.ts";
+import { Views } from "./views.ts";
+
+/** Indexed by the type of a record. */
+export const TYPE_NAMES: readonly StoredType[] = ["string", "hash", "list", "set", "zset", "session"];
+
+export function wrongType(expected: StoredType): CremaError {
+  return new CremaError(
+    "CREMA_WRONG_TYPE",
+    `WRONGTYPE the key holds another kind of value than a ${expected}`,
+  );
+}
+
+function closedError(): CremaError {
+  return new CremaError("CREMA_CLOSED", "the store is closed");
+}
+
+export class StoreCore {
+  readonly views: Views;
+  readonly decoded: DecodedCache;
+  readonly part: Part | null;
+  persistence: Persistence | null = null;
+  #engine: Engine | null;
+  readonly #stage: KeyStage;
+
+  constructor(engine: Engine, { debug, decodedBytesMax, part }: StoreSettings) {
+    this.#engine = engine;
+    this.#stage = new KeyStage(engine.context.hasher);
+    this.views = new Views(debug);
+    this.decoded = new DecodedCache(decodedBytesMax);
+    this.part = part;
+  }
+
+  /** Throws CREMA_CLOSED. */
+  get engine(): Engine {
+    if (this.#engine === null) throw closedError();
+    return this.#engine;
+  }
+
+  checkOpen(): void {
+    if (this.#engine === null) throw closedError();
+  }
+
+  /** Valid until the next call. Options are read before, because a getter could use the store. */
+  key(key: StoreKey): Key {
+    return this.#stage.load(key);
+  }
+
+  /** Throws CREMA_KEY_INVALID for a key of another part. */
+  checkOwner(key: Key): void {
+    if (this.part === null) return;
+    const owner = partOf(key, this.part.count);
+    if (owner !== this.part.index)
+      throw new CremaError(
+        "CREMA_KEY_INVALID",
+        `the key belongs to part ${owner}, not to part ${this.part.index}`,
+      );
+  }
+
+  /** Runs one write. Returns whether its condition was met, and throws CREMA_CAPACITY. */
+  write<Argument>(key: Key, writer: Writer<Argument>, argument: Argument): boolean {
+    const engine = this.beginWrites();
+    const outcome = engine.write(key, writer, argument);
+    this.endWrites();
+    if (outcome === NO_ROOM) throw engine.capacityError();
+    return outcome === DONE;
+  }
+
+  /** Throws if the store cannot be written, before anything is changed. */
+  beginWrites(): Engine {
+    const { engine } = this;
+    this.views.end();
+    this.persistence?.beginWrites();
+    return engine;
+  }
+
+  /** Logs the changes since {@link StoreCore.beginWrites}. */
+  endWrites(): void {
+    this.persistence?.endWrites();
+  }
+
+  close(): void {
+    const { persistence } = this;
+    this.#engine = null;
+    this.persistence = null;
+    this.decoded.clear();
+    persistence?.close();
+    this.views.end();
+  }
+}

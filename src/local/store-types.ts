@@ -1,0 +1,57 @@
+/** The types in the signatures of an embedded store. */
+
+/** A key that is already encoded and hashed. It belongs to one thread, and is fastest with the store that prepared it. */
+export interface PreparedKey {
+  /** The length of the key in bytes. */
+  readonly byteLength: number;
+  /** The hash of the key in its store. */
+  readonly hash: number;
+}
+
+/** A key of 1 to 32,768 bytes. A string and its UTF-8 bytes are the same key. */
+export type StoreKey = string | Uint8Array | PreparedKey;
+
+/** A value to store. Strings are encoded as UTF-8. */
+export type StoreValue = string | Uint8Array;
+
+/** What a key holds. `string` stands for text and bytes alike, as in Redis. */
+export type StoredType = "string" | "hash" | "list" | "set" | "zset" | "session";
+
+/** A value with the version that `cas` compares. */
+export interface VersionedValue<Value> {
+  readonly value: Value;
+  /** Differs after every change of the value, and after the store was reopened. */
+  readonly version: number;
+  /** Remaining time to live in milliseconds, or null if the key does not expire. */
+  readonly ttlMs: number | null;
+}
+
+/** The state of a store, and its counters since it was created or opened. */
+export interface StoreStats {
+  /** Keys, including expired ones that are not yet removed. */
+  readonly entries: number;
+  /** The memory that `maxBytes` limits. */
+  readonly memoryBytes: number;
+  /** The part of it that holds the index. */
+  readonly indexBytes: number;
+  /** The part of it that compaction can free. */
+  readonly garbageBytes: number;
+  readonly maxBytes: number;
+  /** The longest value, collection or session that this store accepts. */
+  readonly valueBytesMax: number;
+  /** Reads of plain values through this object that found their key. Other threads count their own. */
+  readonly hits: number;
+  readonly misses: number;
+  readonly evictions: number;
+  readonly expirations: number;
+  /** Segments that were compacted. */
+  readonly compactions: number;
+  /** Stripes that were repaired after a thread ended in the middle of a write. */
+  readonly repairs: number;
+}
+
+/** Options of {@link EmbeddedStore.maintain}. */
+export interface MaintainOptions {
+  /** Starts no further step after this many milliseconds. Default: no limit. */
+  readonly budgetMs?: number;
+}

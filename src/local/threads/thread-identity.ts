@@ -1,0 +1,104 @@
+/**
+ * Identifies a thread in 31 bits, so that a lock word names its holder and any other thread can ask the operating system
+ * whether that holder still exists. Time plays no part: a slow or suspended thread is alive, and every doubt counts as
+ * alive. No event loop is involved either, so the answer arrives even if the worker's parent is the thread that waits.
+ *
+ * - On Linux the identity is the kernel's thread id with some bits of its start time, and `/proc` is asked.
+ * - Elsewhere it is the descriptor of an unlinked file, which Node.js closes when the worker has stopped running
+ *   JavaScript. The size of the file tells it from a later file with the same descriptor.
+ */
+import { randomUUID } from "node:crypto";
+import { closeSync, fstatSync, ftruncateSync, openSync, readFileSync, unlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isMainThread, threadId } from "node:worker_threads";
+import { CremaError } from "../../base/errors.ts";
+import { errorCode } from "../../base/system-error.ts";
+
+/** Lives as long as the process. No worker has the thread id 0. */
+const MAIN_THREAD = 0;
+/** Holds a lock whose write threw an exception. Counts as ended. */
+export const NO_THREAD = 2 ** 31 - 1;
+
+const BY_DESCRIPTOR = 1 << 30;
+/** Linux has at most 2^22 thread ids. */
+const TASK_BITS = 22;
+const START_TIME_MASK = 0xff;
+const START_TIME_FIELD = 19;
+const DESCRIPTOR_BITS = 20;
+const SERIAL_MASK = 0x3ff;
+const MARKER_BYTES_MIN = 1_237;
+
+let own: number | undefined;
+
+/** Throws CREMA_STORE_UNWRITABLE if a worker has neither `/proc` nor a writable temporary directory. */
+export function currentThread(): number {
+  own ??= isMainThread ? MAIN_THREAD : (taskIdentity("/proc/thread-self/stat") ?? descriptorIdentity());
+  return own;
+}
+
+/** Whether a thread has certainly ended. */
+export function hasEnded(thread: number): boolean {
+  if (thread === MAIN_THREAD || thread === NO_THREAD) return thread === NO_THREAD;
+  return (thread & BY_DESCRIPTOR) === 0 ? hasTaskEnded(thread) : isMarkerClosed(thread);
+}
+
+function hasTaskEnded(thread: number): boolean {
+  try {
+    return parseTask(readFileSync(`/proc/self/task/${thread % 2 ** TASK_BITS}/stat`, "latin1")) !== thread;
+  } catch (error) {
+    const isMissing = errorCode(error) === "ENOENT" || errorCode(error) === "ESRCH";
+    // All threads would be missing if `/proc` itself were.
+    return isMissing && taskIdentity("/proc/thread-self/stat") !== null;
+  }
+}
+
+function taskIdentity(path: string): number | null {
+  try {
+    const identity = parseTask(readFileSync(path, "latin1"));
+    return identity % 2 ** TASK_BITS > 0 ? identity : null;
+  } catch (error) {
+    if (errorCode(error) === undefined) throw error;
+    return null;
+  }
+}
+
+/** @see proc_pid_stat(5). The name in parentheses may contain any character. */
+function parseTask(stat: string): number {
+  const startTime = Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[START_TIME_FIELD]);
+  return ((startTime & START_TIME_MASK) << TASK_BITS) | Number.parseInt(stat, 10);
+}
+
+/** Opens this thread's marker file, which stays open until the thread ends. */
+export function descriptorIdentity(): number {
+  const path = join(tmpdir(), `crema-thread-${randomUUID()}`);
+  const serial = threadId & SERIAL_MASK;
+  try {
+    const descriptor = openSync(path, "wx", 0o600);
+    try {
+      unlinkSync(path);
+      ftruncateSync(descriptor, MARKER_BYTES_MIN + serial);
+      if (descriptor >= 2 ** DESCRIPTOR_BITS - 1) throw new RangeError("too many files are open");
+    } catch (error) {
+      closeSync(descriptor);
+      throw error;
+    }
+    return BY_DESCRIPTOR | (serial << DESCRIPTOR_BITS) | descriptor;
+  } catch (cause) {
+    throw new CremaError(
+      "CREMA_STORE_UNWRITABLE",
+      `a worker of a shared store needs /proc or a temporary file, and ${path} cannot be created: set TMPDIR`,
+      { cause },
+    );
+  }
+}
+
+function isMarkerClosed(thread: number): boolean {
+  try {
+    const { size } = fstatSync(thread % 2 ** DESCRIPTOR_BITS);
+    return size !== MARKER_BYTES_MIN + ((thread >>> DESCRIPTOR_BITS) & SERIAL_MASK);
+  } catch (error) {
+    if (errorCode(error) === undefined) throw error;
+    return errorCode(error) === "EBADF";
+  }
+}

@@ -1,0 +1,78 @@
+/** Typed values, with the codecs of the cluster's API. */
+import { Buffer } from "node:buffer";
+import { type CodecChoice, ValueCodec } from "../api/value-codec.ts";
+import { checkOptions } from "../contracts/call-options.ts";
+import { packValue, unpackValue } from "../wire/packed-values.ts";
+import type { EmbeddedStore } from "./embedded-store.ts";
+import { Key } from "./engine/key.ts";
+import type { SetOptions, TtlOptions } from "./options.ts";
+import type { StoreKey, VersionedValue } from "./store-types.ts";
+
+/** Options of typed values and collections. */
+export interface CodecOptions<Value> {
+  /** How values are stored. Default: `packed`. */
+  readonly codec?: CodecChoice<Value>;
+}
+
+const SOURCE = Object.freeze({ cache: { packed: { encode: packValue, decode: unpackValue } } });
+
+export function codecOf<Value>(options: CodecOptions<Value> = {}): ValueCodec<Value> {
+  checkOptions(options, { codec: true });
+  return new ValueCodec(() => SOURCE, options.codec);
+}
+
+/** A key as an error message names it. */
+export function nameOf(key: StoreKey): string {
+  if (typeof key === "string") return key;
+  return (key instanceof Key ? key.bytes() : Buffer.from(key as Uint8Array)).toString();
+}
+
+/** A store's plain values through a codec. Reads throw `CREMA_WRONG_TYPE` for a value that the codec cannot decode. */
+export class TypedStore<Value> {
+  readonly #store: EmbeddedStore;
+  readonly #codec: ValueCodec<Value>;
+
+  /** @internal */
+  constructor(store: EmbeddedStore, options?: CodecOptions<Value>) {
+    this.#store = store;
+    this.#codec = codecOf(options);
+  }
+
+  /** Returns the value, or null if the key does not exist. */
+  get(key: StoreKey): Value | null {
+    return this.#decode(key, this.#store.getBytes(key));
+  }
+
+  /** Returns the values in the order of `keys`. */
+  getMany(keys: readonly StoreKey[]): (Value | null)[] {
+    return this.#store.getManyBytes(keys).map((bytes, at) => this.#decode(keys[at] as StoreKey, bytes));
+  }
+
+  /** Returns the value with its version and time to live, or null. */
+  getVersioned(key: StoreKey): VersionedValue<Value> | null {
+    const found = this.#store.getVersionedBytes(key);
+    return found === null ? null : { ...found, value: this.#codec.decode(nameOf(key), found.value) };
+  }
+
+  /** As {@link EmbeddedStore.set}. */
+  set(key: StoreKey, value: Value, options?: SetOptions): boolean {
+    return this.#store.set(key, this.#codec.encode(value), options);
+  }
+
+  /** As {@link EmbeddedStore.setMany}. */
+  setMany(entries: Iterable<readonly [StoreKey, Value]>, options?: TtlOptions): void {
+    this.#store.setMany(
+      Array.from(entries, ([key, value]) => [key, this.#codec.encode(value)] as const),
+      options,
+    );
+  }
+
+  /** As {@link EmbeddedStore.cas}. */
+  cas(key: StoreKey, expectedVersion: number, value: Value, options?: TtlOptions): number | null {
+    return this.#store.cas(key, expectedVersion, this.#codec.encode(value), options);
+  }
+
+  #decode(key: StoreKey, bytes: Uint8Array | null): Value | null {
+    return bytes === null ? null : this.#codec.decode(nameOf(key), bytes);
+  }
+}

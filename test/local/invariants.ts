@@ -1,0 +1,43 @@
+/** Checks the memory of a store against itself: every block has one purpose, and all counters and indexes are exact. */
+import assert from "node:assert/strict";
+import { Counter, Field } from "../../src/local/engine/control.ts";
+import { Block, NONE, offsetOf } from "../../src/local/engine/layout.ts";
+import { expiryOf, extentsOf, sizeOf } from "../../src/local/engine/record.ts";
+
+export function checkInvariants(store): void {
+  const { engine } = store.core;
+  for (const stripe of engine.stripes) engine.exclusive(stripe, checkStripe);
+}
+
+function checkStripe(stripe): void {
+  const { state, memory, log, index } = stripe;
+  const pages = [...new Set<number>(state.directory.subarray(0, 2 ** state.get(Field.DEPTH)))];
+  const blocks = [...pages, state.get(Field.SPARE)].filter((block) => block !== NONE);
+  const totals = { entries: 0, segments: 0, recordBytes: 0, deadBytes: 0 };
+  for (let segment = state.get(Field.OLDEST); segment !== NONE; segment = memory.field(segment, Block.NEWER)) {
+    let deadBytes = memory.field(segment, Block.USED_BYTES);
+    log.eachLive(segment, (record) => {
+      const [view, at] = [memory.view(record), offsetOf(record)];
+      assert.equal(index.find(stripe.keyOf(record)), record);
+      assert.ok(expiryOf(view, at) >= Math.max(log.earliestExpiry(segment), state.counter(Counter.EARLIEST_EXPIRY)));
+      blocks.push(...extentsOf(view, at));
+      deadBytes -= sizeOf(view, at);
+      totals.entries++;
+    });
+    assert.equal(memory.field(segment, Block.DEAD_BYTES), deadBytes);
+    blocks.push(segment);
+    totals.segments++;
+    totals.recordBytes += memory.field(segment, Block.USED_BYTES);
+    totals.deadBytes += deadBytes;
+  }
+  assert.deepEqual(totals, {
+    entries: state.get(Field.ENTRIES),
+    segments: state.get(Field.SEGMENTS),
+    recordBytes: state.counter(Counter.RECORD_BYTES),
+    deadBytes: state.counter(Counter.DEAD_BYTES),
+  });
+  assert.equal(pages.reduce((sum, page) => sum + memory.field(page, Block.SLOTS_USED), 0), totals.entries);
+  assert.equal(pages.length, state.get(Field.PAGES));
+  assert.deepEqual(blocks.sort((left, right) => left - right), stripe.context.pool.blocksOf(state));
+  assert.equal(blocks.length, state.get(Field.BLOCKS));
+}

@@ -17,7 +17,6 @@ const PROGRAMS = {
 const LIBRARY = {
   index: "src/index.ts",
   client: "src/client-index.ts",
-  local: "src/local/index.ts",
   keyv: "src/keyv.ts",
   opentelemetry: "src/opentelemetry.ts",
   "express-session": "src/adapters/express-session.ts",
@@ -30,6 +29,13 @@ const LIBRARY = {
   lmdb: "src/disk/lmdb-eventual-storage.ts",
   testing: "test/conformance/testing.ts",
 };
+
+/**
+ * The embedded store is built apart, as one file: it must load quickly, and V8 does not fold constants that come from another module.
+ * It shares only the file with `CremaError`, so that `instanceof` holds across the entry points.
+ */
+const LOCAL = { local: "src/local/index.ts" };
+const ERRORS = { errors: "src/base/errors.ts" };
 
 const INPUT: InputOptions = {
   platform: "node",
@@ -48,7 +54,7 @@ const OUTPUT: OutputOptions = {
 const PACKAGE: BuildOptions[] = [
   {
     ...INPUT,
-    input: { ...LIBRARY, ...PROGRAMS },
+    input: { ...LIBRARY, ...ERRORS, ...PROGRAMS },
     output: { ...OUTPUT, dir: "lib", format: "esm", paths: { [DATABASE]: "./level/index.js" } },
     plugins: [
       earlyTimers(Object.values(LIBRARY)),
@@ -59,7 +65,7 @@ const PACKAGE: BuildOptions[] = [
   },
   {
     ...INPUT,
-    input: LIBRARY,
+    input: { ...LIBRARY, ...ERRORS },
     // Jest has no `import()`.
     output: {
       ...OUTPUT,
@@ -70,6 +76,8 @@ const PACKAGE: BuildOptions[] = [
     },
     plugins: [earlyTimers(Object.values(LIBRARY)), inlineLz4(), declarations("lib/cjs", "commonjs")],
   },
+  localBuild("lib", "esm"),
+  localBuild("lib/cjs", "cjs"),
   // One file without modules of Node.js, for the edge runtime of Next.js.
   {
     platform: "neutral",
@@ -92,6 +100,20 @@ for (const file of ["index.html", "dashboard.css", "icon.svg"])
 // npm does this when it installs a package, and never again: without it `npx crema` fails here after the next build.
 for (const program of ["crema-node", "crema"]) chmodSync(join("lib", `${program}.js`), 0o755);
 
+function localBuild(dir: string, format: "esm" | "cjs"): BuildOptions {
+  const sharedErrors: Plugin = {
+    name: "shared-errors",
+    resolveId: (id) => (id.endsWith("/errors.ts") ? { id: "./errors.js", external: true } : null),
+  };
+  return {
+    ...INPUT,
+    transform: {},
+    input: LOCAL,
+    output: { dir, format, comments: false, dynamicImportInCjs: false },
+    plugins: [sharedErrors],
+  };
+}
+
 /** Copies the declarations that `tsc` has written, as far as those of the library refer to them. */
 function declarations(folder: string, type: "module" | "commonjs"): Plugin {
   return {
@@ -108,7 +130,7 @@ function declarations(folder: string, type: "module" | "commonjs"): Plugin {
         for (const [, path = ""] of readFileSync(file, "utf8").matchAll(/(?:from |import\()"(\.[^"]+)\.ts"/g))
           copy(join(dirname(file), `${path}.d.ts`));
       };
-      for (const source of Object.values(LIBRARY)) copy(join("dist", source.replace(/\.ts$/, ".d.ts")));
+      for (const source of Object.values({ ...LIBRARY, ...LOCAL })) copy(join("dist", source.replace(/\.ts$/, ".d.ts")));
     },
   };
 }

@@ -1,3 +1,4 @@
+import { Persistence } from "./disk/persistence.ts";
 import { EmbeddedStore } from "./embedded-store.ts";
 import { Engine } from "./engine/engine.ts";
 import {
@@ -22,7 +23,6 @@ export class LocalStore extends EmbeddedStore {
   static async open(options: PersistentStoreOptions): Promise<LocalStore> {
     const [storeOptions, disk] = resolvePersistentOptions(options);
     const store = new LocalStore(storeOptions);
-    const { Persistence } = await import("./disk/persistence.ts");
     store.core.persistence = await Persistence.open(store.core.engine, disk, store.core.part);
     return store;
   }

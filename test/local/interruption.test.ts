@@ -68,16 +68,37 @@ function fillUp(store, bytes: number): number {
 /** Name: options, preparation, the write, and the counter that shows that it did what the name says. */
 const CASES = {
   "an insertion": [{}, () => {}, (s) => s.set("key", "new", { ttlMs: 500 })],
-  "an overwrite in place": [{}, (s) => s.set("key", "old value", { ttlMs: 100 }), (s) => s.set("key", "newer value é", { ttlMs: 500 })],
+  "an overwrite in place": [
+    {},
+    (s) => s.set("key", "old value", { ttlMs: 100 }),
+    (s) => s.set("key", "newer value é", { ttlMs: 500 }),
+  ],
   "an overwrite that moves": [{}, (s) => s.set("key", "old"), (s) => s.set("key", "a much longer value")],
-  "an overwrite of a long value": [{}, (s) => s.set("key", filled(140_000, 1)), (s) => s.set("key", filled(150_000, 2))],
+  "an overwrite of a long value": [
+    {},
+    (s) => s.set("key", filled(140_000, 1)),
+    (s) => s.set("key", filled(150_000, 2)),
+  ],
   "a deletion": [{}, (s) => s.set("key", filled(70_000, 1)), (s) => s.delete("key")],
   "a first expiry": [{}, (s) => s.set("key", filled(70_000, 1)), (s) => s.expire("key", 500)],
-  "an append that adds an extent": [{}, (s) => s.session("key").set("a", filled(70_000, 1)), (s) => s.session("key").set("b", filled(70_000, 2), { ttlMs: 500 })],
-  "an append in place": [{}, (s) => [s.list("key").push("a".repeat(40)), s.list("key").push("b")], (s) => s.list("key").push("c", "d")],
+  "an append that adds an extent": [
+    {},
+    (s) => s.session("key").set("a", filled(70_000, 1)),
+    (s) => s.session("key").set("b", filled(70_000, 2), { ttlMs: 500 }),
+  ],
+  "an append in place": [
+    {},
+    (s) => [s.list("key").push("a".repeat(40)), s.list("key").push("b")],
+    (s) => s.list("key").push("c", "d"),
+  ],
   "a clear": [{}, (s) => fill(s, 8, 30_000), (s) => s.clear()],
   "a split of the index": [{}, (s) => fill(s, 6_553, 1), (s) => s.set("key", "new"), "indexBytes"],
-  "an eviction": [{}, (s) => [fill(s, 48, 16_000), s.get("filler:1")], (s) => s.set("key", filled(16_000, 1)), "evictions"],
+  "an eviction": [
+    {},
+    (s) => [fill(s, 52, 16_000), s.get("filler:1")],
+    (s) => s.set("key", filled(16_000, 1)),
+    "evictions",
+  ],
   "a compaction of a full store": [
     { eviction: "none" },
     (s) => {
@@ -88,37 +109,44 @@ const CASES = {
   ],
 };
 
-test.each(Object.entries(CASES))("%s takes effect completely or not at all", (_, [options, prepare, write, counter]) => {
-  const original = SharedStore.create({ maxBytes: 1 << 20, ...options });
-  prepare(original);
-  const { parts } = original.handle;
-  const buffers = [parts.control, ...parts.reserved].map((buffer) => new Uint8Array(buffer));
-  const images = buffers.map((buffer) => buffer.slice());
-  const restored = () => {
-    for (const [at, buffer] of buffers.entries()) buffer.set(images[at]);
-    return SharedStore.attach(original.handle);
-  };
-  const before = contentsOfStore(restored());
-  const statsBefore = original.stats();
-  const accesses = cutAfter(2 ** 40, () => write(restored()));
-  const after = contentsOfStore(original);
-  if (counter !== undefined) expect(original.stats()[counter]).toBeGreaterThan(statsBefore[counter]);
-  expect(after).not.toEqual(before);
+test.each(Object.entries(CASES))(
+  "%s takes effect completely or not at all",
+  (_, [options, prepare, write, counter]) => {
+    const original = SharedStore.create({ maxBytes: 1 << 20, ...options });
+    prepare(original);
+    const { parts } = original.handle;
+    const buffers = [parts.control, ...parts.reserved].map((buffer) => new Uint8Array(buffer));
+    const images = buffers.map((buffer) => buffer.slice());
+    const restored = () => {
+      for (const [at, buffer] of buffers.entries()) buffer.set(images[at]);
+      return SharedStore.attach(original.handle);
+    };
+    const before = contentsOfStore(restored());
+    const statsBefore = original.stats();
+    const accesses = cutAfter(2 ** 40, () => write(restored()));
+    const after = contentsOfStore(original);
+    if (counter !== undefined) expect(original.stats()[counter]).toBeGreaterThan(statsBefore[counter]);
+    expect(after).not.toEqual(before);
 
-  const stride = accesses < 1_000 ? 1 : Math.ceil(accesses / amount(8, 500));
-  for (let cut = 0; cut < accesses; cut += stride) {
-    const store = restored();
-    cutAfter(cut, () => write(store));
-    // The thread that repairs may be terminated too.
-    cutAfter((cut * 37) % 300, () => store.has("key"));
-    const found = contentsOfStore(store);
-    checkInvariants(store);
-    if (counter === "evictions") {
-      const allowed = new Map([...before, ...after].map((entry) => [entry[0], entry]));
-      for (const entry of found) assert.deepEqual(entry, allowed.get(entry[0]));
-      assert.ok(found.length >= after.length - 1);
-    } else assert.ok(isDeepStrictEqual(found, before) || isDeepStrictEqual(found, after), `cut after ${cut} accesses`);
-    // The store has lost no memory, and no ability to free some.
-    write(store);
-  }
-});
+    const stride = accesses < 1_000 ? 1 : Math.ceil(accesses / amount(8, 500));
+    for (let cut = 0; cut < accesses; cut += stride) {
+      const store = restored();
+      cutAfter(cut, () => write(store));
+      // The thread that repairs may be terminated too.
+      cutAfter((cut * 37) % 300, () => store.has("key"));
+      const found = contentsOfStore(store);
+      checkInvariants(store);
+      if (counter === "evictions") {
+        const allowed = new Map([...before, ...after].map((entry) => [entry[0], entry]));
+        for (const entry of found) assert.deepEqual(entry, allowed.get(entry[0]));
+        assert.ok(found.length >= after.length - 1);
+      } else
+        assert.ok(
+          isDeepStrictEqual(found, before) || isDeepStrictEqual(found, after),
+          `cut after ${cut} accesses`,
+        );
+      // The store has lost no memory, and no ability to free some.
+      write(store);
+    }
+  },
+);

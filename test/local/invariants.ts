@@ -14,12 +14,18 @@ function checkStripe(stripe): void {
   const pages = [...new Set<number>(state.directory.subarray(0, 2 ** state.get(Field.DEPTH)))];
   const blocks = [...pages, state.get(Field.SPARE)].filter((block) => block !== NONE);
   const totals = { entries: 0, segments: 0, recordBytes: 0, deadBytes: 0 };
-  for (let segment = state.get(Field.OLDEST); segment !== NONE; segment = memory.field(segment, Block.NEWER)) {
+  for (
+    let segment = state.get(Field.OLDEST);
+    segment !== NONE;
+    segment = memory.field(segment, Block.NEWER)
+  ) {
     let deadBytes = memory.field(segment, Block.USED_BYTES);
     log.eachLive(segment, (record) => {
       const [view, at] = [memory.view(record), offsetOf(record)];
       assert.equal(index.find(stripe.keyOf(record)), record);
-      assert.ok(expiryOf(view, at) >= Math.max(log.earliestExpiry(segment), state.counter(Counter.EARLIEST_EXPIRY)));
+      assert.ok(
+        expiryOf(view, at) >= Math.max(log.earliestExpiry(segment), state.counter(Counter.EARLIEST_EXPIRY)),
+      );
       blocks.push(...extentsOf(view, at));
       deadBytes -= sizeOf(view, at);
       totals.entries++;
@@ -36,8 +42,14 @@ function checkStripe(stripe): void {
     recordBytes: state.counter(Counter.RECORD_BYTES),
     deadBytes: state.counter(Counter.DEAD_BYTES),
   });
-  assert.equal(pages.reduce((sum, page) => sum + memory.field(page, Block.SLOTS_USED), 0), totals.entries);
+  assert.equal(
+    pages.reduce((sum, page) => sum + memory.field(page, Block.SLOTS_USED), 0),
+    totals.entries,
+  );
   assert.equal(pages.length, state.get(Field.PAGES));
-  assert.deepEqual(blocks.sort((left, right) => left - right), stripe.context.pool.blocksOf(state));
+  assert.deepEqual(
+    blocks.sort((left, right) => left - right),
+    stripe.context.pool.blocksOf(state),
+  );
   assert.equal(blocks.length, state.get(Field.BLOCKS));
 }

@@ -9,7 +9,15 @@ import { afterAll, afterEach, beforeEach, test, vi } from "vitest";
 import { LocalStore, SharedStore } from "../../src/local/index.ts";
 import { amount } from "../support/amount.ts";
 import { checkInvariants } from "./invariants.ts";
-import { CALL_PREFIXES, CALLS, callsOf, contentsOfModel, contentsOfStore, Model, outcomeOf } from "./model.ts";
+import {
+  CALL_PREFIXES,
+  CALLS,
+  callsOf,
+  contentsOfModel,
+  contentsOfStore,
+  Model,
+  outcomeOf,
+} from "./model.ts";
 
 const MIB = 1 << 20;
 const ROOT = mkdtempSync(join(tmpdir(), "crema-model-"));
@@ -26,9 +34,12 @@ function shared(options) {
 /** Each returns the objects through which the store is used in turn, as threads would. */
 const KINDS = {
   "a private store": () => [new LocalStore()],
-  "a private store in debug mode that keeps nothing decoded": () => [new LocalStore({ debug: true, decodedBytesMax: 0 })],
+  "a private store in debug mode that keeps nothing decoded": () => [
+    new LocalStore({ debug: true, decodedBytesMax: 0 }),
+  ],
   "a shared store": () => shared({ maxBytes: 16 * MIB, eviction: "none" }),
-  "a shared store that evicts by entries": () => shared({ maxBytes: 8 * MIB, maxEntries: 3, eviction: "lfu" }),
+  "a shared store that evicts by entries": () =>
+    shared({ maxBytes: 8 * MIB, maxEntries: 3, eviction: "lfu" }),
   "a private store that evicts by bytes": () => [new LocalStore({ maxBytes: MIB })],
   "a persistent store that is reopened": async (directory) => [
     await LocalStore.open({ directory, fsync: "never", snapshotLogBytes: 30_000, maxEntries: 5 }),
@@ -36,7 +47,11 @@ const KINDS = {
 };
 
 const steps = fc.constantFrom(...CALL_PREFIXES).chain((prefix) => {
-  const step = fc.record({ call: callsOf(prefix), choice: fc.nat(59), elapsedMs: fc.constantFrom(0, 0, 0, 0, 5, 50) });
+  const step = fc.record({
+    call: callsOf(prefix),
+    choice: fc.nat(59),
+    elapsedMs: fc.constantFrom(0, 0, 0, 0, 5, 50),
+  });
   return fc.array(step, { maxLength: 120, size: "max" });
 });
 
@@ -73,11 +88,16 @@ function compare(store, model: Model, [name, args], choice: number): void {
   const actual = outcomeOf(() => onStore(store, ...args));
   const evicted = store.stats().evictions - evictions;
   if (actual.code === "CREMA_VALUE_TOO_LARGE") return assert.ok(store.stats().valueBytesMax < MIB);
-  if (evicted === 0) return assert.deepEqual(actual, outcomeOf(() => onModel(model, ...args)));
+  if (evicted === 0)
+    return assert.deepEqual(
+      actual,
+      outcomeOf(() => onModel(model, ...args)),
+    );
   // An eviction may take any key, before or after the call, but never changes one.
   const candidates = [[], [args[0]]].map((first) => {
     const copy = Object.assign(new Model(), structuredClone({ ...model }));
-    for (const entry of copy.entries.values()) if (entry.type === "string") entry.value = Buffer.from(entry.value);
+    for (const entry of copy.entries.values())
+      if (entry.type === "string") entry.value = Buffer.from(entry.value);
     for (const key of first) copy.entries.delete(key);
     const expected = outcomeOf(() => onModel(copy, ...args));
     const gone = copy.keys().filter((key) => !store.has(key));

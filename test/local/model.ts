@@ -4,7 +4,13 @@ import { PackedValues } from "../../src/local/index.ts";
 
 export const KEYS = ["a", "b", "ключ", "😀", "k".repeat(300), "a\0"];
 const WRONG_TYPE = Object.assign(new Error(), { code: "CREMA_WRONG_TYPE" });
-const EMPTY = { hash: () => new Map(), list: () => [], set: () => new Set(), zset: () => new Map(), session: () => new Map() };
+const EMPTY = {
+  hash: () => new Map(),
+  list: () => [],
+  set: () => new Set(),
+  zset: () => new Map(),
+  session: () => new Map(),
+};
 
 export class Model {
   entries = new Map();
@@ -42,13 +48,16 @@ export class Model {
   }
 }
 
-const expiry = (ttlMs, fallback = Infinity) => (ttlMs === undefined ? fallback : ttlMs === 0 ? Infinity : Date.now() + ttlMs);
+const expiry = (ttlMs, fallback = Infinity) =>
+  ttlMs === undefined ? fallback : ttlMs === 0 ? Infinity : Date.now() + ttlMs;
 const latin1 = (bytes) => (bytes === null ? null : Buffer.from(bytes).toString("latin1"));
 const text = (bytes) => bytes?.toString() ?? null;
 const byScore = (scores) =>
   [...scores]
     .map(([value, score]) => ({ value, score }))
-    .sort((a, b) => (a.score === b.score ? Buffer.compare(Buffer.from(a.value), Buffer.from(b.value)) : a.score - b.score));
+    .sort((a, b) =>
+      a.score === b.score ? Buffer.compare(Buffer.from(a.value), Buffer.from(b.value)) : a.score - b.score,
+    );
 const directed = (list, reverse) => (reverse ? list.reverse() : list);
 
 /** Lengths around the limits of a loop copy, a segment, and one and two extents. */
@@ -63,11 +72,15 @@ const length = fc.oneof(
 const value = fc.tuple(fc.constantFrom("ascii", "unicode", "bytes", "integer"), length, fc.nat(250));
 function made([kind, bytes, seed]) {
   if (kind === "integer") return String(seed - 100);
-  if (kind === "bytes") return Buffer.alloc(bytes + 1, Buffer.from([seed, 0xff, 0, seed + 1, 7, 0x80, 3])).subarray(1);
+  if (kind === "bytes")
+    return Buffer.alloc(bytes + 1, Buffer.from([seed, 0xff, 0, seed + 1, 7, 0x80, 3])).subarray(1);
   const unit = kind === "ascii" ? `${seed},` : `${seed}é€😀`;
   return unit.repeat(Math.ceil(bytes / Buffer.byteLength(unit)));
 }
-const member = fc.oneof({ weight: 8, arbitrary: fc.constantFrom("", "x", "y", "é", "7", "long".repeat(70)) }, fc.constant("huge".repeat(9_000)));
+const member = fc.oneof(
+  { weight: 8, arbitrary: fc.constantFrom("", "x", "y", "é", "7", "long".repeat(70)) },
+  fc.constant("huge".repeat(9_000)),
+);
 const members = fc.array(member, { maxLength: 4 });
 const key = fc.constantFrom(...KEYS);
 const keys = fc.array(fc.constantFrom(...KEYS, "absent"), { maxLength: 20 });
@@ -76,13 +89,26 @@ const index = fc.integer({ min: -4, max: 4 });
 const score = fc.constantFrom(-Infinity, -1.5, 0, 1, 2, 1e300);
 const flag = fc.boolean();
 const unpacked = (packed, alignment) =>
-  [...packed.lengths].map((bytes, at) => (bytes >= 0 && packed.offsets[at] % alignment !== 0 ? "misaligned" : latin1(packed.at(at))));
+  [...packed.lengths].map((bytes, at) =>
+    bytes >= 0 && packed.offsets[at] % alignment !== 0 ? "misaligned" : latin1(packed.at(at)),
+  );
 
 /** Name: arguments, the call on a store, and the call on the model. `form` gives a key as text, bytes or prepared. */
 const PLAIN = {
   set: [
     [key, value, ttl, fc.constantFrom("always", "always", "ifAbsent", "ifPresent", "keepTtl")],
-    (s, k, v, ttlMs, how) => s.set(s.form(k), made(v), how === "always" ? (ttlMs === undefined ? undefined : { ttlMs }) : how === "keepTtl" ? { keepTtl: true } : { ttlMs, [how]: true }),
+    (s, k, v, ttlMs, how) =>
+      s.set(
+        s.form(k),
+        made(v),
+        how === "always"
+          ? ttlMs === undefined
+            ? undefined
+            : { ttlMs }
+          : how === "keepTtl"
+            ? { keepTtl: true }
+            : { ttlMs, [how]: true },
+      ),
     (m, k, v, ttlMs, how) => {
       const old = m.find(k);
       if ((how === "ifAbsent" && old) || (how === "ifPresent" && !old)) return false;
@@ -92,7 +118,11 @@ const PLAIN = {
   ],
   setMany: [
     [fc.array(fc.tuple(key, value), { maxLength: 3 }), ttl],
-    (s, entries, ttlMs) => s.setMany(entries.map(([k, v]) => [s.form(k), made(v)]), { ttlMs }),
+    (s, entries, ttlMs) =>
+      s.setMany(
+        entries.map(([k, v]) => [s.form(k), made(v)]),
+        { ttlMs },
+      ),
     (m, entries, ttlMs) => void entries.map(([k, v]) => m.put(k, made(v), expiry(ttlMs))),
   ],
   copyThroughView: [
@@ -137,11 +167,23 @@ const PLAIN = {
   ],
   getVersionedBytes: [
     [key],
-    (s, k) => [s.getVersionedBytes(k)].map((found) => found && [latin1(found.value), found.ttlMs ?? Infinity]),
-    (m, k) => [m.find(k, "string")].map((found) => (found ? [latin1(found.value), found.expiresAt - Date.now()] : null)),
+    (s, k) =>
+      [s.getVersionedBytes(k)].map((found) => found && [latin1(found.value), found.ttlMs ?? Infinity]),
+    (m, k) =>
+      [m.find(k, "string")].map((found) =>
+        found ? [latin1(found.value), found.expiresAt - Date.now()] : null,
+      ),
   ],
-  getMany: [[keys], (s, ks) => s.getMany(ks.map(s.form)), (m, ks) => ks.map((k) => text(m.bytesOrMissing(k)))],
-  getManyBytes: [[keys], (s, ks) => s.getManyBytes(ks).map(latin1), (m, ks) => ks.map((k) => latin1(m.bytesOrMissing(k)))],
+  getMany: [
+    [keys],
+    (s, ks) => s.getMany(ks.map(s.form)),
+    (m, ks) => ks.map((k) => text(m.bytesOrMissing(k))),
+  ],
+  getManyBytes: [
+    [keys],
+    (s, ks) => s.getManyBytes(ks).map(latin1),
+    (m, ks) => ks.map((k) => latin1(m.bytesOrMissing(k))),
+  ],
   getPacked: [
     [keys, fc.constantFrom(1, 8, 256)],
     (s, ks, alignment) => unpacked(s.getPacked(ks.map(s.form), new PackedValues({ alignment })), alignment),
@@ -149,7 +191,8 @@ const PLAIN = {
   ],
   typed: [
     [key, fc.constantFrom("packed", "json"), index],
-    (s, k, codec, number) => s.typed({ codec }).set(k, { number }) && [s.typed({ codec }).get(k), s.delete(k)],
+    (s, k, codec, number) =>
+      s.typed({ codec }).set(k, { number }) && [s.typed({ codec }).get(k), s.delete(k)],
     (m, k, _, number) => [{ number }, m.entries.delete(k) || true],
   ],
   describe: [
@@ -163,21 +206,37 @@ const PLAIN = {
     (s, k, ttlMs) => s.expire(s.form(k), ttlMs),
     (m, k, ttlMs) => m.find(k) !== undefined && !!Object.assign(m.find(k), { expiresAt: expiry(ttlMs) }),
   ],
-  persist: [[key], (s, k) => s.persist(k), (m, k) => m.find(k)?.expiresAt < Infinity && !!Object.assign(m.find(k), { expiresAt: Infinity })],
+  persist: [
+    [key],
+    (s, k) => s.persist(k),
+    (m, k) => m.find(k)?.expiresAt < Infinity && !!Object.assign(m.find(k), { expiresAt: Infinity }),
+  ],
   keys: [
     [],
     (s) => [[...s.keys()].sort(), [...s.keyBytes()].map((k) => Buffer.from(k).toString()).sort()],
     (m) => [m.keys(), m.keys()],
   ],
-  maintain: [[], (s) => [s.maintain(), s.size, s.stats().entries], (m) => [true, m.keys().length, m.keys().length]],
+  maintain: [
+    [],
+    (s) => [s.maintain(), s.size, s.stats().entries],
+    (m) => [true, m.keys().length, m.keys().length],
+  ],
   clear: [[fc.nat(3)], (s, odds) => odds === 0 && s.clear(), (m, odds) => odds === 0 && m.entries.clear()],
 };
 
 const COLLECTIONS = {
   hash: {
     set: [[member, member], (c, f, v) => c.set(f, v), (h, f, v) => h.size < h.set(f, v).size],
-    setMany: [[members, member], (c, fs, v) => c.setMany(fs.map((f) => [f, v])), (h, fs, v) => fs.filter((f) => h.size < h.set(f, v).size).length],
-    setIfAbsent: [[member, member], (c, f, v) => c.setIfAbsent(f, v), (h, f, v) => !h.has(f) && !!h.set(f, v)],
+    setMany: [
+      [members, member],
+      (c, fs, v) => c.setMany(fs.map((f) => [f, v])),
+      (h, fs, v) => fs.filter((f) => h.size < h.set(f, v).size).length,
+    ],
+    setIfAbsent: [
+      [member, member],
+      (c, f, v) => c.setIfAbsent(f, v),
+      (h, f, v) => !h.has(f) && !!h.set(f, v),
+    ],
     increment: [
       [member, index],
       (c, f, by) => c.increment(f, by),
@@ -197,21 +256,45 @@ const COLLECTIONS = {
     push: [[members], (c, vs) => c.push(...vs), (l, vs) => l.push(...vs)],
     unshift: [[members], (c, vs) => c.unshift(...vs), (l, vs) => l.unshift(...vs)],
     take: [[fc.constantFrom("pop", "shift")], (c, how) => c[how](), (l, how) => l[how]() ?? null],
-    set: [[index, member], (c, at, v) => c.set(at, v), (l, at, v) => l.at(at) !== undefined && !!l.splice(at, 1, v)],
-    trim: [[index, index], (c, from, to) => c.trim(from, to), (l, from, to) => l.push(...l.splice(0).slice(from, to))],
-    remove: [[member], (c, v) => c.remove(v), (l, v) => l.length - l.push(...l.splice(0).filter((each) => each !== v))],
-    read: [[index, index], (c, a, b) => [c.length, c.at(a), c.slice(a, b), c.slice()], (l, a, b) => [l.length, l.at(a) ?? null, l.slice(a, b), l]],
+    set: [
+      [index, member],
+      (c, at, v) => c.set(at, v),
+      (l, at, v) => l.at(at) !== undefined && !!l.splice(at, 1, v),
+    ],
+    trim: [
+      [index, index],
+      (c, from, to) => c.trim(from, to),
+      (l, from, to) => l.push(...l.splice(0).slice(from, to)),
+    ],
+    remove: [
+      [member],
+      (c, v) => c.remove(v),
+      (l, v) => l.length - l.push(...l.splice(0).filter((each) => each !== v)),
+    ],
+    read: [
+      [index, index],
+      (c, a, b) => [c.length, c.at(a), c.slice(a, b), c.slice()],
+      (l, a, b) => [l.length, l.at(a) ?? null, l.slice(a, b), l],
+    ],
   },
   set: {
     add: [[members], (c, vs) => c.add(...vs), (s, vs) => vs.filter((v) => s.size < s.add(v).size).length],
     delete: [[members], (c, vs) => c.delete(...vs), (s, vs) => vs.filter((v) => s.delete(v)).length],
-    popAll: [[], (c) => Array.from({ length: c.size + 1 }, () => c.pop()).sort(), (s) => [...[...s].filter((v) => s.delete(v)), null].sort()],
+    popAll: [
+      [],
+      (c) => Array.from({ length: c.size + 1 }, () => c.pop()).sort(),
+      (s) => [...[...s].filter((v) => s.delete(v)), null].sort(),
+    ],
     read: [[member], (c, v) => [c.size, c.has(v), c.values()], (s, v) => [s.size, s.has(v), s]],
   },
   zset: {
     add: [[member, score], (c, v, n) => c.add(v, n), (z, v, n) => z.size < z.set(v, n).size],
     addIfAbsent: [[member, score], (c, v, n) => c.addIfAbsent(v, n), (z, v, n) => !z.has(v) && !!z.set(v, n)],
-    increment: [[member, index], (c, v, by) => c.increment(v, by), (z, v, by) => z.set(v, (z.get(v) ?? 0) + by).get(v)],
+    increment: [
+      [member, index],
+      (c, v, by) => c.increment(v, by),
+      (z, v, by) => z.set(v, (z.get(v) ?? 0) + by).get(v),
+    ],
     delete: [[member], (c, v) => c.delete(v), (z, v) => z.delete(v)],
     pop: [
       [flag],
@@ -220,11 +303,25 @@ const COLLECTIONS = {
     ],
     read: [
       [member, index, index, score, score, flag, fc.nat(3)],
-      (c, v, a, b, min, max, reverse, limit) => [c.size, c.score(v), c.rank(v, { reverse }) ?? -1, c.slice(a, b, { reverse }), c.between({ min, max, reverse, limit }), c.between()],
+      (c, v, a, b, min, max, reverse, limit) => [
+        c.size,
+        c.score(v),
+        c.rank(v, { reverse }) ?? -1,
+        c.slice(a, b, { reverse }),
+        c.between({ min, max, reverse, limit }),
+        c.between(),
+      ],
       (z, v, a, b, min, max, reverse, limit) => {
         const all = directed(byScore(z), reverse);
         const within = all.filter(({ score }) => score >= min && score <= max);
-        return [z.size, z.get(v) ?? null, all.findIndex(({ value }) => value === v), all.slice(a, b), within.slice(0, limit), byScore(z)];
+        return [
+          z.size,
+          z.get(v) ?? null,
+          all.findIndex(({ value }) => value === v),
+          all.slice(a, b),
+          within.slice(0, limit),
+          byScore(z),
+        ];
       },
     ],
   },
@@ -239,14 +336,37 @@ const COLLECTIONS = {
     ],
     setPacked: [
       [fc.nat(5)],
-      (c, at) => c.setPacked(["1", "none", "2"], { bytes: Buffer.from("abcde"), offsets: [0, 0, at], lengths: [at, -1, 5 - at] }),
+      (c, at) =>
+        c.setPacked(["1", "none", "2"], {
+          bytes: Buffer.from("abcde"),
+          offsets: [0, 0, at],
+          lengths: [at, -1, 5 - at],
+        }),
       (s, at) => void s.set("1", "abcde".slice(0, at)).set("2", "abcde".slice(at)),
     ],
-    delete: [[fc.subarray(["0", "1", "2", "é"])], (c, names) => c.delete(names), (s, names) => names.filter((name) => s.delete(name)).length],
+    delete: [
+      [fc.subarray(["0", "1", "2", "é"])],
+      (c, names) => c.delete(names),
+      (s, names) => names.filter((name) => s.delete(name)).length,
+    ],
     read: [
       [],
-      (c) => [c.size, c.names(), c.has("0"), latin1(c.get("1")), unpacked(c.getPacked(), 1), unpacked(c.getPacked(["é", "none", "0"], new PackedValues({ alignment: 64 })), 64)],
-      (s) => [s.size, [...s.keys()], s.has("0"), s.get("1") ?? null, [...s.values()], ["é", "none", "0"].map((name) => s.get(name) ?? null)],
+      (c) => [
+        c.size,
+        c.names(),
+        c.has("0"),
+        latin1(c.get("1")),
+        unpacked(c.getPacked(), 1),
+        unpacked(c.getPacked(["é", "none", "0"], new PackedValues({ alignment: 64 })), 64),
+      ],
+      (s) => [
+        s.size,
+        [...s.keys()],
+        s.has("0"),
+        s.get("1") ?? null,
+        [...s.values()],
+        ["é", "none", "0"].map((name) => s.get(name) ?? null),
+      ],
     ],
   },
 };
@@ -292,8 +412,20 @@ export function contentsOfStore(store) {
     hash: (k) => store.hash(k).getAll(),
     list: (k) => store.list(k).slice(),
     set: (k) => store.valueSet(k).values(),
-    zset: (k) => new Map(store.sortedSet(k).slice().map(({ value, score }) => [value, score])),
-    session: (k) => new Map(store.session(k).names().map((name) => [name, latin1(store.session(k).get(name))])),
+    zset: (k) =>
+      new Map(
+        store
+          .sortedSet(k)
+          .slice()
+          .map(({ value, score }) => [value, score]),
+      ),
+    session: (k) =>
+      new Map(
+        store
+          .session(k)
+          .names()
+          .map((name) => [name, latin1(store.session(k).get(name))]),
+      ),
   };
   return [...store.keys()].sort().map((k) => [k, store.type(k), store.ttl(k), read[store.type(k)](k)]);
 }

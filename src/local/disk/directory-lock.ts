@@ -4,14 +4,14 @@
  *
  * A contender first listens on a socket of its own in the directory, and then tries the others. Of two contenders, the
  * later one therefore finds the earlier. A socket that refuses connections is left over from a crash and is deleted.
- * On Windows, a named pipe is exclusive by itself.
+ * On Windows, a named pipe is exclusive by itself. `node:net` is loaded late, because most stores have no directory.
  */
-import { createHash, randomBytes, randomInt } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync } from "node:fs";
-import { connect, createServer, type Server } from "node:net";
+import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers";
 import { CremaError } from "../../base/errors.ts";
 import { errorCode } from "../../base/system-error.ts";
 
@@ -29,12 +29,12 @@ export async function lockDirectory(directory: string): Promise<() => void> {
     if (release !== null) return release;
     if (attempt === ATTEMPTS)
       throw new CremaError("CREMA_STORE_LOCKED", `the directory ${directory} is in use by another store`);
-    await new Promise((resolve) => setTimeout(resolve, randomInt(DELAY_MS_MAX)));
+    await new Promise((resolve) => setTimeout(resolve, Math.random() * DELAY_MS_MAX));
   }
 }
 
 async function trySocket(directory: string): Promise<(() => void) | null> {
-  const own = `lock-${randomBytes(6).toString("hex")}`;
+  const own = `lock-${crypto.randomUUID().slice(-12)}`;
   return withShortPath(directory, own, async (short) => {
     const server = await listen(join(short, own));
     const release = (): void => {
@@ -58,6 +58,7 @@ async function trySocket(directory: string): Promise<(() => void) | null> {
 }
 
 async function tryPipe(directory: string): Promise<(() => void) | null> {
+  const { createHash } = await import("node:crypto");
   const name = createHash("sha256").update(realpathSync.native(directory).toLowerCase()).digest("hex");
   try {
     const server = await listen(`\\\\.\\pipe\\crema-local-${name}`);
@@ -69,6 +70,7 @@ async function tryPipe(directory: string): Promise<(() => void) | null> {
 }
 
 async function listen(path: string): Promise<Server> {
+  const { createServer } = await import("node:net");
   // Without `exclusive`, the primary process of `node:cluster` would own the socket.
   const server = createServer((socket) => socket.destroy()).listen({ path, exclusive: true });
   await once(server, "listening");
@@ -78,6 +80,7 @@ async function listen(path: string): Promise<Server> {
 
 /** Any doubt counts as listening, such as the full backlog of a busy owner. */
 async function isListening(path: string): Promise<boolean> {
+  const { connect } = await import("node:net");
   const socket = connect(path);
   try {
     await once(socket, "connect");

@@ -9,7 +9,6 @@
  * end, which may be dropped, from damage.
  */
 import { Buffer } from "node:buffer";
-import { randomInt } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { CremaError } from "../../base/errors.ts";
 import { crc32c } from "../../wire/crc32c.ts";
@@ -25,8 +24,9 @@ export interface FileHeader {
   readonly salt: number;
 }
 
+/** Never 0, which is what a hole in a file contains. */
 export function newSalt(): number {
-  return randomInt(1, 2 ** 32);
+  return ((crypto.getRandomValues(new Uint32Array(1))[0] as number) | 1) >>> 0;
 }
 
 export function encodeFileHeader({ generation, previousLogBytes, salt }: FileHeader): Buffer {

@@ -5,6 +5,7 @@
  * After a failed sync nobody knows what the disk holds, so writes are refused until the store is opened again. A full disk
  * only refuses writes until there is space.
  */
+import { clearTimeout, setTimeout } from "node:timers";
 import { CremaError } from "../../base/errors.ts";
 import { isError } from "../../base/system-error.ts";
 import { isNoSpace } from "../../disk/store-error.ts";

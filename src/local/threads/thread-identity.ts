@@ -7,11 +7,9 @@
  * - Elsewhere it is the descriptor of an unlinked file, which Node.js closes when the worker has stopped running
  *   JavaScript. The size of the file tells it from a later file with the same descriptor.
  */
-import { randomUUID } from "node:crypto";
 import { closeSync, fstatSync, ftruncateSync, openSync, readFileSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isMainThread, threadId } from "node:worker_threads";
 import { CremaError } from "../../base/errors.ts";
 import { errorCode } from "../../base/system-error.ts";
 
@@ -33,8 +31,13 @@ let own: number | undefined;
 
 /** Throws CREMA_STORE_UNWRITABLE if a worker has neither `/proc` nor a writable temporary directory. */
 export function currentThread(): number {
-  own ??= isMainThread ? MAIN_THREAD : (taskIdentity("/proc/thread-self/stat") ?? descriptorIdentity());
+  own ??= threadId() === 0 ? MAIN_THREAD : (taskIdentity("/proc/thread-self/stat") ?? descriptorIdentity());
   return own;
+}
+
+/** Loads `node:worker_threads` only now, which spares a program with private stores a quarter of its import time. */
+function threadId(): number {
+  return process.getBuiltinModule("node:worker_threads").threadId;
 }
 
 /** Whether a thread has certainly ended. */
@@ -71,8 +74,8 @@ function parseTask(stat: string): number {
 
 /** Opens this thread's marker file, which stays open until the thread ends. */
 export function descriptorIdentity(): number {
-  const path = join(tmpdir(), `crema-thread-${randomUUID()}`);
-  const serial = threadId & SERIAL_MASK;
+  const path = join(tmpdir(), `crema-thread-${crypto.randomUUID()}`);
+  const serial = threadId() & SERIAL_MASK;
   try {
     const descriptor = openSync(path, "wx", 0o600);
     try {

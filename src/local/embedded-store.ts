@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { types } from "node:util";
 import { CremaError } from "../base/errors.ts";
 import { checkOptions } from "../contracts/call-options.ts";
-import { checkArray, GROUP_KEYS, KeyGroup, readPacked } from "./batches.ts";
+import { checkArray, GROUP_KEYS, KeyGroup } from "./batches.ts";
 import { StoreHash } from "./collections/store-hash.ts";
 import { StoreList } from "./collections/store-list.ts";
 import { StoreSession } from "./collections/store-session.ts";
@@ -17,6 +17,7 @@ import { MISSING, type NoValue } from "./engine/operations.ts";
 import { NEVER } from "./engine/record.ts";
 import { clear } from "./engine/repair.ts";
 import type { Stripe } from "./engine/stripe.ts";
+import { Target } from "./engine/target.ts";
 import { ANY_VERSION, KEEP_EXPIRY, NO_ROOM, PRESENT, Write } from "./engine/write.ts";
 import { binaryKeys, statsOf } from "./inspection.ts";
 import {
@@ -48,6 +49,7 @@ export abstract class EmbeddedStore {
   /** @internal */
   protected readonly core: StoreCore;
   readonly #write = new Write();
+  readonly #target = new Target();
   #group: KeyGroup | null = null;
   #hits = 0;
   #misses = 0;
@@ -86,7 +88,7 @@ export abstract class EmbeddedStore {
     if (!(target instanceof Uint8Array || types.isUint8Array(target)))
       throw new TypeError("target must be a Uint8Array");
     const { core } = this;
-    const length = core.engine.read(core.key(key), operations.readInto, target);
+    const length = core.engine.read(core.key(key), operations.readInto, this.#target.use(target, 0));
     if (length >= 0) this.#hits++;
     else this.#notFound(length as NoValue);
     return length;
@@ -133,7 +135,7 @@ export abstract class EmbeddedStore {
     for (let first = 0; first < keys.length; first += GROUP_KEYS) {
       const count = group.load(engine, keys, first);
       for (let at = 0; at < count; at++) {
-        const length = engine.read(group.keys[at] as Key, readPacked, into);
+        const length = this.#readPacked(engine, group.keys[at] as Key, into);
         if (length >= 0) this.#hits++;
         else this.#misses++;
         into.commit(first + at, Math.max(length, MISSING));
@@ -393,6 +395,15 @@ export abstract class EmbeddedStore {
       }
     }
     return values;
+  }
+
+  #readPacked(engine: Engine, key: Key, into: PackedValues): number {
+    for (;;) {
+      const { buffer, nextOffset } = into;
+      const length = engine.read(key, operations.readInto, this.#target.use(buffer, nextOffset));
+      if (length < 0 || nextOffset + length <= buffer.length) return length;
+      into.reserve(length);
+    }
   }
 
   #keyGroup(): KeyGroup {

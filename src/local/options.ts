@@ -45,7 +45,7 @@ export interface PersistentStoreOptions extends LocalStoreOptions {
 export interface SharedStoreOptions extends StoreOptions {
   /** As for any store, but required: this much address space is reserved at once, and becomes resident as it is used. */
   readonly maxBytes: number;
-  /** Number of write locks: a power of two up to 64. Default: one for each 4 MiB. */
+  /** Number of write locks: a power of two up to 64. Default: one for each 4 MiB, up to 16. */
   readonly stripes?: number;
   /** A call fails with `CREMA_BUSY` after waiting this long for a thread that is alive. Default: 30,000. */
   readonly lockTimeoutMs?: number;
@@ -87,6 +87,8 @@ export interface Settings {
 
 const MIB = 1024 * 1024;
 const STRIPES_MAX = 64;
+/** More stripes slow down each read, because their state competes for the processor's cache. */
+const DEFAULT_STRIPES_MAX = 16;
 const BYTES_PER_STRIPE = 4 * MIB;
 export const PARTS_MAX = 65_536;
 /** Half of what an integer can hold exactly, so that adding the time keeps it exact. */
@@ -124,7 +126,7 @@ export function resolveSharedOptions(options: SharedStoreOptions): Settings {
   checkOptions(options, SHARED);
   const maxBytes = checkedInteger("maxBytes", options.maxBytes, MIB, MEMORY_BYTES_MAX);
   const fitting = 2 ** Math.floor(Math.log2(Math.max(1, maxBytes / BYTES_PER_STRIPE)));
-  const { stripes = Math.min(fitting, STRIPES_MAX), lockTimeoutMs = 30_000 } = options;
+  const { stripes = Math.min(fitting, DEFAULT_STRIPES_MAX), lockTimeoutMs = 30_000 } = options;
   if (!Number.isInteger(Math.log2(checkedInteger("stripes", stripes, 1, STRIPES_MAX))))
     throw new RangeError(`stripes must be a power of two, got ${stripes}`);
   if (blocksIn(maxBytes) < 2 * BLOCKS_PER_STRIPE_MIN * stripes)

@@ -88,7 +88,7 @@ export class PackedValues implements Packed {
 
   /** @internal Makes room for the next value and returns its offset. It may be repeated before `commit`. */
   reserve(length: number): number {
-    const offset = this.#nextOffset();
+    const offset = this.nextOffset;
     if (offset + length > this.#buffer.length) this.#grow(offset + length);
     return offset;
   }
@@ -96,14 +96,15 @@ export class PackedValues implements Packed {
   /** @internal Records the next value, whose length is -1 if it is missing. */
   commit(index: number, length: number): void {
     const end = this.#byteLength;
-    const offset = length < 0 ? end : this.#nextOffset();
+    const offset = length < 0 ? end : this.nextOffset;
     if (offset > end) this.#buffer.fill(0, end, offset);
     this.#offsets[index] = offset;
     this.#lengths[index] = length;
     if (length >= 0) this.#byteLength = offset + length;
   }
 
-  #nextOffset(): number {
+  /** @internal Where the next value begins. */
+  get nextOffset(): number {
     return ((this.#byteLength + this.#alignment - 1) & -this.#alignment) >>> 0;
   }
 

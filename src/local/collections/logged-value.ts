@@ -203,7 +203,7 @@ export class LoggedValue<State, Delta, Change> {
     const { memory } = stripe;
     const origin = this.#originOf(memory, record);
     if (origin < 0) return origin as NoValue;
-    stripe.touch(record);
+    stripe.touch(memory.view(record), offsetOf(record));
     const length = valueLength(memory.view(record), offsetOf(record));
     const from = known?.origin === origin ? known.length : 0;
     return {

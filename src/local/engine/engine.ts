@@ -6,13 +6,14 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import { LOCAL_VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { type HashSeed, KeyHasher } from "../../store/engine/key-hasher.ts";
+import type { HashSeed } from "../../store/engine/key-hasher.ts";
 import { USES_MAX } from "../../store/heat.ts";
 import { StripeLocks } from "../threads/stripe-locks.ts";
 import { BlockPool } from "./block-pool.ts";
 import { cleanAfterWrite } from "./cleaning.ts";
 import { Control, Counter } from "./control.ts";
 import type { Key } from "./key.ts";
+import { KeyHash } from "./key-hash.ts";
 import { blocksIn, MEMORY_BYTES_MAX, NONE, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
 import { Memory, reserveSharedMemory } from "./memory.ts";
 import { Reclaimer } from "./reclaimer.ts";
@@ -79,7 +80,7 @@ export class Engine {
       memory,
       control,
       pool: new BlockPool(memory, control, blocks),
-      hasher: new KeyHasher(settings.seed),
+      hasher: new KeyHash(settings.seed),
       usesMax: USES_MAX[settings.eviction],
       entriesMax: settings.maxEntries,
       nowMs: () => Date.now(),

@@ -5,8 +5,8 @@ import { Buffer } from "node:buffer";
 import { types } from "node:util";
 import { CremaError } from "../../base/errors.ts";
 import { LOCAL_KEY_BYTES_MAX } from "../../base/limits.ts";
-import type { KeyHasher } from "../../store/engine/key-hasher.ts";
 import { hasLoneSurrogate } from "../text.ts";
+import type { KeyHash } from "./key-hash.ts";
 import { padded } from "./layout.ts";
 
 /** Zeros after a key. The hasher reads one word beyond it. */
@@ -17,13 +17,13 @@ const LOOP_BYTES_MAX = 48;
 const SLAB_BYTES = 8_192;
 
 export class Key {
-  readonly hasher: KeyHasher;
+  readonly hasher: KeyHash;
   view: DataView;
   offset = 0;
   byteLength = 0;
   hash = 0;
 
-  constructor(hasher: KeyHasher, view: DataView) {
+  constructor(hasher: KeyHash, view: DataView) {
     this.hasher = hasher;
     this.view = view;
   }
@@ -49,7 +49,7 @@ export class KeyStage {
   #view = viewOf(this.#bytes);
   readonly #key: Key;
 
-  constructor(hasher: KeyHasher) {
+  constructor(hasher: KeyHash) {
     this.#key = new Key(hasher, this.#view);
   }
 

@@ -14,7 +14,7 @@ export const BLOCKS_PER_CHUNK = 30;
 /** Keeps address 0 free for {@link NONE}. */
 const FIRST_BLOCK_AT = 64;
 /**
- * A chunk ends with one use counter for each 32 bytes of its blocks. Readers update the counters without a lock, and a
+ * A shared chunk ends with one use counter for each 32 bytes of its blocks. Readers update the counters without a lock, and a
  * delayed reader may do so after the block was reused. So the counters lie where no data is ever stored.
  */
 const USES_AT = FIRST_BLOCK_AT + BLOCKS_PER_CHUNK * BLOCK_BYTES;
@@ -58,7 +58,7 @@ export function advance(address: number, bytes: number): number {
   return address + (bytes >>> 3);
 }
 
-/** The offset of the use counter of the record at `offset`. */
+/** The offset of the use counter of the shared record at `offset`. */
 export function usesOffsetOf(offset: number): number {
   return USES_AT + (offset >>> 5);
 }

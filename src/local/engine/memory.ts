@@ -3,7 +3,6 @@
  * A shared store reserves all chunks when it is created, and the operating system provides a page when it is first
  * written. So a shared store grows without any thread having to learn of new memory.
  */
-import { Buffer } from "node:buffer";
 import { BLOCKS_PER_CHUNK, CHUNK_BYTES, chunkOf, offsetOf } from "./layout.ts";
 
 /** 1 GiB. Node.js 20 limits the length of a buffer. */
@@ -19,7 +18,7 @@ export function reserveSharedMemory(blocks: number): SharedArrayBuffer[] {
 export class Memory {
   readonly isShared: boolean;
   readonly #views: DataView[] = [];
-  readonly #bytes: Buffer[] = [];
+  readonly #bytes: Uint8Array[] = [];
   readonly #buffers: ArrayBufferLike[] = [];
   readonly #offsets: number[] = [];
 
@@ -35,8 +34,8 @@ export class Memory {
     return this.#views[chunkOf(address)] as DataView;
   }
 
-  bytes(address: number): Buffer {
-    return this.#bytes[chunkOf(address)] as Buffer;
+  bytes(address: number): Uint8Array {
+    return this.#bytes[chunkOf(address)] as Uint8Array;
   }
 
   /** A view of `length` bytes at `offset` in the chunk of `address`. Twice as fast as `subarray`. */
@@ -74,7 +73,7 @@ export class Memory {
 
   #add(buffer: ArrayBufferLike, offset: number): void {
     const chunk = this.#views.length;
-    this.#bytes[chunk] = Buffer.from(buffer, offset, CHUNK_BYTES);
+    this.#bytes[chunk] = new Uint8Array(buffer, offset, CHUNK_BYTES);
     this.#buffers[chunk] = buffer;
     this.#offsets[chunk] = offset;
     this.#views[chunk] = new DataView(buffer, offset, CHUNK_BYTES);

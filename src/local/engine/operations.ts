@@ -10,13 +10,16 @@ import {
   flagsOf,
   HEADER_BYTES,
   keyLengthOf,
+  lengthOf,
   NEVER,
+  plainValueOf,
   typeOf,
   ValueType,
   versionOf,
 } from "./record.ts";
 import type { Stripe } from "./stripe.ts";
-import { readBinary, readValue, valueLength } from "./value-bytes.ts";
+import type { Target } from "./target.ts";
+import { copyWords, LOOP_BYTES_MAX, readBinary, readValue, valueLength } from "./value-bytes.ts";
 import { KEEP_EXPIRY, type Outcome, REFUSED, Write } from "./write.ts";
 
 /** Results of a reader, in place of a length or value. */
@@ -32,11 +35,21 @@ export function useValue(stripe: Stripe, record: number): number {
   if (record === NONE) return MISSING;
   const view = stripe.memory.view(record);
   if (typeOf(view, offsetOf(record)) !== ValueType.BYTES) return WRONG_TYPE;
-  stripe.touch(record);
+  stripe.touch(view, offsetOf(record));
   return valueLength(view, offsetOf(record));
 }
 
 export function readText(stripe: Stripe, record: number): string | NoValue {
+  if (record === NONE) return MISSING;
+  const view = stripe.memory.view(record);
+  const at = offsetOf(record);
+  const start = plainValueOf(view, at);
+  if (start === 0 || (flagsOf(view, at) & ASCII) === 0) return readAnyText(stripe, record);
+  stripe.touch(view, at);
+  return readLatin1(stripe.memory.bytes(record), start, lengthOf(view, at));
+}
+
+function readAnyText(stripe: Stripe, record: number): string | NoValue {
   const length = useValue(stripe, record);
   if (length < 0) return length as NoValue;
   const { memory } = stripe;
@@ -57,9 +70,26 @@ export function readBytes(stripe: Stripe, record: number): Uint8Array | NoValue 
 }
 
 /** Returns the length, and copies the value only if it fits. */
-export function readInto(stripe: Stripe, record: number, target: Uint8Array): number {
+export function readInto(stripe: Stripe, record: number, target: Target): number {
+  const { bytes, offset } = target;
+  if (record !== NONE && target.view !== null) {
+    const view = stripe.memory.view(record);
+    const at = offsetOf(record);
+    const start = plainValueOf(view, at);
+    const length = lengthOf(view, at);
+    if (start !== 0 && length >>> 0 <= LOOP_BYTES_MAX && offset + length <= bytes.length) {
+      stripe.touch(view, at);
+      copyWords(view, start, target.view, offset, length);
+      return length;
+    }
+  }
+  return readAnyInto(stripe, record, bytes, offset);
+}
+
+function readAnyInto(stripe: Stripe, record: number, bytes: Uint8Array, offset: number): number {
   const length = useValue(stripe, record);
-  if (length > 0 && length <= target.length) readValue(stripe.memory, record, 0, length, target, 0);
+  if (length > 0 && offset + length <= bytes.length)
+    readValue(stripe.memory, record, 0, length, bytes, offset);
   return length;
 }
 

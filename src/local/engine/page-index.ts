@@ -53,15 +53,28 @@ export class PageIndex {
   }
 
   /** The record of a key, or none. The loop is bounded because a reader without a lock may see any bytes. */
-  find(key: Key): number {
-    const { hash } = key;
+  find({ hash, view: keyView, offset, byteLength }: Key): number {
+    const memory = this.#memory;
     const page = this.#pageOf(hash);
-    const view = this.#memory.view(page);
+    const view = memory.view(page);
     const slots = offsetOf(page) + BLOCK_HEADER_BYTES;
     for (let left = SLOTS, slot = homeOf(hash); left > 0; left--, slot = (slot + SLOT_BYTES) & WRAP) {
       const record = view.getInt32(slots + slot + RECORD_AT, true);
       if (record === NONE) break;
-      if (view.getInt32(slots + slot, true) === hash && this.#hasKey(record, key)) return record;
+      if (view.getInt32(slots + slot, true) !== hash) continue;
+      const recordView = memory.view(record);
+      const at = offsetOf(record);
+      // Both keys are padded with zeros to a multiple of 8 bytes.
+      let difference = keyLengthOf(recordView, at) ^ byteLength;
+      for (
+        let done = 0, stored = at + HEADER_BYTES;
+        difference === 0 && done < byteLength;
+        done += 8, stored += 8
+      )
+        difference =
+          (recordView.getInt32(stored, true) ^ keyView.getInt32(offset + done, true)) |
+          (recordView.getInt32(stored + 4, true) ^ keyView.getInt32(offset + done + 4, true));
+      if (difference === 0) return record;
     }
     return NONE;
   }
@@ -150,15 +163,6 @@ export class PageIndex {
 
   #pageOf(hash: number): number {
     return this.#directory[this.#entryOf(hash)] as number;
-  }
-
-  #hasKey(record: number, { view: keyView, offset, byteLength }: Key): boolean {
-    const view = this.#memory.view(record);
-    const at = offsetOf(record);
-    let difference = keyLengthOf(view, at) ^ byteLength;
-    for (let done = 0; difference === 0 && done < byteLength; done += 4)
-      difference = view.getInt32(at + HEADER_BYTES + done, true) ^ keyView.getInt32(offset + done, true);
-    return difference === 0;
   }
 
   #slotOf(page: number, hash: number, record: number): number {

@@ -1,7 +1,7 @@
 /**
  * The layout of a record. Each part is padded to 8 bytes.
  *
- *   header      key length (16 bits), flags (8), type (8), value length (32), version (double)
+ *   header      key length (16 bits), flags (4), type (4), uses (8), value length (32), version (double)
  *   key
  *   expiry      if EXPIRES: milliseconds since 1970, or infinity (double)
  *   extension   if EXTENDED: origin (double), capacity (32), number of extents (32), address of each extent (32)
@@ -14,7 +14,9 @@ import { PAYLOAD_BYTES, padded } from "./layout.ts";
 
 export const HEADER_BYTES = 16;
 const FLAGS_AT = 2;
-const TYPE_AT = 3;
+const TYPE_SHIFT = 4;
+/** The use counter of a private store. That of a shared store lies at the end of the chunk. */
+export const USES_AT = 3;
 const LENGTH_AT = 4;
 const VERSION_AT = 8;
 const EXPIRY_BYTES = 8;
@@ -28,21 +30,35 @@ export const EXTENDED = 2;
 export const ASCII = 4;
 export const EXPIRES = 8;
 
+/** The bits of the first word that a record with plain bytes inline does not have. */
+const NOT_PLAIN = (EXTENDED | (0xf << TYPE_SHIFT)) << 16;
+
 /** What a key holds. The numbers are stored on disk. */
 export const ValueType = Object.freeze({ BYTES: 0, HASH: 1, LIST: 2, SET: 3, SORTED_SET: 4, SESSION: 5 });
 
 export const NEVER = Number.POSITIVE_INFINITY;
+
+/**
+ * The offset of the value if the record holds plain bytes inline, else 0. The hot paths test for this case with one load,
+ * because V8 inlines only so many accessors into one function.
+ */
+export function plainValueOf(view: DataView, at: number): number {
+  const head = view.getInt32(at, true);
+  if ((head & NOT_PLAIN) !== 0) return 0;
+  // The flag has the value of the field's size.
+  return at + HEADER_BYTES + (((head & 0xffff) + 7) & ~7) + ((head >>> 16) & EXPIRES);
+}
 
 export function keyLengthOf(view: DataView, at: number): number {
   return view.getUint16(at, true);
 }
 
 export function flagsOf(view: DataView, at: number): number {
-  return view.getUint8(at + FLAGS_AT);
+  return view.getUint8(at + FLAGS_AT) & ((1 << TYPE_SHIFT) - 1);
 }
 
 export function typeOf(view: DataView, at: number): number {
-  return view.getUint8(at + TYPE_AT);
+  return view.getUint8(at + FLAGS_AT) >>> TYPE_SHIFT;
 }
 
 export function lengthOf(view: DataView, at: number): number {
@@ -54,7 +70,8 @@ export function versionOf(view: DataView, at: number): number {
 }
 
 export function setHeader(view: DataView, at: number, keyLength: number, flags: number, type: number): void {
-  view.setInt32(at, keyLength | (flags << 16) | (type << 24), true);
+  view.setUint16(at, keyLength, true);
+  view.setUint8(at + FLAGS_AT, flags | (type << TYPE_SHIFT));
 }
 
 export function setLengthAndVersion(view: DataView, at: number, length: number, version: number): void {
@@ -63,7 +80,7 @@ export function setLengthAndVersion(view: DataView, at: number, length: number, 
 }
 
 export function markDead(view: DataView, at: number): void {
-  view.setUint8(at + FLAGS_AT, flagsOf(view, at) | DEAD);
+  view.setUint8(at + FLAGS_AT, view.getUint8(at + FLAGS_AT) | DEAD);
 }
 
 function keyEnd(view: DataView, at: number): number {
@@ -128,6 +145,8 @@ export function inlineOf(view: DataView, at: number): number {
 }
 
 export function sizeOf(view: DataView, at: number): number {
+  const start = plainValueOf(view, at);
+  if (start !== 0) return start - at + padded(lengthOf(view, at));
   return sizeFor(keyLengthOf(view, at), flagsOf(view, at), capacityOf(view, at), extentCountOf(view, at));
 }
 

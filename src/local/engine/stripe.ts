@@ -10,11 +10,12 @@
  *
  * A write that lacks memory changes nothing and returns {@link NO_ROOM}.
  */
-import type { KeyHasher } from "../../store/engine/key-hasher.ts";
+
 import type { BlockPool } from "./block-pool.ts";
 import { type Control, Counter, Field, type StripeState } from "./control.ts";
 import type { Journal } from "./journal.ts";
 import { copyKey, Key } from "./key.ts";
+import type { KeyHash } from "./key-hash.ts";
 import {
   advance,
   BLOCK_HEADER_BYTES,
@@ -29,7 +30,7 @@ import { PageIndex } from "./page-index.ts";
 import * as records from "./record.ts";
 import { ASCII, EXPIRES, EXTENDED, HEADER_BYTES, NEVER, ValueType } from "./record.ts";
 import { SegmentLog } from "./segment-log.ts";
-import { copyWithin, type Source, writeValue } from "./value-bytes.ts";
+import { copyIn, copyWithin, type Source, writeValue } from "./value-bytes.ts";
 import {
   ANY_VERSION,
   DONE,
@@ -46,7 +47,7 @@ export interface StripeContext {
   readonly memory: Memory;
   readonly control: Control;
   readonly pool: BlockPool;
-  readonly hasher: KeyHasher;
+  readonly hasher: KeyHash;
   /** Highest count of uses; 0 without eviction. */
   readonly usesMax: number;
   entriesMax: number;
@@ -90,19 +91,20 @@ export class Stripe {
     return (records.flagsOf(view, at) & EXPIRES) !== 0 && records.expiryOf(view, at) <= this.context.nowMs();
   }
 
-  /** Counts a use for eviction. Needs no lock, and a lost update does no harm. */
-  touch(record: number): void {
+  /** Counts a use of the record at `at` for eviction. Needs no lock, and a lost update does no harm. */
+  touch(view: DataView, at: number): void {
     if (this.#usesMax === 0) return;
-    const uses = this.usesOf(record);
-    if (uses < this.#usesMax) this.setUses(record, uses + 1);
+    const counter = this.#counterOf(at);
+    const uses = view.getUint8(counter);
+    if (uses < this.#usesMax) view.setUint8(counter, uses + 1);
   }
 
   usesOf(record: number): number {
-    return this.memory.view(record).getUint8(usesOffsetOf(offsetOf(record)));
+    return this.memory.view(record).getUint8(this.#counterOf(offsetOf(record)));
   }
 
   setUses(record: number, uses: number): void {
-    if (this.#usesMax !== 0) this.memory.view(record).setUint8(usesOffsetOf(offsetOf(record)), uses);
+    if (this.#usesMax !== 0) this.memory.view(record).setUint8(this.#counterOf(offsetOf(record)), uses);
   }
 
   /** The key of a record. Valid until the next call. */
@@ -121,23 +123,14 @@ export class Stripe {
     return NONE;
   }
 
-  /** Whether a key's record, or its absence, meets the condition of a write. */
-  #meets(record: number, ifVersion: number): boolean {
-    if (ifVersion === ANY_VERSION) return true;
-    if (record === NONE) return ifVersion === 0;
-    return (
-      ifVersion === PRESENT || ifVersion === records.versionOf(this.memory.view(record), offsetOf(record))
-    );
-  }
-
   /** Stores a value. `old`: the result of {@link Stripe.findForWrite}. */
   put(key: Key, old: number, write: Write): Outcome {
-    if (!this.#meets(old, write.ifVersion)) return REFUSED;
+    if (write.ifVersion !== ANY_VERSION && !this.#meets(old, write.ifVersion)) return REFUSED;
     let { expiresAtMs } = write;
     if (expiresAtMs === KEEP_EXPIRY)
       expiresAtMs = old === NONE ? NEVER : records.expiryOf(this.memory.view(old), offsetOf(old));
-    if (old !== NONE && this.#fitsInPlace(old, write, expiresAtMs)) this.#overwrite(old, write, expiresAtMs);
-    else if (!this.#putAtTail(key, old, write, expiresAtMs)) return NO_ROOM;
+    const isInPlace = old !== NONE && this.#overwrite(old, write, expiresAtMs);
+    if (!isInPlace && !this.#putAtTail(key, old, write, expiresAtMs)) return NO_ROOM;
     this.context.journal?.put(key, write.type, write.value, expiresAtMs);
     return DONE;
   }
@@ -155,7 +148,7 @@ export class Stripe {
     records.setLengthAndVersion(view, at, length, this.#nextVersion(write));
     if (write.expiresAtMs !== KEEP_EXPIRY) this.#setExpiry(record, write.expiresAtMs);
     this.#dropUndo();
-    this.touch(record);
+    this.touch(view, at);
     this.context.journal?.append(key, from, write.value, records.expiryOf(view, at));
     return DONE;
   }
@@ -196,27 +189,57 @@ export class Stripe {
     this.state.set(Field.UNDO_RECORD, NONE);
   }
 
-  #fitsInPlace(old: number, { value, type, reusesCapacity }: Write, expiresAtMs: number): boolean {
-    const view = this.memory.view(old);
-    const at = offsetOf(old);
-    const flags = records.flagsOf(view, at);
-    if ((expiresAtMs !== NEVER && (flags & EXPIRES) === 0) || !this.#canUndo()) return false;
-    if ((flags & EXTENDED) === 0)
-      return type === ValueType.BYTES && padded(value.length) === padded(records.lengthOf(view, at));
-    // The undo image does not cover extents.
-    const isSafe = !this.memory.isShared || records.extentCountOf(view, at) === 0;
-    return reusesCapacity && isSafe && value.length <= records.capacityOf(view, at);
+  /** Whether a key's record, or its absence, meets the condition of a write. */
+  #meets(record: number, ifVersion: number): boolean {
+    if (record === NONE) return ifVersion === 0;
+    return (
+      ifVersion === PRESENT || ifVersion === records.versionOf(this.memory.view(record), offsetOf(record))
+    );
   }
 
-  #overwrite(record: number, write: Write, expiresAtMs: number): void {
+  #counterOf(at: number): number {
+    return this.memory.isShared ? usesOffsetOf(at) : at + records.USES_AT;
+  }
+
+  /** Overwrites a record in place if the value fits exactly. Returns whether it did. */
+  #overwrite(record: number, write: Write, expiresAtMs: number): boolean {
+    const { memory } = this;
+    const { value } = write;
+    const view = memory.view(record);
+    const at = offsetOf(record);
+    const start = records.plainValueOf(view, at);
+    if (start === 0) return write.reusesCapacity && this.#overwriteExtended(record, write, expiresAtMs);
+    const flags = records.flagsOf(view, at);
+    const capacity = padded(records.lengthOf(view, at));
+    if (write.type !== ValueType.BYTES || padded(value.length) !== capacity) return false;
+    if (expiresAtMs !== NEVER && (flags & EXPIRES) === 0) return false;
+    if (memory.isShared) {
+      if (!this.log.ensureSpare()) return false;
+      this.#saveUndo(record, start - at + capacity);
+    }
+    copyIn(memory.bytes(record), start, value);
+    records.setLengthAndVersion(view, at, value.length, this.#nextVersion(write));
+    if (write.isAscii !== ((flags & ASCII) !== 0))
+      records.setHeader(view, at, records.keyLengthOf(view, at), flags ^ ASCII, ValueType.BYTES);
+    if ((flags & EXPIRES) !== 0) this.#setExpiry(record, expiresAtMs);
+    this.#dropUndo();
+    this.touch(view, at);
+    return true;
+  }
+
+  #overwriteExtended(record: number, write: Write, expiresAtMs: number): boolean {
     const view = this.memory.view(record);
     const at = offsetOf(record);
-    const flags = (records.flagsOf(view, at) & ~ASCII) | (write.isAscii ? ASCII : 0);
-    if (this.memory.isShared) this.#saveUndo(record, records.sizeOf(view, at));
+    const flags = records.flagsOf(view, at);
+    if (write.value.length > records.capacityOf(view, at) || !this.#canUndo()) return false;
+    if (expiresAtMs !== NEVER && (flags & EXPIRES) === 0) return false;
+    // The undo image does not cover extents.
+    if (this.memory.isShared && records.extentCountOf(view, at) > 0) return false;
+    this.#saveUndo(record, records.sizeOf(view, at));
     this.#fill(record, records.keyLengthOf(view, at), flags, write);
     this.#setExpiry(record, expiresAtMs);
     this.#dropUndo();
-    this.touch(record);
+    return true;
   }
 
   #putAtTail(key: Key, old: number, write: Write, expiresAtMs: number): boolean {

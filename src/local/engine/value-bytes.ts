@@ -16,7 +16,7 @@ import { bodyOf, extentCountOf, extentOf, inlineOf, isExtended, lengthOf } from 
 export type Source = Uint8Array | string;
 
 /** Up to this length a loop is faster than creating a view for `set`. */
-const LOOP_BYTES_MAX = 128;
+export const LOOP_BYTES_MAX = 128;
 
 /** The length of a record's value, checked so that a torn header cannot cause a huge allocation. */
 export function valueLength(view: DataView, at: number): number {
@@ -75,16 +75,33 @@ export function writeValue(memory: Memory, record: number, from: number, source:
 export function copyWithin(memory: Memory, from: number, to: number, length: number): void {
   const fromOffset = offsetOf(from);
   const toOffset = offsetOf(to);
-  if (length > 2 * LOOP_BYTES_MAX) {
+  if (length > LOOP_BYTES_MAX) {
     memory.bytes(to).set(memory.window(from, fromOffset, length), toOffset);
     return;
   }
-  const source = memory.view(from);
-  const target = memory.view(to);
-  for (let done = 0; done < length; done += 8) {
-    target.setInt32(toOffset + done, source.getInt32(fromOffset + done, true), true);
-    target.setInt32(toOffset + done + 4, source.getInt32(fromOffset + done + 4, true), true);
+  copyWords(memory.view(from), fromOffset, memory.view(to), toOffset, length);
+}
+
+/** The fastest copy of up to {@link LOOP_BYTES_MAX} bytes. */
+export function copyWords(
+  source: DataView,
+  from: number,
+  target: DataView,
+  to: number,
+  length: number,
+): void {
+  const end = from + length;
+  let read = from;
+  let written = to;
+  for (; read + 16 <= end; read += 16, written += 16) {
+    target.setInt32(written, source.getInt32(read, true), true);
+    target.setInt32(written + 4, source.getInt32(read + 4, true), true);
+    target.setInt32(written + 8, source.getInt32(read + 8, true), true);
+    target.setInt32(written + 12, source.getInt32(read + 12, true), true);
   }
+  for (; read + 4 <= end; read += 4, written += 4)
+    target.setInt32(written, source.getInt32(read, true), true);
+  for (; read < end; read++, written++) target.setUint8(written, source.getUint8(read));
 }
 
 /** Visits the contiguous pieces of a range of a value. `done`: bytes of the range before the piece. */
@@ -110,7 +127,7 @@ function eachPiece(
   }
 }
 
-function copyIn(target: Buffer, offset: number, source: Source): void {
+export function copyIn(target: Uint8Array, offset: number, source: Source): void {
   if (typeof source === "string") writeLatin1(target, offset, source);
   else target.set(source, offset);
 }

@@ -174,7 +174,7 @@ export abstract class EmbeddedStore {
   }
 
   /**
-   * Stores entries in their order, with one sync of the log. All are checked before the first is stored. If the store
+   * Stores entries in their order, with one sync of the log for each 64 MiB. All are checked before the first is stored. If the store
    * becomes full, the entries before remain, and the `CREMA_CAPACITY` error is `ambiguous`.
    */
   setMany(entries: Iterable<readonly [StoreKey, StoreValue]>, options?: TtlOptions): void {
@@ -191,6 +191,7 @@ export abstract class EmbeddedStore {
     const engine = core.beginWrites();
     let stored = 0;
     for (; stored < keys.length; stored++) {
+      core.persistence?.continueWrites();
       if (stored % GROUP_KEYS === 0) group.load(engine, keys, stored);
       const write = this.#writeOf(sources[stored] as StoreValue, expiresAtMs, ANY_VERSION);
       if (engine.write(group.keys[stored % GROUP_KEYS] as Key, operations.put, write) === NO_ROOM) break;

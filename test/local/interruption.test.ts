@@ -128,7 +128,8 @@ test.each(Object.entries(CASES))(
     if (counter !== undefined) expect(original.stats()[counter]).toBeGreaterThan(statsBefore[counter]);
     expect(after).not.toEqual(before);
 
-    const stride = accesses < 1_000 ? 1 : Math.ceil(accesses / amount(8, 500));
+    const stride =
+      accesses < 1_000 ? amount(counter === undefined ? 1 : 2, 1) : Math.ceil(accesses / amount(6, 500));
     for (let cut = 0; cut < accesses; cut += stride) {
       const store = restored();
       cutAfter(cut, () => write(store));

@@ -80,7 +80,7 @@ test.each(Object.entries(KINDS))("%s behaves as the model", async (name, open) =
   await fc.assert(property, { numRuns: amount(60, 2_000) });
 });
 
-function compare(store, model: Model, [name, args], choice: number): void {
+function compare(store, model: Model, [name, args], choice: number) {
   const [, onStore, onModel] = CALLS[name];
   const forms = [(key) => key, (key) => key, (key) => Buffer.from(key), (key) => store.prepare(key)];
   store.form = forms[(choice >> 1) % forms.length];

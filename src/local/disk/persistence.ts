@@ -22,6 +22,7 @@ import { StoreDirectory } from "./store-directory.ts";
 
 /** Bytes of a running snapshot that are written for each byte of the log. */
 const SNAPSHOT_PACE = 4;
+const BATCH_FRAME_BYTES = 64 * 1024 * 1024;
 
 export class Persistence implements Journal {
   readonly #engine: Engine;
@@ -97,6 +98,11 @@ export class Persistence implements Journal {
   beginWrites(): void {
     if (this.#failure !== null) throw this.#failure;
     if (this.#pending.payloadBytes > 0) this.#flush(false);
+  }
+
+  /** Logs the changes of a batch so far if they are large, which bounds the size of a frame. */
+  continueWrites(): void {
+    if (this.#pending.payloadBytes > BATCH_FRAME_BYTES) this.endWrites();
   }
 
   /** Logs the changes of a call. If it throws, they are in memory and may or may not become durable. */

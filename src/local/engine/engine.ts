@@ -149,7 +149,7 @@ export class Engine {
         throw error;
       }
       this.#locks?.unlock(stripe);
-      if (outcome !== NO_ROOM || !this.reclaimer.makeRoom(this.context.blocksNeeded, attempts))
+      if (outcome !== NO_ROOM || !this.reclaimer.makeRoom(key, this.context.blocksNeeded, attempts))
         return outcome;
     }
   }

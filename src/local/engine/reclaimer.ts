@@ -13,7 +13,8 @@ import {
 } from "./cleaning.ts";
 import { Counter, Field } from "./control.ts";
 import type { Engine } from "./engine.ts";
-import { NONE } from "./layout.ts";
+import type { Key } from "./key.ts";
+import { NONE, offsetOf } from "./layout.ts";
 import { rebuild } from "./repair.ts";
 import type { Stripe } from "./stripe.ts";
 
@@ -30,14 +31,16 @@ export class Reclaimer {
     this.#engine = engine;
   }
 
-  /** Makes room for `blocks` blocks, or with 0 for one entry. Returns whether the write should be tried again. */
-  makeRoom(blocks: number, attempts: number): boolean {
+  /** Makes room for a write to `key`: `blocks` blocks, or with 0 one entry. Returns whether to try the write again. */
+  makeRoom(key: Key, blocks: number, attempts: number): boolean {
     if (attempts >= ATTEMPTS_MAX) return false;
-    if (blocks === 0) return this.#freeEntry();
+    if (blocks === 0) return this.#limitEntries(this.#engine.context.entriesMax - 1);
     const { pool } = this.#engine.context;
     let steps = 0;
     for (let free = pool.free, spared = 0; steps === 0 || free < blocks; steps++) {
       const sparesUsed = spared < SPARED_SEGMENTS_MAX;
+      // A growing collection or session must not be evicted to make room for itself.
+      this.#engine.read(key, touch, undefined);
       // Another thread may have freed memory meanwhile, and compaction may have left room in the tail.
       if (!this.#freeMemory(sparesUsed)) return steps > 0 || (attempts === 0 && pool.free >= blocks);
       spared = pool.free > free || !sparesUsed ? 0 : spared + 1;
@@ -48,8 +51,8 @@ export class Reclaimer {
 
   /** Evicts until a store that was loaded beyond its limits is within them, if the policy allows it. */
   enforceLimits(): void {
-    const { pool, control, entriesMax } = this.#engine.context;
-    while (control.total(Field.ENTRIES) > entriesMax && this.#freeEntry());
+    const { pool, entriesMax } = this.#engine.context;
+    this.#limitEntries(entriesMax);
     while (pool.free < 0 && this.#freeMemory(false));
     pool.trim();
   }
@@ -65,9 +68,14 @@ export class Reclaimer {
     );
   }
 
+  /** Returns false if more than `entries` remain. */
+  #limitEntries(entries: number): boolean {
+    while (this.#engine.context.control.total(Field.ENTRIES) > entries) if (!this.#freeEntry()) return false;
+    return true;
+  }
+
   #freeEntry(): boolean {
     const { stripes, context } = this.#engine;
-    if (context.control.total(Field.ENTRIES) < context.entriesMax) return true;
     if (context.usesMax === 0) return stripes.some((stripe) => this.#sweep(stripe, ALL_SEGMENTS));
     let fullest = stripes[0] as Stripe;
     for (const stripe of stripes)
@@ -115,6 +123,10 @@ export class Reclaimer {
     }
     return oldest;
   }
+}
+
+function touch(stripe: Stripe, record: number): void {
+  if (record !== NONE) stripe.touch(stripe.memory.view(record), offsetOf(record));
 }
 
 function shrink(stripe: Stripe): boolean {

@@ -130,7 +130,8 @@ function declarations(folder: string, type: "module" | "commonjs"): Plugin {
         for (const [, path = ""] of readFileSync(file, "utf8").matchAll(/(?:from |import\()"(\.[^"]+)\.ts"/g))
           copy(join(dirname(file), `${path}.d.ts`));
       };
-      for (const source of Object.values({ ...LIBRARY, ...LOCAL })) copy(join("dist", source.replace(/\.ts$/, ".d.ts")));
+      for (const source of Object.values({ ...LIBRARY, ...LOCAL }))
+        copy(join("dist", source.replace(/\.ts$/, ".d.ts")));
     },
   };
 }

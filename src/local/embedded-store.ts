@@ -4,6 +4,7 @@ import { types } from "node:util";
 import { CremaError } from "../base/errors.ts";
 import { checkOptions } from "../contracts/call-options.ts";
 import { checkArray, GROUP_KEYS, KeyGroup } from "./batches.ts";
+import type { CodecOptions } from "./codecs.ts";
 import { StoreHash } from "./collections/store-hash.ts";
 import { StoreList } from "./collections/store-list.ts";
 import { StoreSession } from "./collections/store-session.ts";
@@ -42,7 +43,7 @@ import type {
   VersionedValue,
 } from "./store-types.ts";
 import { sourceOf, textOf } from "./text.ts";
-import { type CodecOptions, TypedStore } from "./typed-store.ts";
+import { TypedStore } from "./typed-store.ts";
 
 /** The synchronous API of {@link LocalStore} and {@link SharedStore}. Each call on one key is atomic. */
 export abstract class EmbeddedStore {
@@ -219,7 +220,7 @@ export abstract class EmbeddedStore {
 
   /**
    * Adds to a 64-bit integer in decimal form, and returns the sum; a bigint beyond 2^53. A missing key counts as 0, and only
-   * then `ttlMs` applies. Throws `CREMA_WRONG_TYPE` for another value, and `RangeError` on overflow.
+   * then `ttlMs` applies. Throws `CREMA_WRONG_TYPE` for another value or an overflow.
    */
   increment(key: StoreKey, by: number | bigint = 1, options?: TtlOptions): number | bigint {
     checkStep(by);
@@ -230,7 +231,8 @@ export abstract class EmbeddedStore {
     this.core.checkOwner(staged);
     this.core.write(staged, operations.increment, write);
     if (typeof write.result !== "string") return write.result;
-    if (write.result === "overflow") throw new RangeError("the sum would not fit 64 bits");
+    if (write.result === "overflow")
+      throw new CremaError("CREMA_WRONG_TYPE", "the sum would not fit 64 bits");
     if (write.result === "wrong-type") throw wrongType("string");
     throw new CremaError("CREMA_WRONG_TYPE", "the value is not a 64-bit integer");
   }

@@ -2,6 +2,7 @@
 export type { Codec } from "../api/cache-api.ts";
 export type { CodecChoice } from "../api/value-codec.ts";
 export { CremaError, type CremaErrorCode } from "../base/errors.ts";
+export type { CodecOptions } from "./codecs.ts";
 export type { StoreHash } from "./collections/store-hash.ts";
 export type { StoreList } from "./collections/store-list.ts";
 export type { StoreSession } from "./collections/store-session.ts";
@@ -36,4 +37,4 @@ export type {
   StoreValue,
   VersionedValue,
 } from "./store-types.ts";
-export type { CodecOptions, TypedStore } from "./typed-store.ts";
+export type { TypedStore } from "./typed-store.ts";

@@ -1,39 +1,33 @@
-/** Typed values, with the codecs of the cluster's API. */
 import { Buffer } from "node:buffer";
-import { type CodecChoice, ValueCodec } from "../api/value-codec.ts";
-import { checkOptions } from "../contracts/call-options.ts";
-import { packValue, unpackValue } from "../wire/packed-values.ts";
-import type { EmbeddedStore } from "./embedded-store.ts";
+import type { ValueCodec } from "../api/value-codec.ts";
+import { type CodecOptions, codecOf } from "./codecs.ts";
 import { Key } from "./engine/key.ts";
 import type { SetOptions, TtlOptions } from "./options.ts";
-import type { StoreKey, VersionedValue } from "./store-types.ts";
+import type { StoreKey, StoreValue, VersionedValue } from "./store-types.ts";
 
-/** Options of typed values and collections. */
-export interface CodecOptions<Value> {
-  /** How values are stored. Default: `packed`. */
-  readonly codec?: CodecChoice<Value>;
-}
-
-const SOURCE = Object.freeze({ cache: { packed: { encode: packValue, decode: unpackValue } } });
-
-export function codecOf<Value>(options: CodecOptions<Value> = {}): ValueCodec<Value> {
-  checkOptions(options, { codec: true });
-  return new ValueCodec(() => SOURCE, options.codec);
+/** The methods of a store that a typed view uses. */
+interface PlainValues {
+  getBytes(key: StoreKey): Uint8Array | null;
+  getManyBytes(keys: readonly StoreKey[]): (Uint8Array | null)[];
+  getVersionedBytes(key: StoreKey): VersionedValue<Uint8Array> | null;
+  set(key: StoreKey, value: StoreValue, options?: SetOptions): boolean;
+  setMany(entries: Iterable<readonly [StoreKey, StoreValue]>, options?: TtlOptions): void;
+  cas(key: StoreKey, expectedVersion: number, value: StoreValue, options?: TtlOptions): number | null;
 }
 
 /** A key as an error message names it. */
-export function nameOf(key: StoreKey): string {
+function nameOf(key: StoreKey): string {
   if (typeof key === "string") return key;
   return (key instanceof Key ? key.bytes() : Buffer.from(key as Uint8Array)).toString();
 }
 
 /** A store's plain values through a codec. Reads throw `CREMA_WRONG_TYPE` for a value that the codec cannot decode. */
 export class TypedStore<Value> {
-  readonly #store: EmbeddedStore;
+  readonly #store: PlainValues;
   readonly #codec: ValueCodec<Value>;
 
   /** @internal */
-  constructor(store: EmbeddedStore, options?: CodecOptions<Value>) {
+  constructor(store: PlainValues, options?: CodecOptions<Value>) {
     this.#store = store;
     this.#codec = codecOf(options);
   }

@@ -25,6 +25,7 @@ const PROMISED: Readonly<Record<string, readonly string[]>> = {
     "read again: 404",
     "requests of all: 5",
   ],
+  "worker-pool": ["served: 400", "rendered: 100", "read by the main thread: <h1>/page/7</h1>"],
   "three-nodes": ["members: 3", "found: 100", "entries: 100", "shards with a leader: 16"],
   "join-leave": [
     "alone: 1 member",

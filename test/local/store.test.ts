@@ -213,7 +213,6 @@ describe.each([
       () => store.expire("key", Number.NaN),
       () => store.expire("key", "5"),
       () => store.cas("key", -1, ""),
-      () => store.increment("big"),
       () => store.increment("counter", 0.5),
       () => store.sortedSet("scores").increment("member", -Infinity),
       () => store.list("list").at(0.5),
@@ -221,6 +220,7 @@ describe.each([
         store.session("session").setPacked(["a"], { bytes: new Uint8Array(4), offsets: [2], lengths: [3] }),
     ];
     for (const call of rangeErrors) expect(call, String(call)).toThrow(RangeError);
+    expect(() => store.increment("big")).toThrow(code("WRONG_TYPE"));
     expect(() => store.typed({ codec: "json" }).get("key")).toThrow(code("WRONG_TYPE"));
     expect([store.get("key"), store.increment("big", -1), store.size, store.stats().repairs]).toEqual([
       "value",

@@ -70,6 +70,32 @@ test("a program in CommonJS requires it", () => {
   expect(run([program])).toEqual({ code: 0, output: "Ada\n" });
 });
 
+test.each(["mjs", "cjs"])("the example with a worker pool runs as .%s", async (extension) => {
+  const file = join(PROJECT, `worker-pool.${extension}`);
+  await build({
+    input: join(PROJECT, "node_modules/crema-node/examples/worker-pool.ts"),
+    platform: "node",
+    external: ["crema-node/local"],
+    tsconfig: false,
+    output: { file, format: extension === "mjs" ? "esm" : "cjs" },
+  });
+  const output = "served: 400\nrendered: 100\nread by the main thread: <h1>/page/7</h1>\n";
+  expect(run([file])).toEqual({ code: 0, output });
+});
+
+test("the embedded store loads only its own files, shares the error class, and keeps no process alive", () => {
+  const program = write(
+    "local.cjs",
+    `const { LocalStore, CremaError } = require("crema-node/local");
+     LocalStore.open({ directory: ${JSON.stringify(join(OUTSIDE, "local"))}, fsync: "interval:60000" }).then((store) => {
+       store.typed().set("user:1", { name: "Ada" });
+       const loaded = Object.keys(require.cache).map((file) => require("node:path").basename(file));
+       console.log(loaded.sort().join(), CremaError === require("crema-node").CremaError);
+     });`,
+  );
+  expect(run([program])).toEqual({ code: 0, output: "errors.js,local.cjs,local.js true\n" });
+});
+
 test("its commands run", () => {
   const bin = join(PROJECT, "node_modules/crema-node/lib");
   expect(run([join(bin, "crema-node.js"), "--version"]).output).toMatch(/^\d+\.\d+\.\d+\n$/);
@@ -88,6 +114,8 @@ test("strict TypeScript finds its types, in modules and in CommonJS", () => {
     write(
       `typed.${kind}`,
       `import { CremaNode, type PutOptions } from "crema-node";
+       import { LocalStore } from "crema-node/local";
+       export const cached: string | null = new LocalStore({ maxBytes: 1 << 20 }).hash("key").get("field");
        export async function first(options: PutOptions): Promise<string | null> {
          const node = await CremaNode.open({ port: 0, seeds: ["a:7946"] });
          const stored: { version: number } | null = await node.put("key", "value", options);

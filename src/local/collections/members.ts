@@ -1,10 +1,10 @@
 /** What the four collections have in common: a logged value, and a codec for their members. */
 import type { ValueCodec } from "../../api/value-codec.ts";
 import { bytesFromBinary } from "../../wire/binary-text.ts";
+import { type CodecOptions, codecOf } from "../codecs.ts";
 import type { StoreCore } from "../store-core.ts";
 import type { StoreKey } from "../store-types.ts";
 import { binaryOf, textOf } from "../text.ts";
-import { type CodecOptions, codecOf } from "../typed-store.ts";
 import { LoggedValue, type Plan } from "./logged-value.ts";
 import { entry, type MemberFormat, Op } from "./member-log.ts";
 

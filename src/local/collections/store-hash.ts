@@ -1,11 +1,11 @@
 import { CremaError } from "../../base/errors.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
 import type { TextTable } from "../../store/collections/text-table.ts";
+import type { CodecOptions } from "../codecs.ts";
 import { checkStep } from "../options.ts";
 import type { StoreCore } from "../store-core.ts";
 import type { StoreKey } from "../store-types.ts";
 import { binaryOf, textOf } from "../text.ts";
-import type { CodecOptions } from "../typed-store.ts";
 import { entry, HASH_FORMAT, Op } from "./member-log.ts";
 import { Members, removal } from "./members.ts";
 
@@ -84,7 +84,7 @@ export class StoreHash<Value> {
       const value = parseInt64(table.get(name) ?? "0");
       if (value === null) throw new CremaError("CREMA_WRONG_TYPE", "the field is not a 64-bit integer");
       const sum = addInt64(value, by);
-      if (sum === null) throw new RangeError("the sum would not fit 64 bits");
+      if (sum === null) throw new CremaError("CREMA_WRONG_TYPE", "the sum would not fit 64 bits");
       return { result: sum, change: entry(Op.SET, name, String(sum)) };
     });
   }

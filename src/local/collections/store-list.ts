@@ -1,7 +1,7 @@
 import type { TextList } from "../../store/collections/text-list.ts";
+import type { CodecOptions } from "../codecs.ts";
 import type { StoreCore } from "../store-core.ts";
 import type { StoreKey } from "../store-types.ts";
-import type { CodecOptions } from "../typed-store.ts";
 import { entry, indexesOf, LIST_FORMAT, Op } from "./member-log.ts";
 import { Members, sliceRange } from "./members.ts";
 

@@ -1,9 +1,9 @@
 import { Random } from "../../base/random.ts";
 import type { TextTable } from "../../store/collections/text-table.ts";
 import { namesOf } from "../../store/values/set.ts";
+import type { CodecOptions } from "../codecs.ts";
 import type { StoreCore } from "../store-core.ts";
 import type { StoreKey } from "../store-types.ts";
-import type { CodecOptions } from "../typed-store.ts";
 import { entry, Op, SET_FORMAT } from "./member-log.ts";
 import { Members, removal } from "./members.ts";
 

@@ -12,11 +12,10 @@ import {
   sweepExpired,
 } from "./cleaning.ts";
 import { Counter, Field } from "./control.ts";
-import type { Engine } from "./engine.ts";
 import type { Key } from "./key.ts";
 import { NONE, offsetOf } from "./layout.ts";
 import { rebuild } from "./repair.ts";
-import type { Stripe } from "./stripe.ts";
+import type { Stripe, StripeContext } from "./stripe.ts";
 
 const ALL_SEGMENTS = Number.POSITIVE_INFINITY;
 /** Segments in a row whose used records get a second chance. The next one is evicted whole, which bounds the pause. */
@@ -24,10 +23,18 @@ const SPARED_SEGMENTS_MAX = 32;
 /** Other threads may take the room that a write has made. It gives up after this many attempts. */
 const ATTEMPTS_MAX = 10_000;
 
-export class Reclaimer {
-  readonly #engine: Engine;
+/** The stripes of an engine, and its synchronization. */
+export interface LockedStripes {
+  readonly context: StripeContext;
+  readonly stripes: readonly Stripe[];
+  read(key: Key, reader: (stripe: Stripe, record: number) => void, argument: undefined): void;
+  exclusive<Result>(stripe: Stripe, work: (stripe: Stripe) => Result): Result;
+}
 
-  constructor(engine: Engine) {
+export class Reclaimer {
+  readonly #engine: LockedStripes;
+
+  constructor(engine: LockedStripes) {
     this.#engine = engine;
   }
 

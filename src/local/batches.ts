@@ -1,15 +1,9 @@
-/**
- * Runs many keys in groups. The keys of a group are hashed and prefetched together, so their cache misses overlap. Each
- * key is then read or written on its own: a batch is not atomic.
- */
-
+/** Converts and prefetches the keys of a batch, a group at a time. */
 import type { Engine } from "./engine/engine.ts";
 import { type Key, KeyStage } from "./engine/key.ts";
 import type { KeyHash } from "./engine/key-hash.ts";
+import { GROUP_KEYS } from "./kernel/scratch.ts";
 import type { StoreKey } from "./store-types.ts";
-
-/** About as many misses as a processor keeps in flight. */
-export const GROUP_KEYS = 16;
 
 export class KeyGroup {
   /** The keys of the last {@link KeyGroup.load}. */

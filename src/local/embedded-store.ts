@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { types } from "node:util";
 import { CremaError } from "../base/errors.ts";
 import { checkOptions } from "../contracts/call-options.ts";
-import { checkArray, GROUP_KEYS, KeyGroup } from "./batches.ts";
+import { checkArray } from "./batches.ts";
 import type { CodecOptions } from "./codecs.ts";
 import { StoreHash } from "./collections/store-hash.ts";
 import { StoreList } from "./collections/store-list.ts";
@@ -13,14 +13,14 @@ import { StoreSortedSet } from "./collections/store-sorted-set.ts";
 import { Field } from "./engine/control.ts";
 import type { Engine } from "./engine/engine.ts";
 import { type Key, retainedKey } from "./engine/key.ts";
+import type { NoValue } from "./engine/operations.ts";
 import * as operations from "./engine/operations.ts";
-import { MISSING, type NoValue } from "./engine/operations.ts";
 import { NEVER } from "./engine/record.ts";
 import { clear } from "./engine/repair.ts";
 import type { Stripe } from "./engine/stripe.ts";
-import { Target } from "./engine/target.ts";
 import { ANY_VERSION, KEEP_EXPIRY, NO_ROOM, PRESENT, Write } from "./engine/write.ts";
 import { binaryKeys, statsOf } from "./inspection.ts";
+import { GROUP_KEYS } from "./kernel/scratch.ts";
 import {
   checkedInteger,
   checkStep,
@@ -32,6 +32,7 @@ import {
   type TtlOptions,
 } from "./options.ts";
 import { PackedValues } from "./packed-values.ts";
+import { PlainReads, type ValueReader } from "./plain-reads.ts";
 import { StoreCore, TYPE_NAMES, wrongType } from "./store-core.ts";
 import type {
   MaintainOptions,
@@ -50,14 +51,12 @@ export abstract class EmbeddedStore {
   /** @internal */
   protected readonly core: StoreCore;
   readonly #write = new Write();
-  readonly #target = new Target();
-  #group: KeyGroup | null = null;
-  #hits = 0;
-  #misses = 0;
+  readonly #reads: PlainReads;
 
   /** @internal */
   protected constructor(engine: Engine, settings: StoreSettings) {
     this.core = new StoreCore(engine, settings);
+    this.#reads = new PlainReads(this.core);
   }
 
   /** The number of keys, including expired ones that are not yet removed. */
@@ -71,14 +70,12 @@ export abstract class EmbeddedStore {
 
   /** Returns the value decoded as UTF-8, or null if the key does not exist. */
   get(key: StoreKey): string | null {
-    const { core } = this;
-    return this.#found(core.engine.read(core.key(key), operations.readText, undefined));
+    return this.#reads.text(key);
   }
 
   /** Returns a copy of the value, or null. */
   getBytes(key: StoreKey): Uint8Array | null {
-    const { core } = this;
-    return this.#found(core.engine.read(core.key(key), operations.readBytes, undefined));
+    return this.#reads.bytes(key);
   }
 
   /**
@@ -88,11 +85,7 @@ export abstract class EmbeddedStore {
   getInto(key: StoreKey, target: Uint8Array): number {
     if (!(target instanceof Uint8Array || types.isUint8Array(target)))
       throw new TypeError("target must be a Uint8Array");
-    const { core } = this;
-    const length = core.engine.read(core.key(key), operations.readInto, this.#target.use(target, 0));
-    if (length >= 0) this.#hits++;
-    else this.#notFound(length as NoValue);
-    return length;
+    return this.#reads.into(key, target);
   }
 
   /**
@@ -101,7 +94,7 @@ export abstract class EmbeddedStore {
    */
   getView(key: StoreKey): Uint8Array | null {
     const { core } = this;
-    const view = this.#found(core.engine.read(core.key(key), core.views.read, undefined));
+    const view = this.#reads.one(key, core.views.read);
     core.views.track(view);
     return view;
   }
@@ -118,30 +111,21 @@ export abstract class EmbeddedStore {
 
   /** Returns the values as text, in the order of `keys`. As with Redis' `MGET`, a key of another type counts as missing. */
   getMany(keys: readonly StoreKey[]): (string | null)[] {
-    return this.#getMany(keys, operations.readText);
+    checkArray("keys", keys);
+    return this.#reads.many(keys, operations.readText);
   }
 
   /** As `getMany`, but returns copies of the bytes. */
   getManyBytes(keys: readonly StoreKey[]): (Uint8Array | null)[] {
-    return this.#getMany(keys, operations.readBytes);
+    checkArray("keys", keys);
+    return this.#reads.many(keys, operations.readBytes);
   }
 
   /** As `getMany`, but copies the values into one buffer. Returns `into`. Throws `RangeError` if its target is too small. */
   getPacked(keys: readonly StoreKey[], into: PackedValues = new PackedValues()): PackedValues {
     checkArray("keys", keys);
     if (!(into instanceof PackedValues)) throw new TypeError("into must be a PackedValues");
-    const { engine } = this.core;
-    const group = this.#keyGroup();
-    into.begin(keys.length);
-    for (let first = 0; first < keys.length; first += GROUP_KEYS) {
-      const count = group.load(engine, keys, first);
-      for (let at = 0; at < count; at++) {
-        const length = this.#readPacked(engine, group.keys[at] as Key, into);
-        if (length >= 0) this.#hits++;
-        else this.#misses++;
-        into.commit(first + at, Math.max(length, MISSING));
-      }
-    }
+    this.#reads.packed(keys, into);
     return into;
   }
 
@@ -188,7 +172,7 @@ export abstract class EmbeddedStore {
       keys.push(core.views.stable(key));
       sources.push(this.#checkedSource(value));
     }
-    const group = this.#keyGroup();
+    const { group } = this.#reads;
     const engine = core.beginWrites();
     let stored = 0;
     for (; stored < keys.length; stored++) {
@@ -333,7 +317,7 @@ export abstract class EmbeddedStore {
 
   /** Returns sizes and counters. */
   stats(): StoreStats {
-    return { ...statsOf(this.core.engine), hits: this.#hits, misses: this.#misses };
+    return { ...statsOf(this.core.engine), hits: this.#reads.hits, misses: this.#reads.misses };
   }
 
   /**
@@ -351,7 +335,18 @@ export abstract class EmbeddedStore {
 
   #put(key: StoreKey, value: StoreValue, expiresAtMs: number, ifVersion: number): boolean {
     const { core } = this;
-    const write = this.#writeOf(this.#checkedSource(value), expiresAtMs, ifVersion);
+    const source = this.#checkedSource(value);
+    const { kernel } = core.engine;
+    if (
+      kernel !== null &&
+      ifVersion === ANY_VERSION &&
+      expiresAtMs !== KEEP_EXPIRY &&
+      kernel.overwrite(key, source, expiresAtMs)
+    ) {
+      core.views.end();
+      return true;
+    }
+    const write = this.#writeOf(source, expiresAtMs, ifVersion);
     const staged = core.key(key);
     core.checkOwner(staged);
     const isDone = core.write(staged, operations.put, write);
@@ -382,52 +377,9 @@ export abstract class EmbeddedStore {
       const ttlMs = found.expiresAtMs === NEVER ? null : remainingMs(found.expiresAtMs);
       return { value, version: found.version, ttlMs };
     };
-    return this.#found(this.core.engine.read(this.core.key(key), reader, undefined));
-  }
-
-  #getMany<Value>(keys: readonly StoreKey[], read: ValueReader<Value>): (Value | null)[] {
-    checkArray("keys", keys);
-    const { engine } = this.core;
-    const group = this.#keyGroup();
-    const values: (Value | null)[] = [];
-    for (let first = 0; first < keys.length; first += GROUP_KEYS) {
-      const count = group.load(engine, keys, first);
-      for (let at = 0; at < count; at++) {
-        const value = engine.read(group.keys[at] as Key, read, undefined);
-        values.push(this.#found(typeof value === "number" ? MISSING : value));
-      }
-    }
-    return values;
-  }
-
-  #readPacked(engine: Engine, key: Key, into: PackedValues): number {
-    for (;;) {
-      const { buffer, nextOffset } = into;
-      const length = engine.read(key, operations.readInto, this.#target.use(buffer, nextOffset));
-      if (length < 0 || nextOffset + length <= buffer.length) return length;
-      into.reserve(length);
-    }
-  }
-
-  #keyGroup(): KeyGroup {
-    this.#group ??= new KeyGroup(this.core.engine.context.hasher);
-    return this.#group;
-  }
-
-  #found<Value>(result: Value | NoValue): Value | null {
-    if (typeof result === "number") return this.#notFound(result as NoValue);
-    this.#hits++;
-    return result;
-  }
-
-  #notFound(reason: NoValue): null {
-    if (reason !== MISSING) throw wrongType("string");
-    this.#misses++;
-    return null;
+    return this.#reads.one(key, reader);
   }
 }
-
-type ValueReader<Value> = (stripe: Stripe, record: number) => Value | NoValue;
 
 /** At least 1, because the key had not expired when it was read. */
 function remainingMs(expiresAtMs: number): number {

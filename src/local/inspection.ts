@@ -29,6 +29,7 @@ export function statsOf(engine: Engine): Omit<StoreStats, "hits" | "misses"> {
     garbageBytes: total("garbageBytes"),
     maxBytes: engine.parts.settings.maxBytes,
     valueBytesMax: engine.valueBytesMax,
+    usesWebAssembly: engine.kernel !== null,
     evictions: total("evictions"),
     expirations: total("expirations"),
     compactions: total("compactions"),

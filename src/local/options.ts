@@ -16,6 +16,11 @@ export interface StoreOptions {
   readonly decodedBytesMax?: number;
   /** Makes a view from `getView` unusable when its lifetime ends, and detects writes to it. Slow. Default: false. */
   readonly debug?: boolean;
+  /**
+   * Speeds up short values with a WebAssembly kernel, which reserves about 10 GiB of address space. It is left out where it
+   * is not available, and if `maxBytes` is 4 GiB or more. Default: true if `maxBytes` is 16 MiB or more.
+   */
+  readonly webAssembly?: boolean;
 }
 
 /** One of the parts into which {@link partOf} divides the keys. */
@@ -32,7 +37,7 @@ export interface LocalStoreOptions extends StoreOptions {
 }
 
 /** Options of {@link LocalStore.open}. */
-export interface PersistentStoreOptions extends LocalStoreOptions {
+export interface PersistentStoreOptions extends Omit<LocalStoreOptions, "webAssembly"> {
   /** Holds the log and the snapshots. It is created if it does not exist. Each part uses a subdirectory. */
   readonly directory: string;
   /** When the log is synced, as for the `fsync` option of a node. Default: `always`. */
@@ -89,15 +94,17 @@ const MIB = 1024 * 1024;
 const STRIPES_MAX = 64;
 /** More stripes slow down each read, because their state competes for the processor's cache. */
 const DEFAULT_STRIPES_MAX = 16;
+/** A program may have thousands of smaller stores, which would exhaust its address space. */
+const KERNEL_BYTES_MIN = 16 * MIB;
 const BYTES_PER_STRIPE = 4 * MIB;
 export const PARTS_MAX = 65_536;
 /** Half of what an integer can hold exactly, so that adding the time keeps it exact. */
 const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
 
 const COMMON = { maxBytes: true, maxEntries: true, eviction: true, decodedBytesMax: true, debug: true };
-const LOCAL = { ...COMMON, part: true };
-const PERSISTENT = { ...LOCAL, directory: true, fsync: true, snapshotLogBytes: true };
-const SHARED = { ...COMMON, stripes: true, lockTimeoutMs: true };
+const LOCAL = { ...COMMON, webAssembly: true, part: true };
+const PERSISTENT = { ...COMMON, part: true, directory: true, fsync: true, snapshotLogBytes: true };
+const SHARED = { ...COMMON, webAssembly: true, stripes: true, lockTimeoutMs: true };
 export const TTL_OPTIONS = Object.freeze({ ttlMs: true });
 export const SET_OPTIONS = Object.freeze({ ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true });
 
@@ -119,7 +126,11 @@ export function resolvePersistentOptions(options: PersistentStoreOptions): [Loca
   if (policy === null)
     throw new RangeError(`fsync must be 'always', 'never' or 'interval:<1 to 60000 ms>', got '${fsync}'`);
   checkedInteger("snapshotLogBytes", snapshotLogBytes, 1, Number.MAX_SAFE_INTEGER);
-  return [others, { directory, fsync: policy, snapshotLogBytes }];
+  // The memory of a kernel cannot exceed the limit, as loading may need to.
+  return [
+    { ...others, webAssembly: false },
+    { directory, fsync: policy, snapshotLogBytes },
+  ];
 }
 
 export function resolveSharedOptions(options: SharedStoreOptions): Settings {
@@ -140,24 +151,35 @@ export function resolveSharedOptions(options: SharedStoreOptions): Settings {
 }
 
 function resolve(options: StoreOptions, part: Part | null, stripes: number, lockTimeoutMs: number): Settings {
-  const { maxBytes, maxEntries, eviction = "lru", decodedBytesMax = 32 * MIB, debug = false } = options;
+  const {
+    maxBytes,
+    maxEntries,
+    eviction = "lru",
+    decodedBytesMax = 32 * MIB,
+    debug = false,
+    webAssembly,
+  } = options;
   if (eviction !== "lru" && eviction !== "lfu" && eviction !== "none")
     throw new RangeError(`eviction must be 'lru', 'lfu' or 'none', got '${eviction}'`);
   if (typeof debug !== "boolean") throw new TypeError(`debug must be a boolean, got ${debug}`);
+  if (webAssembly !== undefined && typeof webAssembly !== "boolean")
+    throw new TypeError(`webAssembly must be a boolean, got ${webAssembly}`);
   const parts = part?.count ?? 1;
   const shareOf = (name: string, limit: number, min: number, max: number): number =>
     Math.floor(checkedInteger(name, limit, min * parts, max * parts) / parts);
+  const bytes =
+    maxBytes === undefined ? MEMORY_BYTES_MAX : shareOf("maxBytes", maxBytes, MIB, MEMORY_BYTES_MAX);
   const [low = 0, high = 0] = crypto.getRandomValues(new Int32Array(2));
   return {
     engine: {
-      maxBytes:
-        maxBytes === undefined ? MEMORY_BYTES_MAX : shareOf("maxBytes", maxBytes, MIB, MEMORY_BYTES_MAX),
+      maxBytes: bytes,
       maxEntries:
         maxEntries === undefined ? Number.POSITIVE_INFINITY : shareOf("maxEntries", maxEntries, 1, 2 ** 31),
       eviction,
       stripes,
       lockTimeoutMs,
       seed: [low, high],
+      wantsKernel: webAssembly ?? bytes >= KERNEL_BYTES_MIN,
     },
     store: {
       decodedBytesMax: checkedInteger("decodedBytesMax", decodedBytesMax, 0, Number.MAX_SAFE_INTEGER),

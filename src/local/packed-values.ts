@@ -26,7 +26,8 @@ const OPTIONS = Object.freeze({ alignment: true, target: true });
 
 /** Receives the values of `getPacked`. Reusing one object avoids all allocation; each call replaces its contents. */
 export class PackedValues implements Packed {
-  readonly #alignment: number;
+  /** Each value begins at a multiple of this. */
+  readonly alignment: number;
   readonly #canGrow: boolean;
   #buffer: Uint8Array;
   #offsets = new Uint32Array(0);
@@ -41,7 +42,7 @@ export class PackedValues implements Packed {
       throw new RangeError(`alignment must be a power of two, got ${alignment}`);
     if (target !== undefined && !types.isUint8Array(target))
       throw new TypeError("target must be a Uint8Array");
-    this.#alignment = alignment;
+    this.alignment = alignment;
     this.#canGrow = target === undefined;
     this.#buffer = target ?? new Uint8Array(0);
   }
@@ -103,9 +104,21 @@ export class PackedValues implements Packed {
     if (length >= 0) this.#byteLength = offset + length;
   }
 
+  /** @internal Adds `count` values that are packed already, the first of which has the index `first`. */
+  append(bytes: Uint8Array, first: number, count: number, offsets: Int32Array, lengths: Int32Array): void {
+    const end = this.#byteLength + bytes.length;
+    if (end > this.#buffer.length) this.#grow(end);
+    this.#buffer.set(bytes, this.#byteLength);
+    this.#byteLength = end;
+    for (let at = 0; at < count; at++) {
+      this.#offsets[first + at] = offsets[at] as number;
+      this.#lengths[first + at] = lengths[at] as number;
+    }
+  }
+
   /** @internal Where the next value begins. */
   get nextOffset(): number {
-    return ((this.#byteLength + this.#alignment - 1) & -this.#alignment) >>> 0;
+    return ((this.#byteLength + this.alignment - 1) & -this.alignment) >>> 0;
   }
 
   #grow(bytes: number): void {

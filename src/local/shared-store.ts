@@ -41,7 +41,11 @@ export class SharedStore extends EmbeddedStore {
         "CREMA_STORE_FORMAT",
         "another release of crema-node created this shared store: load the same one in all threads",
       );
-    if (parts === undefined || settings === undefined || !types.isSharedArrayBuffer(parts.control))
+    if (
+      parts === undefined ||
+      settings === undefined ||
+      !types.isSharedArrayBuffer(parts.storage?.control?.buffer)
+    )
       throw new TypeError("expected the handle of a SharedStore, passed as workerData or with postMessage");
     return new SharedStore(new Engine(parts), settings);
   }

@@ -39,6 +39,8 @@ export interface StoreStats {
   readonly maxBytes: number;
   /** The longest value, collection or session that this store accepts. */
   readonly valueBytesMax: number;
+  /** Whether this object uses the WebAssembly kernel. */
+  readonly usesWebAssembly: boolean;
   /** Reads of plain values through this object that found their key. Other threads count their own. */
   readonly hits: number;
   readonly misses: number;

@@ -114,8 +114,8 @@ test.each(Object.entries(CASES))(
   (_, [options, prepare, write, counter]) => {
     const original = SharedStore.create({ maxBytes: 1 << 20, ...options });
     prepare(original);
-    const { parts } = original.handle;
-    const buffers = [parts.control, ...parts.reserved].map((buffer) => new Uint8Array(buffer));
+    const { control, reserved } = original.handle.parts.storage;
+    const buffers = [control, ...reserved].map(({ buffer }) => new Uint8Array(buffer));
     const images = buffers.map((buffer) => buffer.slice());
     const restored = () => {
       for (const [at, buffer] of buffers.entries()) buffer.set(images[at]);

@@ -35,9 +35,10 @@ function shared(options) {
 const KINDS = {
   "a private store": () => [new LocalStore()],
   "a private store in debug mode that keeps nothing decoded": () => [
-    new LocalStore({ debug: true, decodedBytesMax: 0 }),
+    new LocalStore({ maxBytes: 16 * MIB, debug: true, decodedBytesMax: 0 }),
   ],
-  "a shared store": () => shared({ maxBytes: 16 * MIB, eviction: "none" }),
+  "a private store with the kernel": () => [new LocalStore({ maxBytes: 16 * MIB })],
+  "a shared store with the kernel": () => shared({ maxBytes: 16 * MIB, eviction: "none" }),
   "a shared store that evicts by entries": () =>
     shared({ maxBytes: 8 * MIB, maxEntries: 3, eviction: "lfu" }),
   "a private store that evicts by bytes": () => [new LocalStore({ maxBytes: MIB })],

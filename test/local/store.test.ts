@@ -28,7 +28,14 @@ function untilFull(write: (count: number) => void): number {
 
 describe.each([
   ["a private store", (options = {}) => new LocalStore(options)],
-  ["a shared store", (options = {}) => SharedStore.create({ maxBytes: 64 * MIB, stripes: 2, ...options })],
+  [
+    "a private store with the kernel",
+    (options = {}) => new LocalStore({ maxBytes: 64 * MIB, webAssembly: true, ...options }),
+  ],
+  [
+    "a shared store",
+    (options = {}) => SharedStore.create({ maxBytes: 64 * MIB, stripes: 2, webAssembly: true, ...options }),
+  ],
 ])("%s", (name, create) => {
   test("keeps every key while it grows, and returns the memory of deleted ones", () => {
     const store = create();

@@ -6,8 +6,9 @@ import { CALLS_MAX, DELETE, GET, record, SET, SET_IF_ABSENT, TORN } from "./hist
 const { handle, history, clock, number, keys } = workerData;
 const store = SharedStore.attach(handle);
 const below = (bound) => Math.floor(Math.random() * bound);
-/** Most overwrites happen in place, some move the record, and a few need extents. */
-const wordsOf = (id) => (id % 211 === 0 ? 20_000 : id % 3 === 0 ? 2 + (id % 200) : 1_000);
+/** Most overwrites happen in place, some move the record, and a few need extents. The kernel reads those of up to 128 words. */
+const wordsOf = (id) =>
+  id % 211 === 0 ? 20_000 : id % 3 === 0 ? 2 + (id % 200) : Math.floor(id / 50) % 2 === 0 ? 120 : 1_000;
 const bytesOf = (id) => new Uint8Array(new Int32Array(wordsOf(id)).fill(id).buffer);
 
 function idOf(bytes) {

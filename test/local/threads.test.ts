@@ -29,14 +29,18 @@ function run(store, body: string, data = {}): Worker {
 
 test.each([
   ["grows and compacts", { maxBytes: 512 * MIB, stripes: 2, eviction: "none" }, "compactions"],
-  ["evicts", { maxBytes: 2 * MIB, stripes: 2, eviction: "lru" }, "evictions"],
+  ["evicts", { maxBytes: 1.25 * MIB, stripes: 2, eviction: "lru", webAssembly: true }, "evictions"],
 ])("each key is linearizable while the store %s and workers are terminated", async (_, options, counter) => {
   const store = SharedStore.create(options);
   const { indexBytes } = store.stats();
   const clock = new Int32Array(new SharedArrayBuffer(4));
   const calls = [];
   let started = 0;
-  const isEnough = () => started >= amount(9, 150) && store.stats().repairs >= amount(2, 30);
+  const isEnough = () => {
+    const stats = store.stats();
+    const hasWorked = stats[counter] > amount(20, 500) && (counter === "evictions" || stats.indexBytes > indexBytes);
+    return hasWorked && started >= amount(9, 150) && stats.repairs >= amount(2, 30);
+  };
   const replaceWorkers = async () => {
     while (!isEnough() && started < 300) {
       const history = newHistory();
@@ -61,8 +65,6 @@ test.each([
     ).toBeNull();
   checkInvariants(store);
   expect(isEnough()).toBe(true);
-  expect(store.stats()[counter]).toBeGreaterThan(0);
-  expect(store.stats().indexBytes).toBeGreaterThan(indexBytes);
   if (counter === "evictions") return;
   // The first of each worker's calls began after its first filler was stored.
   for (let number = 0; number < started; number++) expect(store.get(`filler:${number}:1`)).toBe("1");

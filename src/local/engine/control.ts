@@ -45,9 +45,9 @@ export const Counter = Object.freeze({
   REPAIRS: 23,
 });
 
-const STATE_BYTES = 256;
+export const STATE_BYTES = 256;
 /** Bits of a hash that select stripe and page. The others select the slot. */
-export const PAGE_BITS_MAX = 19;
+const PAGE_BITS_MAX = 19;
 
 export class StripeState {
   readonly number: number;
@@ -56,10 +56,10 @@ export class StripeState {
   readonly directory: Int32Array;
   readonly #counters: Float64Array;
 
-  constructor(buffer: ArrayBufferLike, number: number, directory: Int32Array) {
+  constructor(buffer: ArrayBufferLike, offset: number, number: number, directory: Int32Array) {
     this.number = number;
-    this.words = new Int32Array(buffer, (number + 1) * STATE_BYTES, STATE_BYTES / 4);
-    this.#counters = new Float64Array(buffer, (number + 1) * STATE_BYTES, STATE_BYTES / 8);
+    this.words = new Int32Array(buffer, offset, STATE_BYTES / 4);
+    this.#counters = new Float64Array(buffer, offset, STATE_BYTES / 8);
     this.directory = directory;
   }
 
@@ -97,14 +97,21 @@ export class Control {
   /** For each block, the number of its stripe plus one; 0 if it is free. */
   readonly owners: Uint8Array;
 
-  constructor(buffer: ArrayBufferLike, stripes: number, blocks: number) {
+  constructor(buffer: ArrayBufferLike, offset: number, stripes: number, blocks: number) {
     const entries = directoryEntries(stripes, blocks);
-    const directoryAt = (stripe: number): number => (stripes + 1) * STATE_BYTES + stripe * entries * 4;
-    this.serial = new BigInt64Array(buffer, 0, 1);
-    this.firstFree = new Int32Array(buffer, 8, 1);
+    const stateAt = (stripe: number): number => offset + (stripe + 1) * STATE_BYTES;
+    const directoryAt = (stripe: number): number => stateAt(stripes) + stripe * entries * 4;
+    this.serial = new BigInt64Array(buffer, offset, 1);
+    this.firstFree = new Int32Array(buffer, offset + 8, 1);
     this.states = Array.from(
       { length: stripes },
-      (_, stripe) => new StripeState(buffer, stripe, new Int32Array(buffer, directoryAt(stripe), entries)),
+      (_, stripe) =>
+        new StripeState(
+          buffer,
+          stateAt(stripe),
+          stripe,
+          new Int32Array(buffer, directoryAt(stripe), entries),
+        ),
     );
     this.owners = new Uint8Array(buffer, directoryAt(stripes), blocks);
   }

@@ -8,16 +8,18 @@ import { CremaError } from "../../base/errors.ts";
 import { LOCAL_VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { HashSeed } from "../../store/engine/key-hasher.ts";
 import { USES_MAX } from "../../store/heat.ts";
+import { Kernel } from "../kernel/kernel.ts";
 import { StripeLocks } from "../threads/stripe-locks.ts";
 import { BlockPool } from "./block-pool.ts";
 import { cleanAfterWrite } from "./cleaning.ts";
 import { Control, Counter } from "./control.ts";
 import type { Key } from "./key.ts";
 import { KeyHash } from "./key-hash.ts";
-import { blocksIn, MEMORY_BYTES_MAX, NONE, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
-import { Memory, reserveSharedMemory } from "./memory.ts";
+import { blocksIn, NONE, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
+import { Memory } from "./memory.ts";
 import { Reclaimer } from "./reclaimer.ts";
 import { rebuild, repair } from "./repair.ts";
+import { allocateStorage, type Storage } from "./storage.ts";
 import { Stripe, type StripeContext } from "./stripe.ts";
 import { NO_ROOM, type Outcome } from "./write.ts";
 
@@ -29,14 +31,13 @@ export interface EngineSettings {
   readonly stripes: number;
   readonly lockTimeoutMs: number;
   readonly seed: HashSeed;
+  readonly wantsKernel: boolean;
 }
 
 /** All that a thread needs to use a store. It survives structured cloning. */
 export interface EngineParts {
   readonly settings: EngineSettings;
-  readonly control: ArrayBufferLike;
-  /** Empty for a private store. */
-  readonly reserved: readonly SharedArrayBuffer[];
+  readonly storage: Storage;
 }
 
 /** Reads a record, which may be none. It may run several times and see torn data; only the last result counts. */
@@ -61,19 +62,21 @@ export class Engine {
   readonly valueBytesMax: number;
   /** Keeps the loads of {@link Engine.prefetch} from being optimized away. */
   prefetched = 0;
+  readonly #kernel: Kernel | null;
   readonly #locks: StripeLocks | null;
   readonly #stripeShift: number;
   /** Whether an exception, such as a stack overflow, has interrupted a write to a private store. */
   #needsRepair = false;
 
   constructor(parts: EngineParts) {
-    const { settings, reserved } = parts;
-    const memory = new Memory(reserved);
+    const { settings, storage } = parts;
+    const memory = new Memory(storage);
     const blocks = blocksIn(settings.maxBytes);
     const control = new Control(
-      parts.control,
+      storage.control.buffer,
+      storage.control.offset,
       settings.stripes,
-      addressableBlocks(settings, memory.isShared),
+      storage.blocks,
     );
     this.parts = parts;
     this.context = {
@@ -93,21 +96,22 @@ export class Engine {
     this.valueBytesMax = Math.min(LOCAL_VALUE_BYTES_MAX, Math.floor(usableBlocks / 2) * PAYLOAD_BYTES);
     this.#locks = memory.isShared ? new StripeLocks(settings.lockTimeoutMs) : null;
     this.#stripeShift = 31 - Math.log2(settings.stripes);
+    this.#kernel = storage.kernelMemory && Kernel.create(storage.kernelMemory, this.context, settings.seed);
   }
 
   static create(settings: EngineSettings, isShared: boolean): Engine {
-    const blocks = addressableBlocks(settings, isShared);
-    const controlBytes = Control.byteLength(settings.stripes, blocks);
-    const engine = new Engine({
-      settings,
-      control: isShared ? new SharedArrayBuffer(controlBytes) : new ArrayBuffer(controlBytes),
-      reserved: isShared ? reserveSharedMemory(blocks) : [],
-    });
+    const storage = allocateStorage(settings.maxBytes, settings.stripes, isShared, settings.wantsKernel);
+    const engine = new Engine({ settings, storage });
     for (const stripe of engine.stripes) {
       stripe.state.setCounter(Counter.VERSION, Date.now() * VERSIONS_PER_MS);
       rebuild(stripe);
     }
     return engine;
+  }
+
+  /** The fast path for plain values, if this store and thread have one. */
+  get kernel(): Kernel | null {
+    return this.#needsRepair ? null : this.#kernel;
   }
 
   stripeOf(hash: number): Stripe {
@@ -259,9 +263,4 @@ export class Engine {
     repair(stripe);
     this.#needsRepair = false;
   }
-}
-
-/** A private store can address more than its limit, which it needs while it loads a directory. */
-function addressableBlocks({ maxBytes }: EngineSettings, isShared: boolean): number {
-  return blocksIn(isShared ? maxBytes : MEMORY_BYTES_MAX);
 }

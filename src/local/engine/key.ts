@@ -13,7 +13,7 @@ import { padded } from "./layout.ts";
 const SLACK_BYTES = 16;
 const STAGE_BYTES = 256;
 /** Longer keys are copied by Node.js, which is faster per byte but costs a call. */
-const LOOP_BYTES_MAX = 48;
+const SHORT_BYTES_MAX = 56;
 const SLAB_BYTES = 8_192;
 
 export class Key {
@@ -55,43 +55,19 @@ export class KeyStage {
 
   /** Throws `TypeError` for what is no key, and CREMA_KEY_INVALID. */
   load(key: unknown): Key {
-    let length: number;
-    if (typeof key === "string") length = this.#copyText(key);
-    else if (key instanceof Uint8Array) length = this.#copyBytes(key);
-    else return this.#loadOther(key);
-    const view = this.#view;
-    view.setInt32(length, 0);
-    view.setInt32(length + 4, 0);
-    return this.#key.point(view, 0, length);
+    const length = copyShortKey(key, this.#view, 0);
+    return length === 0 ? this.#loadOther(key) : this.#key.point(this.#view, 0, length);
   }
 
   #loadOther(key: unknown): Key {
     if (key instanceof Key) return key.hasher === this.#key.hasher ? key : this.load(key.bytes());
-    // Under Jest, arrays may come from another realm.
-    if (types.isUint8Array(key)) return this.load(new Uint8Array(key));
-    throw new TypeError("a key must be a string, a Uint8Array or a prepared key");
-  }
-
-  #copyText(key: string): number {
-    const { length } = key;
-    if (length === 0 || length > LOOP_BYTES_MAX) return this.#encode(key);
-    const view = this.#view;
-    let allUnits = 0;
-    let at = 0;
-    for (; at + 4 <= length; at += 4) {
-      const first = key.charCodeAt(at);
-      const second = key.charCodeAt(at + 1);
-      const third = key.charCodeAt(at + 2);
-      const fourth = key.charCodeAt(at + 3);
-      allUnits |= first | second | third | fourth;
-      view.setInt32(at, first | (second << 8) | (third << 16) | (fourth << 24), true);
-    }
-    for (; at < length; at++) {
-      const unit = key.charCodeAt(at);
-      allUnits |= unit;
-      view.setUint8(at, unit);
-    }
-    return allUnits < 0x80 ? length : this.#encode(key);
+    let length: number;
+    if (typeof key === "string") length = this.#encode(key);
+    // Not `instanceof`: under Jest, arrays may come from another realm.
+    else if (types.isUint8Array(key)) length = this.#copy(key);
+    else throw new TypeError("a key must be a string, a Uint8Array or a prepared key");
+    padKey(this.#view, length);
+    return this.#key.point(this.#view, 0, length);
   }
 
   #encode(key: string): number {
@@ -105,21 +81,10 @@ export class KeyStage {
     return this.#bytes.write(key);
   }
 
-  #copyBytes(key: Uint8Array): number {
-    const { length } = key;
-    if (length === 0 || length > LOOP_BYTES_MAX) {
-      this.#reserve(length);
-      this.#bytes.set(key);
-      return length;
-    }
-    const view = this.#view;
-    let at = 0;
-    for (; at + 4 <= length; at += 4) {
-      const low = (key[at] as number) | ((key[at + 1] as number) << 8);
-      view.setInt32(at, low | ((key[at + 2] as number) << 16) | ((key[at + 3] as number) << 24), true);
-    }
-    for (; at < length; at++) view.setUint8(at, key[at] as number);
-    return length;
+  #copy(key: Uint8Array): number {
+    this.#reserve(key.length);
+    this.#bytes.set(key);
+    return key.length;
   }
 
   #reserve(length: number): void {
@@ -132,6 +97,48 @@ export class KeyStage {
     this.#bytes = Buffer.alloc(2 * length + SLACK_BYTES);
     this.#view = viewOf(this.#bytes);
   }
+}
+
+/** Copies a short key of bytes or ASCII, and its padding. Returns its length, or 0 for any other argument. */
+export function copyShortKey(key: unknown, view: DataView, offset: number): number {
+  if (typeof key === "string") return copyShortText(key, view, offset);
+  if (!(key instanceof Uint8Array) || key.length > SHORT_BYTES_MAX) return 0;
+  const { length } = key;
+  let at = 0;
+  for (; at + 4 <= length; at += 4) {
+    const low = (key[at] as number) | ((key[at + 1] as number) << 8);
+    view.setInt32(offset + at, low | ((key[at + 2] as number) << 16) | ((key[at + 3] as number) << 24), true);
+  }
+  for (; at < length; at++) view.setUint8(offset + at, key[at] as number);
+  padKey(view, offset + length);
+  return length;
+}
+
+function copyShortText(key: string, view: DataView, offset: number): number {
+  const { length } = key;
+  if (length > SHORT_BYTES_MAX) return 0;
+  let allUnits = 0;
+  let at = 0;
+  for (; at + 4 <= length; at += 4) {
+    const first = key.charCodeAt(at);
+    const second = key.charCodeAt(at + 1);
+    const third = key.charCodeAt(at + 2);
+    const fourth = key.charCodeAt(at + 3);
+    allUnits |= first | second | third | fourth;
+    view.setInt32(offset + at, first | (second << 8) | (third << 16) | (fourth << 24), true);
+  }
+  for (; at < length; at++) {
+    const unit = key.charCodeAt(at);
+    allUnits |= unit;
+    view.setUint8(offset + at, unit);
+  }
+  padKey(view, offset + length);
+  return allUnits < 0x80 ? length : 0;
+}
+
+function padKey(view: DataView, end: number): void {
+  view.setInt32(end, 0);
+  view.setInt32(end + 4, 0);
 }
 
 let slab = new DataView(new ArrayBuffer(0));

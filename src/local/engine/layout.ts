@@ -17,7 +17,7 @@ const FIRST_BLOCK_AT = 64;
  * A shared chunk ends with one use counter for each 32 bytes of its blocks. Readers update the counters without a lock, and a
  * delayed reader may do so after the block was reused. So the counters lie where no data is ever stored.
  */
-const USES_AT = FIRST_BLOCK_AT + BLOCKS_PER_CHUNK * BLOCK_BYTES;
+export const CHUNK_USES_AT = FIRST_BLOCK_AT + BLOCKS_PER_CHUNK * BLOCK_BYTES;
 
 /** An address has 31 bits: the number of a chunk, and an offset in units of 8 bytes. */
 const OFFSET_BITS = 18;
@@ -60,7 +60,7 @@ export function advance(address: number, bytes: number): number {
 
 /** The offset of the use counter of the shared record at `offset`. */
 export function usesOffsetOf(offset: number): number {
-  return USES_AT + (offset >>> 5);
+  return CHUNK_USES_AT + (offset >>> 5);
 }
 
 export function addressOfBlock(number: number): number {

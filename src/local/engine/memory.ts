@@ -1,32 +1,24 @@
 /**
- * One thread's views of the chunks of a store. A private store allocates a chunk when it first needs one of its blocks.
- * A shared store reserves all chunks when it is created, and the operating system provides a page when it is first
- * written. So a shared store grows without any thread having to learn of new memory.
+ * One thread's views of the chunks of a store. Either a chunk is allocated when one of its blocks is first needed, or all
+ * are reserved at once, and the operating system provides a page when it is first written. A shared store does the latter,
+ * so it grows without any thread having to learn of new memory.
  */
-import { BLOCKS_PER_CHUNK, CHUNK_BYTES, chunkOf, offsetOf } from "./layout.ts";
-
-/** 1 GiB. Node.js 20 limits the length of a buffer. */
-const CHUNKS_PER_RESERVATION = 512;
-
-export function reserveSharedMemory(blocks: number): SharedArrayBuffer[] {
-  const buffers: SharedArrayBuffer[] = [];
-  for (let left = Math.ceil(blocks / BLOCKS_PER_CHUNK); left > 0; left -= CHUNKS_PER_RESERVATION)
-    buffers.push(new SharedArrayBuffer(Math.min(left, CHUNKS_PER_RESERVATION) * CHUNK_BYTES));
-  return buffers;
-}
+import { CHUNK_BYTES, chunkOf, offsetOf } from "./layout.ts";
+import type { Storage } from "./storage.ts";
 
 export class Memory {
   readonly isShared: boolean;
+  readonly #isReserved: boolean;
   readonly #views: DataView[] = [];
   readonly #bytes: Uint8Array[] = [];
   readonly #buffers: ArrayBufferLike[] = [];
   readonly #offsets: number[] = [];
 
-  /** `reserved`: the buffers of a shared store, or none. */
-  constructor(reserved: readonly SharedArrayBuffer[]) {
-    this.isShared = reserved.length > 0;
-    for (const buffer of reserved)
-      for (let offset = 0; offset < buffer.byteLength; offset += CHUNK_BYTES) this.#add(buffer, offset);
+  constructor({ isShared, reserved }: Storage) {
+    this.isShared = isShared;
+    this.#isReserved = reserved.length > 0;
+    for (const { buffer, chunks } of reserved)
+      for (let chunk = 0; chunk < chunks; chunk++) this.#add(buffer, chunk * CHUNK_BYTES);
   }
 
   /** The chunk that contains an address. */
@@ -65,8 +57,9 @@ export class Memory {
     }
   }
 
-  /** Drops the chunks after that of `address`. Only for a private store that has no block in them. */
+  /** Drops the chunks after that of `address`. They must hold no block. Reserved ones stay. */
   trimAfter(address: number): void {
+    if (this.#isReserved) return;
     for (const list of [this.#views, this.#bytes, this.#buffers, this.#offsets])
       list.length = Math.min(list.length, chunkOf(address) + 1);
   }

@@ -12,7 +12,7 @@ import { BLOCK_HEADER_BYTES, Block, NONE, offsetOf } from "./layout.ts";
 import type { Memory } from "./memory.ts";
 import { HEADER_BYTES, keyLengthOf } from "./record.ts";
 
-const SLOTS = 8_192;
+export const SLOTS = 8_192;
 const SLOT_BYTES = 8;
 const RECORD_AT = 4;
 const PAGE_BYTES = SLOTS * SLOT_BYTES;

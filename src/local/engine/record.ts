@@ -13,12 +13,12 @@
 import { PAYLOAD_BYTES, padded } from "./layout.ts";
 
 export const HEADER_BYTES = 16;
-const FLAGS_AT = 2;
+export const FLAGS_AT = 2;
 const TYPE_SHIFT = 4;
 /** The use counter of a private store. That of a shared store lies at the end of the chunk. */
-export const USES_AT = 3;
-const LENGTH_AT = 4;
-const VERSION_AT = 8;
+export const RECORD_USES_AT = 3;
+export const LENGTH_AT = 4;
+export const VERSION_AT = 8;
 const EXPIRY_BYTES = 8;
 const CAPACITY_AT = 8;
 const EXTENT_COUNT_AT = 12;
@@ -30,8 +30,8 @@ export const EXTENDED = 2;
 export const ASCII = 4;
 export const EXPIRES = 8;
 
-/** The bits of the first word that a record with plain bytes inline does not have. */
-const NOT_PLAIN = (EXTENDED | (0xf << TYPE_SHIFT)) << 16;
+/** The bits of flags and type that a record with plain bytes inline does not have. */
+export const NOT_PLAIN = EXTENDED | (0xf << TYPE_SHIFT);
 
 /** What a key holds. The numbers are stored on disk. */
 export const ValueType = Object.freeze({ BYTES: 0, HASH: 1, LIST: 2, SET: 3, SORTED_SET: 4, SESSION: 5 });
@@ -44,7 +44,7 @@ export const NEVER = Number.POSITIVE_INFINITY;
  */
 export function plainValueOf(view: DataView, at: number): number {
   const head = view.getInt32(at, true);
-  if ((head & NOT_PLAIN) !== 0) return 0;
+  if (((head >>> 16) & NOT_PLAIN) !== 0) return 0;
   // The flag has the value of the field's size.
   return at + HEADER_BYTES + (((head & 0xffff) + 7) & ~7) + ((head >>> 16) & EXPIRES);
 }

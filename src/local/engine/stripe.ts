@@ -198,7 +198,7 @@ export class Stripe {
   }
 
   #counterOf(at: number): number {
-    return this.memory.isShared ? usesOffsetOf(at) : at + records.USES_AT;
+    return this.memory.isShared ? usesOffsetOf(at) : at + records.RECORD_USES_AT;
   }
 
   /** Overwrites a record in place if the value fits exactly. Returns whether it did. */

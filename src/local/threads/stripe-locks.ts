@@ -18,7 +18,7 @@ const SLEEP_MS_MIN = 1;
 const SLEEP_MS_MAX = 32;
 
 /** x86 keeps loads in order, and stores. Other processors need a fence between the lock word and plain accesses. */
-const NEEDS_FENCES = process.arch !== "x64" && process.arch !== "ia32";
+export const NEEDS_FENCES = process.arch !== "x64" && process.arch !== "ia32";
 const fenceWord = new Int32Array(new SharedArrayBuffer(4));
 
 /** JavaScript has no fence. Earlier accesses cannot pass an atomic store, nor later ones the atomic load behind it. */

@@ -33,6 +33,7 @@ export interface Row {
 }
 
 const { LocalStore, SharedStore } = product;
+const OPTIONS = { maxBytes: 2 ** 30 };
 const ROUND_OPERATIONS = 160_000;
 const WARM_UP_ROUNDS = 2;
 const LARGE_BYTES = 4_096;
@@ -65,7 +66,7 @@ function againstLru(
     unit: "ns",
     ...(isLarge ? { sizes: [100_000] } : {}),
     measure(keys, rounds) {
-      const [own, peer] = [ours(new LocalStore()), lru(keys)].map((cache) =>
+      const [own, peer] = [ours(new LocalStore(OPTIONS)), lru(keys)].map((cache) =>
         loop(filled(cache, keys, valueBytes), keys, valueBytes),
       );
       return compare(own, peer, rounds, isLarge ? ROUND_OPERATIONS / 4 : ROUND_OPERATIONS);
@@ -76,7 +77,7 @@ function againstLru(
 function text(prebuilt: boolean): Row["measure"] {
   return (keys, rounds) =>
     compare(
-      textGets(new LocalStore(), keys, prebuilt),
+      textGets(new LocalStore(OPTIONS), keys, prebuilt),
       textGets(new LRUCache({ max: keys }), keys, prebuilt),
       rounds,
     );
@@ -88,7 +89,7 @@ function quarter(eviction: "lru" | "lfu"): Row {
     unit: "ns",
     measure(keys, rounds) {
       const trace = zipfTrace(keys, 3 * keys + (WARM_UP_ROUNDS + rounds + 2) * ROUND_OPERATIONS);
-      const caches = [ours(new LocalStore({ maxEntries: keys / 4, eviction })), lru(keys / 4)];
+      const caches = [ours(new LocalStore({ ...OPTIONS, maxEntries: keys / 4, eviction })), lru(keys / 4)];
       const [own, peer] = caches.map((cache) => readThrough(cache, trace));
       for (const loop of [own, peer]) loop(3 * keys);
       const result = compare(own, peer, rounds);
@@ -147,7 +148,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
     against: "LocalStore",
     unit: "ns",
     measure(keys, rounds) {
-      const stores = [SharedStore.create({ maxBytes: 2 ** 30 }), new LocalStore()];
+      const stores = [SharedStore.create({ maxBytes: 2 ** 30 }), new LocalStore(OPTIONS)];
       const [own, peer] = stores.map((store) => mix(filled(ours(store), keys, 64), keys, 64, 5));
       return compare(own, peer, rounds);
     },
@@ -166,11 +167,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
     against: "lru-cache",
     unit: "bytes",
     measure(keys) {
-      const store = new LocalStore();
+      const store = new LocalStore(OPTIONS);
       filled(ours(store), keys, 64);
       const own = store.stats().memoryBytes / keys;
       const peer = bytesPerKey(keys, () => lru(keys));
-      const allocated = bytesPerKey(keys, () => ours(new LocalStore()));
+      const allocated = bytesPerKey(keys, () => ours(new LocalStore(OPTIONS)));
       return { ours: own, peer, ratio: peer / own, note: `growth of the process: ${allocated.toFixed(0)}` };
     },
   },

@@ -86,7 +86,11 @@ function plot(): Plot {
       line("getPacked", "packed batches of 16", "ours"),
     ],
     ["strings: ns per get", line("lru-cache", strings, "peer"), line("get", strings, "ours")],
-    ["shared: ns per get", line("lmdb-js", "shared get", "peer"), line("getInto", "shared get", "ours")],
+    [
+      "shared: ns per get",
+      line("lmdb-js", "shared get, fastest peer", "peer"),
+      line("getInto", "shared get, fastest peer", "ours"),
+    ],
   ] as const;
   return {
     title: "Embedded stores: processor time of a read (lower is better)",

@@ -171,6 +171,17 @@ test("a snapshot that is written in steps, while everything changes, loads exact
   expect(contentsOfStore(await open())).toEqual(contents);
 });
 
+test("a program that writes little in each run does not pile up logs", async () => {
+  for (let run = 0; run < 12; run++) {
+    const store = await open({ snapshotLogBytes: 1 });
+    if (run === 0) store.setMany(Array.from({ length: 20 }, (_, at) => [`key:${at}`, Buffer.alloc(10_000)]));
+    store.set("small", Buffer.alloc(run === 1 ? 200_000 : 1_000));
+    store.set("small", "");
+    store.close();
+  }
+  expect(readdirSync(directory).filter((name) => name.startsWith("log"))).toHaveLength(2);
+});
+
 test("keys expire while the store is closed, and a removed expiry stays removed", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
   const store = await open();

@@ -38,7 +38,8 @@ test.each([
   let started = 0;
   const isEnough = () => {
     const stats = store.stats();
-    const hasWorked = stats[counter] > amount(20, 500) && (counter === "evictions" || stats.indexBytes > indexBytes);
+    const hasWorked =
+      stats[counter] > amount(20, 500) && (counter === "evictions" || stats.indexBytes > indexBytes);
     return hasWorked && started >= amount(9, 150) && stats.repairs >= amount(2, 30);
   };
   const replaceWorkers = async () => {

@@ -20,7 +20,7 @@ import { type Loaded, load } from "./loading.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import { StoreDirectory } from "./store-directory.ts";
 
-/** Bytes of a running snapshot that are written for each byte of the log. */
+/** Bytes of a running snapshot that are written for each byte by which the log exceeds its limit. */
 const SNAPSHOT_PACE = 4;
 const BATCH_FRAME_BYTES = 64 * 1024 * 1024;
 
@@ -35,7 +35,7 @@ export class Persistence implements Journal {
   /** The generation and size of the newest complete snapshot. */
   #base: number;
   #snapshotBytes: number;
-  /** Bytes logged since the last snapshot began. */
+  /** Bytes logged since the newest complete snapshot began, or since the last attempt failed. */
   #logBytes: number;
   #syncTimer: NodeJS.Timeout | null = null;
   #syncDueMs = Number.POSITIVE_INFINITY;
@@ -109,11 +109,12 @@ export class Persistence implements Journal {
   endWrites(): void {
     if (this.#pending.payloadBytes === 0) return;
     this.#flush(true);
-    const isDue = this.#logBytes > this.#settings.snapshotLogBytes + this.#snapshotBytes;
-    if (this.#snapshot === null && !isDue) return;
+    // A store that is killed before each snapshot ends starts with a greater excess every time, so one does end.
+    const excessBytes = this.#logBytes - this.#settings.snapshotLogBytes - this.#snapshotBytes;
+    if (excessBytes <= 0) return;
     this.#inBackground(() => {
       if (this.#snapshot === null) this.#beginSnapshot();
-      while (this.#snapshot !== null && this.#snapshot.file.length < SNAPSHOT_PACE * this.#logBytes)
+      while (this.#snapshot !== null && this.#snapshot.file.length < SNAPSHOT_PACE * excessBytes)
         this.#stepSnapshot();
     });
   }
@@ -141,12 +142,14 @@ export class Persistence implements Journal {
   /** Releases everything, and then throws if acknowledged writes may not be durable. */
   close(): void {
     try {
-      this.#dropSnapshot();
       this.beginWrites();
+      // Otherwise a short-lived program would begin a snapshot in every run.
+      this.continueSnapshot(() => true);
       this.#syncAndMark();
     } finally {
       this.#cancelSyncTimer();
       try {
+        this.#dropSnapshot();
         this.#log.close();
       } finally {
         this.#directory.release();
@@ -208,8 +211,6 @@ export class Persistence implements Journal {
   }
 
   #beginSnapshot(): void {
-    // A failed attempt is repeated when the log has grown as much again.
-    this.#logBytes = 0;
     this.#sync();
     const generation = this.#log.generation + 1;
     const log = FrameFile.create(this.#directory.pathOf("log", generation), generation, this.#log.length);
@@ -243,6 +244,7 @@ export class Persistence implements Journal {
     const fallback = this.#base;
     this.#base = file.generation;
     this.#snapshotBytes = file.length;
+    this.#logBytes = this.#log.length;
     this.#directory.removeBefore(fallback);
   }
 
@@ -259,6 +261,7 @@ export class Persistence implements Journal {
     } catch (error) {
       const { message, code } = diskError(this.#directory.path, error, false);
       process.emitWarning(`a snapshot or sync of an embedded store failed: ${message}`, { code });
+      this.#logBytes = 0;
       this.#dropSnapshot();
     }
   }

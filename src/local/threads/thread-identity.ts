@@ -3,13 +3,13 @@
  * whether that holder still exists. Time plays no part: a slow or suspended thread is alive, and every doubt counts as
  * alive. No event loop is involved either, so the answer arrives even if the worker's parent is the thread that waits.
  *
- * - On Linux the identity is the kernel's thread id with some bits of its start time, and `/proc` is asked.
+ * - On Linux the identity is the kernel's thread id, and `/proc` is asked.
  * - Elsewhere it is the descriptor of an unlinked file, which Node.js closes when the worker has stopped running
  *   JavaScript. The size of the file tells it from a later file with the same descriptor.
  */
-import { closeSync, fstatSync, ftruncateSync, openSync, readFileSync, unlinkSync } from "node:fs";
+import { closeSync, fstatSync, ftruncateSync, openSync, readlinkSync, statSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { CremaError } from "../../base/errors.ts";
 import { errorCode } from "../../base/system-error.ts";
 
@@ -19,10 +19,6 @@ const MAIN_THREAD = 0;
 export const NO_THREAD = 2 ** 31 - 1;
 
 const BY_DESCRIPTOR = 1 << 30;
-/** Linux has at most 2^22 thread ids. */
-const TASK_BITS = 22;
-const START_TIME_MASK = 0xff;
-const START_TIME_FIELD = 19;
 const DESCRIPTOR_BITS = 20;
 const SERIAL_MASK = 0x3ff;
 const MARKER_BYTES_MIN = 1_237;
@@ -31,7 +27,7 @@ let own: number | undefined;
 
 /** Throws CREMA_STORE_UNWRITABLE if a worker has neither `/proc` nor a writable temporary directory. */
 export function currentThread(): number {
-  own ??= threadId() === 0 ? MAIN_THREAD : (taskIdentity("/proc/thread-self/stat") ?? descriptorIdentity());
+  own ??= threadId() === 0 ? MAIN_THREAD : (taskIdentity() ?? descriptorIdentity());
   return own;
 }
 
@@ -48,28 +44,22 @@ export function hasEnded(thread: number): boolean {
 
 function hasTaskEnded(thread: number): boolean {
   try {
-    return parseTask(readFileSync(`/proc/self/task/${thread % 2 ** TASK_BITS}/stat`, "latin1")) !== thread;
+    statSync(`/proc/self/task/${thread}`);
+    return false;
   } catch (error) {
-    const isMissing = errorCode(error) === "ENOENT" || errorCode(error) === "ESRCH";
     // All threads would be missing if `/proc` itself were.
-    return isMissing && taskIdentity("/proc/thread-self/stat") !== null;
+    return errorCode(error) === "ENOENT" && taskIdentity() !== null;
   }
 }
 
-function taskIdentity(path: string): number | null {
+/** The kernel's id of this thread, which has at most 22 bits, or null without `/proc`. */
+function taskIdentity(): number | null {
   try {
-    const identity = parseTask(readFileSync(path, "latin1"));
-    return identity % 2 ** TASK_BITS > 0 ? identity : null;
+    return Number(basename(readlinkSync("/proc/thread-self"))) || null;
   } catch (error) {
     if (errorCode(error) === undefined) throw error;
     return null;
   }
-}
-
-/** @see proc_pid_stat(5). The name in parentheses may contain any character. */
-function parseTask(stat: string): number {
-  const startTime = Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[START_TIME_FIELD]);
-  return ((startTime & START_TIME_MASK) << TASK_BITS) | Number.parseInt(stat, 10);
 }
 
 /** Opens this thread's marker file, which stays open until the thread ends. */

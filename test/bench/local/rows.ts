@@ -59,6 +59,7 @@ function compare(ourLoop: Loop, peerLoop: Loop, rounds: number, operations = ROU
 function againstLru(
   valueBytes: number,
   loop: (cache: ByteCache, keys: number, valueBytes: number) => Loop,
+  webAssembly = true,
 ): Row {
   const isLarge = valueBytes === LARGE_BYTES;
   return {
@@ -66,10 +67,22 @@ function againstLru(
     unit: "ns",
     ...(isLarge ? { sizes: [100_000] } : {}),
     measure(keys, rounds) {
-      const [own, peer] = [ours(new LocalStore(OPTIONS)), lru(keys)].map((cache) =>
+      const [own, peer] = [ours(new LocalStore({ ...OPTIONS, webAssembly })), lru(keys)].map((cache) =>
         loop(filled(cache, keys, valueBytes), keys, valueBytes),
       );
       return compare(own, peer, rounds, isLarge ? ROUND_OPERATIONS / 4 : ROUND_OPERATIONS);
+    },
+  };
+}
+
+function againstLmdb(method: "get" | "getBinaryFast", loop: typeof batches): Row {
+  return {
+    against: `lmdb-js ${method}`,
+    unit: "ns",
+    async measure(keys, rounds) {
+      const store = filled(ours(SharedStore.create(OPTIONS)), keys, 64);
+      const peer = await lmdb(new TemporaryDirectory().path, keys, method);
+      return compare(loop(store, keys, 64), gets(peer, keys, 64), rounds);
     },
   };
 }
@@ -102,15 +115,14 @@ function quarter(eviction: "lru" | "lfu"): Row {
 }
 
 /** The growth of heap and external memory after a full collection. */
-function bytesPerKey(keys: number, create: () => ByteCache): number {
+function lruBytesPerKey(keys: number): number {
   const used = (): number => {
     globalThis.gc?.();
     const { heapUsed, external } = process.memoryUsage();
     return heapUsed + external;
   };
-  const cache = create();
   const before = used();
-  filled(cache, keys, 64);
+  const cache = filled(lru(keys), keys, 64);
   const growth = used() - before;
   gets(cache, keys, 64)(1);
   return growth / keys;
@@ -132,23 +144,17 @@ export const ROWS: Readonly<Record<string, Row>> = {
   },
   "a quarter of the keys fit, LRU": quarter("lru"),
   "a quarter of the keys fit, LFU": quarter("lfu"),
-  "shared get": {
-    against: "lmdb-js",
-    unit: "ns",
-    async measure(keys, rounds) {
-      const store = filled(ours(SharedStore.create({ maxBytes: 2 ** 30 })), keys, 64);
-      return compare(
-        gets(store, keys, 64),
-        gets(await lmdb(new TemporaryDirectory().path, keys, 64), keys, 64),
-        rounds,
-      );
-    },
-  },
+  "get, without WebAssembly": againstLru(64, gets, false),
+  "set, without WebAssembly": againstLru(64, (cache, keys, bytes) => mix(cache, keys, bytes, 5), false),
+  "packed batches, without WebAssembly": againstLru(64, batches, false),
+  "shared get": againstLmdb("get", gets),
+  "shared get, fastest peer": againstLmdb("getBinaryFast", gets),
+  "shared batches, fastest peer": againstLmdb("getBinaryFast", batches),
   "shared set": {
     against: "LocalStore",
     unit: "ns",
     measure(keys, rounds) {
-      const stores = [SharedStore.create({ maxBytes: 2 ** 30 }), new LocalStore(OPTIONS)];
+      const stores = [SharedStore.create(OPTIONS), new LocalStore(OPTIONS)];
       const [own, peer] = stores.map((store) => mix(filled(ours(store), keys, 64), keys, 64, 5));
       return compare(own, peer, rounds);
     },
@@ -170,9 +176,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
       const store = new LocalStore(OPTIONS);
       filled(ours(store), keys, 64);
       const own = store.stats().memoryBytes / keys;
-      const peer = bytesPerKey(keys, () => lru(keys));
-      const allocated = bytesPerKey(keys, () => ours(new LocalStore(OPTIONS)));
-      return { ours: own, peer, ratio: peer / own, note: `growth of the process: ${allocated.toFixed(0)}` };
+      const peer = lruBytesPerKey(keys);
+      return { ours: own, peer, ratio: peer / own };
     },
   },
 };

@@ -38,15 +38,19 @@ export function lru(max: number): ByteCache {
   };
 }
 
-/** `getBinaryFast` is LMDB's fastest read: it copies the value to a reused buffer. */
-export async function lmdb(path: string, keys: number, valueBytes: number): Promise<Pick<ByteCache, "get">> {
+/** `get` allocates a buffer for each value. `getBinaryFast` copies it to a reused one, as `getInto` does. */
+export async function lmdb(
+  path: string,
+  keys: number,
+  method: "get" | "getBinaryFast",
+): Promise<Pick<ByteCache, "get">> {
   const { open } = await import("lmdb");
   const database = open({ path, encoding: "binary", keyEncoding: "binary", noSync: true });
-  const [key, value] = [keyBuffer(), Buffer.alloc(valueBytes, "v")];
+  const [key, value] = [keyBuffer(), Buffer.alloc(64, "v")];
   database.transactionSync(() => {
     for (let number = 0; number < keys; number++) database.putSync(numbered(key, number), value);
   });
-  return { get: (wanted) => database.getBinaryFast(wanted)?.length ?? -1 };
+  return { get: (wanted) => database[method](wanted)?.length ?? -1 };
 }
 
 export function filled(cache: ByteCache, keys: number, valueBytes: number): ByteCache {

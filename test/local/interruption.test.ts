@@ -5,7 +5,8 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { StripeState } from "../../src/local/engine/control.ts";
+import { Field, StripeState } from "../../src/local/engine/control.ts";
+import { NONE } from "../../src/local/engine/layout.ts";
 import { Memory } from "../../src/local/engine/memory.ts";
 import { SharedStore } from "../../src/local/index.ts";
 import { amount } from "../support/amount.ts";
@@ -147,6 +148,8 @@ test.each(Object.entries(CASES))(
           `cut after ${cut} accesses`,
         );
       // The store has lost no memory, and no ability to free some.
+      if (counter === "compactions")
+        assert.notEqual(store.core.engine.stripes[0].state.get(Field.SPARE), NONE);
       write(store);
     }
   },

@@ -115,6 +115,29 @@ test("threads lose no update of a counter or collection, and see only whole sess
   expect([all.length, new Set(all).size, all.includes(null)]).toEqual([4_500, 4_500, false]);
 });
 
+test("a reader that spends its time copying never sees half of an overwrite", async () => {
+  const store = SharedStore.create({ maxBytes: MIB });
+  const values = [1, 2].map((byte) => Buffer.alloc(60_000, byte));
+  store.set("key", values[0]);
+  // The pause leaves the reader time to begin, so that writes arrive in the middle of its copies.
+  const body = `
+    const values = [1, 2].map((byte) => Buffer.alloc(60000, byte));
+    const never = new Int32Array(new SharedArrayBuffer(4));
+    for (let step = 0; step < 1000; step++) store.set("key", values[step % 2]) && Atomics.wait(never, 0, 0, 0.05);
+    store.set("done", "");`;
+  const worker = run(store, body);
+  const exit = once(worker, "exit");
+  await once(worker, "online");
+  const target = Buffer.alloc(60_000);
+  let torn = 0;
+  for (let reads = 0; reads < 2_000_000 && !store.has("done"); reads++) {
+    store.getInto("key", target);
+    if (target[0] !== target[30_000] || target[0] !== target[59_999]) torn++;
+  }
+  await exit;
+  expect(torn).toBe(0);
+});
+
 /** Holds the only lock of the store until `gate` opens. */
 const HOLD_LOCK = `
   const { engine } = store.core;

@@ -24,7 +24,7 @@ const ALIGNMENT_MAX = 65_536;
 const BYTES_MAX = 2 ** 31 - 1;
 const OPTIONS = Object.freeze({ alignment: true, target: true });
 
-/** Receives the values of `getPacked`. Reusing one object avoids all allocation; each call replaces its contents. */
+/** Receives the values of `getPacked`. Reusing one object avoids allocating buffers; each call replaces its contents. */
 export class PackedValues implements Packed {
   /** Each value begins at a multiple of this. */
   readonly alignment: number;

@@ -4,13 +4,18 @@
  * each thread builds its own objects over the same buffer.
  */
 
-/** 32-bit fields of a stripe. The lock words have a cache line of their own. */
+/** 32-bit fields of a stripe. All that an overwrite changes lies in the first cache line, with the lock. */
 export const Field = Object.freeze({
   LOCK: 0,
   SEQUENCE: 1,
   HAS_WAITERS: 2,
   /** Bits of a hash that index the directory. */
   DEPTH: 3,
+  /** A block in reserve, so that a full store can still compact. Between compactions it holds the undo image. */
+  SPARE: 4,
+  /** The record that is being changed in place, or none. */
+  UNDO_RECORD: 5,
+  UNDO_BYTES: 6,
   ENTRIES: 16,
   BLOCKS: 17,
   PAGES: 18,
@@ -19,21 +24,16 @@ export const Field = Object.freeze({
   NEWEST: 21,
   /** The segment that takes new records, or none. */
   TAIL: 22,
-  /** A block in reserve, so that a full store can still compact. Between compactions it holds the undo image. */
-  SPARE: 23,
   /** Bytes of the oldest segment that eviction has passed. */
-  HAND: 24,
-  COMPACTION_CURSOR: 25,
-  EXPIRY_CURSOR: 26,
-  /** The record that is being changed in place, or none. */
-  UNDO_RECORD: 27,
-  UNDO_BYTES: 28,
-  IS_CLEARING: 29,
+  HAND: 23,
+  COMPACTION_CURSOR: 24,
+  EXPIRY_CURSOR: 25,
+  IS_CLEARING: 26,
 });
 
-/** Fields of a stripe that may exceed 32 bits. */
+/** Fields of a stripe that may exceed 32 bits. They are doubles in the same memory, so their indexes count 8 bytes. */
 export const Counter = Object.freeze({
-  VERSION: 16,
+  VERSION: 4,
   /** Bytes of all records in segments, dead ones included. */
   RECORD_BYTES: 17,
   DEAD_BYTES: 18,

@@ -1,71 +1,65 @@
 /**
- * One thread against two on a shared store, in elapsed time. Rounds are short, and only those count in which the threads
- * had their cores, so other load on the machine lengthens the run but does not change the result.
+ * One thread against two on a shared store, in elapsed time. The main thread times slices of about a millisecond, and adds
+ * what the worker did meanwhile. A slice of two threads counts only if the worker ran in each quarter of it, so that the
+ * result survives other load on the machine.
  */
 import { once } from "node:events";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import type { Result } from "./rows.ts";
 import { filled, mix, ours } from "./sides.ts";
-import { cpuNs, median, product } from "./workload.ts";
+import { median, product } from "./workload.ts";
 
-const ROUND_OPERATIONS = 40_000;
-const ROUNDS_MAX = 400;
-/** A round counts if its threads ran for this share of its time. */
-const RUNNING_SHARE_MIN = 0.85;
-const [STARTED, FINISHED] = [0, 1];
+const WARM_UP_OPERATIONS = 400_000;
+const QUARTER_OPERATIONS = 400;
+const WORKER_STEP_OPERATIONS = 20;
+const SLICES_PER_ROUND = 150;
+/** Words of a shared array, in different cache lines. */
+const [IS_RUNNING, PROGRESS] = [0, 32];
 
 export async function twoThreads(keys: number, setsOfFive: number, rounds: number): Promise<Result> {
   const store = product.SharedStore.create({ maxBytes: 2 ** 30 });
   const loop = mix(filled(ours(store), keys, 64), keys, 64, setsOfFive);
-  const turns = new Int32Array(new SharedArrayBuffer(8));
+  const words = new Int32Array(new SharedArrayBuffer(256));
   const worker = new Worker(new URL(import.meta.url), {
-    workerData: { handle: store.handle, keys, setsOfFive, turns },
+    workerData: { handle: store.handle, keys, setsOfFive, words },
   });
   await once(worker, "message");
-  loop(10 * ROUND_OPERATIONS);
-  const timed = (threads: number): number | null => {
-    const [startMs, startCpuNs] = [performance.now(), cpuNs()];
-    const finished = Atomics.load(turns, FINISHED);
-    if (threads === 2) signal(turns, STARTED);
-    loop(ROUND_OPERATIONS);
-    if (threads === 2) Atomics.wait(turns, FINISHED, finished);
+  loop(WARM_UP_OPERATIONS);
+
+  /** Nanoseconds per operation of both threads together, or null if the worker was not always in the expected state. */
+  const slice = (withWorker: boolean): number | null => {
+    const startMs = performance.now();
+    const counts = [Atomics.load(words, PROGRESS)];
+    while (counts.length <= 4) {
+      loop(QUARTER_OPERATIONS);
+      counts.push(Atomics.load(words, PROGRESS));
+    }
     const elapsedNs = (performance.now() - startMs) * 1e6;
-    return cpuNs() - startCpuNs < RUNNING_SHARE_MIN * threads * elapsedNs
-      ? null
-      : elapsedNs / (threads * ROUND_OPERATIONS);
+    const isValid = counts.every((count, at) => at === 0 || count > counts[at - 1] === withWorker);
+    return isValid ? elapsedNs / (4 * QUARTER_OPERATIONS + counts[4] - counts[0]) : null;
   };
   const [one, two]: number[][] = [[], []];
-  let attempts = 0;
-  for (; attempts < ROUNDS_MAX && Math.min(one.length, two.length) < 2 * rounds; attempts++)
-    for (const [threads, times] of [
-      [1, one],
-      [2, two],
-    ] as const) {
-      const time = timed(threads);
-      if (time !== null) times.push(time);
+  for (let round = 0; round < 4 * rounds; round++) {
+    const withWorker = round % 2 === 1;
+    Atomics.store(words, IS_RUNNING, Number(withWorker));
+    Atomics.notify(words, IS_RUNNING);
+    for (let left = SLICES_PER_ROUND; left > 0; left--) {
+      const time = slice(withWorker);
+      if (time !== null) (withWorker ? two : one).push(time);
     }
+  }
   await worker.terminate();
-  return {
-    ours: median(two),
-    peer: median(one),
-    ratio: median(one) / median(two),
-    note: `${two.length} of ${attempts} rounds count`,
-  };
-}
-
-function signal(turns: Int32Array, index: number): void {
-  Atomics.add(turns, index, 1);
-  Atomics.notify(turns, index);
+  const note = `${two.length} of ${2 * rounds * SLICES_PER_ROUND} slices count`;
+  return { ours: median(two), peer: median(one), ratio: median(one) / median(two), note };
 }
 
 if (!isMainThread) {
-  const { handle, keys, setsOfFive, turns } = workerData;
+  const { handle, keys, setsOfFive, words } = workerData;
   const loop = mix(ours(product.SharedStore.attach(handle)), keys, 64, setsOfFive, 2);
-  loop(10 * ROUND_OPERATIONS);
+  loop(WARM_UP_OPERATIONS);
   parentPort?.postMessage("ready");
-  for (let round = 0; ; round++) {
-    Atomics.wait(turns, STARTED, round);
-    loop(ROUND_OPERATIONS);
-    signal(turns, FINISHED);
+  for (;;) {
+    if (Atomics.load(words, IS_RUNNING) === 0) Atomics.wait(words, IS_RUNNING, 0);
+    Atomics.add(words, PROGRESS, loop(WORKER_STEP_OPERATIONS));
   }
 }

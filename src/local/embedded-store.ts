@@ -1,9 +1,10 @@
 /** The API that both embedded stores have. It checks arguments, and leaves memory and threads to the engine. */
+
 import { Buffer } from "node:buffer";
 import { types } from "node:util";
 import { CremaError } from "../base/errors.ts";
 import { checkOptions } from "../contracts/call-options.ts";
-import { checkArray } from "./batches.ts";
+import { checkArray, checkedInteger, checkStep } from "./arguments.ts";
 import type { CodecOptions } from "./codecs.ts";
 import { StoreHash } from "./collections/store-hash.ts";
 import { StoreList } from "./collections/store-list.ts";
@@ -22,8 +23,6 @@ import { ANY_VERSION, KEEP_EXPIRY, NO_ROOM, PRESENT, Write } from "./engine/writ
 import { binaryKeys, statsOf } from "./inspection.ts";
 import { GROUP_KEYS } from "./kernel/scratch.ts";
 import {
-  checkedInteger,
-  checkStep,
   expiryAfter,
   expiryOption,
   SET_OPTIONS,

@@ -1,6 +1,7 @@
 /** The options of embedded stores and of their calls. Unknown options are refused, so a misspelled limit is noticed. */
 import { type FsyncPolicy, parseFsync } from "../base/fsync-policy.ts";
 import { checkOptions } from "../contracts/call-options.ts";
+import { checkedInteger } from "./arguments.ts";
 import { BLOCKS_PER_STRIPE_MIN, type EngineSettings } from "./engine/engine.ts";
 import { blocksIn, MEMORY_BYTES_MAX } from "./engine/layout.ts";
 
@@ -189,13 +190,6 @@ function resolve(options: StoreOptions, part: Part | null, stripes: number, lock
   };
 }
 
-/** Throws `RangeError` unless `value` is an integer from `min` to `max`. */
-export function checkedInteger(name: string, value: number, min: number, max: number): number {
-  if (!Number.isInteger(value) || value < min || value > max)
-    throw new RangeError(`${name} must be an integer from ${min} to ${max}, got ${value}`);
-  return value;
-}
-
 /** The time at which a key expires; infinity for a `ttlMs` of 0. */
 export function expiryAfter(ttlMs: number): number {
   if (typeof ttlMs !== "number" || !(ttlMs >= 0 && ttlMs <= TTL_MS_MAX))
@@ -209,10 +203,4 @@ export function expiryOption(options: TtlOptions | undefined, fallback: number):
   checkOptions(options, TTL_OPTIONS);
   const { ttlMs } = options;
   return ttlMs === undefined ? fallback : expiryAfter(ttlMs);
-}
-
-/** Throws `RangeError` for what cannot be added to a counter. */
-export function checkStep(by: number | bigint): void {
-  if (typeof by === "bigint" ? BigInt.asIntN(64, by) !== by : !Number.isSafeInteger(by))
-    throw new RangeError(`by must be a safe integer or a bigint of 64 bits, got ${by}`);
 }

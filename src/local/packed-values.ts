@@ -1,7 +1,8 @@
 /** The result of a packed read: many values in one buffer. */
+
 import { types } from "node:util";
 import { checkOptions } from "../contracts/call-options.ts";
-import { checkedInteger } from "./options.ts";
+import { checkedInteger } from "./arguments.ts";
 
 /** Values that lie in one buffer. */
 export interface Packed {

@@ -1,8 +1,9 @@
 /** Divides keys among owner-local stores. Directories depend on the result, so it must never change. */
 
+import { checkedInteger } from "./arguments.ts";
 import { KeyStage } from "./engine/key.ts";
 import { KeyHash } from "./engine/key-hash.ts";
-import { checkedInteger, PARTS_MAX } from "./options.ts";
+import { PARTS_MAX } from "./options.ts";
 import type { StoreKey } from "./store-types.ts";
 
 /** A public seed, unrelated to the secret one of each store's index. */

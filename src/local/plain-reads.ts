@@ -4,13 +4,14 @@
  * A batch runs in groups whose keys are hashed and prefetched together, so that their cache misses overlap. Each key is
  * still read on its own: a batch is not atomic.
  */
-import { KeyGroup } from "./batches.ts";
+
 import type { Engine } from "./engine/engine.ts";
 import type { Key } from "./engine/key.ts";
 import { MISSING, type NoValue, readBytes, readInto, readText } from "./engine/operations.ts";
 import type { Stripe } from "./engine/stripe.ts";
 import { Target } from "./engine/target.ts";
 import { DECLINED } from "./kernel/scratch.ts";
+import { KeyGroup } from "./key-group.ts";
 import type { PackedValues } from "./packed-values.ts";
 import { type StoreCore, wrongType } from "./store-core.ts";
 import type { StoreKey } from "./store-types.ts";

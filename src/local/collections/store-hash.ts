@@ -1,8 +1,8 @@
 import { CremaError } from "../../base/errors.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
 import type { TextTable } from "../../store/collections/text-table.ts";
+import { checkStep } from "../arguments.ts";
 import type { CodecOptions } from "../codecs.ts";
-import { checkStep } from "../options.ts";
 import type { StoreCore } from "../store-core.ts";
 import type { StoreKey } from "../store-types.ts";
 import { binaryOf, textOf } from "../text.ts";

@@ -1,8 +1,8 @@
-import { checkArray } from "../batches.ts";
+import { checkArray, checkedInteger } from "../arguments.ts";
 import { MISSING } from "../engine/operations.ts";
 import { readValue, type Source } from "../engine/value-bytes.ts";
 import { KEEP_EXPIRY } from "../engine/write.ts";
-import { checkedInteger, expiryOption, type TtlOptions } from "../options.ts";
+import { expiryOption, type TtlOptions } from "../options.ts";
 import { type Packed, PackedValues } from "../packed-values.ts";
 import type { StoreCore } from "../store-core.ts";
 import type { StoreKey, StoreValue } from "../store-types.ts";

@@ -1,8 +1,8 @@
 import { checkOptions } from "../../contracts/call-options.ts";
 import { scoreText } from "../../store/collections/score-text.ts";
 import type { SortedSet } from "../../store/collections/sorted-set.ts";
+import { checkedInteger } from "../arguments.ts";
 import type { CodecOptions } from "../codecs.ts";
-import { checkedInteger } from "../options.ts";
 import type { StoreCore } from "../store-core.ts";
 import type { StoreKey } from "../store-types.ts";
 import { entry, Op, SORTED_SET_FORMAT } from "./member-log.ts";

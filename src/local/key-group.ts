@@ -23,7 +23,3 @@ export class KeyGroup {
     return count;
   }
 }
-
-export function checkArray(name: string, value: unknown): void {
-  if (!Array.isArray(value)) throw new TypeError(`${name} must be an array`);
-}

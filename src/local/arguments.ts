@@ -1,0 +1,18 @@
+/** Checks of arguments that several methods share. */
+
+/** Throws `RangeError` unless `value` is an integer from `min` to `max`. */
+export function checkedInteger(name: string, value: number, min: number, max: number): number {
+  if (!Number.isInteger(value) || value < min || value > max)
+    throw new RangeError(`${name} must be an integer from ${min} to ${max}, got ${value}`);
+  return value;
+}
+
+/** Throws `RangeError` for what cannot be added to a counter. */
+export function checkStep(by: number | bigint): void {
+  if (typeof by === "bigint" ? BigInt.asIntN(64, by) !== by : !Number.isSafeInteger(by))
+    throw new RangeError(`by must be a safe integer or a bigint of 64 bits, got ${by}`);
+}
+
+export function checkArray(name: string, value: unknown): void {
+  if (!Array.isArray(value)) throw new TypeError(`${name} must be an array`);
+}

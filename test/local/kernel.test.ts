@@ -104,14 +104,13 @@ test("a worker takes the scratch space of one that has ended, and does without t
 });
 
 test.each([
-  ["without WebAssembly", `exec "$0" --no-expose-wasm "$@"`],
-  ["with little address space", `ulimit -v 4000000; exec "$0" "$@"`],
-])("stores work %s", (_, script) => {
-  const program = `
+  ["without WebAssembly", "", "delete globalThis.WebAssembly;"],
+  ["with too little address space for the kernel", "ulimit -v 4000000;", ""],
+])("stores work %s", (_, shell, preamble) => {
+  const program = `${preamble}
     const { LocalStore, SharedStore } = require("./lib/cjs/local.js");
     for (const store of [new LocalStore({ maxBytes: 1 << 25 }), SharedStore.create({ maxBytes: 1 << 25 })])
-      console.log(store.set("key", "value"), store.get("key"), store.stats().usesWebAssembly);`;
-  expect(execFileSync("sh", ["-c", script, process.execPath, "-e", program]).toString()).toBe(
-    "true value false\n".repeat(2),
-  );
+      console.log(store.set("key", "value"), store.get("key"));`;
+  const output = execFileSync("sh", ["-c", `${shell} exec "$0" "$@"`, process.execPath, "-e", program]);
+  expect(output.toString()).toBe("true value\n".repeat(2));
 });

@@ -1,7 +1,7 @@
 /**
- * Resident memory and longest pauses of one node with Node.js' default heap. Needs a build, and Linux.
+ * Resident memory and longest pauses of one node with Node.js' default heap. Needs Linux.
  *
- *     node test/bench/process-memory/main.mjs SCENARIO [MILLIONS [VALUE_BYTES]]
+ *     npm run bench:memory -- SCENARIO [MILLIONS [VALUE_BYTES]]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";

@@ -26,8 +26,8 @@ import {
   OUTSIDE_HEAP_BYTES_MIN,
 } from "../memory-cost.ts";
 import { bytesOf, type StoredValue } from "../value-table.ts";
-import { ByteAccess } from "./byte-access.ts";
 import { BlockLoader, type EngineParts } from "./block-loader.ts";
+import { ByteAccess } from "./byte-access.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
 import { HashIndex } from "./hash-index.ts";
 import { type HashSeed, KeyHasher } from "./key-hasher.ts";

@@ -1,6 +1,6 @@
 /**
- * `npm run test:runtimes [major ...]`: runs the tests that depend on the runtime under each supported Node.js. The runtimes come from the
- * npm package `node` and are kept in node_modules/.cache.
+ * `npm run test:runtimes [major ...]`: runs the tests that depend on the runtime under each supported Node.js except the current one,
+ * which `npm test` covers. The runtimes come from the npm package `node` and are kept in node_modules/.cache.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -34,7 +34,8 @@ function runtimeOf(major) {
   return program;
 }
 
-const wanted = process.argv.length > 2 ? process.argv.slice(2) : SUPPORTED;
+const others = SUPPORTED.filter((major) => !process.version.startsWith(`v${major}.`));
+const wanted = process.argv.length > 2 ? process.argv.slice(2) : others;
 const unknown = wanted.find((major) => !/^\d+$/.test(major));
 if (unknown !== undefined) throw new Error(`name major versions of Node.js, such as 24, not '${unknown}'`);
 

@@ -39,9 +39,9 @@ import { NO_ROUND, RoundFences } from "./round-fences.ts";
 const KINDS: readonly RequestKind[] = ["write", "read", "local-read"];
 /** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */
 const TRACED = 0x80;
-/** Likewise: the round of its lane follows. This and the next need `SINCE.batchedRequests`. */
+/** Flag in the kind byte: the round number follows. Needs `SINCE.batchedRequests`. */
 const IN_ROUND = 0x40;
-/** Likewise: a count and so many requests follow, with consecutive numbers. */
+/** Flag in the kind byte: a count and that many requests follow, numbered consecutively. Needs `SINCE.batchedRequests`. */
 const BATCH = 0x20;
 /** Of W3C's `traceparent`. */
 const TRACE_BYTES_MAX = 64;

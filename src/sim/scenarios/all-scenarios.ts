@@ -10,6 +10,7 @@ import { eventualKeyspaces } from "./eventual-keyspaces.ts";
 import { failingEntry } from "./failing-entry.ts";
 import { freshFleet } from "./fresh-fleet.ts";
 import { lastMachines } from "./last-machines.ts";
+import { leaderReturns } from "./leader-returns.ts";
 import { lopsidedPartitions } from "./lopsided-partitions.ts";
 import { minorityPartition } from "./minority-partition.ts";
 import { movingMachines, resolverDown } from "./moving-machines.ts";
@@ -50,6 +51,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   loseSixOfNine,
   minorityPartition,
   lopsidedPartitions,
+  leaderReturns,
   clonedDisk,
   removedReturns,
   addressChange,

@@ -93,9 +93,8 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
         replace: "",
       },
     ],
-    world: "partitions",
-    options: { faults: ["pipelines", "drain", "join", "isolation", "pause"] },
-    caughtBy: ["pipelines"],
+    world: "leader-returns",
+    caughtBy: ["scenario"],
   },
   {
     name: "encoded-set-keeps-the-expiry",

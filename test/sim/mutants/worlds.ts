@@ -163,6 +163,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   },
   /** TTLs run while leaders, majorities and whole fleets are down. */
   downtime: { patience: 1, scenario: "downtime", options: {} },
+  /** Leadership moves away and back under a pipeline. */
+  "leader-returns": { patience: 1, scenario: "leader-returns", options: {} },
   /** Seed providers whose lists have nothing in common. */
   "disjoint-lists": { patience: 1, scenario: "disjoint-lists", options: {} },
   /** Seed providers whose lists share one node, which a partition may hide. */

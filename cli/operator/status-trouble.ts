@@ -4,7 +4,7 @@
 import type { ClusterStatus, GroupStatus, MemberStatus, MemberTroubleKind } from "../../src/index.ts";
 import { labelsOf } from "./node-labels.ts";
 
-/** What a shard has whose other replicas nobody can hold. */
+/** The state of a shard that has lost replicas, while no replacement is planned. */
 const COPIES = ["one copy", "two copies"];
 
 const TROUBLE_WORDS: Readonly<Record<MemberTroubleKind, string>> = {
@@ -29,9 +29,13 @@ export function memberState({ state, trouble }: MemberStatus): string {
 /** `ok`, or what is going on: no leader or nobody to elect one, a joint change, replicas on their way, too few of them. */
 export function groupState(group: GroupStatus, members: readonly MemberStatus[]): string {
   if (group.quarantined !== undefined) return "quarantined";
-  if (group.leader === null) return hasQuorum(group, members) ? "no leader" : "no quorum";
+  const { leader, voters, wanted } = group;
+  if (leader === null) return hasQuorum(group, members) ? "no leader" : "no quorum";
   if (group.joint) return "changing";
-  if (lacksOnlyTheDead(group, members)) return COPIES[group.voters.length - 1] ?? "few copies";
+  const gone = [...new Set([...voters, ...wanted])].filter((node) => isGone(node, members));
+  const isReplaced = wanted.some((node) => !voters.includes(node) && !gone.includes(node));
+  const copies = voters.filter((node) => !gone.includes(node)).length;
+  if (!isReplaced && copies < wanted.length) return COPIES[copies - 1] ?? "few copies";
   return group.learners.length === 0 && sameNodes(group.voters, group.wanted) ? "ok" : "moving";
 }
 
@@ -42,10 +46,18 @@ export interface Trouble {
   readonly text: string;
 }
 
+/** What a node is called, in place of the beginning of its id. */
+type NameOf = (nodeId: string) => string;
+
 /** The asked node's own problems first. Empty: the fleet is healthy. */
-export function troublesOf(status: ClusterStatus): readonly Trouble[] {
+export function troublesOf(status: ClusterStatus, nameOf?: NameOf): readonly Trouble[] {
   const own = (status.problems ?? []).map((text) => ({ state: "problem", text }));
-  return [...own, ...troubledMembers(status), ...quarantinedShards(status), ...troubledGroups(status)];
+  return [
+    ...own,
+    ...troubledMembers(status, nameOf),
+    ...quarantinedShards(status, nameOf),
+    ...troubledGroups(status),
+  ];
 }
 
 /** The same in sentences alone. */
@@ -58,12 +70,12 @@ export function memberTroubles(status: ClusterStatus): readonly string[] {
 }
 
 /** One sentence for each shard and log entry at which replicas are quarantined. */
-export function quarantinedShards(status: ClusterStatus): readonly Trouble[] {
+export function quarantinedShards(status: ClusterStatus, nameOf?: NameOf): readonly Trouble[] {
   const labels = labelsOf(status);
   return status.shards.flatMap(({ shard, quarantined = [] }) =>
     [...new Set(quarantined.map(({ index }) => index))].map((index) => {
       const replicas = quarantined.filter((replica) => replica.index === index);
-      const nodes = labels.all(replicas.map(({ nodeId }) => nodeId));
+      const nodes = replicas.map(({ nodeId }) => nameOf?.(nodeId) ?? labels.of(nodeId)).join(" ");
       const text = `shard ${shard} is quarantined at log entry ${index} on ${nodes} (${replicas[0]?.reason}); see 'crema recover'`;
       return { state: "quarantined", text };
     }),
@@ -71,11 +83,15 @@ export function quarantinedShards(status: ClusterStatus): readonly Trouble[] {
 }
 
 /** Members that are gone, or do not do their part. */
-function troubledMembers(status: ClusterStatus): readonly Trouble[] {
+function troubledMembers(status: ClusterStatus, nameOf?: NameOf): readonly Trouble[] {
   const labels = labelsOf(status);
   return status.members.flatMap((member) => {
     const { nodeId, name, address, state, trouble } = member;
-    const who = `${labels.of(nodeId)} at ${address}${name === "" || name === address ? "" : ` (${name})`}`;
+    const hasName = name !== "" && name !== address;
+    const who =
+      nameOf === undefined
+        ? `${labels.of(nodeId)} at ${address}${hasName ? ` (${name})` : ""}`
+        : `${nameOf(nodeId)}${hasName ? ` at ${address}` : ""}`;
     if (state === "dead") return { state, text: `${who} is dead` };
     if (state === "suspect") return { state, text: `${who} is not responding` };
     if (trouble === undefined || state === "left" || state === "draining") return [];
@@ -102,16 +118,9 @@ function isTrouble(groupState: string): boolean {
   return !["ok", "moving", "changing"].includes(groupState);
 }
 
-/** Whoever lives has a copy, and those that lack one are gone: there is nobody to make another one on. */
-function lacksOnlyTheDead({ voters, wanted }: GroupStatus, members: readonly MemberStatus[]): boolean {
-  const missing = wanted.filter((node) => !voters.includes(node));
-  return (
-    missing.length > 0 &&
-    missing.every((node) => {
-      const state = members.find(({ nodeId }) => nodeId === node)?.state;
-      return state === undefined || state === "dead" || state === "left";
-    })
-  );
+function isGone(node: string, members: readonly MemberStatus[]): boolean {
+  const state = members.find(({ nodeId }) => nodeId === node)?.state;
+  return state === undefined || state === "dead" || state === "left";
 }
 
 /** Whether a majority of the voters may answer: who is suspected may not. */

@@ -23,6 +23,8 @@ export interface LifecycleView {
   readonly leavesForGood: boolean;
 }
 
+export type PresumedState = "alive" | "suspect" | "dead";
+
 export interface Member {
   readonly nodeId: NodeId;
   /** This life of it. */
@@ -42,6 +44,8 @@ export interface Member {
   readonly log: (level: LogLevel, message: string) => void;
   /** The leader of `group` as far as this node knows. */
   leaderOf(group: GroupId): NodeId | null;
+  /** The state of a member that gossip does not know. @see UnheardMembers */
+  presumedState(member: NodeId): PresumedState;
   /** Resolves when `condition` holds; false when time ran out. */
   waitFor(condition: () => boolean, timeoutMs: number): Promise<boolean>;
 }

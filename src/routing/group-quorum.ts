@@ -14,7 +14,10 @@ import { isMember } from "../raft/configuration.ts";
 const SUSPECTED_FOR_MS = 1_000;
 
 /** The parts of a node that know which voters respond. */
-export type QuorumView = Pick<Member, "nodeId" | "clock" | "groups" | "control" | "gossip" | "links">;
+export type QuorumView = Pick<
+  Member,
+  "nodeId" | "clock" | "groups" | "control" | "gossip" | "links" | "presumedState"
+>;
 
 /** A group that can decide nothing: fewer than a majority of `voters` answer. */
 export interface QuorumLoss {
@@ -23,7 +26,7 @@ export interface QuorumLoss {
 }
 
 /**
- * null while a majority of the voters of `group` is alive, or may be: of whom nobody has heard yet is not given up. A replica
+ * null while a majority of the voters of `group` is alive, or may be: one that is unheard of is given up only after a while. A replica
  * here that follows a leader knows better than gossip: it would have missed one that has no majority.
  */
 export function quorumLoss(node: QuorumView, group: GroupId): QuorumLoss | null {
@@ -73,7 +76,8 @@ function votersOf(node: QuorumView, group: GroupId): readonly (readonly NodeId[]
 function mayAnswer(node: QuorumView, voter: NodeId): boolean {
   if (voter === node.nodeId) return true;
   const member = node.gossip.member(voter);
-  if (member === undefined || member.state === "alive") return true;
+  if (member === undefined) return node.presumedState(voter) !== "dead";
+  if (member.state === "alive") return true;
   if (member.state === "left") return false;
   // Who has spoken over a link since is there, though gossip has not heard it refute the suspicion yet.
   if ((node.links.lastHeardMs(voter) ?? Number.NEGATIVE_INFINITY) > member.stateChangedAtMs) return true;

@@ -1,6 +1,7 @@
 /**
  * Who leads which group, as far as a node knows: from its own replicas, from gossip, and from the answers of others.
  */
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import type { GroupId, NodeId, ShardId } from "../base/ids.ts";
 import type { Member } from "../contracts/member.ts";
 import { shardsOf } from "../placement/shard-map.ts";
@@ -11,6 +12,7 @@ import { pushPullIntervalMs } from "../swim/exchange-schedule.ts";
 import type { QuorumView } from "./group-quorum.ts";
 import { quorumLoss } from "./group-quorum.ts";
 import { LeaderGossip } from "./leader-gossip.ts";
+import { UnheardMembers } from "./unheard-members.ts";
 
 /** How often gossip is asked again who leads a group of which nobody is known to. */
 const RECALL_MS = 1_000;
@@ -19,12 +21,14 @@ const ASK_AFTER_MS = 3_000;
 
 export interface KnownLeadersDeps extends QuorumView, Pick<Member, "leaders"> {
   readonly shards: ShardService;
+  readonly version: VersionGate;
   routeChanged(group: GroupId): void;
 }
 
 export class KnownLeaders {
   /** What gossip tells. */
   readonly hints: LeaderGossip;
+  readonly unheard: UnheardMembers;
   readonly #node: KnownLeadersDeps;
   #recalledAtMs = 0;
   /** Since when some leader is missing, or others were asked; null: none is. */
@@ -32,6 +36,7 @@ export class KnownLeaders {
 
   constructor(node: KnownLeadersDeps) {
     this.#node = node;
+    this.unheard = new UnheardMembers(node);
     this.hints = new LeaderGossip(node.gossip, node.clock, node.nodeId);
   }
 
@@ -44,7 +49,7 @@ export class KnownLeaders {
 
   /**
    * The leader of `group` as far as this node knows. A voter believes its own replica, which notices when the leader is
-   * gone, unless it has heard of a later term; everybody else believes hints, but none that names a dead node.
+   * gone, unless it has heard of a later term; everybody else believes hints, but none that names a dead node or one that has resigned.
    */
   leaderOf(group: GroupId): NodeId | null {
     const replica = this.#node.groups.get(group);
@@ -54,7 +59,10 @@ export class KnownLeaders {
       if (replica.raft.term >= hint.term) return replica.raft.leader;
     }
     if (hint.leader === null || hint.leader === this.#node.nodeId) return null;
+    if (this.hints.hasResigned(group, hint.term)) return null;
     const state = this.#node.gossip.member(hint.leader)?.state;
+    // Gossip passes old hints on to a node that starts, but not the members that died before.
+    if (state === undefined) return this.#node.links.isUp(hint.leader) ? hint.leader : null;
     return state === "dead" || state === "left" ? null : hint.leader;
   }
 
@@ -82,9 +90,12 @@ export class KnownLeaders {
     const nowMs = this.#node.clock.nowMs();
     if (nowMs - this.#recalledAtMs < RECALL_MS) return;
     this.#recalledAtMs = nowMs;
+    this.unheard.look();
     let isMissing = false;
     for (const id of shardsOf(this.#node.control.map).allGroups) {
-      if (this.leaderOf(id) !== null || quorumLoss(this.#node, id) !== null) continue;
+      if (this.leaderOf(id) !== null) continue;
+      if (this.#node.version.allows(SINCE.resignations)) this.hints.resign(id);
+      if (quorumLoss(this.#node, id) !== null) continue;
       const hint = this.hints.recall(id);
       if (hint === null || !this.#node.leaders.learn(id, hint.leader, hint.term)) isMissing = true;
     }

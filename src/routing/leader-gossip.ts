@@ -11,12 +11,15 @@ import { readGroupId } from "../wire/id-codec.ts";
 
 const DEBOUNCE_MS = 200;
 const KEY_PREFIX = "leader/";
+const RESIGNED_PREFIX = "resigned/";
 
 export class LeaderGossip {
   readonly #gossip: Gossip;
   readonly #clock: Clock;
   readonly #self: NodeId;
   readonly #pending = new Map<GroupId, number>();
+  /** By group: the highest term whose leader has said that it no longer leads. */
+  readonly #resigned = new Map<GroupId, number>();
   #timer: Timer | null = null;
   counters = { hintsSent: 0, hintsReceived: 0 };
 
@@ -37,12 +40,29 @@ export class LeaderGossip {
     this.#pending.delete(group);
   }
 
+  /**
+   * To be called while this node knows no leader of `group`. If gossip still names this node, it announces that its term is over: nodes without
+   * a replica have no other way to learn that a living leader has lost its majority or was restarted.
+   */
+  resign(group: GroupId): void {
+    const hint = this.recall(group);
+    if (hint?.leader !== this.#self || this.hasResigned(group, hint.term)) return;
+    this.#resigned.set(group, hint.term);
+    this.#gossip.broadcast(`${RESIGNED_PREFIX}${group}`, this.#payload(group), hint.term);
+  }
+
+  /** Whether the leader of `term` is known to have stopped leading. No node leads again in the same term. */
+  hasResigned(group: GroupId, term: number): boolean {
+    return this.#resigned.size !== 0 && term <= (this.#resigned.get(group) ?? -1);
+  }
+
   /** Reads a broadcast; null when it is about something else. Throws `WireError` on damage. */
   read(
     key: string,
     version: number,
     payload: Uint8Array,
   ): { group: GroupId; leader: NodeId; term: number } | null {
+    if (key.startsWith(RESIGNED_PREFIX)) this.#resigned.set(readHint(version, payload).group, version);
     if (!key.startsWith(KEY_PREFIX)) return null;
     this.counters.hintsReceived++;
     return readHint(version, payload);
@@ -62,13 +82,17 @@ export class LeaderGossip {
   #flush(): void {
     this.#timer = null;
     for (const [group, term] of this.#pending) {
-      const writer = new ByteWriter(16);
-      writer.varint(group);
-      writer.nodeId(this.#self);
       this.counters.hintsSent++;
-      this.#gossip.broadcast(`${KEY_PREFIX}${group}`, writer.take(), term);
+      this.#gossip.broadcast(`${KEY_PREFIX}${group}`, this.#payload(group), term);
     }
     this.#pending.clear();
+  }
+
+  #payload(group: GroupId): Uint8Array {
+    const writer = new ByteWriter(16);
+    writer.varint(group);
+    writer.nodeId(this.#self);
+    return writer.take();
   }
 }
 

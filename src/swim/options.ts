@@ -93,7 +93,7 @@ export const LAN_OPTIONS: SwimOptions = Object.freeze({
   exchangeTimeoutMs: 10_000,
   leftRetentionMs: 120_000,
   membersMax: 4_096,
-  rumourKeysMax: 12_288,
+  rumourKeysMax: 16_384,
   exchangeRumourBytesMax: 512 * 1024,
   urgentProbesMax: 8,
   relaysMax: 256,

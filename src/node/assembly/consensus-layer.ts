@@ -8,6 +8,7 @@ import type { ControlPlaneParts } from "../../cluster/control-plane.ts";
 import { ControlPlane } from "../../cluster/control-plane.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../../cluster/control-situation.ts";
 import { LeaderTable } from "../../cluster/leader-table.ts";
+import type { PresumedState } from "../../contracts/member.ts";
 import { Gossip } from "../../host/gossip.ts";
 import { MultiRaft } from "../../host/multi-raft.ts";
 import type { MultiRaftEvents } from "../../host/multi-raft-events.ts";
@@ -32,6 +33,7 @@ export interface ConsensusLayer {
   readonly knownLeaders: KnownLeaders;
   /** The leader of `group` as far as this node knows. */
   leaderOf(group: GroupId): NodeId | null;
+  presumedState(member: NodeId): PresumedState;
 }
 
 export interface ConsensusListener {
@@ -71,6 +73,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const shards = resources.add(new ShardService(groups, clock, base.turns, version));
   const gossip = resources.add(createGossip(deps));
   const leaderOf = (group: GroupId): NodeId | null => knownLeaders.leaderOf(group);
+  const presumedState = (member: NodeId): PresumedState => knownLeaders.unheard.stateOf(member);
   const control = resources.add(
     new ControlPlane({
       identity,
@@ -113,10 +116,12 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       gossip,
       control,
       leaders,
+      presumedState,
+      version,
       routeChanged,
     }),
   );
-  return { groups, shards, gossip, control, leaders, knownLeaders, leaderOf };
+  return { groups, shards, gossip, control, leaders, knownLeaders, leaderOf, presumedState };
 }
 
 function createGroups({ base, ports, random, above }: ConsensusLayerDeps): MultiRaft {

@@ -143,7 +143,8 @@ export class ClusterView {
   }
 
   #stateOf(member: MapMember): MemberState {
-    const gossiped = this.#node.gossip.member(member.nodeId)?.state;
+    const gossiped =
+      this.#node.gossip.member(member.nodeId)?.state ?? this.#node.presumedState(member.nodeId);
     if (member.state === "dead" || gossiped === "dead") return "dead";
     if (gossiped === "left") return "left";
     if (member.state === "draining") return "draining";

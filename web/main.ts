@@ -3,10 +3,12 @@
  */
 import { draw } from "./dom/draw.ts";
 import { change, drawWith, type View } from "./picture.ts";
+import { loadDatabases } from "./views/databases.ts";
+import { measureMemory } from "./views/memory.ts";
 import { pageOf } from "./views/page.ts";
-import { watchEvents, watchHistory, watchStatus } from "./watching.ts";
+import { watchEvents, watchHistory, watchRecentEvents, watchStatus } from "./watching.ts";
 
-const VIEWS: readonly string[] = ["cluster", "load", "keys"] satisfies readonly View[];
+const VIEWS: readonly string[] = ["cluster", "load", "keys", "memory"] satisfies readonly View[];
 
 function isView(name: string): name is View {
   return VIEWS.includes(name);
@@ -17,6 +19,8 @@ function readAddress(): void {
   const [name = "", query = ""] = location.hash.slice(1).split("?");
   const before = new URLSearchParams(query).get("before");
   change({ view: isView(name) ? name : "cluster", ...(before === null ? {} : { before }) });
+  if (name === "keys" || name === "memory") void loadDatabases();
+  if (name === "memory") void measureMemory("");
   if (before !== null) history.replaceState(null, "", `#${name}`);
 }
 
@@ -36,3 +40,4 @@ readAddress();
 void watchStatus();
 void watchEvents();
 void watchHistory();
+void watchRecentEvents();

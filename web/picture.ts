@@ -2,15 +2,21 @@
  * What the page knows, and who is told when that changes.
  */
 
+import type { RecentEvents } from "../src/contracts/recorded-event.ts";
 import type { HistoryAnswer } from "../src/http/history-answer.ts";
-import type { KeyList, KeyValue } from "../src/http/key-answers.ts";
+import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/http/key-answers.ts";
 import type { ClusterStatus, RebalanceStatus } from "../src/index.ts";
 
-export type View = "cluster" | "load" | "keys";
+export type View = "cluster" | "load" | "keys" | "memory";
 
-export interface LoggedEvent {
-  readonly atMs: number;
+/** An edit of the shown key that is not saved yet. */
+export interface Edit {
+  /** The field, index or member; null for a string. */
+  readonly member: string | null;
+  /** The text that the edit began with. */
   readonly text: string;
+  readonly isSaving: boolean;
+  readonly failure: string | null;
 }
 
 /** Waits for a yes or no, or shows the end of an order. */
@@ -32,8 +38,10 @@ export interface Picture {
   readonly loadOf: string | null;
   /** Its last hour. */
   readonly load: HistoryAnswer | null;
-  /** The youngest first. */
-  readonly events: readonly LoggedEvent[];
+  /** null until the node has sent them. */
+  readonly events: RecentEvents | null;
+  /** Whether elections, moves and changes of readiness are listed too. */
+  readonly showsRoutine: boolean;
   /** The node does not answer. */
   readonly isLost: boolean;
   /** Why the node does not tell its status; null: it does. */
@@ -48,12 +56,18 @@ export interface Picture {
   readonly question: Question | null;
   /** How the last order went, for people. */
   readonly notice: { readonly text: string; readonly isFailure: boolean } | null;
+  readonly database: number;
+  readonly databases: DatabaseList;
   readonly match: string;
   readonly keys: KeyList | null;
   readonly key: KeyValue | null;
+  readonly edit: Edit | null;
   /** Why keys cannot be shown. */
   readonly keysRefused: string | null;
   readonly isSearching: boolean;
+  readonly memoryPrefix: string;
+  /** null while it is measured; a string: why it cannot be. */
+  readonly memory: MemoryUse | string | null;
 }
 
 const BEGINNING: Picture = {
@@ -63,7 +77,8 @@ const BEGINNING: Picture = {
   fleet: null,
   loadOf: null,
   load: null,
-  events: [],
+  events: null,
+  showsRoutine: false,
   isLost: false,
   refused: null,
   before: null,
@@ -72,11 +87,16 @@ const BEGINNING: Picture = {
   shard: 0,
   question: null,
   notice: null,
+  database: 0,
+  databases: [],
   match: "",
   keys: null,
   key: null,
+  edit: null,
   keysRefused: null,
   isSearching: false,
+  memoryPrefix: "",
+  memory: null,
 };
 
 let current = BEGINNING;

@@ -2,6 +2,9 @@
  * What to do about what is wrong, by the state of a member or a shard. `docs/guides/monitoring.md` has the long form.
  */
 
+const FEW_COPIES =
+  "Restart the missing machines. Otherwise spare machines take their replicas after --dead-grace; add one if there is none.";
+
 const REMEDIES: Readonly<Record<string, string>> = Object.freeze({
   dead:
     "Find the cause, then restart the node or start a new one. Its shards have new leaders, and its " +
@@ -20,9 +23,9 @@ const REMEDIES: Readonly<Record<string, string>> = Object.freeze({
   "no quorum": "Start or reconnect the missing machines. If they are permanently lost, use crema recover.",
   quarantined:
     "A log entry cannot be applied. Save the logs. If no healthy replica is available, use crema recover.",
-  "one copy": "Start more machines: each replica of a shard needs its own.",
-  "two copies": "Start another machine: each replica of a shard needs its own.",
-  "few copies": "Start another machine: each replica of a shard needs its own.",
+  "one copy": FEW_COPIES,
+  "two copies": FEW_COPIES,
+  "few copies": FEW_COPIES,
 });
 
 /** Of alarms that machines raise over their own figures: what it means, and what to do. */

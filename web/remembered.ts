@@ -15,15 +15,28 @@ export function remembered<Found>(
   };
 }
 
-export const labelsIn = remembered(labelsOf);
-
-/** What people call the machines: by their names, or as short as is clear. */
+/** What machines are called: by their names, else by their addresses. The beginning of the id distinguishes equal names. */
 export const namesIn = remembered((status) => {
+  const labels = labelsOf(status);
+  const plain = status.members.map(({ name, address }) => name || address);
   const names = new Map<string, string>(
-    status.members.flatMap(({ nodeId, name, address }) =>
-      name === "" || name === address ? [] : [[nodeId, name]],
-    ),
+    status.members.map(({ nodeId }, at) => {
+      const name = plain[at] ?? "";
+      return [
+        nodeId,
+        plain.indexOf(name) === plain.lastIndexOf(name) ? name : `${name} (${labels.of(nodeId)})`,
+      ];
+    }),
   );
-  return { of: (nodeId: string): string => names.get(nodeId) ?? labelsIn(status).of(nodeId) };
+  return {
+    of: (nodeId: string): string => names.get(nodeId) ?? `former member ${labels.of(nodeId)}`,
+    /** Replaces the node ids in `text`. `former`: names of nodes that may no longer be members. */
+    within: (text: string, former: Readonly<Record<string, string>> = {}): string =>
+      text.replace(/\b[0-9a-f]{16}\b/g, (id) => names.get(id) ?? former[id] ?? id),
+  };
 });
-export const troublesIn = remembered(troublesOf);
+
+export const troublesIn = remembered((status) => {
+  const names = namesIn(status);
+  return troublesOf(status, names.of).map(({ state, text }) => ({ state, text: names.within(text) }));
+});

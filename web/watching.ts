@@ -2,7 +2,6 @@
  * Keeps the picture true: asks again when something has happened and every few seconds, and finds another node when this one is lost.
  */
 import type { ClusterStatus } from "../src/index.ts";
-import { describeEvent } from "../src/node/logging/event-text.ts";
 import { followEvents, node, Refused, untilAnswered } from "./ask.ts";
 import { change, picture } from "./picture.ts";
 
@@ -14,13 +13,13 @@ const SOON_MS = 250;
 const PAUSE_PER_ANSWER = 4;
 const HISTORY_MS = 10_000;
 const RETRY_MS = 1_000;
-const EVENTS_KEPT_MAX = 200;
 /** Answers that may fail to come before the node counts as lost. */
 const FAILURES_MAX = 2;
 
 /** Ports of members when the page was opened; null: not heard of yet. */
 let known: ReadonlySet<string> | null = null;
 let hasNews = false;
+let hasNewEvents = false;
 let wake: () => void = () => {};
 
 /** Something has happened: the status is asked for soon. */
@@ -57,6 +56,19 @@ export async function watchHistory(): Promise<never> {
   }
 }
 
+/** Events of this node are fetched within a second, those of other nodes within ten. */
+export async function watchRecentEvents(): Promise<never> {
+  for (let dueMs = 0; ; await delay(BUSY_MS)) {
+    await untilSeen();
+    if (picture().view !== "cluster" || (!hasNewEvents && performance.now() < dueMs)) continue;
+    hasNewEvents = false;
+    const begunMs = performance.now();
+    await node.recentEvents().then((events) => change({ events }), leaveAsItWas);
+    dueMs = performance.now() + HISTORY_MS;
+    await delay((performance.now() - begunMs) * PAUSE_PER_ANSWER);
+  }
+}
+
 /** null: of the whole fleet. */
 export function showLoadOf(loadOf: string | null): void {
   change({ loadOf, load: null });
@@ -84,9 +96,8 @@ export async function watchEvents(): Promise<never> {
     const hiding = new AbortController();
     const onHidden = () => hiding.abort();
     document.addEventListener("visibilitychange", onHidden, { once: true });
-    const isRefused = await followEvents((event) => {
-      const entry = { atMs: Date.now(), text: describeEvent(event) };
-      change({ events: [entry, ...picture().events].slice(0, EVENTS_KEPT_MAX) });
+    const isRefused = await followEvents(() => {
+      hasNewEvents = true;
       lookSoon();
     }, hiding.signal).then(
       () => false,
@@ -136,7 +147,9 @@ async function lookForAnother(): Promise<void> {
     }),
   ).catch(() => null);
   if (found === null) return;
-  location.replace(`http://${found}/#${picture().view}?before=${encodeURIComponent(location.host)}`);
+  location.replace(
+    `${location.protocol}//${found}/#${picture().view}?before=${encodeURIComponent(location.host)}`,
+  );
   // The page ends here.
   await new Promise(() => undefined);
 }
@@ -156,7 +169,7 @@ function keepKnown(status: ClusterStatus): void {
   const others = othersIn(status).map(portOf);
   known ??= new Set(status.members.map(({ httpPort }) => String(httpPort)));
   const { view, question, member } = picture();
-  const isAtWork = view === "keys" || question !== null || member !== null;
+  const isAtWork = view === "keys" || view === "memory" || question !== null || member !== null;
   if (others.length > 0 && !others.some((port) => known?.has(port)) && !isAtWork) location.reload();
 }
 

@@ -4,7 +4,7 @@
 import type { GroupMove } from "../../src/index.ts";
 import type { NodeLabels } from "./node-labels.ts";
 
-export function stateText({ state, phase, to, learning }: GroupMove, labels: NodeLabels): string {
+export function stateText({ state, phase, to, learning }: GroupMove, labels: Pick<NodeLabels, "of">): string {
   switch (state) {
     case "stuck":
       return "no majority";

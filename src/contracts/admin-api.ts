@@ -11,6 +11,7 @@ import type { UpgradePlan } from "../cluster/upgrade.ts";
 import type { Feed, FeedOptions } from "./feed.ts";
 import type { NodeEvent } from "./node-events.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
+import type { RecentEvents } from "./recorded-event.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./status.ts";
 
 /** The settings that can change while a node runs. Changes last until the process ends. */
@@ -52,6 +53,8 @@ export interface AdminApi {
   metricsOf(member: NodeId, question: unknown): Promise<unknown>;
   /** Calls `listener` for every event from now on; returns how to stop. */
   onEvent(listener: (event: NodeEvent) => void): () => void;
+  /** The event history of the whole cluster. */
+  recentEvents(): Promise<RecentEvents>;
   /** Refused where what this node holds would be lost, unless `force` accepts that. */
   join(seeds: readonly Address[], force: boolean, by: string): Promise<void>;
   /**

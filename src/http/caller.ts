@@ -34,6 +34,17 @@ export class Caller {
     return this.#doubt === null && lackingRule(this.#user, right, parameter) === null;
   }
 
+  /** Whether their key patterns allow reading `key`, a binary string. */
+  mayRead(key: string): boolean {
+    return this.#doubt === null && this.#user.mayUse(key, "read");
+  }
+
+  /** Why {@link check} would refuse a signed-in user; null if it would not. */
+  refusalOf(right: RouteRight, parameter: string): string | null {
+    const rule = lackingRule(this.#user, right, parameter);
+    return rule === null ? null : notAllowed(this.#user.name, rule).message;
+  }
+
   /** Throws `HttpFailure` unless they may use a route that needs `right`. `parameter`: of the route, decoded. */
   check(right: RouteRight, parameter: string): void {
     if (right === "nothing") return;

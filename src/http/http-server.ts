@@ -36,7 +36,9 @@ import { dashboardRoutes } from "./routes/dashboard-routes.ts";
 import { eventualRoutes } from "./routes/eventual-routes.ts";
 import { healthRoutes } from "./routes/health-routes.ts";
 import { keyBrowserRoutes } from "./routes/key-browser.ts";
+import { keyEditorRoutes } from "./routes/key-editor.ts";
 import { keyRoutes } from "./routes/key-routes.ts";
+import { memoryRoutes } from "./routes/memory-routes.ts";
 
 export interface HttpServerOptions {
   readonly host: string;
@@ -175,5 +177,7 @@ export function allRoutes(services: HttpServices): readonly Route[] {
     ...debugRoutes(services),
     ...dashboardRoutes(services),
     ...keyBrowserRoutes(services),
+    ...keyEditorRoutes(services),
+    ...memoryRoutes(services),
   ];
 }

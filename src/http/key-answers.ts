@@ -1,5 +1,5 @@
 /**
- * What `GET /keys` and `GET /keys/<key>` answer, for the dashboard. No imports: a browser's program takes these words, too.
+ * What `GET /keys`, `GET /keys/<key>`, `GET /databases` and `GET /memory` answer, for the dashboard. No imports: a browser's program takes these words, too.
  */
 
 export interface ListedKey {
@@ -33,4 +33,30 @@ export interface KeyValue {
   readonly members: readonly (readonly string[])[];
   /** Whether there is more than is shown. */
   readonly isShortened: boolean;
+  /** For `If-Match`. It is read before the value, so it never is newer than what is shown. */
+  readonly version: number;
+  /** Why the user cannot edit or delete the key; null: they can. */
+  readonly editRefusal: string | null;
+  readonly deleteRefusal: string | null;
+  /** For each of `members`: whether it is shown as it is stored, so that it can be edited. */
+  readonly editable: readonly boolean[];
+}
+
+/** The databases that the user may select. */
+export type DatabaseList = readonly { readonly database: number; readonly keys: number }[];
+
+export interface PrefixUse {
+  readonly prefix: string;
+  readonly keys: number;
+  /** Of one replica, as the memory limit counts them. */
+  readonly bytes: number;
+}
+
+/** The keys under the requested prefix that the user may read. */
+export interface MemoryUse extends Omit<PrefixUse, "prefix"> {
+  /** The largest longer prefixes, in descending order. */
+  readonly prefixes: readonly PrefixUse[];
+  /** Whether the numbers are estimates from `sampledKeys` keys. */
+  readonly isSample: boolean;
+  readonly sampledKeys: number;
 }

@@ -68,8 +68,7 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     rebalance_paused: "1 while rebalancing is paused, otherwise 0.",
   },
   "Data and capacity": {
-    cache_hits_total:
-      "Reads that found their key in a local replica. Like all cache metrics, it drops when a replica moves away.",
+    cache_hits_total: "Reads that found their key in a local replica. Writes do not count.",
     cache_misses_total: "Reads that did not find their key in a local replica.",
     cache_expirations_total: "Keys removed from local replicas because their TTL ended.",
     cache_evictions_total:

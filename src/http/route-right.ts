@@ -26,7 +26,12 @@ type CommandRight =
   | "lrange"
   | "sscan"
   | "zrange"
-  | "xrange";
+  | "xrange"
+  | "hset"
+  | "lset"
+  | "zadd"
+  | "memory|usage"
+  | `select|${number}`;
 
 /** A rule that would let `user` use a route, if none does; null when they may. `parameter`: of the route, decoded. */
 export function lackingRule(user: User, right: RouteRight, parameter: string): string | null {

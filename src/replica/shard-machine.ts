@@ -44,6 +44,8 @@ export class ShardMachine implements StateMachine<Reply> {
   onChange: ((change: Change) => void) | null = null;
   /** Whether {@link onChange} has a use for changes now. Otherwise it may miss some, and the data of entries must never change. */
   isWatched: () => boolean = () => true;
+  /** @see CacheMachine.countsLoggedReads */
+  countsLoggedReads: () => boolean = () => true;
   /** As {@link onChange}, for what is no change. */
   onNote: ((key: string, note: KeyNote) => void) | null = null;
   /** The state was replaced by a snapshot: revisions may have jumped. */
@@ -118,6 +120,7 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#held.begin(data.length);
     const isWatched = this.isWatched();
     this.cache.isWatched = isWatched;
+    this.cache.countsLoggedReads = this.countsLoggedReads();
     const batch =
       this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data, !isWatched);
     this.#next = null;

@@ -31,6 +31,7 @@ import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
 import { switchExpiry } from "../replica/expiry-switch.ts";
 import { reloadReplicas } from "../replica/reload.ts";
 import { CurrentRequestApi } from "../routing/current-request-api.ts";
+import { EventHistory } from "./event-history.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { BY_PROGRAM, ORDERS, OrderLog } from "./order-log.ts";
 import { NodeRuntimeConfig } from "./runtime-config.ts";
@@ -63,6 +64,8 @@ export class RunningNode {
   /** The request to leave was made on this node, and is logged already. */
   #isToldToLeave = false;
   #failure: CremaError | null = null;
+  /** Of the current instance. */
+  #history: EventHistory;
 
   /** `resources` close in the reverse order: Redis connections before the instance, the HTTP server after it. */
   private constructor(world: World, first: ClusterNode, resources: CloseStack) {
@@ -105,6 +108,8 @@ export class RunningNode {
     this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes, SHARD_COMMANDS);
     this.#keyspaceEvents.flags = keyspaceFlags(first.options.keyspaceEvents) ?? "";
     this.#tuning = new NodeRuntimeConfig(first);
+    this.#history = new EventHistory(first);
+    world.events.add((event) => this.#history.record(event));
   }
 
   /** Resolves once the node is a member of a cluster. If it rejects, everything that it opened is closed. */
@@ -258,6 +263,7 @@ export class RunningNode {
     this.#shardApi.current = node.router;
     this.#messages.current = node.messages;
     this.#tuning.adopt(node);
+    this.#history = new EventHistory(node);
     this.#listen(node);
     this.#advertisePorts(node);
   }
@@ -312,6 +318,7 @@ export class RunningNode {
       metrics: () => this.node.metrics(),
       metricsOf: (member, question) => this.node.figures.ask(member, question),
       onEvent: (listener) => this.#world.events.add(listener),
+      recentEvents: () => this.#history.recent(),
       join: (seeds, force, by) => this.join(seeds, JOIN_TIMEOUT_MS, { force }, by),
       leave: (target, force, by) => this.#leaveByCommand(target ?? this.node.nodeId, { force }, by),
       recoveryPlan: () => this.node.control.recovery.plan(),

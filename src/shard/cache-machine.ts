@@ -66,6 +66,8 @@ export class CacheMachine {
   readonly steps = new EntrySteps();
   /** Whether {@link CacheMachine.onChange} has to hear of every change. Otherwise it may miss overwritten strings. */
   isWatched = true;
+  /** Whether reads in log entries (transactions, scripts) count as hits and misses here. All replicas run them, and only one should count. */
+  countsLoggedReads = true;
   readonly #sessionCommands: SessionCommands;
   #commandsChanging = 0;
 
@@ -125,6 +127,7 @@ export class CacheMachine {
       applied: shard.appliedIndex,
     });
     shard.appliedIndex = index;
+    const { hits, misses } = shard;
     if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;
     const replies = listFor<Reply | LateReply>(commands.length);
     shard.entryMeter.beginEntry(limits);
@@ -143,6 +146,10 @@ export class CacheMachine {
       shard.removeDroppedGuards();
     }
     sessionCommands.end();
+    if (!this.countsLoggedReads) {
+      shard.hits = hits;
+      shard.misses = misses;
+    }
     this.steps.end(shard.revision);
     shard.entryMeter.endEntry();
     this.#precomputations.forget();

@@ -151,6 +151,11 @@ export interface Keyspace {
 
   /** A cursor over the keys created after revision `after`. With a `database` above 0 it visits only that one; otherwise all. */
   cursor(after?: number, database?: number): KeyCursor;
+  /**
+   * Visits a few thousand keys at most, in an order that is independent of their names, ages and sizes, and differs between replicas. `position`
+   * is 0 or an earlier result. Returns the next position, 0 after the last key, and -1 if `visit` has returned false.
+   */
+  sample(position: number, visit: (key: string, entry: Entry) => boolean): number;
   snapshot(): KeyspaceSnapshot;
   /**
    * Adds the keys of an untrusted block, and returns the creation revision of the last one. They must be absent, and created after all other keys

@@ -58,9 +58,14 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "GET /",
       "GET /dashboard/<file>",
       "GET /dashboard/here",
+      "GET /events/recent",
       "GET /history",
+      "GET /databases",
       "GET /keys",
       "GET /keys/<key>",
+      "PUT /keys/<key>",
+      "DELETE /keys/<key>",
+      "GET /memory",
     ],
   });
 });

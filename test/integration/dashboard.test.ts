@@ -91,13 +91,28 @@ it.skipIf(!HAS_CHROMIUM)(
       WAIT_MS,
       async () => (await page.evaluate<string>("location.origin")) === bobsPage || null,
     );
-    await untilShown(page, `The node at ${ada.ready.http} was lost.`);
-    await untilShown(page, "ada) is dead");
+    await untilShown(page, `Lost the connection to the node at ${ada.ready.http}.`);
+    const death = `member ada at ${ada.ready.cluster} is dead`;
+    await untilShown(page, death);
     await untilShown(page, "16 of 16 shards led");
+
+    // A node that joins later has the history, also when no witness is left.
+    const late = await cluster.add({ host: HOST, name: "fay" });
+    await waitUntil(
+      "fay has the events",
+      WAIT_MS,
+      async () => (await late.httpText("/events/recent")).includes("member-died") || null,
+    );
+    await Promise.all(cluster.running.filter((node) => node !== late).map((node) => node.kill()));
+    await page.navigate(`http://${late.ready.http}/`);
+    await untilShown(page, death);
+    await untilShown(page, `member eve at ${eve.ready.cluster} left`);
+    await untilShown(page, "Problems");
+    expect((await page.text()).split(death)).toHaveLength(2);
   },
 );
 
-it.skipIf(!HAS_CHROMIUM)("finds keys, and shows markup in them as text", async () => {
+it.skipIf(!HAS_CHROMIUM)("finds, edits and deletes keys, and shows markup in them as text", async () => {
   const cluster = new TestCluster();
   const node = cluster.launch({ shards: "2" }, [], ["env", "CREMA_PASSWORD=sesame"]);
   const { http } = await node.untilReady();
@@ -118,6 +133,35 @@ it.skipIf(!HAS_CHROMIUM)("finds keys, and shows markup in them as text", async (
     0,
   ]);
   expect(page.errors).toEqual([]);
+
+  const stored = (init: RequestInit = {}) =>
+    fetch(`http://${http}/kv/${encodeURIComponent(key)}`, { headers, ...init });
+  const edit = async (text: string): Promise<void> => {
+    await page.click(".value button", "Edit");
+    await untilShown(page, "New value");
+    await page.evaluate(`document.querySelector('#edited').value = "${text}"`);
+    await page.click(".editor button", "Save");
+  };
+  await edit("first");
+  await untilShown(page, "string, 5 B, expires in");
+  await stored({ method: "PUT", body: "another client" });
+  await edit("second");
+  await untilShown(page, "Not saved: The key was changed");
+  expect(await page.evaluate("document.querySelector('#edited').value")).toBe("second");
+  await page.click(".value button", "Reload");
+  await untilShown(page, "another client");
+  await page.click(".value button", "Delete");
+  await untilShown(page, "cannot be undone");
+  expect((await stored()).status).toBe(200);
+  await page.click("dialog button", "Delete");
+  await untilShown(page, "Deleted");
+  expect((await stored()).status).toBe(404);
+
+  await fetch(`http://${http}/kv/user:1`, { method: "PUT", headers, body });
+  await page.evaluate("location.hash = '#memory'");
+  await untilShown(page, "user:");
+  await page.evaluate("database.value = 3; database.dispatchEvent(new Event('change'))");
+  await untilShown(page, "0 B in 0 keys");
 });
 
 // `npm run picture` draws it.

@@ -170,6 +170,10 @@ export class FakeDoor implements RequestApi, ChangeApi {
     }
   }
 
+  get machines(): readonly CacheMachine[] {
+    return this.#shards.map(({ machine }) => machine);
+  }
+
   follow(listener: ChangeListener, started: () => void): void {
     this.followers.add(listener);
     started();
@@ -433,6 +437,10 @@ export class FakeAdmin implements AdminApi {
     const tell = this.figures.get(member);
     if (tell === undefined) throw clusterError("CREMA_UNREACHABLE");
     return tell(question);
+  }
+
+  async recentEvents() {
+    return { events: [], silent: [] };
   }
 
   onEvent(listener: (event: NodeEvent) => void): () => void {

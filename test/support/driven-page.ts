@@ -51,8 +51,12 @@ export class DrivenPage {
     page.#sessionId = attached.sessionId;
     for (const domain of ["Page", "Runtime", "Log"]) await page.#order(`${domain}.enable`);
     if (looks !== undefined) await page.look(looks);
-    await page.#order("Page.navigate", { url });
+    await page.navigate(url);
     return page;
+  }
+
+  async navigate(url: string): Promise<void> {
+    await this.#order("Page.navigate", { url });
   }
 
   async look({ width, height, isDark }: Looks): Promise<void> {

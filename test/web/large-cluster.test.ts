@@ -36,7 +36,7 @@ it.skipIf(!HAS_CHROMIUM)(
       async () => (await page.text()).includes("Shard 4094 is led") || null,
     );
 
-    for (const view of ["load", "keys", "cluster"]) {
+    for (const view of ["load", "keys", "memory", "cluster"]) {
       await page.evaluate(`location.hash = "#${view}"`);
       for (const isDark of [true, false]) {
         await page.look({ ...looks, isDark });

@@ -42,5 +42,16 @@ export const query: fc.Arbitrary<Query> = fc.oneof(
     limits: fc.option(integer.map((hashMembers) => ({ ...ENCODING_LIMITS, hashMembers }))),
   }),
   fc.record({ type: fc.constant("random-key" as const), pick: fc.maxSafeNat() }),
+  fc.record({
+    type: fc.constant("uncounted" as const),
+    query: fc.record({ type: fc.constantFrom("get", "get-versioned", "length" as const), key }),
+  }),
+  fc.record({
+    type: fc.constant("key-sample" as const),
+    database: fc.nat(15),
+    prefix: key,
+    position: fc.maxSafeNat(),
+    count: fc.maxSafeNat(),
+  }),
   fc.constantFrom<Query>({ type: "count" }, { type: "stats" }),
 );

@@ -1,8 +1,10 @@
 /**
- * Curves over the last hour, now at the right edge.
+ * Curves over the last hour, with a value axis and a time axis.
  */
 import type { Series } from "../../src/http/history-answer.ts";
 import { type ElementData, html, svg } from "../dom/element.ts";
+import { axisTop } from "../scale.ts";
+import { bytes } from "./numbers.ts";
 
 export interface Curve {
   readonly meaning: string;
@@ -15,21 +17,25 @@ export interface ChartParts {
   readonly curves: readonly Curve[];
   /** Between two values. */
   readonly stepMs: number;
-  /** Of the scale. Default: the highest value. */
+  /** The time of the last value. */
+  readonly untilMs: number;
+  /** Of the scale. Default: a round number above the highest value. */
   readonly top?: number;
 }
 
 const [WIDTH, HEIGHT] = [360, 100];
 /** A young node has little to show. */
-const MINUTES_SHOWN = [5, 15, 60];
+const MINUTES_SHOWN = [4, 16, 60];
 
-export function chart({ title, unit, curves, stepMs, top }: ChartParts): ElementData {
+export function chart({ title, unit, curves, stepMs, untilMs, top }: ChartParts): ElementData {
   const measured = curves.flatMap(({ values }) => values.filter((value) => value !== null));
   const highest = Math.max(0, ...measured);
   const lastedMinutes = ((curves[0]?.values.length ?? 0) * stepMs) / 60_000;
   const minutes = MINUTES_SHOWN.find((each) => lastedMinutes <= each) ?? 60;
   const step = (WIDTH * stepMs) / (minutes * 60_000);
-  const scale = top ?? (highest || 1);
+  const scale = top ?? axisTop(highest, unit === bytes);
+  const timeAt = (part: number) =>
+    new Date((untilMs || Date.now()) - (1 - part) * minutes * 60_000).toTimeString().slice(0, 5);
   const told = curves.map(({ meaning, values }) => {
     const last = values.at(-1) ?? null;
     return `${meaning} ${last === null ? "–" : unit(last)}`;
@@ -43,6 +49,11 @@ export function chart({ title, unit, curves, stepMs, top }: ChartParts): Element
       html("strong", {}, title),
       html("span", {}, measured.length === 0 ? "no data" : `max ${unit(highest)}`),
     ),
+    html(
+      "div",
+      { class: "value-axis", "aria-hidden": "true" },
+      [1, 0.5, 0].map((part) => html("span", {}, unit(scale * part))),
+    ),
     svg(
       "svg",
       {
@@ -54,6 +65,7 @@ export function chart({ title, unit, curves, stepMs, top }: ChartParts): Element
       [0.25, 0.5, 0.75].map((part) =>
         svg("line", { class: "grid", x1: WIDTH * part, x2: WIDTH * part, y1: 0, y2: HEIGHT }),
       ),
+      [0, HEIGHT / 2].map((y) => svg("line", { class: "grid", x1: 0, x2: WIDTH, y1: y, y2: y })),
       curves.map(({ values }, at) =>
         svg("path", { class: `curve curve-${at}`, d: path(values, step, scale) }),
       ),
@@ -61,8 +73,7 @@ export function chart({ title, unit, curves, stepMs, top }: ChartParts): Element
     html(
       "div",
       { class: "axis", "aria-hidden": "true" },
-      html("span", {}, `${minutes} min ago`),
-      html("span", {}, "now"),
+      [0, 0.5, 1].map((part) => html("span", {}, timeAt(part))),
     ),
     html(
       "ul",
@@ -78,10 +89,10 @@ function path(values: Series, step: number, scale: number): string {
   for (const [at, value] of values.entries()) {
     if (value === null) continue;
     const x = WIDTH - (values.length - 1 - at) * step;
-    const y = HEIGHT - 2 - (value / scale) * (HEIGHT - 6);
+    const y = HEIGHT * (1 - value / scale);
     const isFirst = (values[at - 1] ?? null) === null;
     drawn += isFirst
-      ? `M${(x - step).toFixed(1)} ${y.toFixed(1)}H${x.toFixed(1)}`
+      ? `M${Math.max(0, x - step).toFixed(1)} ${y.toFixed(1)}H${x.toFixed(1)}`
       : `L${x.toFixed(1)} ${y.toFixed(1)}`;
   }
   return drawn;

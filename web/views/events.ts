@@ -1,24 +1,66 @@
 /**
- * What the node saw happen since the page was opened.
+ * The recent events of the whole cluster.
  */
+import { eventLevel } from "../../cli/event-level.ts";
+import type { RecordedEvent } from "../../src/contracts/recorded-event.ts";
+import type { ClusterStatus } from "../../src/index.ts";
+import { describeEvent } from "../../src/node/logging/event-text.ts";
 import { type Content, html } from "../dom/element.ts";
-import type { Picture } from "../picture.ts";
+import { change, type Picture } from "../picture.ts";
+import { namesIn } from "../remembered.ts";
 
-export function eventList({ events, status }: Picture): Content {
-  const names = new Map<string, string>(status?.members.map(({ nodeId, name }) => [nodeId, name]));
-  const named = (text: string) => text.replace(/\b[0-9a-f]{16}\b/g, (id) => names.get(id) || id);
+const LISTED_MAX = 300;
+/** One death causes dozens of these. */
+const ROUTINE: readonly string[] = ["leader-changed", "shard-moved", "ready", "not-ready", "seed-reachable"];
+/** These say the same whichever node has emitted them. */
+const OF_CLUSTER = /^(member-|leader-changed$|shard-moved$)/;
+
+export function eventList({ events, showsRoutine, status }: Picture): Content {
+  if (events === null || status === null) return null;
+  const listed = events.events.filter(({ event }) => showsRoutine || !ROUTINE.includes(event.type));
   return html(
     "section",
     { key: "events", "aria-labelledby": "events" },
-    html("h2", { id: "events" }, "Events"),
-    events.length === 0
-      ? html("p", { class: "quiet" }, "No events since this page was opened.")
+    html(
+      "div",
+      { class: "heading" },
+      html("h2", { id: "events" }, "Events"),
+      html(
+        "label",
+        {},
+        html("input", {
+          type: "checkbox",
+          checked: showsRoutine,
+          onchange: () => change({ showsRoutine: !showsRoutine }),
+        }),
+        " Include elections, moves and readiness",
+      ),
+    ),
+    events.silent.length > 0 &&
+      html(
+        "p",
+        { class: "quiet" },
+        `No events from: ${events.silent.map(namesIn(status).of).join(", ")} (not responding, or a release before 0.3.0)`,
+      ),
+    listed.length === 0
+      ? html("p", { class: "quiet" }, "No recent events.")
       : html(
           "ol",
           { class: "events scrolls", tabindex: 0, role: "region", "aria-label": "Events" },
-          events.map(({ atMs, text }) =>
-            html("li", {}, html("time", {}, new Date(atMs).toTimeString().slice(0, 8)), " ", named(text)),
-          ),
+          listed.slice(0, LISTED_MAX).map((record) => line(record, status)),
         ),
+  );
+}
+
+function line({ wallMs, nodeId, event, names }: RecordedEvent, status: ClusterStatus): Content {
+  const text = `${OF_CLUSTER.test(event.type) ? "" : `${nodeId}: `}${describeEvent(event)}`;
+  const time = new Date(wallMs);
+  const isToday = time.toDateString() === new Date().toDateString();
+  const day = isToday ? "" : `${time.toLocaleDateString("en", { month: "short", day: "numeric" })} `;
+  return html(
+    "li",
+    { class: eventLevel(event) },
+    html("time", { datetime: time.toISOString() }, day + time.toTimeString().slice(0, 8)),
+    html("span", {}, namesIn(status).within(text, names)),
   );
 }

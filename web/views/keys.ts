@@ -2,17 +2,28 @@
  * Looks for keys by a prefix or a pattern, and shows what they hold.
  */
 import type { ListedKey } from "../../src/http/key-answers.ts";
-import { node } from "../ask.ts";
+import { messageOf, node } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Picture, picture } from "../picture.ts";
+import { databaseSelector } from "./databases.ts";
+import { openKey } from "./key-changes.ts";
 import { duration, plain, share } from "./numbers.ts";
 import { shownValue } from "./value.ts";
 
-export function keyView({ match, keys, key, keysRefused, isSearching }: Picture): Content {
+/** Counts searches, so that only the newest one goes on. */
+let searches = 0;
+
+export function keyView(shown: Picture): Content {
+  const { match, keys, key, edit, keysRefused, isSearching } = shown;
   return html(
     "section",
     { key: "keys", "aria-labelledby": "keys" },
     html("h2", { id: "keys" }, "Keys"),
+    html(
+      "p",
+      { class: "actions" },
+      databaseSelector(shown, () => searchKeys(picture().match)),
+    ),
     html(
       "form",
       { role: "search", onsubmit: search },
@@ -28,7 +39,7 @@ export function keyView({ match, keys, key, keysRefused, isSearching }: Picture)
       html("button", {}, "Search"),
     ),
     keysRefused !== null && html("p", { class: "notice bad", role: "alert" }, keysRefused),
-    key !== null && shownValue(key),
+    key !== null && shownValue(key, edit),
     keys !== null && [
       keys.keys.length === 0 && keys.cursor === null && html("p", {}, "No such key."),
       keys.keys.length > 0 && listed(keys.keys),
@@ -36,7 +47,7 @@ export function keyView({ match, keys, key, keysRefused, isSearching }: Picture)
         "p",
         { class: "actions" },
         isSearching ? "Searching… " : "",
-        `${plain(keys.keys.length)} keys, ${share(keys.searched)} of the shards searched. `,
+        `${plain(keys.keys.length)} found, ${share(keys.searched)} of the shards searched. `,
         keys.cursor !== null && !isSearching && html("button", { onclick: more }, "More"),
       ),
     ],
@@ -48,9 +59,13 @@ function listed(keys: readonly ListedKey[]): Content {
     html(
       "tr",
       {},
-      html("td", {}, hasName ? html("button", { class: "link", onclick: () => void open(key) }, key) : key),
+      html(
+        "td",
+        {},
+        hasName ? html("button", { class: "link", onclick: () => void openKey(key) }, key) : key,
+      ),
       html("td", {}, type ?? "–"),
-      html("td", {}, type === null ? "–" : ttlMs === null ? "stays" : duration(ttlMs)),
+      html("td", {}, type === null ? "–" : ttlMs === null ? "no expiry" : duration(ttlMs)),
     );
   return html(
     "div",
@@ -75,8 +90,11 @@ function listed(keys: readonly ListedKey[]): Content {
 function search(event: SubmitEvent): void {
   event.preventDefault();
   if (!(event.target instanceof HTMLFormElement)) return;
-  const match = String(new FormData(event.target).get("match") ?? "");
-  change({ match, keys: null, key: null });
+  searchKeys(String(new FormData(event.target).get("match") ?? ""));
+}
+
+export function searchKeys(match: string): void {
+  change({ match, keys: null, key: null, edit: null });
   void ask("0.0");
 }
 
@@ -92,27 +110,19 @@ function more(): void {
 
 /** Asks on until there is something to show. A newer search takes the place of an older one. */
 async function ask(from: string): Promise<void> {
-  const { match } = picture();
+  const search = ++searches;
+  const { database, match } = picture();
   change({ isSearching: true, keysRefused: null });
   try {
     for (let cursor: string | null = from; cursor !== null; ) {
-      const found = await node.keys(patternOf(match), cursor);
-      if (picture().match !== match) return;
+      const found = await node.keys(database, patternOf(match), cursor);
+      if (search !== searches || database !== picture().database) break;
       const before = picture().keys?.keys ?? [];
       change({ keys: { ...found, keys: [...before, ...found.keys] } });
       cursor = found.keys.length > 0 ? null : found.cursor;
     }
   } catch (error) {
-    change({ keysRefused: error instanceof Error ? error.message : String(error) });
+    if (search === searches) change({ keysRefused: messageOf(error) });
   }
-  change({ isSearching: false });
-}
-
-async function open(key: string): Promise<void> {
-  try {
-    change({ key: await node.key(key), keysRefused: null });
-    document.querySelector("#value")?.scrollIntoView({ block: "nearest" });
-  } catch (error) {
-    change({ key: null, keysRefused: error instanceof Error ? error.message : String(error) });
-  }
+  if (search === searches) change({ isSearching: false });
 }

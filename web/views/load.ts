@@ -44,7 +44,11 @@ const CHARTS: readonly ChartPlan[] = [
     ],
   },
   { title: "Hit rate", unit: share, curves: [["hitRatio", "found"]], top: 1 },
-  { title: "Evicted keys per second", unit: plain, curves: [["evictions", "evicted"]] },
+  {
+    title: "Evicted keys per second",
+    unit: plain,
+    curves: [["evictions", "evicted, counted on each replica"]],
+  },
   {
     title: "Failed requests per second",
     unit: plain,
@@ -69,6 +73,36 @@ const OF_DISKS: readonly string[] = [
   "diskSyncMs",
 ] satisfies readonly (keyof HistorySeries)[];
 
+/** The last ten seconds of the whole cluster in one line. */
+export function clusterLoad({ fleet, status }: Picture): Content {
+  if (fleet === null || status === null) return null;
+  const figure = (title: string, name: keyof HistorySeries, unit: (value: number) => string): Content => {
+    const value = fleet.series[name].at(-1) ?? null;
+    return html(
+      "div",
+      {},
+      html("dt", {}, title),
+      html("dd", { class: "total" }, value === null ? "–" : unit(value)),
+    );
+  };
+  return html(
+    "section",
+    { key: "cluster-load", "aria-label": "Load of the whole cluster" },
+    html(
+      "dl",
+      { class: "totals" },
+      figure("Reads/s", "reads", plain),
+      figure("Writes/s", "writes", plain),
+      figure("Failed/s", "failures", plain),
+      figure("p99 latency", "latencyP99Ms", milliseconds),
+      figure("Hit rate", "hitRatio", share),
+      figure("Data, all replicas", "dataBytes", bytes),
+    ),
+    fleet.silent.length > 0 &&
+      html("p", { class: "quiet" }, `No metrics from: ${fleet.silent.map(namesIn(status).of).join(", ")}`),
+  );
+}
+
 export function loadView(picture: Picture): Content {
   const { fleet, loadOf, load, status } = picture;
   if (fleet === null || status === null)
@@ -80,7 +114,7 @@ export function loadView(picture: Picture): Content {
     html(
       "section",
       { key: "load", "aria-labelledby": "load" },
-      html("h2", { id: "load" }, `Last hour: ${loadOf === null ? "all machines" : names.of(loadOf)}`),
+      html("h2", { id: "load" }, `Last hour: ${loadOf === null ? "whole cluster" : names.of(loadOf)}`),
       html(
         "p",
         { class: "actions" },
@@ -88,7 +122,7 @@ export function loadView(picture: Picture): Content {
         html(
           "select",
           { id: "load-of", onchange: choose },
-          html("option", { value: "", selected: loadOf === null }, "all machines"),
+          html("option", { value: "", selected: loadOf === null }, "whole cluster"),
           status.members.map(({ nodeId }) =>
             html("option", { key: nodeId, value: nodeId, selected: nodeId === loadOf }, names.of(nodeId)),
           ),
@@ -115,9 +149,12 @@ function choose({ target }: Event): void {
   if (target instanceof HTMLSelectElement) showLoadOf(target.value === "" ? null : target.value);
 }
 
-function planned({ title, unit, curves, top }: ChartPlan, { series, stepMs }: HistoryAnswer): Content {
+function planned(
+  { title, unit, curves, top }: ChartPlan,
+  { series, stepMs, untilMs }: HistoryAnswer,
+): Content {
   const drawn = curves.map(([name, meaning]): Curve => ({ meaning, values: series[name] }));
-  return chart({ title, unit, curves: drawn, stepMs, ...(top === undefined ? {} : { top }) });
+  return chart({ title, unit, curves: drawn, stepMs, untilMs, ...(top === undefined ? {} : { top }) });
 }
 
 function machineLoads({ machines }: HistoryAnswer, nameOf: (nodeId: string) => string): Content {
@@ -129,7 +166,7 @@ function machineLoads({ machines }: HistoryAnswer, nameOf: (nodeId: string) => s
     html("h2", { id: "machine-loads" }, "Load per machine, last ten seconds"),
     table(
       "Busiest first",
-      ["Machine", "Requests/s", "p99 latency", "Memory", "Limit used", "Found"],
+      ["Machine", "Requests/s", "p99 latency", "Memory", "Limit used", "Hit rate"],
       machines.map(({ nodeId, requests, latencyP99Ms, processBytes, usedShare, hitRatio }) => [
         html("button", { class: "link", onclick: () => showLoadOf(nodeId) }, nameOf(nodeId)),
         plain(requests),

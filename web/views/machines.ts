@@ -7,7 +7,7 @@ import { node } from "../ask.ts";
 import { type Content, type ElementData, html } from "../dom/element.ts";
 import { colourOf } from "../leader-colours.ts";
 import { change, type Picture } from "../picture.ts";
-import { labelsIn, remembered } from "../remembered.ts";
+import { namesIn, remembered } from "../remembered.ts";
 import { httpAddress, showLoadOf } from "../watching.ts";
 
 /** More of a zone are shown in fewer words. */
@@ -21,7 +21,7 @@ interface Share {
 export function machines({ status, member }: Picture): Content {
   if (status === null) return null;
   const shares = sharesOf(status);
-  const labels = labelsIn(status);
+  const names = namesIn(status);
   const zones = new Map<string, MemberStatus[]>();
   for (const each of [...status.members].sort(byName))
     zones.set(each.zone, [...(zones.get(each.zone) ?? []), each]);
@@ -41,10 +41,10 @@ export function machines({ status, member }: Picture): Content {
         onblur: () => change({ pointedAt: null }),
       },
       html("span", { class: "swatch", "aria-hidden": "true" }),
-      html("strong", {}, nameOf(each) ?? labels.of(each.nodeId)),
+      html("strong", {}, names.of(each.nodeId)),
       html("span", { class: "state" }, memberState(each)),
       html("span", { class: "facts" }, `leaders ${leads} · replicas ${holds}`),
-      html("span", { class: "facts" }, `${labels.of(each.nodeId)} · ${each.release ?? "release unknown"}`),
+      html("span", { class: "facts" }, `${each.address} · ${each.release ?? "release unknown"}`),
     );
   };
   return html(
@@ -73,7 +73,7 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
   const found = status?.members.find(({ nodeId }) => nodeId === member);
   if (status === null || found === undefined) return [];
   const { leads, holds } = sharesOf(status).get(found.nodeId) ?? { leads: 0, holds: 0 };
-  const name = nameOf(found) ?? labelsIn(status).of(found.nodeId);
+  const name = namesIn(status).of(found.nodeId);
   const facts: readonly (readonly [string, Content])[] = [
     [
       "State",
@@ -109,7 +109,7 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
           found.state === "alive" &&
           html(
             "a",
-            { class: "button", href: `http://${httpAddress(found.address, found.httpPort)}/` },
+            { class: "button", href: `${location.protocol}//${httpAddress(found.address, found.httpPort)}/` },
             "Open dashboard",
           ),
         found.state === "alive" &&
@@ -165,11 +165,6 @@ const sharesOf = remembered((status): ReadonlyMap<string, Share> => {
 
 function byName(left: MemberStatus, right: MemberStatus): number {
   return left.name.localeCompare(right.name, "en", { numeric: true });
-}
-
-/** null: nobody gave it one. */
-function nameOf({ name, address }: MemberStatus): string | null {
-  return name === "" || name === address ? null : name;
 }
 
 function mood({ state, trouble }: MemberStatus): string {

@@ -2,22 +2,19 @@
  * The rebalancing: whether it runs, what is on its way and how far, and the switch that holds it.
  */
 import { stateText } from "../../cli/operator/move-text.ts";
-import { NodeLabels } from "../../cli/operator/node-labels.ts";
 import type { GroupMove, RebalanceStatus } from "../../src/index.ts";
 import { node } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Picture } from "../picture.ts";
+import { namesIn } from "../remembered.ts";
 
 const MOVES_LISTED_MAX = 32;
 
-export function rebalancing({ rebalance }: Picture): Content {
-  if (rebalance === null) return null;
+export function rebalancing({ rebalance, status }: Picture): Content {
+  if (rebalance === null || status === null) return null;
   const { paused, shards, moves, replicasToMove, leadersToMove } = rebalance;
   const total = Object.values(shards).reduce((sum, count) => sum + count, 0);
-  const labels = new NodeLabels([
-    ...rebalance.nodes.map(({ nodeId }) => nodeId),
-    ...moves.flatMap(({ from, to }) => [...from, ...to]),
-  ]);
+  const names = namesIn(status);
   return html(
     "section",
     { key: "rebalancing", "aria-labelledby": "rebalancing" },
@@ -54,7 +51,7 @@ export function rebalancing({ rebalance }: Picture): Content {
           html(
             "tbody",
             {},
-            moves.slice(0, MOVES_LISTED_MAX).map((move) => row(move, labels)),
+            moves.slice(0, MOVES_LISTED_MAX).map((move) => row(move, names.of)),
           ),
         ),
         moves.length > MOVES_LISTED_MAX && html("p", {}, `and ${moves.length - MOVES_LISTED_MAX} more`),
@@ -67,14 +64,14 @@ export function rebalancing({ rebalance }: Picture): Content {
   );
 }
 
-function row(move: GroupMove, labels: NodeLabels): Content {
+function row(move: GroupMove, nameOf: (nodeId: string) => string): Content {
   return html(
     "tr",
     { key: move.shard ?? "system" },
     html("td", {}, move.shard ?? "system"),
-    html("td", {}, labels.all(move.from)),
-    html("td", {}, labels.all(move.to)),
-    html("td", {}, stateText(move, labels)),
+    html("td", {}, move.from.map(nameOf).join(", ") || "–"),
+    html("td", {}, move.to.map(nameOf).join(", ") || "–"),
+    html("td", {}, stateText(move, { of: nameOf })),
   );
 }
 

@@ -3,11 +3,12 @@
  */
 import { type Content, type ElementData, html } from "../dom/element.ts";
 import { change, type Picture, type View } from "../picture.ts";
-import { labelsIn } from "../remembered.ts";
+import { namesIn } from "../remembered.ts";
 import { eventList } from "./events.ts";
 import { keyView } from "./keys.ts";
-import { loadView } from "./load.ts";
+import { clusterLoad, loadView } from "./load.ts";
 import { machines, memberDialog } from "./machines.ts";
+import { memoryView } from "./memory.ts";
 import { rebalancing } from "./moves.ts";
 import { questionDialog } from "./question.ts";
 import { shards } from "./shards.ts";
@@ -17,6 +18,7 @@ const NAMES: readonly (readonly [View, string])[] = [
   ["cluster", "Cluster"],
   ["load", "Load"],
   ["keys", "Keys"],
+  ["memory", "Memory"],
 ];
 
 export function pageOf(picture: Picture): readonly ElementData[] {
@@ -31,7 +33,7 @@ function headline({ status, isLost }: Picture): Content {
   if (status === null) return html("h1", {}, "Crema");
   const alive = status.members.filter(({ state }) => state === "alive").length;
   const led = status.shards.filter(({ leader }) => leader !== null).length;
-  const asked = isLost ? "last known state" : `as seen by ${labelsIn(status).of(status.nodeId)}`;
+  const asked = isLost ? "last known state" : `as seen by ${namesIn(status).of(status.nodeId)}`;
   return [
     html("h1", {}, "Crema ", html("small", {}, `cluster ${status.clusterId ?? "none yet"}`)),
     html(
@@ -70,7 +72,7 @@ function notices({ isLost, refused, before, notice }: Picture): Content {
         "p",
         { key: "before", class: "notice" },
         `Lost the connection to the node at ${before}. This page is now served by another node of the same cluster. `,
-        html("button", { onclick: () => change({ before: null }) }, "Healthy"),
+        html("button", { onclick: () => change({ before: null }) }, "Dismiss"),
       ),
     notice !== null &&
       html(
@@ -78,7 +80,7 @@ function notices({ isLost, refused, before, notice }: Picture): Content {
         { key: "notice", class: notice.isFailure ? "notice bad" : "notice" },
         notice.text,
         " ",
-        html("button", { onclick: () => change({ notice: null }) }, "Healthy"),
+        html("button", { onclick: () => change({ notice: null }) }, "Dismiss"),
       ),
   );
 }
@@ -86,10 +88,18 @@ function notices({ isLost, refused, before, notice }: Picture): Content {
 function content(picture: Picture): Content {
   switch (picture.view) {
     case "cluster":
-      return [machines(picture), shards(picture), rebalancing(picture), eventList(picture)];
+      return [
+        clusterLoad(picture),
+        machines(picture),
+        shards(picture),
+        eventList(picture),
+        rebalancing(picture),
+      ];
     case "load":
       return loadView(picture);
     case "keys":
       return keyView(picture);
+    case "memory":
+      return memoryView(picture);
   }
 }

@@ -8,12 +8,12 @@ import { lookSoon } from "../watching.ts";
 export function questionDialog({ title, text, yes, order }: Question): readonly ElementData[] {
   const close = () => change({ question: null });
   const agree = () => {
-    change({ question: null, notice: { text: `${title.replace("?", "")}: requested.`, isFailure: false } });
+    change({ question: null, notice: { text: `${title.slice(0, -1)}: requested.`, isFailure: false } });
     lookSoon();
     order().then(
       (done) => change({ notice: { text: String(done), isFailure: false } }),
       (error: Error) =>
-        change({ notice: { text: `${title.replace("?", "")}: ${error.message}`, isFailure: true } }),
+        change({ notice: { text: `${title.slice(0, -1)}: ${error.message}`, isFailure: true } }),
     );
   };
   return [

@@ -3,7 +3,8 @@
  */
 import type { KeyValue } from "../../src/http/key-answers.ts";
 import { type Content, html } from "../dom/element.ts";
-import { change } from "../picture.ts";
+import { change, type Edit } from "../picture.ts";
+import { askToDelete, beginEdit, editor, openKey } from "./key-changes.ts";
 import { bytes, duration, plain } from "./numbers.ts";
 import { table } from "./table.ts";
 
@@ -26,24 +27,52 @@ const KINDS: Readonly<Record<string, Kind>> = Object.freeze({
   stream: { called: ["entry", "entries"], titles: ["Entry", "Fields"], row: entry },
 });
 
-export function shownValue(value: KeyValue): Content {
-  const { key, type, ttlMs, text, members, isShortened } = value;
+export function shownValue(value: KeyValue, edit: Edit | null): Content {
+  const { key, type, ttlMs, text, members, isShortened, editable, editRefusal, deleteRefusal } = value;
   const kind = KINDS[type];
+  const editButton = ([first = "", second = ""]: readonly string[], at: number): Content => {
+    if (editable[at] !== true) return html("span", { class: "quiet" }, "binary or long");
+    const onclick = () => (type === "list" ? beginEdit(String(at), first) : beginEdit(first, second));
+    return html("button", { class: "link", onclick }, "Edit");
+  };
   return html(
     "article",
-    { class: "value", "aria-labelledby": "value" },
+    { key: `value ${key}`, class: "value", "aria-labelledby": "value" },
     html("h3", { id: "value", tabindex: -1 }, key),
     html(
       "p",
       { class: "quiet" },
-      `${type}, ${amountOf(value)}, ${ttlMs === null ? "stays" : `expires in ${duration(ttlMs)}`}`,
+      `${type}, ${amountOf(value)}, ${ttlMs === null ? "no expiry" : `expires in ${duration(ttlMs)}`}`,
     ),
-    text !== null && html("pre", { tabindex: 0 }, inLines(text)),
+    text !== null && edit === null && html("pre", { tabindex: 0 }, inLines(text)),
     kind !== undefined &&
       members.length > 0 &&
-      table(`The first ${kind.called[1]}`, kind.titles, members.map(kind.row)),
+      table(
+        `The first ${kind.called[1]}`,
+        editRefusal === null ? [...kind.titles, "Change"] : kind.titles,
+        members.map((member, at) => [
+          ...kind.row(member, at),
+          ...(editRefusal === null ? [editButton(member, at)] : []),
+        ]),
+      ),
     isShortened && html("p", { class: "quiet" }, "The value is truncated."),
-    html("p", { class: "actions" }, html("button", { onclick: () => change({ key: null }) }, "Close")),
+    edit !== null && editor(value, edit),
+    html(
+      "p",
+      { class: "actions" },
+      text !== null &&
+        edit === null &&
+        html("button", { disabled: editRefusal !== null, onclick: () => beginEdit(null, text) }, "Edit"),
+      html(
+        "button",
+        { class: "risky", disabled: deleteRefusal !== null, onclick: () => askToDelete(value) },
+        "Delete",
+      ),
+      html("button", { onclick: () => void openKey(key) }, "Reload"),
+      html("button", { onclick: () => change({ key: null, edit: null }) }, "Close"),
+    ),
+    editRefusal !== null && html("p", { class: "quiet" }, `Cannot edit: ${editRefusal}.`),
+    deleteRefusal !== null && html("p", { class: "quiet" }, `Cannot delete: ${deleteRefusal}.`),
   );
 }
 

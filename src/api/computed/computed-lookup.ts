@@ -49,7 +49,7 @@ export async function look<Value>(
   };
   const acceptsMiss = found === null && terms.nullTtlMs > 0;
   if (found?.isStale === false || !(readsGuard || acceptsMiss)) return { found, valueVersion, ...NO_GUARD };
-  const guard = await requests.lookUp(keys.guard, consistency);
+  const guard = await requests.inspect(keys.guard, consistency);
   if (guard === null) return { found, valueVersion, ...NO_GUARD };
   const isMiss = binaryFromBytes(guard.bytes) === MISSING;
   return {

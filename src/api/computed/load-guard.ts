@@ -39,7 +39,7 @@ export class ValueKeys {
 
   /** Whether a program of release 0.2.0 is loading the value. */
   async isLeased(): Promise<boolean> {
-    const lease = await this.#requests.lookUp(this.lease);
+    const lease = await this.#requests.inspect(this.lease);
     return lease !== null && binaryFromBytes(lease.bytes) !== GUARDED_LEASE;
   }
 }

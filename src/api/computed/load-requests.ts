@@ -2,6 +2,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { promisedReply, throwFaults } from "../../contracts/promised-reply.ts";
+import { uncounted } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { Consistency, ReplySink, TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 import { type StoredValue, storedOrNull } from "../cache-values.ts";
@@ -45,6 +46,12 @@ export class LoadRequests {
   async lookUp({ shard, key }: Located, consistency?: Consistency): Promise<StoredValue | null> {
     const reply = await this.read(shard, { type: "get-versioned", key }, consistency);
     return storedOrNull(reply);
+  }
+
+  /** As {@link lookUp} for a key of Crema's own, which is no cache hit or miss. */
+  async inspect({ shard, key }: Located, consistency?: Consistency): Promise<StoredValue | null> {
+    const query = uncounted(this.source.router, { type: "get-versioned", key });
+    return storedOrNull(await this.read(shard, query, consistency));
   }
 
   write(shard: ShardId, command: StepCommand): Promise<Reply> {

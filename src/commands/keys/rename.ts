@@ -1,6 +1,7 @@
 /** RENAME and RENAMENX: move a value with its expiry to another key. To another shard only a string moves. */
 
 import { NO_TTL } from "../../shard/log-op.ts";
+import { uncounted } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandSpec } from "../command-spec.ts";
@@ -91,12 +92,18 @@ function moveFar(context: CommandContext, { from, to, onlyIfAbsent, form }: Move
       );
     }
   };
-  shardApi.read(source, { type: "get-versioned", key: from }, "linearizable", timeoutMs, {
-    reply: (found) =>
-      shardApi.read(target, { type: "versions", keys: [to] }, "linearizable", timeoutMs, {
-        reply: (versions) => move(found, Number(replyArray(versions)[0])),
-        fail,
-      }),
-    fail,
-  });
+  shardApi.read(
+    source,
+    uncounted(shardApi, { type: "get-versioned", key: from }),
+    "linearizable",
+    timeoutMs,
+    {
+      reply: (found) =>
+        shardApi.read(target, { type: "versions", keys: [to] }, "linearizable", timeoutMs, {
+          reply: (versions) => move(found, Number(replyArray(versions)[0])),
+          fail,
+        }),
+      fail,
+    },
+  );
 }

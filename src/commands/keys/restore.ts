@@ -3,6 +3,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { DUMP_EXPANDED_BYTES_MAX } from "../../base/limits.ts";
 import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
+import { uncounted } from "../../shard/query.ts";
 import { type Restored, restoringFrom } from "../../shard/rdb/dump-payload.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { StoredValue } from "../../store/value-table.ts";
@@ -148,8 +149,14 @@ function lookFirst(context: CommandContext, { replaces }: RestoreOptions, step: 
     step();
     return;
   }
-  shardApi.read(shardApi.shardOf(key), { type: "exists", keys: [key] }, "linearizable", timeoutMs, {
-    reply: (count) => (count === 0 ? step() : context.refuse(BUSY_KEY)),
-    fail: (error) => context.fail(error),
-  });
+  shardApi.read(
+    shardApi.shardOf(key),
+    uncounted(shardApi, { type: "exists", keys: [key] }),
+    "linearizable",
+    timeoutMs,
+    {
+      reply: (count) => (count === 0 ? step() : context.refuse(BUSY_KEY)),
+      fail: (error) => context.fail(error),
+    },
+  );
 }

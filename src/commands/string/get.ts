@@ -2,6 +2,7 @@
 
 import { NO_TTL } from "../../shard/log-op.ts";
 import { getQuery } from "../../shard/queries/strings.ts";
+import { uncounted } from "../../shard/query.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
@@ -118,11 +119,17 @@ export const GETEX = defineCommand({
 function refuseIfPresent(context: CommandContext, text: string): void {
   const { shardApi, timeoutMs } = context;
   const key = context.arg(1);
-  shardApi.read(shardApi.shardOf(key), { type: "exists", keys: [key] }, "linearizable", timeoutMs, {
-    reply(count) {
-      if (count === 0) context.answer(bulkForm, null);
-      else context.refuse(text);
+  shardApi.read(
+    shardApi.shardOf(key),
+    uncounted(shardApi, { type: "exists", keys: [key] }),
+    "linearizable",
+    timeoutMs,
+    {
+      reply(count) {
+        if (count === 0) context.answer(bulkForm, null);
+        else context.refuse(text);
+      },
+      fail: (error) => context.fail(error),
     },
-    fail: (error) => context.fail(error),
-  });
+  );
 }

@@ -3,6 +3,7 @@
 import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { KEEP_TTL, NO_TTL } from "../../shard/log-op.ts";
 import { encodeSet } from "../../shard/ops/set.ts";
+import { uncounted } from "../../shard/query.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { writeUntil } from "../keys/absolute-expiry-write.ts";
@@ -134,8 +135,9 @@ function sendSet(
 function sendExpiredSet(context: CommandContext, options: SetOptions): void {
   const key = context.arg(1);
   if (options.condition === "if-absent") {
-    if (options.returnOld) context.readKey(key, { type: "get", key }, bulkForm);
-    else context.readKey(key, { type: "exists", keys: [key] }, okUnlessFoundForm);
+    if (options.returnOld) context.readKey(key, uncounted(context.shardApi, { type: "get", key }), bulkForm);
+    else
+      context.readKey(key, uncounted(context.shardApi, { type: "exists", keys: [key] }), okUnlessFoundForm);
   } else if (options.returnOld) {
     context.writeKey(key, { type: "get-delete", key }, bulkForm);
   } else {

@@ -1,5 +1,7 @@
 /** Commands on the length and parts of a string: STRLEN, GETRANGE, SUBSTR, SETRANGE and APPEND. */
+
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { uncounted } from "../../shard/query.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { NOT_AN_INTEGER, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from "../replies/error-text.ts";
@@ -75,7 +77,8 @@ export const SETRANGE = defineCommand({
     }
     const offset = clamped(given);
     if (offset < 0) context.refuse(OFFSET_OUT_OF_RANGE);
-    else if (value === "") context.readKey(key, { type: "length", key }, integerForm);
+    else if (value === "")
+      context.readKey(key, uncounted(context.shardApi, { type: "length", key }), integerForm);
     else if (offset + value.length > VALUE_BYTES_MAX) context.refuse(STRING_TOO_LONG);
     else context.writeKey(key, { type: "set-range", key, offset, value }, integerForm);
   },

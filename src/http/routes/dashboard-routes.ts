@@ -58,6 +58,12 @@ export function dashboardRoutes({ admin, history }: HttpServices): readonly Rout
     },
     {
       method: "GET",
+      path: "/events/recent",
+      right: "crema|status",
+      run: async () => ({ body: await admin.recentEvents() }),
+    },
+    {
+      method: "GET",
       path: "/history",
       right: "crema|status",
       run: async (request) => ({ body: await history.answer(request.query("of")) }),
@@ -86,11 +92,11 @@ async function packagedFile(name: string): Promise<Buffer> {
 
 /**
  * Everything comes from this node. Of others the page only finds out whether they are there: by their ports, because a policy cannot name
- * addresses of IPv6, nor members that come later.
+ * addresses of IPv6, nor members that come later. Without a scheme, that of the page applies.
  */
 export function contentPolicy(members: readonly MemberStatus[]): string {
   const ports = new Set(members.map(({ httpPort }) => httpPort).filter((port) => port !== 0));
-  const others = [...ports].slice(0, PORTS_MAX).map((port) => `http://*:${port}`);
+  const others = [...ports].slice(0, PORTS_MAX).map((port) => `*:${port}`);
   return [
     "default-src 'none'",
     "script-src 'self'",

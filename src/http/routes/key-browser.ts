@@ -2,9 +2,10 @@
  * Looks through the keys of the cluster, for people: some at a time, and of each value only the beginning.
  */
 import { inspect } from "node:util";
+import { SINCE } from "../../base/cluster-version.ts";
+import { nameIn } from "../../base/databases.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
@@ -14,7 +15,10 @@ import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
-import type { KeyList, KeyValue, ListedKey } from "../key-answers.ts";
+import type { DatabaseList, KeyList, KeyValue, ListedKey } from "../key-answers.ts";
+import { databaseIn, storedName } from "../key-location.ts";
+import { KeyRequests } from "../key-requests.ts";
+import { EDITED_BY } from "./key-editor.ts";
 
 /** Keys after which an answer is long enough. */
 const KEYS_WANTED = 100;
@@ -24,6 +28,9 @@ const QUESTIONS_MAX = 128;
 const TEXT_BYTES_MAX = 64 * 1024;
 const MEMBERS_SHOWN_MAX = 100;
 const MEMBER_BYTES_MAX = 1_024;
+
+const TOO_LARGE = `the value is larger than ${TEXT_BYTES_MAX / 1024} KiB`;
+const NOT_TEXT = "the value is binary or has control characters";
 
 /** By the kind of a value: the commands that tell its size and its first members, and how many texts each member is. */
 const COLLECTIONS = Object.freeze({
@@ -37,6 +44,12 @@ const COLLECTIONS = Object.freeze({
 export function keyBrowserRoutes(services: HttpServices): readonly Route[] {
   const browser = new KeyBrowser(services);
   return [
+    {
+      method: "GET",
+      path: "/databases",
+      right: "scan",
+      run: async (request) => ({ body: await browser.databases(request) }),
+    },
     {
       method: "GET",
       path: "/keys",
@@ -54,14 +67,17 @@ export function keyBrowserRoutes(services: HttpServices): readonly Route[] {
 
 class KeyBrowser {
   readonly #services: HttpServices;
+  readonly #keys: KeyRequests;
 
   constructor(services: HttpServices) {
     this.#services = services;
+    this.#keys = new KeyRequests(services);
   }
 
   /** Goes through the shards one after the other until it has enough keys, or has asked often enough. */
   async list(request: HttpRequest): Promise<KeyList> {
     const { shardMap } = this.#services.shardApi;
+    const database = databaseIn(request, this.#services.shardApi);
     const match = request.query("match") ?? "*";
     const pattern = match === "*" ? null : binaryFromText(match);
     const found: string[] = [];
@@ -70,61 +86,99 @@ class KeyBrowser {
     let position = startPosition;
     for (let asked = 0; asked < QUESTIONS_MAX && shard !== null && found.length < KEYS_WANTED; asked++) {
       const count = pattern === null ? KEYS_WANTED - found.length : LOOKED_AT_ONCE;
-      const reply = await this.#ask(shard, { type: "scan", position, count, pattern });
+      const query = { type: "scan", position, count, pattern } as const;
+      const reply = await this.#keys.readShard(
+        shard,
+        database === 0 ? query : { type: "of-database", database, query },
+      );
       const [next, keys] = replyArray(reply);
       found.push(...(replyArray(keys ?? []) as readonly string[]));
       position = replyNumber(next);
       if (position === 0) shard = shardMap.next(shard);
     }
     return {
-      keys: await Promise.all(found.map((key) => this.#listed(key, request))),
+      keys: await Promise.all(found.map((key) => this.#listed(key, database, request))),
       cursor: shard === null ? null : `${shard}.${position}`,
       searched: shard === null ? 1 : shard / shardMap.count,
     };
   }
 
-  async show({ parameter, caller }: HttpRequest): Promise<KeyValue> {
-    const key = binaryFromText(parameter);
-    const type = await this.#askKey(key, { type: "type-of", key });
-    const remainingMs = replyNumber(await this.#askKey(key, { type: "ttl", key }));
-    if (type === "none") throw new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
-    const facts = { key: parameter, type: String(type), ttlMs: remainingMs < 0 ? null : remainingMs };
+  /** The counts come from any replica, so they are there without a majority too. */
+  async databases({ caller }: HttpRequest): Promise<DatabaseList> {
+    const { shardApi } = this.#services;
+    const query: Query = { type: shardApi.allows(SINCE.databases) ? "key-counts" : "count" };
+    const replies = await Promise.all(
+      shardApi.shardMap.ids.map((shard) => this.#keys.readShard(shard, query, "local")),
+    );
+    const sums: number[] = [];
+    for (const reply of replies)
+      for (const [database, keys] of [reply].flat().entries())
+        sums[database] = (sums[database] ?? 0) + Number(keys);
+    return sums
+      .map((keys, database) => ({ database, keys }))
+      .filter(({ database }) => database === 0 || caller.may(`select|${database}`, ""));
+  }
+
+  async show(request: HttpRequest): Promise<KeyValue> {
+    const { parameter, caller } = request;
+    const key = storedName(request, this.#services.shardApi);
+    const version = await this.#keys.version(key);
+    const type = String(await this.#keys.read(key, { type: "type-of", key }));
+    const remainingMs = replyNumber(await this.#keys.read(key, { type: "ttl", key }));
+    if (version === null || type === "none") throw new HttpFailure(404, "KEY_NOT_FOUND", "no such key");
+    const command = EDITED_BY[type];
+    const facts = {
+      key: parameter,
+      type,
+      ttlMs: remainingMs < 0 ? null : remainingMs,
+      version,
+      editRefusal:
+        command === undefined ? `a ${type} cannot be edited here` : caller.refusalOf(command, parameter),
+      deleteRefusal: caller.refusalOf("del", parameter),
+      text: null,
+      members: [],
+      editable: [],
+    };
     if (type === "string") {
       caller.check("get", parameter);
-      const size = replyNumber(await this.#askKey(key, { type: "length", key }));
-      const range = { type: "get-range", key, first: 0, last: TEXT_BYTES_MAX - 1 } as const;
-      const text = shown(String(await this.#askKey(key, range)));
-      return { ...facts, size, text, members: [], isShortened: size > TEXT_BYTES_MAX };
+      const size = replyNumber(await this.#keys.inspect(key, { type: "length", key }));
+      const value = String(
+        await this.#keys.inspect(key, { type: "get-range", key, first: 0, last: TEXT_BYTES_MAX - 1 }),
+      );
+      const isShortened = size > TEXT_BYTES_MAX;
+      const editRefusal =
+        facts.editRefusal ?? (isShortened ? TOO_LARGE : isPlainText(value) ? null : NOT_TEXT);
+      return { ...facts, size, text: shown(value), isShortened, editRefusal };
     }
-    if (!isCollection(facts.type)) return { ...facts, size: 0, text: null, members: [], isShortened: true };
-    const kind = COLLECTIONS[facts.type];
+    if (!isCollection(type)) return { ...facts, size: 0, isShortened: true };
+    const kind = COLLECTIONS[type];
     caller.check(kind.read, parameter);
-    const size = replyNumber(await this.#askKey(key, { type: "call", args: [kind.size, key] }));
-    const reply = await this.#askKey(key, { type: "call", args: [kind.read, key, ...kind.args] });
+    const size = replyNumber(await this.#keys.inspect(key, { type: "call", args: [kind.size, key] }));
+    const reply = await this.#keys.inspect(key, { type: "call", args: [kind.read, key, ...kind.args] });
     const items = replyArray(kind.read.endsWith("scan") ? (replyArray(reply)[1] ?? null) : reply);
     const members = membersIn(items, kind.width).slice(0, MEMBERS_SHOWN_MAX);
-    return { ...facts, size, text: null, members, isShortened: size > members.length };
+    return {
+      ...facts,
+      size,
+      members: members.map((member) => member.map(shownMember)),
+      editable: members.map((member) =>
+        member.every((part) => part.length <= MEMBER_BYTES_MAX && isPlainText(part)),
+      ),
+      isShortened: size > members.length,
+    };
   }
 
-  async #listed(key: string, { caller }: HttpRequest): Promise<ListedKey> {
-    const text = textFromBinary(key);
-    const hasName = binaryFromText(text) === key;
+  async #listed(listed: string, database: number, { caller }: HttpRequest): Promise<ListedKey> {
+    const text = textFromBinary(listed);
+    const hasName = binaryFromText(text) === listed;
     const mayKnow = caller.may("type", text) && caller.may("ttl", text);
-    if (!mayKnow) return { key: shown(key), hasName, type: null, ttlMs: null };
+    if (!mayKnow) return { key: shown(listed), hasName, type: null, ttlMs: null };
+    const key = nameIn(database, listed);
     const [type, ttl] = await Promise.all([
-      this.#askKey(key, { type: "type-of", key }),
-      this.#askKey(key, { type: "ttl", key }),
+      this.#keys.read(key, { type: "type-of", key }),
+      this.#keys.read(key, { type: "ttl", key }),
     ]);
-    return { key: shown(key), hasName, type: String(type), ttlMs: Number(ttl) < 0 ? null : Number(ttl) };
-  }
-
-  #askKey(key: string, query: Query): Promise<Reply> {
-    return this.#ask(this.#services.shardApi.shardOf(key), query);
-  }
-
-  #ask(shard: ShardId, query: Query): Promise<Reply> {
-    const { shardApi, requestTimeoutMs } = this.#services;
-    return promisedReply((sink) => shardApi.read(shard, query, "linearizable", requestTimeoutMs, sink));
+    return { key: shown(listed), hasName, type: String(type), ttlMs: Number(ttl) < 0 ? null : Number(ttl) };
   }
 }
 
@@ -146,10 +200,18 @@ function membersIn(items: readonly Reply[], width: number): readonly (readonly s
 
 /** An entry of a stream is its id and its fields. */
 function texts(value: Reply): readonly string[] {
-  if (Array.isArray(value)) return value.flatMap(texts);
-  const text = String(value);
+  return Array.isArray(value) ? value.flatMap(texts) : [String(value)];
+}
+
+function shownMember(text: string): string {
   const more = text.length - MEMBER_BYTES_MAX;
-  return [more > 0 ? `${shown(text.slice(0, MEMBER_BYTES_MAX))}… (${more} more bytes)` : shown(text)];
+  return more > 0 ? `${shown(text.slice(0, MEMBER_BYTES_MAX))}… (${more} more bytes)` : shown(text);
+}
+
+/** Whether a browser's text field returns these bytes unchanged. It would turn a carriage return into a line feed. */
+function isPlainText(binary: string): boolean {
+  const text = shown(binary);
+  return binaryFromText(text) === binary && !/[^\P{Cc}\n\t]/u.test(text);
 }
 
 /** UTF-8 as text, what programs have packed as they would write it, and anything else with its bytes as `\xff`. */

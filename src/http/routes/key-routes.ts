@@ -6,9 +6,7 @@ import { CremaError } from "../../base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { replyArray } from "../../commands/replies/reply-forms.ts";
 import { knownShard } from "../../commands/shared/scatter-gather.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
-import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
-import type { Query } from "../../shard/query.ts";
+import { NO_TTL } from "../../shard/log-op.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { Consistency } from "../../shard/shard-api.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
@@ -17,6 +15,7 @@ import type { HttpRequest } from "../http-request.ts";
 import type { HttpAnswer, Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
 import { entityTag, KeyConditions, preconditionFailed } from "../key-conditions.ts";
+import { KeyRequests } from "../key-requests.ts";
 
 /** Response headers: the version that compare-and-set compares, and what remains of the time to live. */
 const VERSION_HEADER = "crema-version";
@@ -41,15 +40,17 @@ export function keyRoutes(services: HttpServices): readonly Route[] {
 
 class Values {
   readonly #services: HttpServices;
+  readonly #keys: KeyRequests;
 
   constructor(services: HttpServices) {
     this.#services = services;
+    this.#keys = new KeyRequests(services);
   }
 
   async get(request: HttpRequest): Promise<HttpAnswer> {
     const key = keyOf(request);
     const conditions = new KeyConditions(request.headers);
-    const found = await this.#read(key, { type: "get-versioned", key }, consistencyOf(request));
+    const found = await this.#keys.read(key, { type: "get-versioned", key }, consistencyOf(request));
     if (found === null) throw conditions.allow(null) ? keyNotFound() : preconditionFailed();
     const [value, version, remainingMs] = replyArray(found);
     if (value === null) throw new CremaError("CREMA_WRONG_TYPE", "the key holds a collection, not a string");
@@ -73,11 +74,11 @@ class Values {
     const deadlineMs = performance.now() + this.#services.requestTimeoutMs;
     for (;;) {
       const expected = await this.#expected(key, conditions);
-      const version = await this.#write(key, { ...set, ...conditionOf(expected) });
+      const version = await this.#keys.write(key, { ...set, ...conditionOf(expected) });
       if (version !== null) return stored(expected === "absent", version);
       // Another client came between. Without conditions that must stop nobody, and tells what the key was just now.
       if (conditions.isEmpty)
-        return stored(expected !== "absent", await this.#write(key, { ...set, condition: "always" }));
+        return stored(expected !== "absent", await this.#keys.write(key, { ...set, condition: "always" }));
       if (conditions.simple !== null) throw preconditionFailed();
       if (performance.now() > deadlineMs)
         throw new HttpFailure(409, "CONFLICT", "the key keeps being modified concurrently; try again");
@@ -87,9 +88,9 @@ class Values {
   async delete(request: HttpRequest): Promise<HttpAnswer> {
     const key = keyOf(request);
     const conditions = new KeyConditions(request.headers);
-    const version = conditions.isEmpty ? null : await this.#version(key);
+    const version = conditions.isEmpty ? null : await this.#keys.version(key);
     if (!conditions.allow(version)) throw preconditionFailed();
-    const removed = await this.#write(
+    const removed = await this.#keys.write(
       key,
       version === null
         ? { type: "delete", keys: [key] }
@@ -103,29 +104,12 @@ class Values {
   async #expected(key: string, conditions: KeyConditions): Promise<"absent" | "present" | number> {
     if (conditions.simple !== null) return conditions.simple;
     if (conditions.isEmpty) {
-      const found = await this.#read(key, { type: "exists", keys: [key] }, "linearizable");
-      return found === 0 ? "absent" : "present";
+      const found = await this.#keys.read(key, { type: "type-of", key });
+      return found === "none" ? "absent" : "present";
     }
-    const version = await this.#version(key);
+    const version = await this.#keys.version(key);
     if (!conditions.allow(version)) throw preconditionFailed();
     return version ?? "absent";
-  }
-
-  async #version(key: string): Promise<number | null> {
-    const found = await this.#read(key, { type: "get-versioned", key }, "linearizable");
-    return found === null ? null : Number(replyArray(found)[1]);
-  }
-
-  #read(key: string, query: Query, consistency: Consistency): Promise<Reply> {
-    const { shardApi, requestTimeoutMs } = this.#services;
-    return promisedReply((sink) =>
-      shardApi.read(shardApi.shardOf(key), query, consistency, requestTimeoutMs, sink),
-    );
-  }
-
-  #write(key: string, command: LogOp): Promise<Reply> {
-    const { shardApi, requestTimeoutMs } = this.#services;
-    return promisedReply((sink) => shardApi.write(shardApi.shardOf(key), command, requestTimeoutMs, sink));
   }
 }
 

@@ -115,6 +115,10 @@ function createShardMachine(node: NodeLayers, shard: ShardId): ShardMachine {
   });
   machine.onChange = (change) => watches.onLocalChange(shard, change);
   machine.isWatched = () => watches.isListening;
+  machine.countsLoggedReads = () => {
+    const replica = node.shards.group(shard);
+    return replica?.isLeader === true && !replica.isReplayingLeader;
+  };
   machine.onNote = (key, note) => watches.onLocalNote(shard, key, note);
   machine.onReplaced = () => watches.onReplicaChanged(shard);
   machine.onHolding = () => capacity.changed(shard, machine.cache);

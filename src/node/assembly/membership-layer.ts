@@ -13,6 +13,7 @@ import { OtherClusters } from "../membership/other-clusters.ts";
 import { ownStart, SeedlessStarts } from "../membership/seedless-starts.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { NodeSweep } from "../node-sweep.ts";
+import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
 import { MemberMetrics } from "../status/member-metrics.ts";
 import { MemberReleases } from "../status/member-releases.ts";
@@ -36,6 +37,7 @@ export interface MembershipLayer {
   readonly portWatch: PortWatch;
   readonly releases: MemberReleases;
   readonly figures: MemberMetrics;
+  readonly cacheCounters: CacheCounters;
   readonly moves: ShardMoves;
   readonly outages: OutageWatch;
   readonly view: ClusterView;
@@ -126,6 +128,7 @@ export function createMembershipLayer({
     portWatch,
     releases,
     figures: new MemberMetrics(nodeId, calls),
+    cacheCounters: new CacheCounters(node.groups),
     moves,
     outages,
     view: new ClusterView({ ...serving, releases, problems }, calls),

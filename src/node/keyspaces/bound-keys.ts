@@ -132,6 +132,7 @@ export class BoundKeys implements RequestApi {
 
   async #read(query: Query, wait: Wait): Promise<Reply> {
     const get = (key: string): Promise<string | null> => this.#keyspaces.get(this.#nameOf(key), key, wait);
+    if (query.type === "uncounted") return await this.#read(query.query, wait);
     if (query.type === "get") return await get(query.key);
     if (query.type === "get-many") return await Promise.all(query.keys.map(get));
     if (query.type !== "exists") return REFUSED;

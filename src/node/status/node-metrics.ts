@@ -14,12 +14,14 @@ import type { Router } from "../../routing/router.ts";
 import type { TurnWatch } from "../../scheduler/turn-watch.ts";
 import type { Bulk } from "../../transport/bulk.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
+import type { CacheCounters } from "./cache-counters.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { PortWatch } from "./port-watch.ts";
 import type { ShardMoves } from "./shard-moves.ts";
 
 /** Everything that counts something. */
 export interface MeteredNode extends Member {
+  readonly cacheCounters: CacheCounters;
   readonly quarantines: { readonly count: number };
   readonly router: Router;
   readonly forwarding: Forwarding;
@@ -94,35 +96,8 @@ function counters(node: MeteredNode): Record<string, number> {
     ...prefixed("link_", { ...links.counters }),
     ...prefixed("store_", node.storeCounters()),
     ...prefixed("swim_", gossip.swimCounters),
-    ...cacheCounters(node),
+    ...node.cacheCounters.read(),
   };
-}
-
-function cacheCounters(node: MeteredNode): Record<string, number> {
-  const sums = {
-    cache_hits_total: 0,
-    cache_misses_total: 0,
-    cache_expirations_total: 0,
-    cache_evictions_total: 0,
-    cache_idle_expirations_total: 0,
-    cache_commands_applied_total: 0,
-    cache_commands_changing_total: 0,
-    cache_commands_replayed_total: 0,
-  };
-  for (const group of node.groups.groups()) {
-    if (!(group.machine instanceof ShardMachine)) continue;
-    const { hits, misses, expirations, evictions, idleExpirations, ...commands } =
-      group.machine.cache.statistics;
-    sums.cache_hits_total += hits;
-    sums.cache_misses_total += misses;
-    sums.cache_expirations_total += expirations;
-    sums.cache_evictions_total += evictions;
-    sums.cache_idle_expirations_total += idleExpirations;
-    sums.cache_commands_applied_total += commands.commandsApplied;
-    sums.cache_commands_changing_total += commands.commandsChanging;
-    sums.cache_commands_replayed_total += commands.commandsReplayed;
-  }
-  return sums;
 }
 
 function gauges(node: MeteredNode): Record<string, number> {

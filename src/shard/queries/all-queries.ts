@@ -1,6 +1,7 @@
 /** All queries, one per line. `query-table.ts` derives the type `Query` and the look-ups from it. */
 export { callQuery } from "./call.ts";
 export { existsQuery, expiryQuery, ttlQuery, typeOfQuery } from "./key-info.ts";
+export { keySampleQuery } from "./key-sample.ts";
 export { countQuery, keyCountsQuery, keysQuery, randomKeyQuery, scanQuery, statsQuery } from "./keyspace.ts";
 export { lockNewsQuery, waitNewsQuery } from "./long-polls.ts";
 export { markedExistsQuery, markedGetManyQuery } from "./marked.ts";
@@ -9,4 +10,5 @@ export { ofDatabaseQuery } from "./of-database.ts";
 export { knownScriptsQuery, librariesQuery } from "./scripts.ts";
 export { getManyQuery, getQuery, getRangeQuery, getVersionedQuery, lengthQuery } from "./strings.ts";
 export { tagAgeQuery } from "./tag-age.ts";
+export { uncountedQuery } from "./uncounted.ts";
 export { versionsQuery } from "./versions.ts";

@@ -159,6 +159,18 @@ export class HashIndex {
     if (--page.count < MERGED_KEYS_MAX && page.depth > 0) this.#merge(page, hash);
   }
 
+  /**
+   * Visits the addresses in the page that holds the unsigned hash `from`, while `visit` returns true. Returns where the next page begins, 0 after
+   * the last one, and -1 if `visit` has ended the walk.
+   */
+  visitPage(from: number, visit: (address: number) => boolean): number {
+    const { slots, depth } = this.#pageOf(from);
+    for (let at = 1; at < slots.length; at += 2)
+      if (slots[at] !== NO_ADDRESS && !visit(slots[at] as number)) return -1;
+    const width = 2 ** (32 - depth);
+    return (from - (from % width) + width) % 2 ** 32;
+  }
+
   #pageOf(hash: number): Page {
     return this.#directory[this.#placeOf(hash)] as Page;
   }

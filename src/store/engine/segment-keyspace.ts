@@ -231,6 +231,14 @@ export class SegmentKeyspace implements Keyspace, Records {
     return new RecordCursor(this, this.#log, after, database);
   }
 
+  sample(position: number, visit: (key: string, entry: RecordEntry) => boolean): number {
+    return this.#index.visitPage(position, (address) => {
+      const segment = this.#pool.segmentOf(address);
+      const key = keyAt(segment, offsetOf(address));
+      return visit(key, new RecordEntry(this, key, segment, offsetOf(address)));
+    });
+  }
+
   snapshot(): KeyspaceSnapshot {
     const snapshots = this.#snapshots;
     const snapshot: SegmentSnapshot = new SegmentSnapshot(this, this.#parts(), this.#lastCreated, () =>

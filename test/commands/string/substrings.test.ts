@@ -26,7 +26,7 @@ test("SETRANGE overwrites and pads with zero bytes", async () => {
 test("SETRANGE of nothing changes nothing and is sent as a read", async () => {
   await use.ask("SET k abc");
   expect(await use.ask("SETRANGE k 10 ")).toBe(3);
-  expect(use.door.asked.at(-1)?.what).toEqual({ type: "length", key: "k" });
+  expect(use.door.asked.at(-1)?.what).toEqual({ type: "uncounted", query: { type: "length", key: "k" } });
 });
 
 test("SETRANGE refuses to make a value too large", async () => {

@@ -57,7 +57,7 @@ test("the page may load from its own node alone, and ask the ports of members wh
     member("x; script-src *:7946"),
   ]);
   expect(policy).toContain("default-src 'none'; script-src 'self'; style-src 'self'");
-  expect(policy).toContain("connect-src 'self' http://*:7980 http://*:7981;");
+  expect(policy).toContain("connect-src 'self' *:7980 *:7981;");
 });
 
 test("a page of another node learns that this one is there, if it knows the cluster, and nothing else", async () => {

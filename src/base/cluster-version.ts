@@ -6,7 +6,7 @@
  * |---|---|---|
  * | 1 | 0.1.0 | everything that is not named below |
  * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases; feeds for replicas of Redis |
- * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots |
+ * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -66,6 +66,8 @@ export const SINCE = Object.freeze({
   wallClockExpiry: 3,
   /** The commands in `shard/locks`, the query `lock-news`, and the locks and tokens in snapshots. */
   lockTable: 3,
+  /** The log operation `record-changes`, its record in snapshots, and the calls of consumers. */
+  changeStream: 3,
   /** Key blocks in snapshots and checkpoints. */
   keyBlocks: 3,
   /** Rights of a script's caller that name subcommands and turn on the check of key patterns. */

@@ -17,6 +17,7 @@ import {
   shardId,
 } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
+import { Changes, callChanges } from "../changes/stream/changes.ts";
 import { Watches } from "../changes/watches.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
@@ -67,6 +68,7 @@ export class ClusterClient {
   readonly cache: CacheApi;
   readonly router: Router;
   readonly watches: Watches;
+  readonly changes: Changes;
   readonly links: PeerLinks;
   readonly keyspaces: KeyspaceApi;
   readonly #version = new ClusterVersion();
@@ -124,6 +126,19 @@ export class ClusterClient {
     this.watches = this.#connections.add(
       new Watches({ ...surroundings, shardMap: () => this.router.shardMap }),
     );
+    this.changes = this.#connections.add(
+      new Changes(
+        {
+          clock,
+          version: this.#version,
+          replicas: surroundings.replicas,
+          cluster: () => this.#follower.map,
+          leaderOf: (shard) => this.#leaders.get(groupOfShard(shard)).leader,
+          ask: (node, request, timeoutMs) => callChanges(this.#calls, node, request, timeoutMs),
+        },
+        self.boot,
+      ),
+    );
     this.router = new Router(
       {
         ...surroundings,
@@ -177,6 +192,7 @@ export class ClusterClient {
     this.#follower.close();
     this.router.bar(reason.message);
     this.watches.close(new CremaError("CREMA_WATCH_LAGGED", reason.message, { retryable: true }));
+    this.changes.close(new CremaError("CREMA_CLUSTER_MISMATCH", reason.message));
     void this.#connections.close();
   }
 

@@ -346,6 +346,21 @@ export const NODE_OPTIONS = Object.freeze({
     defaultText: "available memory, no eviction",
     zeroIsNone: true,
   }),
+  /**
+   * Memory for the backlog of the change stream, for all replicas on this node together, in bytes. It is used only while the
+   * stream has consumers, and in addition to `maxMemoryBytes`.
+   */
+  changeBacklogBytes: bytes(64 * MIB, [64 * 1024, 2 ** 40], {
+    flag: "change-backlog",
+    group: "holding",
+    meaning: "recent changes kept for consumers of the change stream",
+  }),
+  /** How long changes are still recorded after the last consumer of the change stream has gone, in milliseconds. */
+  changeRetentionMs: duration(3_600_000, [10_000, 30 * DAY_MS], {
+    flag: "change-retention",
+    group: "holding",
+    meaning: "keep recording changes this long after the last consumer",
+  }),
   /** Maximum number of keys in all replicas on this node. 0 = no limit. */
   maxEntries: integer(0, [0, Number.MAX_SAFE_INTEGER], {
     flag: "max-entries",

@@ -1,4 +1,5 @@
 /** What a node does for whoever speaks to it over its links: other members, clients, and programs that call its services. */
+import { METHOD_CHANGES } from "../changes/stream/protocol.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import { type ExpiringMember, serveExpirySwitch } from "../replica/expiry-switch.ts";
 import type { Rpc } from "../transport/rpc.ts";
@@ -24,7 +25,12 @@ export function servePeers(node: ServingMember): void {
   serveKeyspaces(calls, node);
 }
 
-const OPEN_METHODS: ReadonlySet<string> = new Set([METHOD_FETCH, METHOD_KEYSPACES, METHOD_WATCH]);
+const OPEN_METHODS: ReadonlySet<string> = new Set([
+  METHOD_FETCH,
+  METHOD_KEYSPACES,
+  METHOD_WATCH,
+  METHOD_CHANGES,
+]);
 
 export type ServingNode = Pick<LinkedMember, "links" | "turns" | "forwarding" | "watches">;
 

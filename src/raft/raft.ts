@@ -335,6 +335,12 @@ export class Raft {
     return { index: at, term, configuration: configurations.at(at) };
   }
 
+  /** The term of the entry at `index`, or of the base of the log if that entry is compacted; null beyond the end. */
+  termAt(index: number): Term | null {
+    const { log } = this.#state;
+    return log.termAt(Math.max(index, log.baseIndex));
+  }
+
   /** The entries above `index` that are not compacted, committed or not. */
   entriesAfter(index: number): readonly Entry[] {
     const { log } = this.#state;

@@ -37,6 +37,15 @@ export interface SetAsideState {
   readonly changedKeys: ReadonlySet<string>;
 }
 
+/** Records the entries of a replica for the change stream. It is not called while the shard records nothing. */
+export interface EntryTap {
+  beforeEntry(): void;
+  /** Only after an entry that has succeeded. */
+  afterEntry(): void;
+  /** The state is about to be replaced. */
+  stop(): void;
+}
+
 export class ShardMachine implements StateMachine<Reply> {
   /** Replaced whole when a snapshot is installed: never keep a reference across turns. */
   cache: CacheMachine;
@@ -60,6 +69,7 @@ export class ShardMachine implements StateMachine<Reply> {
   allowsKeyBlocks: (() => boolean) | null = null;
   /** @see StateMachine.onLeading */
   onLeading: (() => void) | null = null;
+  tap: EntryTap | null = null;
   /** Of nodes whose clients wait here. */
   readonly questions = new LongPolls();
   /** Of processes that wait for locks here. */
@@ -125,10 +135,13 @@ export class ShardMachine implements StateMachine<Reply> {
       this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data, !isWatched);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
+    const wasRecorded = this.cache.recordsUntilMs !== 0;
+    if (wasRecorded) this.tap?.beforeEntry();
     if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
     // A leader that has not heard of cluster version 3 yet stamps by a clock that the logged marks do not describe.
     else if (batch.limits === null && data.length > 0) this.cache.clockMarks = null;
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.limits);
+    if (wasRecorded || this.cache.recordsUntilMs !== 0) this.tap?.afterEntry();
     this.#held.release(this);
     if (this.onHolding !== null) this.onHolding();
     if (this.questions.size !== 0) this.questions.look(this.cache);
@@ -172,6 +185,7 @@ export class ShardMachine implements StateMachine<Reply> {
   }
 
   #replace(cache: CacheMachine): void {
+    this.tap?.stop();
     this.cache = cache;
     this.setAside = null;
     this.#next = null;

@@ -321,6 +321,13 @@ export class ShardService {
     else this.#submit(group, command, sink);
   }
 
+  /** Proposes that all replicas record the change stream for `forMs`. Resolves when that is applied, or lost. */
+  recordChanges(group: RaftGroup<Reply>, forMs: number): Promise<unknown> {
+    return new Promise((resolve) =>
+      this.#submit(group, { type: "record-changes", forMs }, { answered: resolve, dropped: resolve }),
+    );
+  }
+
   /** Proposes what needs no session. */
   #submit(group: RaftGroup<Reply>, command: LogOp, sink: OutcomeSink<Reply>): void {
     this.#writer.reset();

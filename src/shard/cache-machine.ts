@@ -14,6 +14,9 @@ import type { HeatMeter } from "../store/heat.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change, KeyNote } from "./change.ts";
+import { applyRecord } from "./changes/apply-record.ts";
+import type { ChangeNotes } from "./changes/change-notes.ts";
+import type { ChangeRecord } from "./changes/change-record.ts";
 import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
 import { EntrySteps } from "./entry-steps.ts";
 import { Victims, type Wanted } from "./eviction/victims.ts";
@@ -40,7 +43,7 @@ import type { LateReply, Reply } from "./reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
 import { SessionCommands } from "./sessions/session-commands.ts";
 import type { LocalStringSink } from "./shard-api.ts";
-import { ShardState } from "./shard-state.ts";
+import { type EffectNotes, ShardState } from "./shard-state.ts";
 import { ShardSnapshotSink } from "./snapshot/snapshot-sink.ts";
 import { ShardSnapshotSource, type SnapshotForm } from "./snapshot/snapshot-source.ts";
 import { stateDigest } from "./snapshot/state-digest.ts";
@@ -150,6 +153,7 @@ export class CacheMachine {
       shard.hits = hits;
       shard.misses = misses;
     }
+    if (shard.recordsUntilMs !== 0 && shard.recordsUntilMs < shard.machineTimeMs) shard.recordsUntilMs = 0;
     this.steps.end(shard.revision);
     shard.entryMeter.endEntry();
     this.#precomputations.forget();
@@ -318,16 +322,40 @@ export class CacheMachine {
     this.#shard.onNote = listener;
   }
 
-  /** Tells `listener` the effects of all that is applied from now on. Answers how to stop. All listeners have the same `setting`. */
+  /** Tells `listener` the effects of all that is applied from now on. Answers how to stop. All listeners have the same `setting`. Not while changes are recorded. */
   followEffects(setting: EffectSetting, listener: EffectListener): () => void {
     const shard = this.#shard;
+    assert(shard.recorder === null, "a shard has one recorder");
     const recorder =
       shard.effects instanceof EffectRecorder ? shard.effects : new EffectRecorder(shard, setting);
     shard.effects = recorder;
     recorder.listeners.add(listener);
     return () => {
-      if (recorder.listeners.delete(listener) && recorder.listeners.size === 0) shard.effects = null;
+      recorder.listeners.delete(listener);
+      if (recorder.listeners.size === 0 && shard.effects === recorder) shard.effects = null;
     };
+  }
+
+  /** Reports all changes to the recorder that `create` returns, from the next entry on; null: to none. */
+  recordChanges(create: ((shard: ShardState) => EffectNotes & ChangeNotes) | null): void {
+    const shard = this.#shard;
+    if (shard.effects instanceof EffectRecorder)
+      for (const listener of shard.effects.listeners) listener.lost("the cluster was upgraded");
+    shard.recorder = create?.(shard) ?? null;
+    shard.effects = shard.recorder;
+  }
+
+  /** @see ShardState.recordsUntilMs */
+  get recordsUntilMs(): number {
+    return this.#shard.recordsUntilMs;
+  }
+
+  /** For a machine that is a copy of a shard, and applies no entries. @see applyRecord */
+  applyRecord(record: ChangeRecord): void {
+    const shard = this.#shard;
+    applyRecord(shard, record);
+    shard.keyspace.maintain();
+    this.#cursors.sweep(shard.keyspace);
   }
 
   /** Revision of the last change; 0 before the first. */

@@ -9,6 +9,7 @@ import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { type Change, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
+import type { ChangeNotes } from "./changes/change-notes.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { LockTable } from "./locks/lock-table.ts";
@@ -70,6 +71,10 @@ export class ShardState {
   onNote: ((key: string, note: KeyNote) => void) | null = null;
   /** null: nobody follows what commands do. */
   effects: EffectNotes | null = null;
+  /** The same object as {@link effects} while the change stream is recorded; otherwise null. */
+  recorder: (EffectNotes & ChangeNotes) | null = null;
+  /** Machine time until which all replicas record the change stream; 0: they do not. */
+  recordsUntilMs = 0;
   readonly keepers: PreImageKeeper[] = [];
   /** Set by whoever carries out transactions. */
   claimed: LockedKeys = NOTHING_LOCKED;
@@ -104,10 +109,10 @@ export class ShardState {
     return claimed.has(key) || (this.entryMeter.limits !== null && claimed.holdsAll);
   }
 
-  /** Whether a change has no effect beyond the keyspace and the history, apart from notifying {@link ShardState.onChange}. */
+  /** Whether a change has no effect beyond the keyspace and the history, apart from notifying {@link ShardState.onChange} and the recorder. */
   get isUnobserved(): boolean {
     return (
-      this.effects === null &&
+      this.effects === this.recorder &&
       this.keepers.length === 0 &&
       this.claimed.count === 0 &&
       this.waits.count === 0 &&
@@ -219,9 +224,13 @@ export class ShardState {
    */
   setExpiry(key: string, entry: Entry, expiresAtMs: number, momentMs = this.momentAt(expiresAtMs)): void {
     if (this.keepers.length !== 0) this.#keep(key, entry);
-    if (this.effects !== null && this.keyspace.expiryOf(entry) !== expiresAtMs)
-      this.effects.changed(key, "update");
-    this.keyspace.setExpiry(key, entry, expiresAtMs, momentMs);
+    const { keyspace, effects } = this;
+    if (
+      effects !== null &&
+      (keyspace.expiryOf(entry) !== expiresAtMs || keyspace.momentOf(entry) !== momentMs)
+    )
+      effects.expiryChanged(key);
+    keyspace.setExpiry(key, entry, expiresAtMs, momentMs);
   }
 
   remove(key: string, entry: Entry, event?: string): void {
@@ -339,8 +348,9 @@ export class ShardState {
 
 /** What a shard tells whoever records its effects. @see effect-recorder.ts */
 export interface EffectNotes {
-  /** The value or the expiry of a key changes. */
+  /** The value of a key is about to change. */
   changed(name: string, type: Change["type"]): void;
+  expiryChanged(name: string): void;
   /** All keys of a database, or of all (null), are about to be removed. */
   clearing(database: number | null): void;
   /** What has changed since the last call was done by `command`; null: by nothing that clients can ask for. */

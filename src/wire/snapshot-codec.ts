@@ -38,6 +38,7 @@ const CLOCK = 90;
 /** In front of an entry that has one. */
 const MOMENT = 91;
 const BLOCK = 92;
+const RECORDING = 100;
 const LOCK = 80;
 const TOKENS = 81;
 const SCRIPT = 120;
@@ -83,6 +84,10 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
     case "clock":
       writer.u8(CLOCK);
       encodeClockMarks(writer, record.marks);
+      return;
+    case "recording":
+      writer.u8(RECORDING);
+      writer.f64(record.untilMs);
       return;
     case "session":
       writer.u8(SESSION);
@@ -170,6 +175,8 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       };
     case CLOCK:
       return { type: "clock", marks: decodeClockMarks(reader) };
+    case RECORDING:
+      return { type: "recording", untilMs: readTime(reader) };
     case MOMENT: {
       const momentMs = reader.varint();
       return Object.assign(decodeEntry(reader, reader.u8()), { momentMs });

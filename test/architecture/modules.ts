@@ -97,6 +97,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   changes: deterministic(
     "routing replica contracts config pubsub transport scheduler ports wire shard store placement/shard-map.ts base",
+    "node:buffer",
   ),
   routing: deterministic(
     "replica contracts cluster host transport ports wire shard raft swim placement/shard-map.ts base",

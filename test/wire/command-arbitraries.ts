@@ -111,6 +111,7 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
   }),
   fc.constant<LogOp>({ type: "clear" }),
   fc.constant<LogOp>({ type: "clear-all" }),
+  fc.record({ type: fc.constant("record-changes" as const), forMs: whole }),
   fc.record({ type: fc.constant("close-session" as const), id: whole }),
   fc.record({
     type: fc.constant("remove-expired" as const),

@@ -100,7 +100,9 @@ function controlListener(node: NodeLayers): ConsensusListener["control"] {
     onCluster: (clusterId, founded) => membership.entered(clusterId, founded),
     onRemoved: () => membership.outcast((control.map?.members ?? []).map(({ address }) => address)),
     onReplicaClosed: (group) => {
-      if (group !== SYSTEM_GROUP) node.watches.onReplicaChanged(shardOfGroup(group));
+      if (group === SYSTEM_GROUP) return;
+      node.watches.onReplicaChanged(shardOfGroup(group));
+      node.changeServer.replicaClosed(shardOfGroup(group));
     },
     refusesMembers: () => node.otherClusters.refusal,
   };
@@ -127,5 +129,6 @@ function createShardMachine(node: NodeLayers, shard: ShardId): ShardMachine {
   machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
   machine.marksOf = () => shardClocks.marksFor(shard);
   machine.onLeading = () => shardClocks.beginLeading(shard);
+  machine.tap = node.changeServer.createTap(shard, machine);
   return machine;
 }

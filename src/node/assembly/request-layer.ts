@@ -8,6 +8,9 @@ import type { NodeId, ShardId } from "../../base/ids.ts";
 import { groupOfShard } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import { Feeds } from "../../changes/redis-feed/feeds.ts";
+import { ChangeServer } from "../../changes/stream/change-server.ts";
+import { Changes, callChanges } from "../../changes/stream/changes.ts";
+import { METHOD_CHANGES, readRequest } from "../../changes/stream/protocol.ts";
 import { Watches } from "../../changes/watches.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -30,6 +33,8 @@ export interface RequestLayer {
   readonly router: Router;
   readonly cache: CacheApi;
   readonly watches: Watches;
+  readonly changeServer: ChangeServer;
+  readonly changes: Changes;
   readonly feeds: Feeds;
   readonly backups: Backups;
   readonly messages: PubSub;
@@ -76,6 +81,22 @@ export function createRequestLayer({
     ),
   );
   const messageApi = resources.add(new MessageApi(messages, version, clock));
+  const changeServer = resources.add(new ChangeServer(node));
+  calls.handle(METHOD_CHANGES, (params) => changeServer.answer(readRequest(params), null));
+  const changes = resources.add(
+    new Changes(
+      {
+        clock,
+        version,
+        replicas,
+        cluster: () => control.map,
+        leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
+        ask: (peer, request, timeoutMs) =>
+          peer === self ? changeServer.answer(request, null) : callChanges(calls, peer, request, timeoutMs),
+      },
+      node.boot,
+    ),
+  );
   const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background));
   const watches = resources.add(new Watches({ self, clock, shards, shardMap, replicas, channel }));
   const forwarding = new Forwarding(shards, leaders, clock);
@@ -120,5 +141,17 @@ export function createRequestLayer({
 
   const cache = new CacheApi(router, node.options);
   const services = ports.services ?? new ServiceRegistry(clock);
-  return { forwarding, router, cache, watches, feeds, backups, messages, messageApi, services };
+  return {
+    forwarding,
+    router,
+    cache,
+    watches,
+    changeServer,
+    changes,
+    feeds,
+    backups,
+    messages,
+    messageApi,
+    services,
+  };
 }

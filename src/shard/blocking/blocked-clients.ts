@@ -62,7 +62,7 @@ export class BlockedClients implements WaitLine {
     const { waits } = spec;
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
     const call = new ShardContext(this.#shard, { args, atMs }, true);
-    const answer = this.#recorded(args, runCall(this.#shard, spec, { args, atMs }, true));
+    const answer = this.#recorded(args, runCall(this.#shard, spec, { args, atMs }, true), atMs);
     if (answer !== null) return answer;
     const sinceMs = this.#shard.machineTimeMs;
     const kept = waits.kept?.(call) ?? args;
@@ -169,6 +169,7 @@ export class BlockedClients implements WaitLine {
       const answer = this.#recorded(
         args,
         runCall(this.#shard, waiter.spec, { args, atMs: call.nowMs }, true),
+        call.nowMs,
       );
       this.#shard.effects?.ended();
       if (answer === null) continue;
@@ -181,8 +182,8 @@ export class BlockedClients implements WaitLine {
   }
 
   /** Reports the effects of the command `args`, which has just run, and returns its `answer`. */
-  #recorded(args: readonly string[], answer: Reply): Reply {
-    const command = { type: "call", args };
+  #recorded(args: readonly string[], answer: Reply, atMs = 0): Reply {
+    const command = { type: "call", args, atMs };
     this.#shard.effects?.applied(command, answer);
     return answer;
   }

@@ -63,6 +63,10 @@ export class EffectRecorder implements EffectNotes {
     }
   }
 
+  expiryChanged(name: string): void {
+    this.#changed.add(name);
+  }
+
   clearing(database: number | null): void {
     const { keyspace } = this.#after.shard;
     if (this.#setting.isOnlyShard) {
@@ -112,7 +116,8 @@ export class EffectRecorder implements EffectNotes {
   }
 }
 
-function replicationOf(op: LogOp, reply: Reply, after: Aftermath): readonly Effect[] | null {
+/** The commands that `op` declares for Redis replicas; null: its keys are sent whole. */
+export function replicationOf(op: LogOp, reply: Reply, after: Aftermath): readonly Effect[] | null {
   const spec = logOpSpec(op);
   return spec.applied === "staged" ? null : spec.replicates(op, reply, after);
 }

@@ -11,6 +11,7 @@ export { evictOp } from "./evict.ts";
 export { expireOp, getExpireOp, persistOp } from "./expire.ts";
 export { callFunctionOp, changeLibrariesOp } from "./functions.ts";
 export { incrementFloatOp, incrementOp } from "./increment.ts";
+export { recordChangesOp } from "./record-changes.ts";
 export { removeExpiredOp } from "./remove-expired.ts";
 export { renameOp } from "./rename.ts";
 export { restoreOp } from "./restore.ts";

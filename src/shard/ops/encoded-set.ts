@@ -146,6 +146,7 @@ export class EncodedSets {
     shard.history.recordPut(set.data, set.keyStart, set.keyBytes, set.valueStart, set.valueBytes);
     const expiresAtMs = set.ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + set.ttlMs;
     record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));
+    shard.recorder?.overwritten(set, view, version, set.ttlMs === NO_TTL ? null : expiresAtMs);
     return version;
   }
 

@@ -1,6 +1,6 @@
 /**
  * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
- * header; clock marks; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
+ * header; clock marks; recording; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
  * revisions, which is the order of the map), singly or in blocks, a large collection followed by the rest of it; end.
  */
 import type { BootNonce, NodeId } from "../../base/ids.ts";
@@ -24,6 +24,12 @@ export interface SnapshotHeader {
 export interface SnapshotClock {
   readonly type: "clock";
   readonly marks: ClockMarks;
+}
+
+/** Only while the change stream is recorded, which needs `SINCE.changeStream`. */
+export interface SnapshotRecording {
+  readonly type: "recording";
+  readonly untilMs: number;
 }
 
 export interface SnapshotSession {
@@ -91,6 +97,7 @@ export type TransactionRecord = KeyLockRecord | DecisionRecord;
 export type SnapshotRecord =
   | SnapshotHeader
   | SnapshotClock
+  | SnapshotRecording
   | SnapshotSession
   | SnapshotReply
   | TransactionRecord

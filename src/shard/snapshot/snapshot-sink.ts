@@ -49,6 +49,7 @@ export class ShardSnapshotSink {
   #chunks = 0;
   #header: SnapshotHeader | null = null;
   #marks: ClockMarks | null = null;
+  #recordsUntilMs = 0;
   #session: Session | null = null;
   #lastSequence = 0;
   #lastCreated = 0;
@@ -90,6 +91,7 @@ export class ShardSnapshotSink {
     shard.libraries = new LibraryStore(this.#libraries);
     shard.machineTimeMs = header.machineTimeMs;
     shard.clockMarks = this.#marks;
+    shard.recordsUntilMs = this.#recordsUntilMs;
     shard.appliedIndex = header.appliedIndex;
     shard.widelyChangedIndex = header.appliedIndex;
     shard.marksCompleteSinceMs = header.machineTimeMs;
@@ -108,6 +110,9 @@ export class ShardSnapshotSink {
         return;
       case "clock":
         this.#marks = record.marks;
+        return;
+      case "recording":
+        this.#recordsUntilMs = record.untilMs;
         return;
       case "script":
         this.#scripts.add(record.name, record.source);

@@ -48,6 +48,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
   readonly #entries: KeyspaceSnapshot;
   readonly #header: SnapshotHeader;
   readonly #marks: ClockMarks | null;
+  readonly #recordsUntilMs: number;
   readonly #transactions: readonly TransactionRecord[];
   readonly #waits: readonly WaitRecord[];
   readonly #locks: readonly LockTableRecord[];
@@ -79,6 +80,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
     this.#transactions = transactions;
     this.#waits = shard.waits.records();
     this.#marks = shard.clockMarks;
+    this.#recordsUntilMs = shard.recordsUntilMs;
     this.#locks = shard.locks.records();
     this.#entries = shard.keyspace.snapshot();
     this.#scripts = shard.scripts.entries();
@@ -135,6 +137,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
   *#records(): Generator<undefined, void> {
     if (this.#add(this.#header)) yield;
     if (this.#marks !== null && this.#add({ type: "clock", marks: this.#marks })) yield;
+    if (this.#recordsUntilMs !== 0 && this.#add({ type: "recording", untilMs: this.#recordsUntilMs })) yield;
     for (const [name, source] of this.#scripts) if (this.#add({ type: "script", name, source })) yield;
     for (const { source } of this.#libraries) if (this.#add({ type: "library", source })) yield;
     const sessions = this.#sessionsLeft.size;

@@ -22,6 +22,7 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
   hash.number(shard.appliedIndex);
   hash.number(shard.sessions.lastId);
   if (shard.clockMarks !== null) hash.text(JSON.stringify(shard.clockMarks));
+  if (shard.recordsUntilMs !== 0) hash.number(shard.recordsUntilMs);
   sums.add(hash);
   for (const [at, [name]] of shard.scripts.entries().entries()) {
     hash.number(at);

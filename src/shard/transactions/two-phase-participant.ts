@@ -179,6 +179,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #vote(claim: KeyLock, command: PrepareOp, index: number): Reply {
     if (conditionsHold(this.#shard, command)) {
       claim.heldSinceMs = this.#shard.machineTimeMs;
+      this.#shard.recorder?.prepared(command.id);
       if (!command.predicts || claim.keys === null) return VOTE.yes;
       this.#prediction ??= new Prediction(this.#shard);
       const predicted = this.#prediction.replies(command.steps, claim.keys, index);
@@ -205,6 +206,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     }
     // Others may have filled the shard since.
     this.#shard.mayOverfill = claim.isPredicted;
+    if (commits) this.#shard.recorder?.beginPart(id);
     const replies = commits ? this.#doPart(claim.command, index) : [];
     this.#shard.mayOverfill = false;
     this.claims.release(claim);
@@ -244,6 +246,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #serve(claim: KeyLock, index: number): void {
     const { session, sequence, command } = claim;
     this.#shard.entryMeter.beginCommand();
+    this.#shard.recorder?.ended();
     if (claim.reply.isSettled) {
       this.claims.release(claim);
     } else if (!this.#steps.waiter(this.#shard.revision)) {
@@ -288,12 +291,15 @@ export class TwoPhaseParticipant implements WaitingCalls {
       sinceMs: this.#shard.machineTimeMs,
     };
     this.#decisions.set(decisionName(decision), decision);
+    this.#shard.recorder?.beginCommit(session, sequence, participants);
     return this.#doPart(command, index);
   }
 
   #doPart(part: Part, index: number): Reply[] {
     this.#shard.widelyChangedIndex = index;
-    return runCommittedPart(this.#shard, part, index);
+    const replies = runCommittedPart(this.#shard, part, index);
+    this.#shard.recorder?.ended();
+    return replies;
   }
 
   #settle(claim: KeyLock, reply: Reply): void {

@@ -24,6 +24,7 @@ const LEADERS_OWN: ReadonlySet<string> = new Set([
   "evict",
   "ask",
   "drop-waits",
+  "record-changes",
   "sweep-locks",
   "begin-token-era",
 ]);

@@ -1,0 +1,49 @@
+/**
+ * Rounds of barriers: each asks the leader of every shard for a mark that includes all writes acknowledged before the round began.
+ * They give cuts and heartbeats, keep the shards recording, and show which pieces of transactions will never arrive.
+ */
+import type { NodeId, ShardId } from "../../base/ids.ts";
+import type { Mark } from "../../wire/changes/entry-frame.ts";
+import { readResponses } from "./protocol.ts";
+import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
+
+/** While some shard has no leader, the others are asked again after this time, so that they go on recording. */
+const ROUND_MS_MAX = 2_000;
+
+export type Barrier = Mark & { readonly timeMs: number };
+
+/** One round. Calls `onBarrier` for each shard as it responds, and returns whether all did. */
+export async function askBarriers(
+  session: StreamSession,
+  shards: readonly ShardId[],
+  onBarrier: (shard: ShardId, barrier: Barrier) => void,
+): Promise<boolean> {
+  const { clock } = session.source;
+  const deadlineMs = clock.nowMs() + ROUND_MS_MAX;
+  const left = new Set(shards);
+  for (;;) {
+    const byNode = new Map<NodeId, ShardId[]>();
+    for (const shard of left) {
+      const node = session.routes.nodeOf(shard);
+      if (node !== null)
+        byNode
+          .set(node, byNode.get(node) ?? [])
+          .get(node)
+          ?.push(shard);
+    }
+    const asked = Array.from(byNode, async ([node, own]) => {
+      const result = await session.ask(node, { type: "barrier", shards: own });
+      if (result === FAILED) for (const shard of own) session.routes.refused(shard, node, null);
+      else
+        for (const response of readResponses(result)) {
+          if (response.status === "elsewhere") session.routes.refused(response.shard, node, response.leader);
+          else if (response.status === "mark" && left.delete(response.shard))
+            onBarrier(response.shard, response);
+        }
+    });
+    await Promise.all(asked);
+    if (left.size === 0) return true;
+    await session.sleep(RETRY_MS);
+    if (session.isClosed || clock.nowMs() > deadlineMs) return false;
+  }
+}

@@ -1,0 +1,88 @@
+/** A batch as one checksummed frame, optionally compressed, for files and buckets. @see docs/reference/change-format.md */
+import { readList } from "../../base/field-codec.ts";
+import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import { readShard } from "../../shard/transactions/transaction-id.ts";
+import type { ByteReader } from "../../wire/byte-reader.ts";
+import { ByteWriter } from "../../wire/byte-writer.ts";
+import {
+  beginFrame,
+  compressFrame,
+  endFrame,
+  FRAME_KINDS,
+  openFrame,
+} from "../../wire/changes/change-frame.ts";
+import { readRecords, writeRecords } from "../../wire/changes/record-codec.ts";
+import { formatPosition, parsePosition } from "./position.ts";
+import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
+
+const EVENT_TYPES = ["commit", "snapshot-begin", "snapshot", "snapshot-end", "gap"] as const;
+const GAP_REASONS = ["start", "compacted", "forked"] as const;
+
+export function encodeBatch({ events, position, cut, asOfMs }: StreamBatch, compresses = false): Uint8Array {
+  const writer = new ByteWriter();
+  const start = beginFrame(writer, FRAME_KINDS.batch);
+  writer.latin1(formatPosition(position));
+  writer.varint(cut);
+  writer.f64(asOfMs);
+  writer.varint(events.length);
+  for (const event of events) writeEvent(writer, event);
+  endFrame(writer, start);
+  return compresses ? compressFrame(writer.view()) : writer.take();
+}
+
+/** `frame` is one whole frame, as `FrameSplitter` cuts them. Throws `WireError` if it is damaged. */
+export function decodeBatch(frame: Uint8Array): StreamBatch {
+  const { kind, reader } = openFrame(frame);
+  if (kind !== FRAME_KINDS.batch) reader.fail(`unexpected change frame of kind ${kind}`);
+  const position = parsePosition(reader.latin1());
+  const cut = reader.varint();
+  const asOfMs = reader.f64();
+  const events = readList(reader, 2, () => readEvent(reader));
+  reader.expectEnd();
+  return { events, position, cut, asOfMs };
+}
+
+function writeEvent(writer: ByteWriter, event: StreamEvent): void {
+  writer.u8(EVENT_TYPES.indexOf(event.type));
+  if (event.type === "commit") writer.latin1(event.transaction ?? "");
+  else writer.varint(event.shard);
+  if ("timeMs" in event) writer.varint(event.timeMs);
+  if ("reason" in event) writer.u8(GAP_REASONS.indexOf(event.reason));
+  if ("records" in event) writeRuns(writer, event.records);
+}
+
+function readEvent(reader: ByteReader): StreamEvent {
+  const type = EVENT_TYPES[reader.u8()] ?? reader.fail("event of unknown type");
+  if (type === "commit")
+    return { type, transaction: reader.latin1() || null, timeMs: reader.varint(), records: readRuns(reader) };
+  const shard = readShard(reader);
+  if (type === "snapshot") return { type, shard, records: readRuns(reader) };
+  if (type === "snapshot-end") return { type, shard };
+  return {
+    type,
+    shard,
+    timeMs: reader.varint(),
+    reason: GAP_REASONS[reader.u8()] ?? reader.fail("unknown reason of a gap"),
+  };
+}
+
+/** Consecutive records of the same origin form a run. */
+function writeRuns(writer: ByteWriter, records: readonly ChangeRecord[]): void {
+  const runs: ChangeRecord[][] = [];
+  for (const record of records) {
+    const run = runs.at(-1);
+    if (run?.[0]?.shard === record.shard && run[0].sequence === record.sequence) run.push(record);
+    else runs.push([record]);
+  }
+  writer.varint(runs.length);
+  for (const run of runs) {
+    const { shard, sequence } = run[0] as ChangeRecord;
+    writer.varint(shard);
+    writer.varint(sequence);
+    writeRecords(writer, run);
+  }
+}
+
+function readRuns(reader: ByteReader): ChangeRecord[] {
+  return readList(reader, 3, () => readRecords(reader, readShard(reader), reader.varint())).flat();
+}

@@ -1,0 +1,167 @@
+/** The backlog: the frames of recent log entries, per shard, within one byte limit for the whole node. */
+import { Buffer } from "node:buffer";
+import type { Mark } from "../../wire/changes/entry-frame.ts";
+
+const SEGMENT_BYTES_MIN = 2 * 1024;
+const SEGMENT_BYTES_MAX = 256 * 1024;
+/** A segment is at most this fraction of the limit, so that dropping one loses little. */
+const SEGMENTS_MIN = 64;
+/** Heap memory of one frame in the lists of its segment. */
+const FRAME_OVERHEAD_BYTES = 32;
+
+/** Consecutive frames of one shard. */
+interface Segment {
+  readonly log: ChangeLog;
+  readonly bytes: Buffer;
+  readonly sequences: number[];
+  readonly checks: number[];
+  /** The offset behind each frame. */
+  readonly ends: number[];
+}
+
+/** Where a mark lies in a log. `ahead`: this replica has not reached it. `forked`: it belongs to another history. */
+export type MarkStatus = "held" | "ahead" | "compacted" | "forked";
+
+/** The memory of all logs of a node. The oldest segments are dropped first. */
+export class BacklogMemory {
+  readonly bytesMax: number;
+  bytes = 0;
+  /** In order of creation. */
+  readonly #segments = new Set<Segment>();
+  #spare: Buffer | null = null;
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+  }
+
+  /** A segment for at least `neededBytes`, twice as large as the previous one of the log if the limit allows. */
+  allocate(log: ChangeLog, neededBytes: number, previousBytes: number): Segment {
+    const usual = Math.min(2 * previousBytes, SEGMENT_BYTES_MAX, Math.floor(this.bytesMax / SEGMENTS_MIN));
+    const size = Math.max(neededBytes, usual, SEGMENT_BYTES_MIN);
+    const bytes = this.#spare?.length === size ? this.#spare : Buffer.allocUnsafeSlow(size);
+    this.#spare = null;
+    const segment = { log, bytes, sequences: [], checks: [], ends: [] };
+    this.#segments.add(segment);
+    return segment;
+  }
+
+  release(segment: Segment): void {
+    this.#segments.delete(segment);
+    const isReusable = this.#segments.size > 0 && segment.bytes.length <= SEGMENT_BYTES_MAX;
+    this.#spare = isReusable ? segment.bytes : null;
+  }
+
+  trim(): void {
+    while (this.bytes > this.bytesMax) this.#victim().dropOldest();
+  }
+
+  /** A log that a consumer will need after its snapshot is spared while it takes at most half of the limit. */
+  #victim(): ChangeLog {
+    for (const { log } of this.#segments) if (log.pins === 0 || 2 * log.bytes > this.bytesMax) return log;
+    const [oldest] = this.#segments;
+    return (oldest as Segment).log;
+  }
+}
+
+/** One frame for each data entry after {@link base}, without a gap. */
+export class ChangeLog {
+  /** The oldest mark from which a consumer can continue. */
+  base: Mark;
+  head: Mark;
+  bytes = 0;
+  /** Consumers that need the oldest frames more than others do. */
+  pins = 0;
+  readonly #memory: BacklogMemory;
+  readonly #segments: Segment[] = [];
+
+  constructor(memory: BacklogMemory, base: Mark) {
+    this.#memory = memory;
+    this.base = base;
+    this.head = base;
+  }
+
+  /** Copies `frame`, which belongs to the entry at `mark`. */
+  append(mark: Mark, frame: Uint8Array): void {
+    let segment = this.#segments.at(-1);
+    let start = segment?.ends.at(-1) ?? 0;
+    if (segment === undefined || start + frame.length > segment.bytes.length) {
+      segment = this.#memory.allocate(this, frame.length, segment?.bytes.length ?? 0);
+      this.#segments.push(segment);
+      this.#count(segment.bytes.length);
+      start = 0;
+    }
+    segment.bytes.set(frame, start);
+    segment.sequences.push(mark.sequence);
+    segment.checks.push(mark.check);
+    segment.ends.push(start + frame.length);
+    this.#count(FRAME_OVERHEAD_BYTES);
+    this.head = mark;
+    this.#memory.trim();
+  }
+
+  /** Drops all frames and continues after `mark`. */
+  restartAt(mark: Mark): void {
+    while (this.#segments.length > 0) this.dropOldest();
+    this.base = mark;
+    this.head = mark;
+  }
+
+  dropOldest(): void {
+    const segment = this.#segments.shift() as Segment;
+    this.base = { sequence: segment.sequences.at(-1) as number, check: segment.checks.at(-1) as number };
+    this.#count(-segment.bytes.length - segment.ends.length * FRAME_OVERHEAD_BYTES);
+    this.#memory.release(segment);
+  }
+
+  statusOf({ sequence, check }: Mark): MarkStatus {
+    if (sequence > this.head.sequence) return "ahead";
+    if (sequence < this.base.sequence) return "compacted";
+    if (sequence === this.base.sequence) return check === this.base.check ? "held" : "forked";
+    const { sequences, checks } = this.#segments[this.#segmentAfter(sequence - 1)] as Segment;
+    const at = firstAbove(sequences, sequence - 1);
+    return sequences[at] === sequence && checks[at] === check ? "held" : "forked";
+  }
+
+  /** Views of the whole frames after `sequence`: at least one frame if there is any, else about `bytesMax`. Valid until the next append. */
+  framesAfter(sequence: number, bytesMax: number): Uint8Array[] {
+    const runs: Uint8Array[] = [];
+    let room = bytesMax;
+    for (let index = this.#segmentAfter(sequence); index < this.#segments.length && room > 0; index++) {
+      const { bytes, sequences, ends } = this.#segments[index] as Segment;
+      const start = ends[firstAbove(sequences, sequence) - 1] ?? 0;
+      const end = ends[firstAbove(ends, start + room - 1)] ?? (ends.at(-1) as number);
+      runs.push(bytes.subarray(start, end));
+      room -= end - start;
+    }
+    return runs;
+  }
+
+  /** The memory of the segments that hold frames after `sequence`. */
+  bytesAfter(sequence: number): number {
+    let bytes = 0;
+    for (const { bytes: buffer, ends } of this.#segments.slice(this.#segmentAfter(sequence)))
+      bytes += buffer.length + ends.length * FRAME_OVERHEAD_BYTES;
+    return bytes;
+  }
+
+  /** The first segment with a frame after `sequence`. Consumers are usually near the end. */
+  #segmentAfter(sequence: number): number {
+    return this.#segments.findLastIndex(({ sequences }) => (sequences.at(-1) as number) <= sequence) + 1;
+  }
+
+  #count(bytes: number): void {
+    this.bytes += bytes;
+    this.#memory.bytes += bytes;
+  }
+}
+
+/** The index of the first number above `bound` in an ascending list, or its length. */
+function firstAbove(numbers: readonly number[], bound: number): number {
+  let low = 0;
+  for (let high = numbers.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if ((numbers[middle] as number) > bound) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

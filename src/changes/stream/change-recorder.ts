@@ -1,0 +1,209 @@
+/**
+ * Encodes the changes of each log entry that a replica applies. It only reads, and every replica produces the same records.
+ *
+ * Nothing can be missed: the shard names every key whose value or expiry changes, and a key that no command accounts for is
+ * recorded with its whole value. An entry whose records are too large has no frame, and consumers then take a snapshot.
+ */
+import { databaseOf } from "../../base/databases.ts";
+import type { ShardId } from "../../base/ids.ts";
+import type { Change } from "../../shard/change.ts";
+import type { ChangeNotes, SetSpans } from "../../shard/changes/change-notes.ts";
+import { Aftermath, type Effect } from "../../shard/effects/effect.ts";
+import { replicationOf } from "../../shard/effects/effect-recorder.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { LibraryStore } from "../../shard/scripts/library-store.ts";
+import type { EffectNotes, ShardState } from "../../shard/shard-state.ts";
+import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
+import { NO_MOMENT } from "../../store/clock-marks.ts";
+import type { Entry } from "../../store/keyspace.ts";
+import { plainBytesOf } from "../../store/value-table.ts";
+import { ByteWriter } from "../../wire/byte-writer.ts";
+import { type TransactionTag, writeGroupTag } from "../../wire/changes/entry-frame.ts";
+import {
+  END_OF_RECORDS,
+  type RecordBody,
+  writeEncodedSet,
+  writeRecord,
+} from "../../wire/changes/record-codec.ts";
+import { commandsByKey, type KeyCommands } from "./key-commands.ts";
+
+/** Keys that one command may change, such as SWAPDB. */
+const CHANGED_KEYS_MAX = 250_000;
+/** A flush lists its keys if the shard has no more than this. */
+export const CLEARED_KEYS_MAX = 10_000;
+/** A string up to this length is recorded whole, whichever command changed it. */
+const WHOLE_STRING_BYTES_MAX = 1_024;
+const WRITER_BYTES = 1_024;
+const WRITER_BYTES_KEPT = 256 * 1024;
+
+/** How much of a key has changed, in ascending order. */
+const EXPIRY = 0;
+const VALUE = 1;
+const CREATED = 2;
+
+export interface RecorderSettings {
+  readonly shard: ShardId;
+  readonly entryBytesMax: number;
+  /** Converts machine time to milliseconds since 1970. */
+  readonly wallMsOf: (machineMs: number) => number;
+}
+
+export class ChangeRecorder implements EffectNotes, ChangeNotes {
+  readonly #state: ShardState;
+  readonly #settings: RecorderSettings;
+  readonly #after: Aftermath;
+  /** The keys that the current command has changed. */
+  #changed = new Map<string, number>();
+  #writer = new ByteWriter(WRITER_BYTES);
+  #isInGroup = false;
+  #isTooLarge = false;
+  #libraries: LibraryStore;
+
+  constructor(state: ShardState, settings: RecorderSettings) {
+    this.#state = state;
+    this.#settings = settings;
+    this.#after = new Aftermath(state, settings.wallMsOf);
+    this.#libraries = state.libraries;
+  }
+
+  /** Ends an entry and returns its groups, as a view that is valid until the next entry. null: they are too large. */
+  takeGroups(): Uint8Array | null {
+    this.ended();
+    const groups = this.#hasRoom(0) ? this.#writer.view() : null;
+    this.#isTooLarge = false;
+    if (this.#writer.roomBytes > WRITER_BYTES_KEPT) this.#writer = new ByteWriter(WRITER_BYTES);
+    else this.#writer.reset();
+    return groups;
+  }
+
+  changed(key: string, type: Change["type"]): void {
+    if (type === "clear") return;
+    // This comes before the record of the command that found the key expired.
+    if (type === "expire") this.#write({ type: "delete", key, reason: "expired" });
+    else if (type === "evict") this.#write({ type: "delete", key, reason: "evicted" });
+    else this.#note(key, type === "update" && !this.#state.keyspace.has(key) ? CREATED : VALUE);
+  }
+
+  expiryChanged(key: string): void {
+    this.#note(key, EXPIRY);
+  }
+
+  overwritten(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void {
+    this.#openGroup(null);
+    const wallMs = expiresAtMs === null ? 0 : this.#settings.wallMsOf(expiresAtMs);
+    writeEncodedSet(this.#writer, set, view, version, wallMs);
+  }
+
+  clearing(database: number | null): void {
+    const { keyspace } = this.#state;
+    const count = database === null ? keyspace.size : keyspace.sizeOf(database);
+    const keys: string[] | null = count > CLEARED_KEYS_MAX ? null : [];
+    if (keys !== null)
+      for (const cursor = keyspace.cursor(0, database ?? 0); keys.length < count && cursor.next(); )
+        if (database === null || databaseOf(cursor.key) === database) keys.push(cursor.key);
+    this.#write({ type: "clear", database, keys });
+  }
+
+  applied(op: LogOp | null, reply: Reply): void {
+    if (this.#libraries !== this.#state.libraries) {
+      this.#libraries = this.#state.libraries;
+      this.#write({ type: "libraries", sources: this.#libraries.all().map(({ source }) => source) });
+    }
+    if (this.#changed.size === 0) return;
+    const changed = this.#changed;
+    this.#changed = new Map();
+    if (this.#isTooLarge) return;
+    const effects = op === null || reply instanceof ErrorReply ? null : replicationOf(op, reply, this.#after);
+    if (effects === null) for (const [key, how] of changed) this.#write(this.#recordOf(key, how, null, 0));
+    else this.#writeEffects(changed, effects, op as LogOp, reply);
+  }
+
+  ended(): void {
+    this.applied(null, null);
+    if (this.#isInGroup) this.#writer.u8(END_OF_RECORDS);
+    this.#isInGroup = false;
+  }
+
+  prepared(id: TransactionId): void {
+    this.#beginTagged({ role: "prepare", id, participants: [] });
+    this.ended();
+  }
+
+  beginCommit(session: number, sequence: number, participants: readonly ShardId[]): void {
+    this.#beginTagged({
+      role: "commit",
+      id: { shard: this.#settings.shard, session, sequence },
+      participants,
+    });
+  }
+
+  beginPart(id: TransactionId): void {
+    this.#beginTagged({ role: "part", id, participants: [] });
+  }
+
+  #beginTagged(tag: TransactionTag): void {
+    this.ended();
+    this.#openGroup(tag);
+  }
+
+  #openGroup(tag: TransactionTag | null): void {
+    if (!this.#isInGroup) writeGroupTag(this.#writer, tag);
+    this.#isInGroup = true;
+  }
+
+  #note(key: string, how: number): void {
+    if (this.#changed.size >= CHANGED_KEYS_MAX) this.#isTooLarge = true;
+    else if (how > (this.#changed.get(key) ?? -1)) this.#changed.set(key, how);
+  }
+
+  #writeEffects(changed: Map<string, number>, effects: readonly Effect[], op: LogOp, reply: Reply): void {
+    const call = op.type === "call" ? op : null;
+    const byKey = commandsByKey(this.#state.commands, effects, call?.args ?? null, reply);
+    const records = Array.from(changed, ([key, how]) => this.#recordOf(key, how, byKey, call?.atMs ?? 0));
+    if (!isRedisForm(records, effects))
+      this.#write({ type: "redis", covers: records.length, commands: effects });
+    for (const record of records) this.#write(record);
+  }
+
+  #recordOf(key: string, how: number, byKey: KeyCommands | null, atMs: number): RecordBody {
+    const entry = this.#state.keyspace.get(key);
+    if (entry === undefined) return { type: "delete", key, reason: "deleted" };
+    const { version } = entry;
+    const expiresAtMs = this.#expiryOf(entry);
+    if (how === EXPIRY) return { type: "expire", key, version, expiresAtMs };
+    // A new collection is recorded whole, because its seed decides the order of its members.
+    const isWhole = how === CREATED || (entry.isString && entry.valueBytes <= WHOLE_STRING_BYTES_MAX);
+    const commands = isWhole ? undefined : byKey?.get(key);
+    if (commands !== undefined) return { type: "command", key, version, expiresAtMs, atMs, commands };
+    return { type: "set", key, version, expiresAtMs, value: entry.value };
+  }
+
+  #expiryOf(entry: Entry): number {
+    if (!entry.hasExpiry) return 0;
+    const { keyspace } = this.#state;
+    const momentMs = keyspace.momentOf(entry);
+    return momentMs === NO_MOMENT ? this.#settings.wallMsOf(keyspace.expiryOf(entry)) : momentMs;
+  }
+
+  #write(record: RecordBody): void {
+    if (!this.#hasRoom(record.type === "set" ? plainBytesOf(record.value) : 0)) return;
+    this.#openGroup(null);
+    writeRecord(this.#writer, record);
+  }
+
+  #hasRoom(bytes: number): boolean {
+    if (this.#writer.length + bytes > this.#settings.entryBytesMax) this.#isTooLarge = true;
+    return !this.#isTooLarge;
+  }
+}
+
+/** Whether a Redis replica would be sent exactly `effects` for these records anyway. */
+function isRedisForm(records: readonly RecordBody[], effects: readonly Effect[]): boolean {
+  const [record] = records;
+  if (records.length !== 1 || effects.length !== 1) return false;
+  if (record?.type === "expire") return true;
+  return (
+    record?.type === "command" && record.commands.length === 1 && record.commands[0] === effects[0]?.args
+  );
+}

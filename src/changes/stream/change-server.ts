@@ -1,0 +1,254 @@
+/**
+ * A node's side of the change stream: the backlogs of its replicas, and the requests of consumers.
+ * Any replica serves frames, because they hold only committed changes. Only a leader waits for new ones and gives barriers.
+ */
+import { Buffer } from "node:buffer";
+import { CremaError } from "../../base/errors.ts";
+import { groupOfShard, type ShardId } from "../../base/ids.ts";
+import type { Member } from "../../contracts/member.ts";
+import { atReadBarrier } from "../../replica/read-barrier.ts";
+import type { ShardMachine } from "../../replica/shard-machine.ts";
+import type { ShardService } from "../../replica/shard-service.ts";
+import type { Background } from "../../scheduler/background.ts";
+import { BacklogMemory, type ChangeLog } from "./change-log.ts";
+import {
+  type ChangeRequest,
+  READ_WAIT_MS,
+  type ReadRequest,
+  type ShardRead,
+  type ShardResponse,
+} from "./protocol.ts";
+import { filterFrames, type ReadRights, type RecordFilter, recordFilter } from "./record-filter.ts";
+import { type ServedConsumer, ServedConsumers } from "./served-consumers.ts";
+import { ServedSnapshot } from "./served-snapshot.ts";
+import { ShardTap } from "./shard-tap.ts";
+
+/** A response must fit a remote call. */
+const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
+const SNAPSHOT_RESPONSE_BYTES = 1024 * 1024;
+/** A response to a snapshot request is sent after this time, even if it is small. */
+const SNAPSHOT_RESPONSE_MS = 250;
+
+export interface ChangeServerDeps extends Pick<Member, "clock" | "leaderOf"> {
+  readonly options: Pick<Member["options"], "changeBacklogBytes" | "changeRetentionMs">;
+  readonly shards: ShardService;
+  readonly background: Background;
+}
+
+export class ChangeServer {
+  readonly counters = { sentBytes: 0, snapshots: 0, misses: 0 };
+  readonly memory: BacklogMemory;
+  readonly consumers: ServedConsumers;
+  readonly #deps: ChangeServerDeps;
+  /** Shards with a `record-changes` operation in flight. */
+  readonly #renewals = new Map<ShardId, Promise<void>>();
+  readonly #taps = new Map<ShardId, ShardTap>();
+
+  constructor(deps: ChangeServerDeps) {
+    this.#deps = deps;
+    this.memory = new BacklogMemory(deps.options.changeBacklogBytes);
+    this.consumers = new ServedConsumers(deps.clock);
+  }
+
+  /** The tap for a new replica of `shard`. */
+  createTap(shard: ShardId, machine: ShardMachine): ShardTap {
+    const { shards, clock } = this.#deps;
+    this.replicaClosed(shard);
+    const tap = new ShardTap({
+      shard,
+      machine,
+      clock,
+      memory: this.memory,
+      termAt: (index) => shards.group(shard)?.raft.termAt(index) ?? 0,
+      isHalted: () => shards.machine(shard) !== machine,
+      onAdvance: () => this.consumers.wake(shard),
+    });
+    this.#taps.set(shard, tap);
+    return tap;
+  }
+
+  replicaClosed(shard: ShardId): void {
+    this.#taps.get(shard)?.stop();
+    this.#taps.delete(shard);
+  }
+
+  /** `rights`: null if the consumer may read everything. */
+  async answer(
+    request: ChangeRequest,
+    rights: ReadRights | null,
+  ): Promise<readonly ShardResponse[] | Uint8Array | null> {
+    if (request.type === "close") {
+      this.consumers.forget(request.consumer);
+      return null;
+    }
+    const consumer = this.consumers.heard(request.consumer);
+    if (request.type === "read") return this.#read(consumer, request, recordFilter(request.prefixes, rights));
+    if (request.type === "barrier") return Promise.all(request.shards.map((shard) => this.#barrier(shard)));
+    if (request.type === "snapshot") return this.#nextOfSnapshot(consumer, request.shard);
+    if (request.type === "begin-snapshot")
+      return [await this.#beginSnapshot(consumer, request.shard, recordFilter(request.prefixes, rights))];
+    consumer.waiting?.wake();
+    return null;
+  }
+
+  close(): void {
+    this.consumers.close();
+    for (const shard of this.#taps.keys()) this.replicaClosed(shard);
+  }
+
+  async #read(
+    consumer: ServedConsumer,
+    request: ReadRequest,
+    filter: RecordFilter | null,
+  ): Promise<ShardResponse[]> {
+    const { clock } = this.#deps;
+    consumer.waiting?.wake();
+    for (const { shard, sequence } of request.shards) {
+      if (request.slowsWriters) consumer.holds.set(shard, sequence);
+      if (sequence >= (consumer.snapshots.get(shard)?.endedAt ?? Infinity)) consumer.closeSnapshot(shard);
+    }
+    await new Promise<void>((resolve) => {
+      // Never at once: a consumer in this process would keep the event loop from turning.
+      if (request.shards.some((read) => !this.#isUpToDate(read))) return clock.defer(resolve);
+      const wake = (): void => {
+        timer.cancel();
+        consumer.waiting = null;
+        resolve();
+      };
+      const timer = clock.setTimer(READ_WAIT_MS, wake);
+      consumer.waiting = { shards: new Set(request.shards.map(({ shard }) => shard)), wake };
+    });
+    const responses: ShardResponse[] = [];
+    let room = RESPONSE_BYTES_MAX;
+    for (const read of request.shards) {
+      if (room <= 0 || this.#isUpToDate(read)) continue;
+      const response = this.#readShard(read, Math.max(1, request.bytesMax), room, filter);
+      if (response.status === "frames") room -= response.bytes.length;
+      responses.push(response);
+    }
+    this.counters.sentBytes += RESPONSE_BYTES_MAX - room;
+    return responses;
+  }
+
+  /** Whether this node leads the shard and the consumer has all its frames. */
+  #isUpToDate({ shard, sequence, check, witness }: ShardRead): boolean {
+    const head = this.#logOf(shard)?.head;
+    if (head?.sequence !== sequence || head.check !== check || witness !== null) return false;
+    return this.#deps.shards.group(shard)?.isLeader === true;
+  }
+
+  #readShard(read: ShardRead, bytesMax: number, room: number, filter: RecordFilter | null): ShardResponse {
+    const { shard, sequence, skipBytes, witness } = read;
+    const log = this.#logOf(shard);
+    if (log === null) return this.#elsewhere(shard);
+    let status = log.statusOf(read);
+    if (status === "held" && witness !== null) status = log.statusOf(witness);
+    if (status === "compacted" || status === "forked") {
+      this.counters.misses++;
+      return { shard, status };
+    }
+    if (status === "ahead" || sequence === log.head.sequence) return this.#elsewhere(shard);
+    const runs = log.framesAfter(sequence, Math.min(bytesMax, room));
+    const [first, ...others] = filter === null ? runs : runs.map((run) => filterFrames(run, filter));
+    const pieces = [(first as Uint8Array).subarray(skipBytes), ...others];
+    const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    return { shard, status: "frames", bytes: Buffer.concat(pieces, Math.min(length, room)) };
+  }
+
+  async #barrier(shard: ShardId): Promise<ShardResponse> {
+    const { shards, clock } = this.#deps;
+    await this.#keepRecording(shard);
+    try {
+      return await atReadBarrier(shards, clock, shard, () => this.#markOf(shard));
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      return this.#elsewhere(shard);
+    }
+  }
+
+  async #beginSnapshot(
+    consumer: ServedConsumer,
+    shard: ShardId,
+    filter: RecordFilter | null,
+  ): Promise<ShardResponse> {
+    await this.#keepRecording(shard);
+    const { shards } = this.#deps;
+    const [log, tap, cache] = [this.#logOf(shard), this.#taps.get(shard), shards.machine(shard)?.cache];
+    if (
+      log === null ||
+      tap === undefined ||
+      cache === undefined ||
+      shards.group(shard)?.isReadyLeader !== true
+    )
+      return this.#elsewhere(shard);
+    const open = (): ServedSnapshot =>
+      new ServedSnapshot({
+        source: cache.beginSnapshot("plain"),
+        head: tap.head(),
+        epochMs: tap.wallMsOf(0),
+        filter,
+      });
+    this.consumers.openSnapshot(consumer, shard, log, open);
+    this.counters.snapshots++;
+    return this.#markOf(shard);
+  }
+
+  async #nextOfSnapshot(consumer: ServedConsumer, shard: ShardId): Promise<Uint8Array | null> {
+    const { background, clock } = this.#deps;
+    const open = consumer.snapshots.get(shard);
+    if (open !== undefined) {
+      const { snapshot } = open;
+      open.readAtMs = clock.nowMs();
+      await new Promise<void>((resolve, reject) => {
+        const step = (): void => {
+          try {
+            const isDue = clock.nowMs() - open.readAtMs > SNAPSHOT_RESPONSE_MS;
+            if (snapshot.readyBytes >= SNAPSHOT_RESPONSE_BYTES || !snapshot.advance() || isDue) resolve();
+            else background.queue("snapshot for the change stream", step);
+          } catch (error) {
+            reject(error);
+          }
+        };
+        background.queue("snapshot for the change stream", step);
+      });
+    }
+    if (open === undefined || open !== consumer.snapshots.get(shard))
+      throw new CremaError("CREMA_WATCH_LAGGED", `the snapshot of shard ${shard} was closed`, {
+        retryable: true,
+      });
+    const bytes = open.snapshot.take(RESPONSE_BYTES_MAX);
+    if (bytes === null) open.endedAt = open.log.head.sequence;
+    this.counters.sentBytes += bytes?.length ?? 0;
+    return bytes;
+  }
+
+  /** On the leader, starts the recording on all replicas or extends it. Waits only if nothing is recorded yet. */
+  async #keepRecording(shard: ShardId): Promise<void> {
+    const { shards, options } = this.#deps;
+    const group = shards.group(shard);
+    const untilMs = shards.machine(shard)?.cache.recordsUntilMs;
+    if (group?.isReadyLeader !== true || untilMs === undefined) return;
+    if (untilMs - group.machineClock.nowMs() >= options.changeRetentionMs) return;
+    let renewal = this.#renewals.get(shard);
+    if (renewal === undefined) {
+      // With a margin, so that the next renewal is not due at once.
+      const forMs = Math.ceil(1.25 * options.changeRetentionMs);
+      renewal = shards.recordChanges(group, forMs).then(() => void this.#renewals.delete(shard));
+      this.#renewals.set(shard, renewal);
+    }
+    if (untilMs === 0) await renewal;
+  }
+
+  #logOf(shard: ShardId): ChangeLog | null {
+    return this.#deps.shards.canReadLocally(shard) ? (this.#taps.get(shard)?.log ?? null) : null;
+  }
+
+  #markOf(shard: ShardId): ShardResponse {
+    const head = this.#logOf(shard) === null ? undefined : this.#taps.get(shard)?.head();
+    return head === undefined ? this.#elsewhere(shard) : { status: "mark", ...head };
+  }
+
+  #elsewhere(shard: ShardId): ShardResponse {
+    return { shard, status: "elsewhere", leader: this.#deps.leaderOf(groupOfShard(shard)) };
+  }
+}

@@ -1,0 +1,45 @@
+/** A local copy of a cluster's shards that batches of the change stream keep up to date: values, versions, expiries and libraries. */
+import type { ShardId } from "../../base/ids.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import type { Position } from "./position.ts";
+import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
+
+export class Mirror {
+  /** Of the last batch. The shards may be read only while it is consistent. */
+  position: Position | null = null;
+  readonly #createShard: (shard: ShardId) => CacheMachine;
+  readonly #shards = new Map<ShardId, CacheMachine>();
+
+  /** `createShard` returns an empty machine with the command table and, for function libraries, a script runner. */
+  constructor(createShard: (shard: ShardId) => CacheMachine) {
+    this.#createShard = createShard;
+  }
+
+  /** A snapshot replaces the machine, so do not keep it. Read it with `queryAt` and the wall clock, which hides expired keys. */
+  shard(shard: ShardId): CacheMachine {
+    let machine = this.#shards.get(shard);
+    if (machine === undefined) {
+      machine = this.#createShard(shard);
+      this.#shards.set(shard, machine);
+    }
+    return machine;
+  }
+
+  /** Throws `CREMA_PROTOCOL` if a record does not fit. The mirror then has no position, and must start again from a snapshot. */
+  apply({ events, position }: Pick<StreamBatch, "events" | "position">): void {
+    this.position = null;
+    for (const event of events) this.applyEvent(event);
+    this.position = position;
+  }
+
+  /** For a caller that selects events, such as a restore to a point in time. It leaves {@link position} as it is. */
+  applyEvent(event: StreamEvent): void {
+    if (event.type === "snapshot-begin") this.#shards.delete(event.shard);
+    else if (event.type === "commit" || event.type === "snapshot") this.#applyRecords(event.records);
+  }
+
+  #applyRecords(records: readonly ChangeRecord[]): void {
+    for (const record of records) this.shard(record.shard).applyRecord(record);
+  }
+}

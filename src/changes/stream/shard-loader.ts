@@ -1,0 +1,103 @@
+/** Reads the snapshots of shards into the merger, a few at a time, and only as fast as the consumer takes them. */
+import type { NodeId, ShardId } from "../../base/ids.ts";
+import { FRAME_KINDS, FrameSplitter } from "../../wire/changes/change-frame.ts";
+import { type Mark, readEntryFrame } from "../../wire/changes/entry-frame.ts";
+import { WireError } from "../../wire/wire-error.ts";
+import type { Merger } from "./merger.ts";
+import { readResponses } from "./protocol.ts";
+import type { GapReason } from "./stream-batch.ts";
+import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
+
+const AT_ONCE = 2;
+const QUEUE_BYTES_MAX = 2 * 1024 * 1024;
+
+export interface LoaderDeps {
+  readonly session: StreamSession;
+  readonly merger: Merger;
+  readonly prefixes: readonly string[] | null;
+  onRecords(): void;
+  /** The whole snapshot is queued. The shard's entries continue after `mark`. */
+  onLoaded(shard: ShardId, mark: Mark): void;
+}
+
+export class ShardLoader {
+  readonly #deps: LoaderDeps;
+  readonly #waiting = new Map<ShardId, GapReason>();
+  #running = 0;
+  #paused: (() => void)[] = [];
+
+  constructor(deps: LoaderDeps) {
+    this.#deps = deps;
+  }
+
+  load(shard: ShardId, reason: GapReason): void {
+    this.#waiting.set(shard, reason);
+    if (this.#running < AT_ONCE) this.#deps.session.run(this.#work());
+  }
+
+  /** Queues may have room again, or the stream has ended. */
+  resume(): void {
+    for (const resume of this.#paused.splice(0)) resume();
+  }
+
+  async #work(): Promise<void> {
+    const { session } = this.#deps;
+    this.#running++;
+    for (const [shard, reason] of this.#waiting) {
+      if (session.isClosed) break;
+      this.#waiting.delete(shard);
+      if (await this.#transfer(shard, reason)) continue;
+      await session.sleep(RETRY_MS);
+      // Behind the others, which may have a leader.
+      this.#waiting.set(shard, reason);
+    }
+    this.#running--;
+  }
+
+  /** Returns false if the transfer has to start again. */
+  async #transfer(shard: ShardId, reason: GapReason): Promise<boolean> {
+    const { session, merger, prefixes, onLoaded } = this.#deps;
+    const node = session.routes.nodeOf(shard);
+    if (node === null) return false;
+    const result = await session.ask(node, { type: "begin-snapshot", shard, prefixes });
+    const [begun] = result === FAILED ? [] : readResponses(result);
+    if (begun?.status !== "mark") {
+      session.routes.refused(shard, node, begun?.status === "elsewhere" ? begun.leader : null);
+      return false;
+    }
+    merger.restart(shard, null);
+    merger.addNotice(shard, {
+      event: { type: "snapshot-begin", shard, reason, timeMs: begun.timeMs },
+      bytes: 0,
+      mark: null,
+    });
+    if (!(await this.#readRecords(shard, node))) return false;
+    const mark = { sequence: begun.sequence, check: begun.check };
+    merger.addNotice(shard, { event: { type: "snapshot-end", shard }, bytes: 0, mark });
+    onLoaded(shard, mark);
+    return true;
+  }
+
+  /** A request is never repeated, because the node may have sent its response. */
+  async #readRecords(shard: ShardId, node: NodeId): Promise<boolean> {
+    const { session, merger, onRecords } = this.#deps;
+    const frames = new FrameSplitter();
+    for (;;) {
+      onRecords();
+      while (!session.isClosed && !merger.wants(shard, QUEUE_BYTES_MAX))
+        await new Promise<void>((resolve) => this.#paused.push(resolve));
+      const bytes = await session.ask(node, { type: "snapshot", shard });
+      if (bytes === FAILED) return false;
+      if (bytes === null && frames.pendingBytes === 0) return true;
+      if (!(bytes instanceof Uint8Array))
+        throw new WireError(`the snapshot of shard ${shard} is truncated`, 0);
+      for (const frame of frames.push(bytes))
+        for (const { records } of readEntryFrame(frame, FRAME_KINDS.snapshot).groups)
+          merger.addNotice(shard, {
+            event: { type: "snapshot", shard, records },
+            bytes: frame.length,
+            mark: null,
+          });
+    }
+  }
+}

@@ -1,0 +1,115 @@
+/** What a consumer has received of one shard and not delivered yet. */
+import type { ShardId } from "../../base/ids.ts";
+import type { EntryFrame, Mark, RecordGroup } from "../../wire/changes/entry-frame.ts";
+import type { Watermark } from "./position.ts";
+import type { StreamEvent } from "./stream-batch.ts";
+
+/** An event that is not from the log. `mark`: the shard's watermark once it is delivered. */
+export interface Notice {
+  readonly event: StreamEvent;
+  readonly bytes: number;
+  readonly mark: Mark | null;
+}
+
+export class ShardQueue {
+  readonly shard: ShardId;
+  /** These come before all entries. */
+  notices: Notice[] = [];
+  entries: EntryFrame[] = [];
+  bytes = 0;
+  /** null while the shard has no usable state. */
+  delivered: Mark | null;
+  /** Groups of the first entry that were delivered. */
+  offset: number;
+  /** Transactions whose parts were delivered before their entries. */
+  readonly early: Set<string>;
+  /** The furthest entry of which something was delivered, if that is beyond {@link delivered}. */
+  #furthest: Mark | null;
+  #receivedSequence: number;
+  /** Barriers that the received entries have not reached yet: the oldest, and perhaps the newest. */
+  #barriers: { readonly round: number; readonly sequence: number }[] = [];
+  /** The newest round whose barrier the received entries have reached. */
+  passedRound = 0;
+
+  constructor(shard: ShardId, watermark: Watermark | null) {
+    this.shard = shard;
+    this.delivered = watermark;
+    this.offset = watermark?.ahead?.groups ?? 0;
+    this.early = new Set(watermark?.ahead?.transactions);
+    this.#furthest = watermark?.ahead ?? null;
+    this.#receivedSequence = watermark?.sequence ?? -1;
+  }
+
+  get watermark(): Watermark | null {
+    if (this.delivered === null) return null;
+    const { sequence, check } = this.delivered;
+    if (this.#furthest === null) return { sequence, check, ahead: null };
+    const ahead = { sequence: this.#furthest.sequence, check: this.#furthest.check };
+    return { sequence, check, ahead: { ...ahead, groups: this.offset, transactions: [...this.early] } };
+  }
+
+  hasDelivered(sequence: number): boolean {
+    return this.delivered !== null && this.delivered.sequence >= sequence;
+  }
+
+  addEntry(entry: EntryFrame): void {
+    this.entries.push(entry);
+    this.bytes += entry.bytes;
+    this.#received(entry.sequence);
+  }
+
+  addNotice(notice: Notice): void {
+    this.notices.push(notice);
+    this.bytes += notice.bytes;
+    if (notice.mark !== null) this.#received(notice.mark.sequence);
+  }
+
+  addBarrier(round: number, sequence: number): void {
+    this.#barriers.splice(1, 1, { round, sequence });
+    this.#received(this.#receivedSequence);
+  }
+
+  takeNotice(): Notice | undefined {
+    const notice = this.notices.shift();
+    if (notice === undefined) return undefined;
+    this.bytes -= notice.bytes;
+    this.delivered = notice.mark;
+    return notice;
+  }
+
+  /** Passes the next group of the first entry, and the entry after its last group. */
+  advance(): void {
+    const entry = this.entries[0] as EntryFrame;
+    if (++this.offset < entry.groups.length) {
+      this.reach(entry);
+      return;
+    }
+    this.entries.shift();
+    this.bytes -= entry.bytes;
+    this.offset = 0;
+    this.delivered = { sequence: entry.sequence, check: entry.check };
+    if (this.#furthest !== null && this.#furthest.sequence <= entry.sequence) this.#furthest = null;
+  }
+
+  /** Something of `entry` was delivered. */
+  reach(entry: Mark): void {
+    if (entry.sequence > (this.#furthest?.sequence ?? -1)) this.#furthest = entry;
+  }
+
+  /** The undelivered groups of `entry`, which is in this queue. */
+  groupsLeft(entry: EntryFrame): readonly RecordGroup[] {
+    return entry === this.entries[0] ? entry.groups.slice(this.offset) : entry.groups;
+  }
+
+  #received(sequence: number): void {
+    this.#receivedSequence = sequence;
+    for (
+      let [first] = this.#barriers;
+      first !== undefined && first.sequence <= sequence;
+      [first] = this.#barriers
+    ) {
+      this.passedRound = first.round;
+      this.#barriers.shift();
+    }
+  }
+}

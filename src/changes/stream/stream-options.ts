@@ -1,0 +1,31 @@
+/** The settings of one consumer of the change stream. */
+import type { Position } from "./position.ts";
+
+export interface StreamOptions {
+  /** `snapshot`: all keys, then their changes. `now`: only changes, from the moment at which `ChangeStream.opened` resolves. */
+  readonly from: "snapshot" | "now" | Position;
+  /** Binary strings, at most 256; null: all keys. A position is valid only with the prefixes that it was reached with. */
+  readonly prefixes: readonly string[] | null;
+  /** What happens when a shard cannot continue from its watermark. `fail` ends the stream with `CREMA_WATCH_LAGGED`. */
+  readonly onGap: "snapshot" | "skip" | "fail";
+  /** Whether writes wait while this consumer is about to fall out of the backlog. */
+  readonly slowsWriters: boolean;
+  /** A batch ends with the event that reaches one of these limits. An event is never split. */
+  readonly recordsMax: number;
+  readonly bytesMax: number;
+  /** How long a batch that is not full waits for more, from its first event; 0: not at all. */
+  readonly delayMs: number;
+  /** The pause between two rounds of barriers, at most 5,000. Each round that is reached gives a batch, even an empty one. */
+  readonly heartbeatMs: number;
+}
+
+export const DEFAULT_STREAM_OPTIONS: StreamOptions = Object.freeze({
+  from: "snapshot",
+  prefixes: null,
+  onGap: "snapshot",
+  slowsWriters: false,
+  recordsMax: 1_000,
+  bytesMax: 1024 * 1024,
+  delayMs: 0,
+  heartbeatMs: 1_000,
+});

@@ -1,0 +1,88 @@
+/**
+ * The records of the change stream, as data. Each concerns one key, except for flushes and libraries, and can be applied without
+ * knowing any other key. Keys are binary strings and carry their database prefix.
+ * @see docs/reference/change-format.md
+ */
+import type { ShardId } from "../../base/ids.ts";
+import type { Collection, StoredValue } from "../../store/value-table.ts";
+import type { Effect } from "../effects/effect.ts";
+
+/** Where a record comes from. */
+export interface RecordOrigin {
+  readonly shard: ShardId;
+  /** The index of the log entry that made the change, or at which the snapshot was taken. */
+  readonly sequence: number;
+}
+
+/** The state of a key after a change, besides its value. */
+export interface KeyState extends RecordOrigin {
+  readonly key: string;
+  readonly version: number;
+  /** In milliseconds since 1970; 0: never. */
+  readonly expiresAtMs: number;
+}
+
+/** The key has this value, whatever it had before. */
+export interface SetRecord extends KeyState {
+  readonly type: "set";
+  readonly value: StoredValue;
+}
+
+/** Further members of the collection in the `set` record before it. Only in snapshots. */
+export interface MoreRecord extends RecordOrigin {
+  readonly type: "more";
+  readonly key: string;
+  readonly value: Collection;
+}
+
+/** Redis commands changed a part of the value. They name only this key, without its database prefix. */
+export interface CommandRecord extends KeyState {
+  readonly type: "command";
+  readonly commands: readonly (readonly string[])[];
+  /** The time that the commands ran with, in milliseconds since 1970; 0 if they need none. */
+  readonly atMs: number;
+}
+
+/** Only the expiry changed. */
+export interface ExpireRecord extends KeyState {
+  readonly type: "expire";
+}
+
+export const DELETE_REASONS = ["deleted", "expired", "evicted"] as const;
+
+export interface DeleteRecord extends RecordOrigin {
+  readonly type: "delete";
+  readonly key: string;
+  readonly reason: (typeof DELETE_REASONS)[number];
+}
+
+/** The shard's keys in one database, or in all (null), were removed. */
+export interface ClearRecord extends RecordOrigin {
+  readonly type: "clear";
+  readonly database: number | null;
+  /** The removed keys; null if the shard had too many to list. */
+  readonly keys: readonly string[] | null;
+}
+
+/** All function libraries of the shard. Every shard has the same ones. */
+export interface LibrariesRecord extends RecordOrigin {
+  readonly type: "libraries";
+  readonly sources: readonly string[];
+}
+
+/** What a Redis replica is sent instead of the next `covers` records. Other consumers ignore it. */
+export interface RedisFormRecord extends RecordOrigin {
+  readonly type: "redis";
+  readonly covers: number;
+  readonly commands: readonly Effect[];
+}
+
+export type ChangeRecord =
+  | SetRecord
+  | MoreRecord
+  | CommandRecord
+  | ExpireRecord
+  | DeleteRecord
+  | ClearRecord
+  | LibrariesRecord
+  | RedisFormRecord;

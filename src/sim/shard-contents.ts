@@ -1,0 +1,33 @@
+/** Compares a shard with the copy that a consumer of the change stream has made of it. */
+import type { CacheMachine } from "../shard/cache-machine.ts";
+import { TextHash } from "../store/text-hash.ts";
+import { kindOf } from "../store/value-table.ts";
+
+/** By key: a digest of the value, the version and the expiry. Libraries are listed under their source. */
+export function contentsOf(cache: CacheMachine): Map<string, string> {
+  const contents = new Map<string, string>();
+  const hash = new TextHash();
+  const snapshot = cache.beginWholeSnapshot();
+  for (let chunk = snapshot.next(65_536); chunk !== null; chunk = snapshot.next(65_536))
+    for (const record of chunk.records) {
+      if (record.type === "library") contents.set(record.source, "library");
+      if (record.type !== "entry") continue;
+      const { key, value, version, expiresAtMs, momentMs } = record;
+      const kind = kindOf(value);
+      kind.digest(hash, value);
+      const expiry = expiresAtMs === null ? "never" : (momentMs ?? "unknown");
+      contents.set(key, `${kind.name} ${hash.take().join(".")}, version ${version}, expires ${expiry}`);
+    }
+  return contents;
+}
+
+/** The first difference in words, or null. An expiry from before cluster version 3 has no exact time, and matches any. */
+export function differenceOf(source: CacheMachine, copy: CacheMachine): string | null {
+  const [wanted, found] = [contentsOf(source), contentsOf(copy)];
+  for (const key of new Set([...wanted.keys(), ...found.keys()])) {
+    const [one, other] = [wanted.get(key), found.get(key)];
+    if (one !== other && one !== other?.replace(/\d+$/, "unknown"))
+      return `${JSON.stringify(key)} is ${one ?? "absent"} in the shard, and ${other ?? "absent"} in the copy`;
+  }
+  return null;
+}

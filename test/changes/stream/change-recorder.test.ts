@@ -1,0 +1,207 @@
+/** Generated Redis commands run on a recorded shard, and a copy applies the records. */
+import { expect, test } from "vitest";
+import { bootNonce, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
+import { Random } from "../../../src/base/random.ts";
+import { BacklogMemory } from "../../../src/changes/stream/change-log.ts";
+import { ShardTap } from "../../../src/changes/stream/shard-tap.ts";
+import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
+import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import { CacheMachine, ExpiredFirst } from "../../../src/shard/cache-machine.ts";
+import type { LogOp } from "../../../src/shard/log-op.ts";
+import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
+import type { Query } from "../../../src/shard/query.ts";
+import type { Reply } from "../../../src/shard/reply.ts";
+import { differenceOf } from "../../../src/sim/shard-contents.ts";
+import { BatchBuilder } from "../../../src/wire/batch-builder.ts";
+import { ByteWriter } from "../../../src/wire/byte-writer.ts";
+import { FrameSplitter } from "../../../src/wire/changes/change-frame.ts";
+import { readEntryFrame } from "../../../src/wire/changes/entry-frame.ts";
+import { encodeClockMarks } from "../../../src/wire/clock-marks-codec.ts";
+import { encodeLimits, encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
+import { DiscardingClient } from "../../fuzz/commands/discarding-client.ts";
+import { generate, pick, TEMPLATES } from "../../fuzz/commands/generator.ts";
+import { fillCommands, OrdinaryValues } from "../../fuzz/commands/values.ts";
+import { openRespDoor } from "../../server/resp-fixture.ts";
+import { createRunner } from "../../support/script-replica.ts";
+
+const SEEDS = process.env.CREMA_TESTS === "long" ? 60 : 3;
+const EPOCH_MS = 1_700_000_000_000;
+
+function recordedMachine(isWatched: boolean) {
+  const machine = new ShardMachine(null, null, createRunner(), SHARD_COMMANDS);
+  machine.isWatched = () => isWatched;
+  const tap = new ShardTap({
+    shard: shardId(0),
+    machine,
+    memory: new BacklogMemory(64 * 2 ** 20),
+    clock: { wallMs: () => EPOCH_MS },
+    termAt: () => 1,
+    isHalted: () => false,
+    onAdvance: () => {},
+  });
+  machine.tap = tap;
+  return { machine, tap };
+}
+
+/** Two replicas, of which one may take the byte path, and a copy. */
+class RecordedShard {
+  readonly replicas = [recordedMachine(false), recordedMachine(true)];
+  readonly copy = new CacheMachine({}, null, createRunner(), SHARD_COMMANDS);
+  readonly types = new Set<string>();
+  failure: unknown = null;
+  #index = 0;
+
+  constructor() {
+    this.write(
+      { type: "open-session", node: nodeId("00000000000000aa"), boot: bootNonce("00000000000000bb") },
+      0,
+    );
+    this.write({ type: "record-changes", forMs: 2 ** 50 }, 0);
+  }
+
+  get machine() {
+    return this.replicas[0].machine.cache;
+  }
+
+  write(command: LogOp, nowMs: number): Reply {
+    const index = logIndex(++this.#index);
+    const writer = new ByteWriter();
+    encodeSessionOp(writer, { session: 1, sequence: index, lowWater: index, command });
+    const batch = new BatchBuilder();
+    batch.append(writer.view());
+    writer.reset();
+    encodeLimits(writer, NO_GROWTH_LIMIT);
+    encodeClockMarks(writer, { atMs: 0, epochMs: EPOCH_MS, nodes: [] });
+    const data = batch.finish(nowMs, writer.view());
+    const [[reply]] = this.replicas.map(({ machine }) => machine.apply(index, data));
+    try {
+      if (index > 2) this.#copyEntry(index);
+    } catch (error) {
+      this.failure ??= error;
+    }
+    return reply as Reply;
+  }
+
+  read(query: Query, nowMs: number): Reply {
+    const reply = this.machine.query(query, nowMs);
+    if (!(reply instanceof ExpiredFirst)) return reply;
+    this.write({ type: "remove-expired", items: reply.items }, nowMs);
+    return this.read(query, nowMs);
+  }
+
+  #copyEntry(index: number): void {
+    const [bytes, other] = this.replicas.map(({ tap }) => Buffer.concat(tap.log.framesAfter(index - 1, 1)));
+    if (!bytes.equals(other)) throw new Error("the replicas have recorded different frames");
+    const [frame] = new FrameSplitter().push(bytes);
+    for (const record of readEntryFrame(frame).groups.flatMap(({ records }) => records)) {
+      this.types.add(record.type);
+      this.copy.applyRecord(record);
+    }
+  }
+}
+
+const WRITES = TEMPLATES.filter(
+  ({ family, words }) =>
+    (family === "write" || family === "keyspace") &&
+    !/^(wait|debug|b[lrz].*(pop|move|push).*)$/.test(words[0]),
+);
+
+async function withServer(
+  work: (send: (...commands: string[][]) => Promise<void>, shard: RecordedShard) => Promise<void>,
+) {
+  const shard = new RecordedShard();
+  const server = await openRespDoor({ shards: 1, createShard: () => shard });
+  const client = new DiscardingClient(server.server.address.port);
+  try {
+    await work(async (...commands) => {
+      await client.send(commands);
+      server.door.asked.length = 0;
+      const problem = shard.failure ?? differenceOf(shard.machine, shard.copy);
+      if (problem !== null) throw new Error(`${JSON.stringify(commands).slice(0, 300)}: ${problem}`);
+    }, shard);
+  } finally {
+    client.close();
+    await server.close();
+  }
+}
+
+test.each(Array.from({ length: SEEDS }, (_, seed) => seed))(
+  "a copy equals the shard after each generated write (seed %i)",
+  (seed) =>
+    withServer(async (send) => {
+      const random = new Random(55, seed);
+      const values = new OrdinaryValues(random);
+      const draw = () =>
+        generate(pick(random, WRITES), values, random).filter((arg) => arg.toUpperCase() !== "BLOCK");
+      for (let done = 0; done < 600; done++) {
+        if (done % 100 === 0) {
+          await send(["SELECT", pick(random, ["0", "3"])]);
+          for (const command of fillCommands(random, pick(random, [5, 200]), 8)) await send(command);
+        }
+        const way = random.nextBelow(8);
+        if (way === 0) await send(["MULTI"], draw(), draw(), draw(), ["EXEC"]);
+        else if (way === 1)
+          await send(["EVAL", "redis.pcall(unpack(ARGV)) redis.pcall(unpack(ARGV))", "0", ...draw()]);
+        else await send(draw());
+      }
+    }),
+);
+
+test("long strings, moves, consumer groups, libraries and flushes are copied exactly", () =>
+  withServer(async (send, shard) => {
+    const commands = [
+      `SET text ${"x".repeat(5_000)} EX 1000`,
+      "APPEND text more",
+      "SETRANGE text 7 seven",
+      "SETBIT text 3 0",
+      "BITFIELD text INCRBY u8 8 3",
+      "PERSIST text",
+      "SET short a",
+      "SET short b PX 5000",
+      "SET short c",
+      "RPUSH from a b c d",
+      "RPUSH to z",
+      "LMOVE from to LEFT RIGHT",
+      "RPOPLPUSH from to",
+      "BLMOVE from to RIGHT RIGHT 0",
+      "SADD one a b",
+      "SADD two c",
+      "SMOVE one two a",
+      "XADD events * a 1",
+      "XADD events * a 2",
+      "XADD others * a 2",
+      "XGROUP CREATE events group 0",
+      "XGROUP CREATE others group 0",
+      "XREADGROUP GROUP group ann COUNT 1 STREAMS events >",
+      "XREADGROUP GROUP group bob STREAMS events others > >",
+      "XREADGROUP GROUP group bob STREAMS events others > 0",
+      "XREADGROUP GROUP group bob STREAMS events >",
+      "XAUTOCLAIM events group cat 0 0",
+      "XADD events MAXLEN ~ 1 * a 3",
+      "SWAPDB 0 1",
+      "SET other 1",
+      "FLUSHDB",
+      "FLUSHALL",
+    ];
+    for (const command of commands) await send(command.split(" "));
+    await send(["FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 1 end)"]);
+    await send(["FUNCTION", "FLUSH"]);
+    expect([...shard.types].sort()).toEqual([
+      "clear",
+      "command",
+      "delete",
+      "expire",
+      "libraries",
+      "redis",
+      "set",
+    ]);
+  }));
+
+test("recording ends with the first entry after its time", () => {
+  const shard = new RecordedShard();
+  const [{ tap }] = shard.replicas;
+  expect(tap.log).not.toBeNull();
+  shard.write({ type: "append", key: "a", value: "b" }, 2 ** 50 + 1);
+  expect(tap.log).toBeNull();
+  expect(shard.machine.recordsUntilMs).toBe(0);
+});

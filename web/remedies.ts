@@ -7,7 +7,7 @@ const FEW_COPIES =
 
 const REMEDIES: Readonly<Record<string, string>> = Object.freeze({
   dead:
-    "Find the cause, then restart the node or start a new one. Its shards have new leaders, and its " +
+    "Find the cause, then restart the node or start a new one. Where its shards keep a majority, its " +
     "replicas are replaced after --dead-grace. If it will not return, remove it with crema leave.",
   suspect: "If it does not respond within a few seconds, its shards elect new leaders.",
   "disk full": "Free some disk space. The node resumes automatically.",

@@ -167,8 +167,14 @@ it.skipIf(!HAS_CHROMIUM)("finds, edits and deletes keys, and shows markup in the
 // `npm run picture` draws it.
 it.runIf(process.env.CREMA_PICTURE)("is in the README as it is", async () => {
   const [ada] = await startNamed(new TestCluster(), "127.0.0.1");
-  const page = await opened(`http://${ada?.ready.http}/`, { width: 1000, height: 620, isDark: false });
+  const page = await opened(`http://${ada?.ready.http}/`, { width: 1000, height: 760, isDark: false });
   await untilShown(page, "16 of 16 shards led");
   await untilShown(page, "The cluster is balanced.");
+  await waitUntil("the page shows some load", WAIT_MS, async () => {
+    for (let number = 0; number < 100; number++)
+      for (const init of [{ method: "PUT", body: "x".repeat(1_000) }, {}, {}])
+        await (await fetch(`http://${ada?.ready.http}/kv/user:${number}`, init)).arrayBuffer();
+    return (await page.text()).includes("100 %") || null;
+  });
   writeFileSync(process.env.CREMA_PICTURE ?? "", await page.screenshot(false));
 });

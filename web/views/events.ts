@@ -17,7 +17,14 @@ const OF_CLUSTER = /^(member-|leader-changed$|shard-moved$)/;
 
 export function eventList({ events, showsRoutine, status }: Picture): Content {
   if (events === null || status === null) return null;
-  const listed = events.events.filter(({ event }) => showsRoutine || !ROUTINE.includes(event.type));
+  // A node's own report of joining repeats what the others have observed.
+  const observed = new Set<string>(
+    events.events.flatMap(({ event }) => (event.type === "member-joined" ? [event.nodeId] : [])),
+  );
+  const listed = events.events.filter(
+    ({ event, nodeId }) =>
+      (showsRoutine || !ROUTINE.includes(event.type)) && !(event.type === "joined" && observed.has(nodeId)),
+  );
   return html(
     "section",
     { key: "events", "aria-labelledby": "events" },

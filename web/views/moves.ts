@@ -17,7 +17,7 @@ export function rebalancing({ rebalance, status }: Picture): Content {
   const names = namesIn(status);
   return html(
     "section",
-    { key: "rebalancing", "aria-labelledby": "rebalancing" },
+    { key: "rebalancing", class: "figures", "aria-labelledby": "rebalancing" },
     html("h2", { id: "rebalancing" }, "Rebalancing"),
     html(
       "p",

@@ -9,6 +9,7 @@ import { ClusterHttp } from "./operator/cluster-http.ts";
 import { readCommandLine } from "./operator/command-line.ts";
 import { Credentials } from "./operator/credentials.ts";
 import { httpAddresses } from "./operator/http-addresses.ts";
+import { serverTrust } from "./operator/https-settings.ts";
 import { coloursFor } from "./terminal/colours.ts";
 import { escapeOutput } from "./terminal/escaping.ts";
 import { UsageError } from "./usage-error.ts";
@@ -41,6 +42,7 @@ async function main(argv: readonly string[]): Promise<number> {
       httpAddresses(given.flags.http, process.env.CREMA_HTTP),
       new Credentials(given.flags.user, process.env),
       given.flags.json === undefined ? "escaped" : "exact",
+      serverTrust(given.flags, process.env),
     ),
     colours: coloursFor(process.stdout),
     stdout: process.stdout,

@@ -22,8 +22,8 @@ export class CremaClient extends CremaCache {
    * even if all of `nodes` are replaced.
    *
    * Rejects with `TypeError` or `RangeError` for invalid options, with CREMA_PROTOCOL if the members' release does not
-   * support clients, and with CREMA_UNREACHABLE, CREMA_ABORTED, CREMA_SECRET_MISMATCH, CREMA_SECRET_INVALID or
-   * CREMA_CERTIFICATE_INVALID.
+   * support clients, and with CREMA_UNREACHABLE, CREMA_ABORTED, CREMA_NOT_AUTHENTICATED, CREMA_SECRET_MISMATCH,
+   * CREMA_SECRET_INVALID or CREMA_CERTIFICATE_INVALID.
    */
   static async connect(options: GivenClientOptions): Promise<CremaClient> {
     const { openClient } = await import("./run/open-client.ts");

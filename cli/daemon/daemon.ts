@@ -76,7 +76,8 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
     process.exit(0);
   }
   new MemoryWatch(growth).watch(() => node.metrics().gauges);
-  if (await Promise.race([untilReady(node), stop.requested.then(() => false)])) announce(log, node);
+  if (await Promise.race([untilReady(node), stop.requested.then(() => false)]))
+    announce(log, node, settings.node.serverCert != null);
   await stop.requested;
   try {
     // Ordered to leave it takes the time that it needs. A signal ends it, within its budget.
@@ -163,13 +164,14 @@ async function untilReady(node: CremaNode): Promise<boolean> {
   return Promise.race([soon, ready]);
 }
 
-function announce(log: Logger, node: CremaNode): void {
+function announce(log: Logger, node: CremaNode, https: boolean): void {
   const line = {
     nodeId: node.nodeId,
     clusterId: node.clusterId,
     cluster: formatAddress(node.clusterAddress),
     resp: node.respAddress === null ? null : formatAddress(node.respAddress),
     http: node.httpAddress === null ? null : formatAddress(node.httpAddress),
+    ...(https && node.httpAddress !== null ? { https } : {}),
   };
   log.info(line, READY_MESSAGE);
 }

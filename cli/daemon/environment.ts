@@ -5,7 +5,12 @@ import { nearestName } from "../nearest-name.ts";
 import { environmentName, FLAG_NAMES, type FlagValues, readFlag } from "./flags.ts";
 
 /** Variables that start with CREMA_ and belong to `crema`: whom it asks, and as whom. */
-const FOREIGN_VARIABLES: readonly string[] = ["CREMA_HTTP", "CREMA_USER"];
+const FOREIGN_VARIABLES: readonly string[] = [
+  "CREMA_HTTP",
+  "CREMA_USER",
+  "CREMA_SERVER_CA",
+  "CREMA_SERVER_NAME",
+];
 
 export interface EnvironmentSettings {
   readonly values: FlagValues;

@@ -14,6 +14,7 @@ import type {
   SkipPlan,
   UpgradePlan,
 } from "../../src/index.ts";
+import type { ServerTrust } from "../../src/net/server-trust.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { escapeControls, escapingReviver } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
@@ -69,9 +70,10 @@ export class ClusterHttp {
     addresses: string | readonly string[],
     credentials = NO_CREDENTIALS,
     strings: AnswerStrings = "escaped",
+    trust: ServerTrust | null = null,
   ) {
     this.#strings = strings;
-    this.#apis = new NodeApis(typeof addresses === "string" ? [addresses] : addresses, credentials);
+    this.#apis = new NodeApis(typeof addresses === "string" ? [addresses] : addresses, credentials, trust);
   }
 
   /** What the nodes are told about who asks. */
@@ -79,9 +81,14 @@ export class ClusterHttp {
     return this.#apis.credentials;
   }
 
+  /** How the certificates of the nodes are verified; null: plain HTTP. */
+  get trust(): ServerTrust | null {
+    return this.#apis.trust;
+  }
+
   /** The same cluster, through the member at `address`, which its status names. */
   through(address: string): ClusterHttp {
-    return new ClusterHttp(address, this.credentials, this.#strings);
+    return new ClusterHttp(address, this.credentials, this.#strings, this.trust);
   }
 
   /** Parses an answer in JSON. Its shape is trusted. */

@@ -84,7 +84,20 @@ export const USER_FLAG: CommandFlag = {
   placeholder: "name",
 };
 
-const COMMON_FLAGS = Object.freeze([HTTP_FLAG, USER_FLAG]);
+const HTTPS_FLAGS: readonly CommandFlag[] = [
+  {
+    name: "server-ca",
+    meaning: "use HTTPS and trust the CAs in this PEM file; also CREMA_SERVER_CA",
+    placeholder: "file",
+  },
+  {
+    name: "server-name",
+    meaning: "use HTTPS and expect this name in each node's certificate; also CREMA_SERVER_NAME",
+    placeholder: "name",
+  },
+];
+
+const COMMON_FLAGS: readonly CommandFlag[] = Object.freeze([HTTP_FLAG, USER_FLAG, ...HTTPS_FLAGS]);
 
 export interface ChosenCommand {
   readonly command: OperatorCommand;

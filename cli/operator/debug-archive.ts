@@ -18,7 +18,7 @@ const NAME_CHARACTERS_MAX = 64;
 export interface DebugSource {
   readonly status: ClusterStatus;
   /** Where {@link status} came from: how an operator reaches a node may differ from how the others do. */
-  readonly cluster: Pick<ClusterHttp, "address" | "credentials">;
+  readonly cluster: Pick<ClusterHttp, "address" | "credentials" | "trust">;
 }
 
 /** What became of one node. */
@@ -50,7 +50,7 @@ export async function* debugArchive(
   const examine = async (member: MemberStatus) => {
     const isAsked = member.nodeId === status.nodeId;
     const address = isAsked ? cluster.address : httpAddressOf(member);
-    return { member, ...(await examineNode(member, address, cluster.credentials)) };
+    return { member, ...(await examineNode(member, address, cluster.credentials, cluster.trust)) };
   };
   for await (const { member, files, missing } of inOrder(status.members, AT_ONCE_MAX, examine)) {
     const { nodeId, name } = member;

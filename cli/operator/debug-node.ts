@@ -57,9 +57,10 @@ export async function examineNode(
   member: MemberStatus,
   address: string | null,
   { authorization }: Credentials,
+  trust: HttpRequest["trust"] = null,
 ): Promise<NodeFindings> {
   if (address === null) return { files: [], missing: ["its HTTP port is disabled or unknown"] };
-  const door = { address, authorization };
+  const door = { address, authorization, trust };
   const [status, facts, metrics] = await Promise.all([
     ask<ClusterStatus>(door, "/status", JSON.parse),
     ask(door, "/debug", readFacts),
@@ -95,7 +96,7 @@ type Asked<Answer> = { readonly path: string } & (
 
 /** `failure` is to be read after the address. */
 async function ask<Answer>(
-  door: Pick<HttpRequest, "address" | "authorization">,
+  door: Pick<HttpRequest, "address" | "authorization" | "trust">,
   path: string,
   read: (text: string) => Answer,
 ): Promise<Asked<Answer>> {

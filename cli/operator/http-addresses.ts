@@ -18,7 +18,7 @@ export function httpAddresses(
     );
   const addresses = text.split(",").map((part) => {
     // As people copy it from a browser.
-    const named = part.trim().replace(/^http:\/\/(.*?)\/?$/, "$1");
+    const named = part.trim().replace(/^https?:\/\/(.*?)\/?$/, "$1");
     const address = parseAddress(named, DEFAULT_HTTP_PORT);
     if (address === null)
       throw new UsageError(

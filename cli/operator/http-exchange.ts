@@ -2,12 +2,17 @@
  * One HTTP request to a node and its answer, on Node's own client: `fetch` refuses a good many port numbers.
  */
 import { type IncomingMessage, request } from "node:http";
+import { request as requestSecurely } from "node:https";
 import { buffer } from "node:stream/consumers";
+import { TLSSocket } from "node:tls";
 import { urlToHttpOptions } from "node:url";
+import { type ServerTrust, verifying } from "../../src/net/server-trust.ts";
 
 export interface HttpRequest {
   /** `host:port`. */
   readonly address: string;
+  /** If set, the request uses HTTPS. */
+  readonly trust?: ServerTrust | null;
   readonly method: "GET" | "PUT" | "DELETE" | "POST";
   /** Percent-encoded. */
   readonly path: string;
@@ -45,6 +50,11 @@ export class ExchangeFailed extends Error {
     const { cause } = this;
     return cause instanceof Error && "code" in cause ? String(cause.code) : null;
   }
+}
+
+/** The certificate of a node failed verification. Nothing was sent. */
+export class CertificateRejected extends Error {
+  override readonly name = "CertificateRejected";
 }
 
 /** Sends `given` and reads the whole answer. Rejects with {@link ExchangeFailed}. */
@@ -87,8 +97,11 @@ function openExchange(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const body = given.body ?? "";
-    const outgoing = request({
-      ...urlToHttpOptions(new URL(`http://${given.address}`)),
+    const { trust = null } = given;
+    const target = urlToHttpOptions(new URL(`${trust === null ? "http" : "https"}://${given.address}`));
+    const outgoing = (trust === null ? request : requestSecurely)({
+      ...target,
+      ...(trust === null ? {} : verifying(trust, target.hostname ?? "")),
       // Beside the URL, which would take the key `..` for a way up.
       path: given.path,
       method: given.method,
@@ -100,9 +113,14 @@ function openExchange(
         ...(given.authorization == null ? {} : { authorization: given.authorization }),
       },
     });
-    outgoing.once("socket", (socket) => socket.once("connect", onConnected));
+    outgoing.once("socket", (socket) =>
+      socket.once(trust === null ? "connect" : "secureConnect", onConnected),
+    );
     outgoing.once("response", resolve);
-    outgoing.once("error", reject);
+    outgoing.once("error", (cause) => {
+      const isRejected = outgoing.socket instanceof TLSSocket && Boolean(outgoing.socket.authorizationError);
+      reject(isRejected ? new CertificateRejected(cause.message, { cause }) : cause);
+    });
     outgoing.end(body);
   });
 }

@@ -3,12 +3,20 @@
  * something is sent once: it goes to another node only if there was no connection to the first.
  */
 import type { IncomingMessage } from "node:http";
+import type { ServerTrust } from "../../src/net/server-trust.ts";
 import { NodeUnreachable } from "./answer-refused.ts";
 import type { Credentials } from "./credentials.ts";
 import { failureText, firstLiving } from "./first-living.ts";
-import { ExchangeFailed, exchange, type HttpAnswer, type HttpRequest, stream } from "./http-exchange.ts";
+import {
+  CertificateRejected,
+  ExchangeFailed,
+  exchange,
+  type HttpAnswer,
+  type HttpRequest,
+  stream,
+} from "./http-exchange.ts";
 
-export type ServerRequest = Omit<HttpRequest, "address" | "authorization">;
+export type ServerRequest = Omit<HttpRequest, "address" | "authorization" | "trust">;
 
 const ADVICE =
   "Start a node with 'crema-node', or pass the HTTP address of a running node with --http host:port or CREMA_HTTP.";
@@ -17,10 +25,13 @@ export class NodeApis {
   /** `host:port` each, in the order in which they are tried. */
   readonly addresses: readonly string[];
   readonly credentials: Credentials;
+  /** null: plain HTTP. */
+  readonly trust: ServerTrust | null;
   /** The one that is asked until it fails; null: it has to be found first. */
   #current: string | null = null;
 
-  constructor(addresses: readonly string[], credentials: Credentials) {
+  constructor(addresses: readonly string[], credentials: Credentials, trust: ServerTrust | null = null) {
+    this.trust = trust;
     this.addresses = addresses;
     this.credentials = credentials;
   }
@@ -56,14 +67,16 @@ export class NodeApis {
     for (;;) {
       const address = await this.#living(failures);
       try {
-        return await send({ ...request, address, authorization });
+        return await send({ ...request, address, authorization, trust: this.trust });
       } catch (error) {
         this.#current = null;
         failures.set(address, failureText(error));
         const mayBeDone =
           request.method !== "GET" && !(error instanceof ExchangeFailed && !error.mayHaveArrived);
         if (mayBeDone || this.addresses.length === 1 || request.signal?.aborted === true)
-          throw new NodeUnreachable(unansweredText(address, error, mayBeDone), { cause: error });
+          throw new NodeUnreachable(unansweredText(address, error, mayBeDone, this.trust !== null), {
+            cause: error,
+          });
       }
     }
   }
@@ -77,20 +90,28 @@ export class NodeApis {
     const living =
       isSingle && only !== undefined
         ? only
-        : await firstLiving(left, (address, why) => failures.set(address, why));
+        : await firstLiving(left, (address, why) => failures.set(address, why), this.trust);
     if (living === null) throw new NodeUnreachable(nobodyText(this.addresses, failures));
     this.#current = living;
     return living;
   }
 }
 
-function unansweredText(address: string, error: unknown, mayBeDone: boolean): string {
+function unansweredText(address: string, error: unknown, mayBeDone: boolean, isSecure: boolean): string {
   const doubt = mayBeDone ? "\nThe command may have taken effect: check before you repeat it." : "";
   if (error instanceof ExchangeFailed && error.isLate) return `${address} timed out${doubt}`;
   const code = error instanceof ExchangeFailed && error.code !== null ? ` (${error.code})` : "";
+  const failed = error instanceof ExchangeFailed ? error : null;
+  if (failed?.cause instanceof CertificateRejected || failed?.code === "EPROTO")
+    return `${address} ${failureText(error)}`;
+  const url = `${isSecure ? "https" : "http"}://${address}`;
+  const hint =
+    !isSecure && failed?.code === "ECONNRESET"
+      ? `\nIf the node has --server-cert, use --http https://${address}.`
+      : "";
   return mayBeDone
-    ? `http://${address} closed the connection${code}${doubt}`
-    : `cannot connect to http://${address}${code}\n${ADVICE}`;
+    ? `${url} closed the connection${code}${doubt}${hint}`
+    : `cannot connect to ${url}${code}\n${ADVICE}${hint}`;
 }
 
 function nobodyText(addresses: readonly string[], failures: ReadonlyMap<string, string>): string {

@@ -26,11 +26,15 @@ export class KeyRules {
   /** `key`: a binary string. */
   allows(key: string, access: KeyAccess): boolean {
     if (this.allowsAll) return true;
-    const reads = access === "read" || access === "read-write";
-    const writes = access === "write" || access === "read-write";
-    return this.#rules.some(
-      (rule) => (rule.reads || !reads) && (rule.writes || !writes) && rule.glob.matches(key),
-    );
+    return this.#rules.some((rule) => grants(rule, access) && rule.glob.matches(key));
+  }
+
+  /** Whether one rule allows every key that begins with `prefix`: its pattern matches `prefix` and ends in a wildcard star. */
+  allowsPrefix(prefix: string, access: KeyAccess): boolean {
+    // Only a wildcard matches a code unit that is no byte. An escaped star, or one in a class, does not.
+    const covers = ({ pattern, glob }: KeyRule): boolean =>
+      pattern.endsWith("*") && glob.matches(prefix) && glob.matches(`${prefix}\u0100`);
+    return this.allowsAll || this.#rules.some((rule) => grants(rule, access) && covers(rule));
   }
 
   get allowsReadingAll(): boolean {
@@ -72,6 +76,12 @@ export class KeyRules {
     const coversAll = this.#rules.some(({ pattern, reads, writes }) => pattern === "*" && reads && writes);
     return this.allowsAll || coversAll ? "~*" : this.#rules.map(textOf).join(" ");
   }
+}
+
+function grants(rule: KeyRule, access: KeyAccess): boolean {
+  const reads = access === "read" || access === "read-write";
+  const writes = access === "write" || access === "read-write";
+  return (rule.reads || !reads) && (rule.writes || !writes);
 }
 
 function textOf({ pattern, reads, writes }: KeyRule): string {

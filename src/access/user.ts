@@ -86,6 +86,11 @@ export class User {
     return this.isUnrestricted || this.#keys.allows(key, access);
   }
 
+  /** Whether one rule allows `access` to every key that begins with `prefix`. */
+  mayUsePrefix(prefix: string, access: KeyAccess): boolean {
+    return this.#keys.allowsPrefix(prefix, access);
+  }
+
   /** Whether this user may publish to the channel `name` and hear it; `isPattern`: all that it matches. */
   mayHear(name: string, isPattern: boolean): boolean {
     return this.isUnrestricted || this.#channels.allows(name, isPattern);

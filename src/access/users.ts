@@ -23,6 +23,7 @@ export class Users {
   /** Who has not said yet who they are. Called default, as in Redis, but may do nothing. */
   readonly nobody: User;
   readonly #byName = new Map<string, User>();
+  readonly #listeners = new Set<() => void>();
 
   /** `commands`: what can be allowed and forbidden, beside the rights of crema itself. */
   constructor(commands: readonly Right[]) {
@@ -64,6 +65,7 @@ export class Users {
     }
     if (user === undefined) this.#byName.set(name, draft);
     else user.become(draft);
+    this.#changed();
     return null;
   }
 
@@ -72,6 +74,7 @@ export class Users {
     const user = this.#byName.get(name);
     if (user === undefined || user === this.defaultUser) return null;
     this.#byName.delete(name);
+    this.#changed();
     return user;
   }
 
@@ -85,6 +88,7 @@ export class Users {
       if (user.name === DEFAULT_USER) this.defaultUser.become(user);
       else this.#byName.set(user.name, known?.equals(user) === true ? known : user);
     }
+    this.#changed();
     return [...before.values()].filter((user) => this.#byName.get(user.name) !== user);
   }
 
@@ -94,6 +98,17 @@ export class Users {
    */
   setDefaultPasswords(hashes: readonly string[], isOpen: boolean): void {
     this.defaultUser.setPasswords(hashes, isOpen);
+    this.#changed();
+  }
+
+  /** Calls `listener` after each change of any user, until the returned function is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener();
   }
 
   #freshDefaultUser(): User {

@@ -9,6 +9,8 @@ import type { CacheApi } from "./cache-api.ts";
 export interface DataSource {
   readonly cache: CacheApi;
   readonly clock: Clock;
+  /** Set for a client that has only the rights of a user. */
+  readonly hasLogin?: boolean;
   readonly router: Pick<
     RequestApi,
     "allows" | "randomU32" | "read" | "shardMap" | "shardOf" | "transact" | "write"

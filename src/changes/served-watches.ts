@@ -15,6 +15,9 @@ import { OP_CHANGE, OP_ENDED, OP_NOTE, OP_STARTED, writeChange } from "./watch-f
 /** Watches served to other nodes over one link. */
 const SERVED_PER_CHANNEL_MAX = 10_000;
 
+/** Returns why a user may not watch a prefix, or null. */
+export type WatchScreen = (prefix: string) => string | null;
+
 interface Served {
   readonly channel: Channel;
   /** The watcher's number for it. */
@@ -85,9 +88,16 @@ export class ServedWatches {
   }
 
   /** Throws `WireError` on damage. */
-  subscribe(channel: Channel, id: number, reader: ByteReader): void {
+  subscribe(channel: Channel, id: number, reader: ByteReader, screen?: WatchScreen): void {
     const [shard, prefix, next] = [readShardId(reader), reader.latin1(), reader.varint()];
     const served: Served = { channel, id, shard, prefix, hearsNotes: reader.remaining > 0 && reader.bool() };
+    const denial = screen?.(prefix) ?? null;
+    if (denial !== null) {
+      this.#end(channel, id, true, denial);
+      return;
+    }
+    // A watch with the same number would stay in the index, beyond the limit and the life of its channel.
+    this.cancel(channel, id);
     const machine = this.#shards.machine(served.shard);
     const count = this.#byChannel.get(channel)?.size ?? 0;
     if (
@@ -134,7 +144,7 @@ export class ServedWatches {
   }
 
   /** Ends a watch and tells its watcher; `compacted`: what it asked for is gone for good. */
-  #end(channel: Channel, id: number, compacted: boolean): void {
+  #end(channel: Channel, id: number, compacted: boolean, denial?: string): void {
     const served = this.#byChannel.get(channel)?.get(id);
     if (served !== undefined) this.#forget(served);
     const writer = channel.beginFrame(FRAME_WATCH);
@@ -142,12 +152,14 @@ export class ServedWatches {
       if (!channel.isOpen) return;
       const untold = this.#untold.get(channel);
       if (untold === undefined) this.#untold.set(channel, new Set([id]));
-      else untold.add(id);
+      else if (untold.size < SERVED_PER_CHANNEL_MAX || channel.terms.login === undefined) untold.add(id);
+      else channel.destroy(new Error("the client does not read the responses to its watches"));
       return;
     }
     writer.u8(OP_ENDED);
     writer.varint(id);
     writer.bool(compacted);
+    if (denial !== undefined) writer.utf8(denial);
     channel.endFrame();
   }
 

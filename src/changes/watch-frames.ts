@@ -12,7 +12,7 @@ export const OP_CANCEL = 2;
 export const OP_CHANGE = 3;
 /** To the watcher: the revision after which it is told everything. */
 export const OP_STARTED = 4;
-/** To the watcher: whether what it asked for is gone for good. */
+/** To the watcher: whether what it asked for is gone for good; then, only to a user who may not watch the prefix, the reason. */
 export const OP_ENDED = 5;
 /** To the watcher, if it wants them: a key, and what Redis tells of it although it is no change. */
 export const OP_NOTE = 6;

@@ -21,7 +21,7 @@ import { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { PrefixIndex } from "./prefix-index.ts";
-import { ServedWatches } from "./served-watches.ts";
+import { ServedWatches, type WatchScreen } from "./served-watches.ts";
 import { SourcePositions } from "./source-positions.ts";
 import { type WatchChange, WatchFeed } from "./watch-feed.ts";
 import {
@@ -38,6 +38,7 @@ import { type Watch, type WatchOptions, WatchReader } from "./watch-reader.ts";
 
 /** How often a shard without a source is tried again. */
 const RETRY_MS = 200;
+const DENIAL_BYTES_MAX = 4_096;
 
 const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({ from: true, signal: true });
 
@@ -117,7 +118,7 @@ export class Watches {
   #open = 0;
   #retryTimer: Timer | null = null;
   #closed = false;
-  #barred: string | null = null;
+  #barred: string | CremaError | null = null;
 
   constructor(node: WatchDeps) {
     this.#node = node;
@@ -126,7 +127,7 @@ export class Watches {
   }
 
   /** Ends every watch with `reason`, and tells the same to whoever begins one; null: serves again. */
-  bar(reason: string | null): void {
+  bar(reason: string | CremaError | null): void {
     this.#barred = reason;
     if (reason !== null) this.#failAll(barredError(reason, null));
   }
@@ -282,6 +283,15 @@ export class Watches {
     }
   }
 
+  /** As {@link onFrame} for a client that has logged in as a user. It can only be a watcher, never a source. */
+  onUserFrame(channel: Channel, body: Uint8Array, screen: WatchScreen): void {
+    const reader = new ByteReader(body);
+    const [operation, id] = [reader.u8(), reader.varint()];
+    if (operation === OP_SUBSCRIBE) this.#served.subscribe(channel, id, reader, screen);
+    else if (operation === OP_CANCEL) this.#served.cancel(channel, id);
+    else throw new WireError(`watch operation ${operation} is for members only`, 0);
+  }
+
   /** A link to `node` is up: shards without a source may have one there. */
   linkUp(): void {
     if (this.#retryTimer !== null) this.#retry();
@@ -379,8 +389,10 @@ export class Watches {
       follower.topic.sink?.noted?.(reader.latin1(), reader.latin1());
     } else {
       loseSource(follower);
-      if (reader.bool()) follower.topic.feed.fail(lagged(follower));
-      else this.#armRetry();
+      const { feed } = follower.topic;
+      if (!reader.bool()) this.#armRetry();
+      else if (reader.remaining === 0) feed.fail(lagged(follower));
+      else feed.fail(new CremaError("CREMA_NOT_ALLOWED", reader.utf8(DENIAL_BYTES_MAX)));
     }
   }
 

@@ -6,7 +6,7 @@
 import { CacheApi } from "../api/cache-api.ts";
 import type { Address } from "../base/address.ts";
 import { CloseStack } from "../base/close-stack.ts";
-import { ClusterVersion } from "../base/cluster-version.ts";
+import { ClusterVersion, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import {
   groupOfShard,
@@ -39,7 +39,7 @@ import type { Channel } from "../transport/channel.ts";
 import { PeerLinks } from "../transport/peer-links.ts";
 import { Rpc } from "../transport/rpc.ts";
 import { FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-types.ts";
-import type { Identity } from "../wire/handshake-codec.ts";
+import type { Identity, Proof } from "../wire/handshake-codec.ts";
 import { MapFollower } from "./map-follower.ts";
 
 /** Nobody dials a client. */
@@ -55,6 +55,8 @@ export interface ClientPorts {
   readonly keyHash: KeyHash;
   /** Default: none. */
   readonly seedProviders?: readonly SeedProvider[];
+  /** Draws the ids of a client that logs in as a user, with the proof for them. Default: `streams` authenticate the client. */
+  readonly login?: () => Pick<Identity, "node" | "boot"> & { readonly proof: Proof };
 }
 
 export interface ClientSettings {
@@ -71,6 +73,9 @@ export class ClusterClient {
   readonly changes: Changes;
   readonly links: PeerLinks;
   readonly keyspaces: KeyspaceApi;
+  readonly hasLogin: boolean;
+  /** The nodes reject the login, or their certificates are not trusted. */
+  #isLockedOut = false;
   readonly #version = new ClusterVersion();
   readonly #calls: Rpc;
   readonly #leaders: LeaderTable;
@@ -87,9 +92,11 @@ export class ClusterClient {
     this.#resources.add(ports.streams);
     this.#resources.add(this.#connections);
     this.clock = clock;
+    const login = ports.login?.();
+    this.hasLogin = login !== undefined;
     const self: Identity = {
-      node: randomNodeId(random),
-      boot: randomBootNonce(random),
+      node: login?.node ?? randomNodeId(random),
+      boot: login?.boot ?? randomBootNonce(random),
       clusterId: null,
       address: NOWHERE,
     };
@@ -100,6 +107,7 @@ export class ClusterClient {
       identity: () => self,
       version: this.#version,
       purpose: "client",
+      proof: login?.proof,
     });
     this.#connections.add(this.links);
     this.#calls = this.#connections.add(new Rpc(this.links));
@@ -111,6 +119,7 @@ export class ClusterClient {
       links: this.links,
       calls: this.#calls,
       nodes: settings.nodes,
+      needs: this.hasLogin ? SINCE.userLogins : SINCE.clients,
       providers: ports.seedProviders ?? [],
       onMap: (map, previous) => this.#follow(map, previous),
       onSuccessor: (map, previous) => this.onSuccessor(map, previous),
@@ -252,6 +261,14 @@ export class ClusterClient {
     return this.links.channel(node);
   }
 
+  /** Calls fail with `error` at once instead of at their deadline, until a node accepts the client again (null). */
+  #lockOut(error: CremaError | null): void {
+    this.#isLockedOut = error !== null;
+    this.router.bar(error);
+    this.watches.bar(error);
+    if (error !== null) this.#follower.doubt();
+  }
+
   #dispatchFrames(): void {
     const { links } = this;
     links.setRoute(FRAME_RESPONSES, (channel, body) => this.#forwarding.onResponseFrame(channel, body));
@@ -265,7 +282,13 @@ export class ClusterClient {
       this.#follower.met(found);
       this.#follower.doubt();
     };
+    links.onDialFailed = (error) => {
+      const isRejected =
+        error.code === "CREMA_NOT_AUTHENTICATED" || error.code === "CREMA_CERTIFICATE_INVALID";
+      if (isRejected && this.map?.members.every(({ nodeId }) => !links.isUp(nodeId))) this.#lockOut(error);
+    };
     links.onUp = (node) => {
+      if (this.#isLockedOut) this.#lockOut(null);
       for (const [group, { leader }] of this.#leaders.entries())
         if (leader === node) this.router.routeChanged(group);
       this.watches.linkUp();

@@ -27,7 +27,12 @@ const PAUSE_MS = 250;
 const FIRST_LIST_MS = 20;
 const CALL_TIMEOUT_MS = 2_000;
 /** What trying again cannot mend. */
-const FINAL: ReadonlySet<CremaErrorCode> = new Set(["CREMA_PROTOCOL", "CREMA_SECRET_MISMATCH"]);
+const FINAL: ReadonlySet<CremaErrorCode> = new Set([
+  "CREMA_PROTOCOL",
+  "CREMA_SECRET_MISMATCH",
+  "CREMA_NOT_AUTHENTICATED",
+  "CREMA_CERTIFICATE_INVALID",
+]);
 
 export interface MapFollowerParts {
   readonly clock: Clock;
@@ -36,6 +41,8 @@ export interface MapFollowerParts {
   readonly calls: Rpc;
   /** Whom the program named. */
   readonly nodes: readonly Address[];
+  /** The cluster version that the client needs. */
+  readonly needs: number;
   /** Polled only while no member answers: a fleet has many more clients than nodes. */
   readonly providers: readonly SeedProvider[];
   /** A newer map has come. */
@@ -72,7 +79,7 @@ export class MapFollower {
 
   /**
    * Asks the named nodes, one after the other, until one has a map. Rejects with CREMA_UNREACHABLE when none has within `timeoutMs`, and at once
-   * with CREMA_PROTOCOL or CREMA_SECRET_MISMATCH.
+   * with an error that a retry cannot mend.
    */
   async begin(timeoutMs: number, isAborted: () => boolean): Promise<void> {
     const { clock, random } = this.#parts;
@@ -170,7 +177,7 @@ export class MapFollower {
     if (found === "alive") {
       this.#failingSinceMs = clock.nowMs();
       this.#hasMetForeign = false;
-    } else if (found !== "unknown" && found.clusterVersion >= SINCE.clients && !this.#closed) {
+    } else if (found !== "unknown" && found.clusterVersion >= this.#parts.needs && !this.#closed) {
       this.#parts.onSuccessor(found, map);
     }
   }
@@ -198,7 +205,7 @@ export class MapFollower {
       this.#known,
       options,
     );
-    if (speaks < SINCE.clients) throw tooOld(formatAddress(address));
+    if (speaks < this.#parts.needs) throw tooOld(formatAddress(address), this.#parts.needs);
     if (!this.met(remote))
       throw new CremaError(
         "CREMA_CLUSTER_MISMATCH",
@@ -219,7 +226,8 @@ export class MapFollower {
   #take(answer: unknown): void {
     if (!(answer instanceof Uint8Array) || this.#closed) return;
     const map = decodeMap(answer);
-    if (map.clusterVersion < SINCE.clients) throw tooOld("a member of this cluster");
+    const { needs } = this.#parts;
+    if (map.clusterVersion < needs) throw tooOld("a member of this cluster", needs);
     // Somebody else may have the address of a node that was named.
     if (this.#map !== null && (map.clusterId !== this.#map.clusterId || map.version <= this.#map.version))
       return;
@@ -240,11 +248,12 @@ async function succeeds(work: Promise<void>): Promise<boolean> {
   }
 }
 
-function tooOld(who: string): CremaError {
-  const release = firstRelease(SINCE.clients);
+function tooOld(who: string, needs: number): CremaError {
+  const release = firstRelease(needs);
+  const clients = needs === SINCE.clients ? "clients" : "clients with a user login";
   return new CremaError(
     "CREMA_PROTOCOL",
-    `${who} may run a release before ${release}: clients need ${release} on all members, and then 'crema upgrade'`,
+    `${who} may run a release before ${release}: ${clients} need ${release} on all members, and then 'crema upgrade'`,
   );
 }
 

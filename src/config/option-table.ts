@@ -191,6 +191,21 @@ export const NODE_OPTIONS = Object.freeze({
     group: "security",
     meaning: "users and permissions in Redis ACL syntax: user app on >secret ~app:* +@read",
   }),
+  /**
+   * PEM certificate chain that the node shows to clients, reloaded when it changes. If set, the HTTP port accepts only HTTPS, and
+   * `CremaClient` can log in with a user and password.
+   */
+  serverCert: file({
+    flag: "server-cert",
+    group: "security",
+    meaning: "certificate that enables HTTPS, and user logins of CremaClient",
+  }),
+  /** PEM private key of `serverCert`. */
+  serverKey: file({
+    flag: "server-key",
+    group: "security",
+    meaning: "private key of that certificate",
+  }),
   /** PEM certificate chain of the Redis port. If set, all connections to that port use TLS. */
   respTlsCert: file({
     flag: "resp-tls-cert",

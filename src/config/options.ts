@@ -74,6 +74,8 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
     throw new TypeError("options tlsCert, tlsKey and tlsCa must be set together");
   if (tlsCert !== null && !hasSecret)
     throw new TypeError("option tlsCert needs a secret, which encrypts gossip between nodes");
+  if ((options.serverCert === null) !== (options.serverKey === null))
+    throw new TypeError("options serverCert and serverKey must be set together");
   if ((options.respTlsCert === null) !== (options.respTlsKey === null))
     throw new TypeError("options respTlsCert and respTlsKey must be set together");
   if (options.respTlsCa !== null && options.respTlsCert === null)

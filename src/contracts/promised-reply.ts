@@ -143,6 +143,8 @@ export function faultError(fault: ErrorReply): CremaError {
       return new CremaError("CREMA_BUSY", "the transaction timed out and was aborted: nothing was changed", {
         retryable: true,
       });
+    case "denied":
+      return new CremaError("CREMA_NOT_ALLOWED", fault.text);
     case "queue-full":
       return new CremaError(
         "CREMA_BUSY",

@@ -4,10 +4,13 @@
 import {
   createServer,
   type IncomingMessage,
+  type RequestListener,
   type Server,
+  type ServerOptions,
   type ServerResponse,
   STATUS_CODES,
 } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { Duplex } from "node:stream";
 import { CremaError } from "../base/errors.ts";
 import type { RequestNotes } from "../node/logging/request-log.ts";
@@ -30,7 +33,19 @@ const NOT_FOR_PAGES = Object.freeze({
 /** With it a browser asks for a name and a password. */
 const CHALLENGE = 'Basic realm="crema", charset="UTF-8"';
 
+/** A client has this long for the TLS handshake. */
+const HANDSHAKE_MS = 10_000;
+
+/** A certificate in PEM that is renewed while the server runs. */
+export interface RenewedCertificate {
+  readonly current: { readonly cert: Buffer; readonly key: Buffer };
+  /** Calls `listener` after each renewal, until the returned function is called. */
+  onChange(listener: () => void): () => void;
+}
+
 export interface ListenerDeps {
+  /** If set, the listener accepts only HTTPS. */
+  readonly certificate?: RenewedCertificate | null;
   readonly routes: RouteTable;
   readonly logger: Logger;
   readonly turns: TurnNotes;
@@ -47,10 +62,30 @@ export interface ListenerDeps {
 
 export function createListener(parts: ListenerDeps): Server {
   const options = { maxHeaderSize: parts.headBytesMax, keepAliveTimeout: KEEP_ALIVE_MS };
-  const server = createServer(options, (message, response) => void serve(parts, message, response));
+  const { certificate = null } = parts;
+  const onRequest: RequestListener = (message, response) => void serve(parts, message, response);
+  const server =
+    certificate === null
+      ? createServer(options, onRequest)
+      : createHttpsServer(certificate, options, onRequest);
   // A client may close its sending side once it has asked, and wait for the answer. Without this Node.js closes such a connection.
   Object.assign(server, { httpAllowHalfOpen: true });
   server.on("clientError", (error, socket) => answerGarbage(parts.ids.next(), error, socket));
+  return server;
+}
+
+function createHttpsServer(
+  certificate: RenewedCertificate,
+  options: ServerOptions,
+  onRequest: RequestListener,
+): Server {
+  const context = () => ({ cert: certificate.current.cert, key: certificate.current.key });
+  const tls = { ...context(), handshakeTimeout: HANDSHAKE_MS, allowHalfOpen: true };
+  const server = createTlsServer({ ...options, ...tls }, onRequest);
+  // Without a handshake there is no way to send an HTTP error.
+  server.prependListener("tlsClientError", (_error, socket) => socket.destroy());
+  // The certificate ends with the node, and so does this listener.
+  certificate.onChange(() => server.setSecureContext(context()));
   return server;
 }
 

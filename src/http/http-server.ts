@@ -12,6 +12,7 @@ import { Accepting } from "../net/accepting.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import { NO_REQUEST_NOTES, type RequestNotes } from "../node/logging/request-log.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
+import type { LoginCounters } from "../server/client-logins.ts";
 import { listen } from "../server/listen.ts";
 import type { Logger } from "../server/logger.ts";
 import type { RespStats } from "../server/resp-stats.ts";
@@ -23,7 +24,7 @@ import { FleetHistory } from "./fleet-history.ts";
 import { History } from "./history.ts";
 import { HttpAccess } from "./http-access.ts";
 import { HttpConnections } from "./http-connections.ts";
-import { createListener } from "./http-listener.ts";
+import { createListener, type RenewedCertificate } from "./http-listener.ts";
 import { clientOf } from "./http-request.ts";
 import { type Route, RouteTable } from "./http-route.ts";
 import type { HttpServices } from "./http-services.ts";
@@ -44,6 +45,10 @@ export interface HttpServerOptions {
   readonly host: string;
   /** 0 binds any free port. */
   readonly port: number;
+  /** If set, the port accepts only HTTPS. */
+  readonly certificate?: RenewedCertificate | null;
+  /** What the logins of `CremaClient` programs count. Default: there are none. */
+  readonly logins?: LoginCounters | null;
   readonly shardApi: RequestApi;
   readonly admin: AdminApi;
   /** The eventual keyspaces. Default: there are none. */
@@ -99,7 +104,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     shardApi: options.shardApi,
     admin: options.admin,
     keyspaces: options.keyspaces ?? null,
-    metrics: new MetricsPage(options.admin, options.respStats),
+    metrics: new MetricsPage(options.admin, options.respStats, options.logins),
     events: new EventStreams(options.admin, options.logger, options.heartbeatMs ?? HEARTBEAT_MS),
     history: new FleetHistory(
       options.admin,
@@ -116,6 +121,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
   };
   const requests = options.requests ?? NO_REQUEST_NOTES;
   const server = createListener({
+    certificate: options.certificate ?? null,
     routes: new RouteTable(allRoutes(services)),
     logger: options.logger,
     turns: options.turns ?? NO_TURN_NOTES,

@@ -123,6 +123,9 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "Seconds from an HTTP request to its response, by route pattern, method and status.",
     http_authentications_failed_total:
       "Wrong passwords and unknown users on the HTTP port. Steady growth means an outdated password or password guessing.",
+    client_authentications_failed_total:
+      "Wrong passwords and unknown users in logins of CremaClient. Steady growth means an outdated password or password guessing.",
+    client_requests_denied_total: "Requests of CremaClient programs that the ACL rules of their user forbid.",
   },
   "Publish and subscribe": {
     messages_published_total: "Messages that clients published through this node.",

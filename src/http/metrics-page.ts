@@ -5,6 +5,7 @@
  */
 
 import type { AdminApi } from "../contracts/admin-api.ts";
+import type { LoginCounters } from "../server/client-logins.ts";
 import { LatencyBuckets } from "../server/latency-buckets.ts";
 import type { RespStats } from "../server/resp-stats.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
@@ -17,13 +18,15 @@ export class MetricsPage {
   readonly contentType = "text/plain; version=0.0.4; charset=utf-8";
   readonly #admin: AdminApi;
   readonly #resp: RespStats | null;
+  readonly #logins: LoginCounters | null;
   /** By labels. */
   readonly #httpDurations = new Map<string, LatencyBuckets>();
   #httpStrangers = 0;
   #node: Promise<NodeMetrics> | null = null;
 
   /** `resp` is null when the Redis door is closed. */
-  constructor(admin: AdminApi, resp: RespStats | null) {
+  constructor(admin: AdminApi, resp: RespStats | null, logins: LoginCounters | null = null) {
+    this.#logins = logins;
     this.#admin = admin;
     this.#resp = resp;
   }
@@ -58,6 +61,10 @@ export class MetricsPage {
       ...[...this.#httpDurations].flatMap(([labels, latency]) => latencyLines(durations, labels, latency)),
       ...metricHeader(PREFIX, "http_authentications_failed_total", "counter"),
       `${PREFIX}http_authentications_failed_total ${this.#httpStrangers}`,
+      ...metricHeader(PREFIX, "client_authentications_failed_total", "counter"),
+      `${PREFIX}client_authentications_failed_total ${this.#logins?.failed ?? 0}`,
+      ...metricHeader(PREFIX, "client_requests_denied_total", "counter"),
+      `${PREFIX}client_requests_denied_total ${this.#logins?.denied ?? 0}`,
       "",
     ].join("\n");
   }

@@ -13,7 +13,7 @@ import { type MachineStreams, openStreams, type StreamsOptions } from "./streams
 /** Ports tried when the system picks one for TCP and UDP must find the same one free. */
 const FREE_PORT_TRIES = 20;
 
-export interface ClusterAddressOptions extends Pick<StreamsOptions, "connectionLimit" | "log"> {
+export interface ClusterAddressOptions extends Pick<StreamsOptions, "connectionLimit" | "log" | "users"> {
   /** null: nothing is encrypted. */
   readonly security?: ClusterSecurity | null;
 }

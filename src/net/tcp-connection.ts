@@ -5,8 +5,10 @@
 import type { Socket } from "node:net";
 import { type Address, formatAddress, isLoopbackHost } from "../base/address.ts";
 import type { Connection } from "../ports/network.ts";
+import { peekFirstRecord } from "./first-record.ts";
 import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
 import type { SharedInput } from "./shared-input.ts";
+import type { UserTlsAcceptor } from "./user-tls.ts";
 
 /** How every connection begins that is encrypted by TLS. No frame of a node does. */
 const TLS_HANDSHAKE = 0x16;
@@ -19,8 +21,9 @@ export class TcpConnection implements Connection {
   #socket: Socket;
   /** Of the key that both ends use; null: it is not encrypted. */
   #keyId: string | null = null;
-  /** What is wrong if it ends now, before the other end has proved itself. */
-  #mistrust: string | null = null;
+  /** Set while the other end of an outgoing connection has yet to prove itself. */
+  #unproven: SecureDial | null = null;
+  #needsLogin = false;
   #isStranger = false;
   #isRevoked = false;
   #error: Error | null = null;
@@ -54,6 +57,10 @@ export class TcpConnection implements Connection {
     return this.#isStranger;
   }
 
+  get needsLogin(): boolean {
+    return this.#needsLogin;
+  }
+
   /** Of the key that both ends use; null: none. */
   get keyId(): string | null {
     return this.#keyId;
@@ -70,7 +77,7 @@ export class TcpConnection implements Connection {
       if (isLoopedBack(socket))
         socket.destroy(new Error(`connect ECONNREFUSED ${formatAddress(this.remote)}`));
       else if (secure === null) this.#opened();
-      else this.#mistrust = secure.mistrust;
+      else this.#unproven = secure;
     });
     if (secure === null) {
       this.#read();
@@ -90,7 +97,12 @@ export class TcpConnection implements Connection {
   }
 
   /** An incoming connection. Whoever knows the secret begins with TLS. */
-  accepted(security: SecureLinks | null, input: SharedInput, log: (message: string) => void): void {
+  accepted(
+    security: SecureLinks | null,
+    users: UserTlsAcceptor | null,
+    input: SharedInput,
+    log: (message: string) => void,
+  ): void {
     const socket = this.#socket;
     socket.once("readable", () => {
       const first: Buffer | null = socket.read(1);
@@ -102,10 +114,12 @@ export class TcpConnection implements Connection {
           security?.secret.strangers.refused(this.remote.host, NOT_ENCRYPTED);
         if (first === null || socket.bytesWritten > 0 || !socket.writable) this.#read();
         else this.#readInto(input);
-      } else if (security === null) {
-        log(`refused ${this.remote.host}: it uses a cluster secret, but this node has none (--secret-file)`);
-        socket.destroy();
-      } else this.#secureWith(security);
+      } else if (users === null) this.#secureWith(security, log);
+      else
+        peekFirstRecord(socket, (record) => {
+          if (users.isWanted(record)) this.#secureForUser(users);
+          else this.#secureWith(security, log);
+        });
     });
   }
 
@@ -138,8 +152,22 @@ export class TcpConnection implements Connection {
     this.#socket.destroy();
   }
 
-  #secureWith(security: SecureLinks): void {
+  #secureForUser(users: UserTlsAcceptor): void {
+    this.#needsLogin = true;
+    users.accept(this.#socket, (socket) => {
+      this.#socket = socket;
+      this.#listenTo(socket);
+      this.#read();
+    });
+  }
+
+  #secureWith(security: SecureLinks | null, log: (message: string) => void): void {
     const plain = this.#socket;
+    if (security === null) {
+      log(`refused ${this.remote.host}: it uses a cluster secret, but this node has none (--secret-file)`);
+      plain.destroy();
+      return;
+    }
     security.accept(plain, {
       ready: (socket, keyId) => {
         this.#socket = socket;
@@ -156,7 +184,7 @@ export class TcpConnection implements Connection {
 
   #opened(): void {
     this.#stopDialTimer();
-    this.#mistrust = null;
+    this.#unproven = null;
     this.onOpen();
   }
 
@@ -169,8 +197,14 @@ export class TcpConnection implements Connection {
       if (socket !== this.#socket) return;
       this.#stopDialTimer();
       this.#onGone();
-      this.onClose(this.#mistrust === null ? this.#error : new Error(this.#mistrust, { cause: this.#error }));
+      this.onClose(this.#closeError());
     });
+  }
+
+  #closeError(): Error | null {
+    const cause = this.#error;
+    const dial = this.#unproven;
+    return dial === null ? cause : (dial.finalError?.(cause) ?? new Error(dial.mistrust, { cause }));
   }
 
   #read(): void {

@@ -3,13 +3,14 @@
  * the socket.
  */
 
-import { connect as netConnect, type Socket } from "node:net";
+import { connect as netConnect, type Socket, type TcpSocketConnectOpts } from "node:net";
 import type { Address } from "../base/address.ts";
 import type { Connection, Streams } from "../ports/network.ts";
 import { HostNames } from "./host-names.ts";
-import type { SecureLinks } from "./secret/secure-links.ts";
+import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
 import { SharedInput } from "./shared-input.ts";
 import { TcpConnection } from "./tcp-connection.ts";
+import type { UserTlsAcceptor } from "./user-tls.ts";
 
 /** The kernel probes a connection that was idle for so long; the links above ping far more often. */
 export const KEEP_ALIVE_DELAY_MS = 30_000;
@@ -21,11 +22,17 @@ export interface ConnectionsOptions {
   readonly names?: HostNames;
   /** Encrypts connections, and refuses whoever does not know the secret. Default: there is none. */
   readonly security?: SecureLinks;
+  /** Accepts clients that log in as users. Default: they are refused. */
+  readonly users?: UserTlsAcceptor | null;
+  /** Dials for a client that logs in as a user, in place of `security`. */
+  readonly dialAsUser?: (to: TcpSocketConnectOpts) => SecureDial;
 }
 
 export class TcpConnections {
   readonly #names: HostNames;
   readonly #security: SecureLinks | null;
+  readonly #users: UserTlsAcceptor | null;
+  readonly #dial: (to: TcpSocketConnectOpts) => SecureDial | null;
   readonly #forgetSecret: () => void;
   readonly #connections = new Set<TcpConnection>();
   readonly #input = new SharedInput();
@@ -34,9 +41,11 @@ export class TcpConnections {
   #closing: Promise<void> | null = null;
   #onLastGone: () => void = () => {};
 
-  constructor({ names = new HostNames(), security }: ConnectionsOptions) {
+  constructor({ names = new HostNames(), security, users = null, dialAsUser }: ConnectionsOptions) {
     this.#names = names;
     this.#security = security ?? null;
+    this.#users = users;
+    this.#dial = dialAsUser ?? ((to) => security?.dial(to) ?? null);
     this.#forgetSecret = security?.onChange(() => this.#dropOutdated()) ?? (() => {});
   }
 
@@ -59,7 +68,7 @@ export class TcpConnections {
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,
     };
-    const secure = this.#security?.dial(options) ?? null;
+    const secure = this.#dial(options);
     const onread = this.#input.reading((bytes) => connection.receive(bytes));
     const socket = secure?.socket ?? netConnect({ ...options, onread });
     const connection: TcpConnection = this.#adopt(socket, to);
@@ -76,7 +85,7 @@ export class TcpConnections {
   accept(socket: Socket, log: (message: string) => void): Connection {
     const connection = this.#adopt(socket, remoteOf(socket));
     this.#accepted.add(connection);
-    connection.accepted(this.#security, this.#input, log);
+    connection.accepted(this.#security, this.#users, this.#input, log);
     return connection;
   }
 
@@ -112,7 +121,7 @@ export class TcpConnections {
   /** Ends connections under a key that does not count any more. The links above dial again, with one that does. */
   #dropOutdated(): void {
     for (const connection of this.#connections)
-      if (this.#security?.allows(connection.keyId) === false) connection.revoke();
+      if (!connection.needsLogin && this.#security?.allows(connection.keyId) === false) connection.revoke();
   }
 }
 

@@ -1,7 +1,9 @@
 /** What a node does for whoever speaks to it over its links: other members, clients, and programs that call its services. */
+import { CremaError } from "../base/errors.ts";
 import { METHOD_CHANGES } from "../changes/stream/protocol.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import { type ExpiringMember, serveExpirySwitch } from "../replica/expiry-switch.ts";
+import type { Channel } from "../transport/channel.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { FRAME_CALL, FRAME_REQUESTS, FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
@@ -10,6 +12,7 @@ import { METHOD_KEYSPACES, METHOD_WATCH, serveKeyspaces } from "./keyspaces/keys
 import type { EventualSource } from "./keyspaces/local-keyspaces.ts";
 import { serveServices } from "./services/service.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
+import { type UserServingNode, userFrames } from "./user-clients/serve-user.ts";
 
 export type ServingMember = LinkedMember &
   ServingNode &
@@ -19,7 +22,7 @@ export type ServingMember = LinkedMember &
 export function servePeers(node: ServingMember): void {
   const { calls, services } = node;
   dispatchFrames(node);
-  serveClients(node, calls);
+  serveClients(node);
   serveServices(calls, services);
   serveExpirySwitch(node);
   serveKeyspaces(calls, node);
@@ -32,20 +35,21 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
   METHOD_CHANGES,
 ]);
 
-export type ServingNode = Pick<LinkedMember, "links" | "turns" | "forwarding" | "watches">;
+export type ServingNode = Pick<LinkedMember, "links" | "turns"> & UserServingNode;
 
 /**
  * Programs that use the cache without being members of the cluster: each has one connection to every node that it asks. They may send requests,
- * watch keys, use eventual keyspaces and fetch the cluster map; everything else is for members only.
+ * watch keys, use eventual keyspaces and fetch the cluster map; everything else is for members only. A client that has logged in as a user
+ * is further restricted by its ACL rules.
  */
-export function serveClients({ links, turns, forwarding, watches }: ServingNode, calls: Rpc): void {
+export function serveClients(node: ServingNode): void {
+  const { links, turns, forwarding, watches } = node;
   links.setChannelHandler("client", (channel) => {
+    const { login } = channel.terms;
+    const serve = login === undefined ? trustedFrames(node, channel) : userFrames(node, channel, login);
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
-      if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body);
-      else if (type === FRAME_WATCH) watches.onFrame(channel, body);
-      else if (type === FRAME_CALL) calls.serve(channel, body, OPEN_METHODS);
-      else throw new WireError(`frame ${type} is for members only`, 0);
+      serve(type, body);
     };
     channel.onDrain = () => {
       forwarding.channelDrained(channel);
@@ -56,4 +60,20 @@ export function serveClients({ links, turns, forwarding, watches }: ServingNode,
       watches.channelClosed(channel);
     };
   });
+}
+
+/** For a client that has the cluster secret, or needs none. */
+function trustedFrames({ forwarding, watches, calls }: ServingNode, channel: Channel): Channel["onFrame"] {
+  return (type, body) => {
+    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body);
+    else if (type === FRAME_WATCH) watches.onFrame(channel, body);
+    else if (type === FRAME_CALL) calls.serve(channel, body, refuseMemberMethods);
+    else throw new WireError(`frame ${type} is for members only`, 0);
+  };
+}
+
+function refuseMemberMethods(method: string): CremaError | null {
+  return OPEN_METHODS.has(method)
+    ? null
+    : new CremaError("CREMA_PROTOCOL", `'${method}' is for members only`);
 }

@@ -22,6 +22,8 @@ export interface Connection {
   readonly isLocal: boolean;
   /** The other end knows nothing of the secret that this cluster has: it may be told so, and nothing else. Left out: it may go on. */
   readonly isStranger?: boolean;
+  /** The connection is encrypted, but the other end has proved nothing: it must log in as a user. Valid once data arrives. */
+  readonly needsLogin?: boolean;
   /**
    * Queues `bytes` for sending. No effect once closed. True: the network has taken all of them, and the caller may fill them with
    * something else; otherwise nobody may change them any more.

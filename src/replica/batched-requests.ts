@@ -26,7 +26,7 @@ export function hasLongCommand(bytes: Uint8Array, { ends, count }: EncodedComman
 }
 
 export function proposeSingly(
-  service: SingleRequests,
+  service: Pick<SingleRequests, "propose">,
   shard: ShardId,
   commands: EncodedCommands,
   sink: BatchSink,

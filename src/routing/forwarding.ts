@@ -15,7 +15,6 @@ import type { Clock } from "../ports/clock.ts";
 import { commandBytes } from "../replica/request-limits.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import type { LogOp } from "../shard/log-op.ts";
-import type { Query } from "../shard/query.ts";
 import { type Reply, replyBytes } from "../shard/reply.ts";
 import type { Channel } from "../transport/channel.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
@@ -71,6 +70,9 @@ export interface RequestEncoder {
   readonly round?: number;
   encode(request: PendingRequest, to: ByteWriter): void;
 }
+
+/** Where received requests go: the replicas, or a filter in front of them. */
+export type RequestTarget = Pick<Replicas, "answerHere" | "propose" | "proposeBatch" | "read" | "readBatch">;
 
 export class Forwarding {
   readonly #shards: Replicas;
@@ -155,7 +157,7 @@ export class Forwarding {
   }
 
   /** A request from another node. Throws `WireError` on damage. */
-  onRequestFrame(channel: Channel, body: Uint8Array): void {
+  onRequestFrame(channel: Channel, body: Uint8Array, target: RequestTarget = this.#shards): void {
     const reader = new ByteReader(body);
     const number = reader.varint();
     const tag = reader.u8();
@@ -168,7 +170,7 @@ export class Forwarding {
     const isFenced = kind !== "local-read" && this.fences.refuses(channel, shard, round);
     if ((tag & BATCH) !== 0) {
       if (kind === "local-read") throw new WireError("a batch of local reads", reader.offset);
-      this.#serveBatch(origin, number, reader, isFenced);
+      this.#serveBatch(target, origin, number, reader, isFenced);
       return;
     }
     const payload = reader.raw(reader.remaining);
@@ -178,11 +180,12 @@ export class Forwarding {
       answer.dropped("out-of-order");
     } else if (kind === "write") {
       answer.isDivisible = checkedCommand(payload).type === "call";
-      this.#shards.propose(shard, payload, answer);
+      target.propose(shard, payload, answer);
     } else {
       const query = decodeQuery(payload);
       answer.isDivisible = query.type === "call";
-      this.#serveRead(kind, shard, query, answer);
+      if (kind === "read") target.read(shard, query, answer);
+      else target.answerHere(shard, query, 0, answer);
     }
     this.counters.served++;
   }
@@ -277,7 +280,13 @@ export class Forwarding {
     return outstanding;
   }
 
-  #serveBatch(origin: Origin, first: number, reader: ByteReader, isFenced: boolean): void {
+  #serveBatch(
+    target: RequestTarget,
+    origin: Origin,
+    first: number,
+    reader: ByteReader,
+    isFenced: boolean,
+  ): void {
     const { channel, shard } = origin;
     const count = reader.count(1, BATCH_REQUESTS_MAX);
     const single = (number: number): RemoteAnswer => {
@@ -297,17 +306,9 @@ export class Forwarding {
     } else if (origin.isRead) {
       const queries = readQueries(reader, count);
       reader.expectEnd();
-      this.#shards.readBatch(shard, queries, sink);
+      target.readBatch(shard, queries, sink);
     } else {
-      this.#shards.proposeBatch(shard, checkedCommands(reader.raw(reader.remaining), count), sink);
-    }
-  }
-
-  #serveRead(kind: RequestKind, shard: ShardId, query: Query, answer: RemoteAnswer): void {
-    if (kind === "read") {
-      this.#shards.read(shard, query, answer);
-    } else {
-      this.#shards.answerHere(shard, query, 0, answer);
+      target.proposeBatch(shard, checkedCommands(reader.raw(reader.remaining), count), sink);
     }
   }
 

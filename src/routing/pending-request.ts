@@ -12,6 +12,7 @@ import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ReplySink } from "../shard/shard-api.ts";
+import { textFromBinary } from "../wire/binary-text.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { encodeSessionOp } from "../wire/log-op-codec.ts";
 import { encodeQuery } from "../wire/query-codec.ts";
@@ -163,6 +164,12 @@ export function deadlineError(request: PendingRequest): CremaError {
   );
 }
 
+/** The rules of the user forbid `request`. An earlier attempt may have been applied under the previous rules. `text` is binary. */
+export function deniedError(text: string, request: PendingRequest): CremaError {
+  const ambiguous = request.kind === "write" && request.uncertain > 1;
+  return new CremaError("CREMA_NOT_ALLOWED", textFromBinary(text), { ambiguous });
+}
+
 export function busyError(shard: ShardId): CremaError {
   return new CremaError("CREMA_BUSY", `shard ${shard} has too many requests waiting; try again`, {
     retryable: true,
@@ -204,8 +211,9 @@ export function closedError(request: PendingRequest): CremaError {
 }
 
 /** The node answers nobody for now, and says why. `request`: what was under way; null: it was not taken. */
-export function barredError(reason: string, request: PendingRequest | null): CremaError {
+export function barredError(reason: string | CremaError, request: PendingRequest | null): CremaError {
   const ambiguous = request !== null && request.kind === "write" && request.uncertain > 0;
+  if (typeof reason !== "string") return new CremaError(reason.code, reason.message, { ambiguous });
   return new CremaError("CREMA_NOT_READY", reason, { retryable: !ambiguous, ambiguous });
 }
 

@@ -98,7 +98,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   #sweepTimer: Timer | null = null;
   #closed = false;
   /** Why nobody is answered; null: everybody is. */
-  #barred: string | null = null;
+  #barred: string | CremaError | null = null;
   #isPrepared = false;
   readonly counters = {
     writes: 0,
@@ -371,7 +371,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   /** Answers nobody from now on, those who wait included, and tells them `reason`; null: answers again. */
-  bar(reason: string | null): void {
+  bar(reason: string | CremaError | null): void {
     this.#barred = reason;
     if (reason === null) return;
     this.locks.giveUpAll(barredError(reason, null));

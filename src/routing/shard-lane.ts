@@ -29,6 +29,7 @@ import {
   type CommandNumber,
   capacityError,
   deadlineError,
+  deniedError,
   diskFullError,
   noQuorumError,
   PendingRequest,
@@ -212,6 +213,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#opened(reply);
     } else if (reply instanceof ErrorReply && reply.code === "session-expired") {
       this.#sessionForgotten(request);
+    } else if (reply instanceof ErrorReply && reply.code === "denied") {
+      this.#finish(request, null, deniedError(reply.text, request));
     } else if (reply instanceof ErrorReply && reply.code === "already-acknowledged") {
       this.#finish(
         request,

@@ -4,13 +4,18 @@
 import { randomBytes } from "node:crypto";
 import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { Random } from "../base/random.ts";
-import { type GivenClientOptions, resolveClientOptions } from "../client/client-options.ts";
+import {
+  type ClientOptions,
+  type GivenClientOptions,
+  resolveClientOptions,
+} from "../client/client-options.ts";
 import { RejoiningClient } from "../client/rejoining-client.ts";
 import { openProviders } from "../discovery/open-providers.ts";
 import { SystemClock } from "../net/system-clock.ts";
 import { openDialling } from "../net/tcp-connections.ts";
 import { loadKeyHash } from "../placement/key-hash.ts";
 import type { FollowedSecret, SecretOptions } from "./followed-secret.ts";
+import type { UserLogin } from "./user-login.ts";
 
 /** Resolves once the client knows the cluster. */
 export async function openClient(given: GivenClientOptions): Promise<RejoiningClient> {
@@ -19,13 +24,20 @@ export async function openClient(given: GivenClientOptions): Promise<RejoiningCl
     const sockets = onFailure.add(new CloseStack());
     const seedProviders = await openProviders(given.nodes, sockets);
     const secret = sockets.add(await openSecret(options));
-    const streams = sockets.add(openDialling(secret === null ? {} : { security: secret.security.links }));
+    const login = sockets.add(await openLogin(options));
+    const streams = sockets.add(
+      openDialling({
+        ...(secret === null ? {} : { security: secret.security.links }),
+        ...(login === null ? {} : { dialAsUser: login.dial }),
+      }),
+    );
     const seed = randomBytes(8);
     const ports = {
       clock: new SystemClock(),
       random: new Random(seed.readUInt32BE(0), seed.readUInt32BE(4)),
       streams: { ...streams, close: () => sockets.close() },
       seedProviders,
+      ...(login === null ? {} : { login: login.draw }),
       keyHash: await loadKeyHash(),
     };
     const client = onFailure.add(new RejoiningClient(ports, options));
@@ -38,4 +50,13 @@ async function openSecret(options: SecretOptions): Promise<FollowedSecret | null
   if (options.secret === "" && options.secretFile === null) return null;
   const { FollowedSecret } = await import("./followed-secret.ts");
   return FollowedSecret.open(options, () => {});
+}
+
+async function openLogin({ login, nodes }: ClientOptions): Promise<UserLogin | null> {
+  if (login === null) return null;
+  const { openUserLogin } = await import("./user-login.ts");
+  return openUserLogin(
+    login,
+    nodes.map(({ host }) => host),
+  );
 }

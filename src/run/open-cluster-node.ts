@@ -11,6 +11,7 @@ import { bindClusterAddress } from "../net/cluster-address.ts";
 import { HostNames } from "../net/host-names.ts";
 import { CONNECTION_LIMIT_DEFAULT } from "../net/streams.ts";
 import { SYSTEM_MACHINE } from "../net/system-machine.ts";
+import type { UserTlsAcceptor } from "../net/user-tls.ts";
 import { type ClusterNode, createClusterNode } from "../node/cluster-node.ts";
 import { optionsAfterDamage } from "../node/lifecycle/node-supervisor.ts";
 import type { JournalFile, LogStore, StoredPast } from "../ports/log-store.ts";
@@ -64,6 +65,7 @@ async function open(world: World, given: NodeOptions, resources: CloseStack): Pr
       connectionLimit: Math.min(CONNECTION_LIMIT_DEFAULT, connections.links),
       log: (message) => log("warn", message),
       security: secret?.security ?? null,
+      users: await openUserTls(world),
     },
   );
   resources.add(datagrams);
@@ -98,6 +100,12 @@ async function open(world: World, given: NodeOptions, resources: CloseStack): Pr
     options,
     log,
   );
+}
+
+async function openUserTls({ serverCertificate }: World): Promise<UserTlsAcceptor | null> {
+  if (serverCertificate === null) return null;
+  const { UserTlsAcceptor } = await import("../net/user-tls.ts");
+  return new UserTlsAcceptor(() => serverCertificate.current);
 }
 
 async function openJournal(logPath: string, log: World["log"]): Promise<JournalFile> {

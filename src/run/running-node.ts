@@ -226,6 +226,7 @@ export class RunningNode {
       this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
     };
     node.figures.tell = (question) => this.servers.figures(question);
+    node.links.logins = () => (node.control.isListed ? this.servers.logins : null);
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
   }
 

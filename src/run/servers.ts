@@ -14,6 +14,7 @@ import { BoundKeys, bindingOf } from "../node/keyspaces/bound-keys.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import { RequestLog } from "../node/logging/request-log.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
+import type { ClientLogins } from "../server/client-logins.ts";
 import { lineLogger } from "../server/logger.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { RespServer } from "../server/resp-server.ts";
@@ -39,6 +40,8 @@ export interface ServersDeps {
 export class Servers {
   #resp: RespServer | null = null;
   #http: HttpServer | null = null;
+  /** Authenticates `CremaClient` programs on the cluster port; null: the node has no server certificate. */
+  logins: ClientLogins | null = null;
   /** All but the Redis server, which closes earlier: before the node does. */
   readonly #resources = new CloseStack();
 
@@ -65,11 +68,15 @@ export class Servers {
     durable,
   }: ServersDeps): Promise<void> {
     const { host, respPort, httpPort, requestTimeoutMs, slowRequestMs, slowRequestsKept } = options;
-    const { clock, connections, turns, log } = world;
-    if (respPort === null && httpPort === null) return;
+    const { clock, connections, turns, log, serverCertificate } = world;
+    if (respPort === null && httpPort === null && serverCertificate === null) return;
     const { Access } = await import("./access.ts");
     const access = this.#resources.add(await Access.open(options, world));
     const requests = this.#resources.add(new RequestLog(clock, (line) => log("warn", line)));
+    if (serverCertificate !== null) {
+      const { ClientLogins } = await import("../server/client-logins.ts");
+      this.logins = new ClientLogins(access.users, requests);
+    }
     const shared = {
       host,
       shardApi,
@@ -115,6 +122,8 @@ export class Servers {
         ...shared,
         keyspaces,
         port: httpPort,
+        certificate: serverCertificate,
+        logins: this.logins?.counters ?? null,
         users: access.users,
         names: { own: ownNames(options), added: options.httpNames },
         connectionsMax: connections.http,

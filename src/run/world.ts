@@ -33,6 +33,7 @@ import type { DataBounds } from "../ports/machine.ts";
 import { Listeners } from "../pubsub/listeners.ts";
 import { TurnWatch } from "../scheduler/turn-watch.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
+import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
 import type { NodeLog } from "./node-log.ts";
 import { openReplica } from "./open-replica.ts";
@@ -76,6 +77,8 @@ export interface World {
   readonly directory: DataDirectory | null;
   /** null: the cluster has none. */
   readonly secret: FollowedSecret | null;
+  /** For HTTPS and user logins; null: both are off. */
+  readonly serverCertificate: CertificateFiles | null;
 }
 
 /** Who notices what keeps requests waiting. */
@@ -114,6 +117,7 @@ export async function openWorld(
   resources.defer(() => events.clear());
   const turns = resources.add(watchTurns(clock, options.longTurnMs, log));
   const secret = await openSecret(options, log, resources);
+  const serverCertificate = resources.add(await openServerCertificate(options, log));
   const directory = resources.add(await openDirectory(options.dataDir));
   const replica = await openReplica(clock, directory, hooks.eventualStorage ?? null, log);
   resources.defer(() => replica.keeping?.close());
@@ -136,6 +140,7 @@ export async function openWorld(
     processMemory: given.maxMemoryBytes === 0 ? null : boundsOfData(),
     directory,
     secret,
+    serverCertificate,
     turns,
   };
   world.events.add((event) => recent.event(event));
@@ -159,6 +164,15 @@ async function openSecret(
   secret.checkChange = (ring) => refuseInsecureHost(options, ring);
   secret.checkChange(secret.ring);
   return followed;
+}
+
+async function openServerCertificate(
+  { serverCert: cert, serverKey: key }: NodeOptions,
+  log: World["log"],
+): Promise<CertificateFiles | null> {
+  if (cert === null) return null;
+  const { CertificateFiles } = await import("./certificate-files.ts");
+  return CertificateFiles.open({ cert, key, ca: null }, log);
 }
 
 /** LevelDB is loaded where there is a disk: a bundled program in memory mode has no use for it. */

@@ -6,7 +6,7 @@
  */
 
 import { assert } from "../base/assert.ts";
-import type { LogIndex, NodeId } from "../base/ids.ts";
+import type { BootNonce, LogIndex, NodeId } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedIndex } from "../store/computed-index.ts";
@@ -403,6 +403,11 @@ export class CacheMachine {
   /** Index of the last entry applied, by itself or within a snapshot. */
   get appliedIndex(): number {
     return this.#shard.appliedIndex;
+  }
+
+  /** The process that opened session `id`; undefined if the session is unknown. */
+  sessionOwner(id: number): { readonly node: NodeId; readonly boot: BootNonce } | undefined {
+    return this.#shard.sessions.find(id);
   }
 
   get sessionCount(): number {

@@ -17,7 +17,8 @@ export type ErrorReplyCode =
   | "already-acknowledged"
   | "refused"
   | "transaction-ended"
-  | "queue-full";
+  | "queue-full"
+  | "denied";
 
 /** All fault codes. Only extended at the end, because a code's position is its encoding. */
 export const ERROR_REPLY_CODES: readonly ErrorReplyCode[] = Object.freeze([
@@ -35,6 +36,7 @@ export const ERROR_REPLY_CODES: readonly ErrorReplyCode[] = Object.freeze([
   "refused",
   "transaction-ended",
   "queue-full",
+  "denied",
 ] as const);
 
 /**
@@ -44,10 +46,11 @@ export const ERROR_REPLY_CODES: readonly ErrorReplyCode[] = Object.freeze([
  * above what the sender has acknowledged. `already-acknowledged`: the sender said that it has this answer. In
  * all three cases this attempt applied nothing. `refused`: see {@link ErrorReply.text}. `transaction-ended`: the transaction was given up
  * before it was decided, and has changed nothing on any shard. `queue-full`: too much waits behind transactions already.
+ * `denied` never comes from a shard: the node refused the request of a user before the log.
  */
 export class ErrorReply {
   readonly code: ErrorReplyCode;
-  /** Only of `refused`: why, in the words that a Redis client is told. */
+  /** Only of `refused` and `denied`: why. For `refused`, in the words that a Redis client is told. */
   readonly text: string;
 
   constructor(code: ErrorReplyCode, text = "") {
@@ -82,6 +85,7 @@ export const FAULTS: Readonly<Record<ErrorReplyCode, ErrorReply>> = Object.freez
   refused: new ErrorReply("refused", "ERR refused"),
   "transaction-ended": new ErrorReply("transaction-ended"),
   "queue-full": new ErrorReply("queue-full"),
+  denied: new ErrorReply("denied", "permission denied"),
 });
 
 /** Bytes of the texts in `reply`, roughly: what it takes to send it. */

@@ -21,13 +21,29 @@ import { WireError } from "../wire/wire-error.ts";
 import { Channel } from "./channel.ts";
 import { FrameStream, type LinkContext } from "./frame-stream.ts";
 import { isForeign, judgeHello, type Objection, objectionToLoopback } from "./handshake.ts";
+import type { Login, Logins } from "./logins.ts";
 
 const SECRET_WANTED: Objection = Object.freeze({
   code: "CREMA_SECRET_MISMATCH",
   message: "this cluster requires a secret: start the node with the same one (--secret-file)",
 });
 
+const WRONG_PASSWORD: Objection = Object.freeze({
+  code: "CREMA_NOT_AUTHENTICATED",
+  message: "invalid user name or password, or the user is disabled",
+});
+
+const NO_LOGINS_YET: Objection = Object.freeze({
+  code: "CREMA_NOT_READY",
+  message: "this node does not accept logins yet",
+});
+
+/** Failed logins that wait for their refusal; further ones are closed without one. They take no place from the handshakes of members. */
+const DELAYED_MAX = 256;
+
 export interface AcceptorEvents {
+  /** Authenticates users; null: this node is not ready to. */
+  logins(): Logins | null;
   /** May refuse a hello that the rules allow (too many channels, nobody serves this purpose). Null: let it in. */
   objection(remote: Identity, purpose: Purpose): Objection | null;
   /** A handshaken channel; set its callbacks before returning. */
@@ -46,6 +62,7 @@ export class Acceptor {
   readonly #identity: () => Identity;
   readonly #events: AcceptorEvents;
   readonly #handshaking = new Set<FrameStream>();
+  readonly #delayed = new Set<FrameStream>();
 
   constructor(context: LinkContext, identity: () => Identity, events: AcceptorEvents) {
     this.#context = context;
@@ -76,12 +93,13 @@ export class Acceptor {
       if (type !== FRAME_HELLO) throw new WireError(`expected a hello frame, got frame ${type}`, 0);
       const hello = readHello(new ByteReader(body));
       this.#settle(frames, deadline);
-      this.#answer(frames, hello, connection);
+      if (connection.needsLogin === true) this.#logIn(frames, hello, connection);
+      else this.#answer(frames, hello, connection);
     };
   }
 
   close(): void {
-    for (const frames of this.#handshaking) frames.destroy(null);
+    for (const frames of [...this.#handshaking, ...this.#delayed]) frames.destroy(null);
   }
 
   #settle(frames: FrameStream, deadline: Timer): void {
@@ -112,14 +130,54 @@ export class Acceptor {
     else this.#refuse(frames, local, objection);
   }
 
-  #welcome(frames: FrameStream, local: Identity, hello: Hello, protocol: number): void {
+  /** Nothing that such a hello claims reaches the code for members: no event is raised. */
+  #logIn(frames: FrameStream, hello: Hello, connection: Connection): void {
+    const { identity: remote, purpose } = hello;
+    if (remote.clusterId !== null || (purpose !== "client" && purpose !== "call"))
+      throw new WireError("a user login cannot act as a member", 0);
+    const local = this.#identity();
+    const login = this.#events.logins()?.authenticate(hello, connection.remote) ?? null;
+    if (login === null) {
+      this.#refuse(frames, local, NO_LOGINS_YET);
+    } else if (typeof login === "number") {
+      this.#refuseLater(frames, local, login);
+    } else {
+      const verdict = judgeHello({ ...hello, proof: NO_PROOF }, local, this.#context.version);
+      const objection =
+        verdict.type === "refuse" ? verdict.objection : this.#events.objection(remote, "client");
+      if (objection !== null) this.#refuse(frames, local, objection);
+      else if (verdict.type === "welcome") this.#welcome(frames, local, hello, verdict.protocol, { login });
+    }
+  }
+
+  #refuseLater(frames: FrameStream, local: Identity, delayMs: number): void {
+    if (this.#delayed.size >= DELAYED_MAX) {
+      frames.destroy(null);
+      return;
+    }
+    this.#delayed.add(frames);
+    const timer = this.#context.clock.setTimer(delayMs, () => this.#refuse(frames, local, WRONG_PASSWORD));
+    frames.onFrame = () => frames.destroy(null);
+    frames.onClose = () => {
+      timer.cancel();
+      this.#delayed.delete(frames);
+    };
+  }
+
+  #welcome(
+    frames: FrameStream,
+    local: Identity,
+    hello: Hello,
+    protocol: number,
+    user: { readonly login?: Login } = {},
+  ): void {
     const writer = frames.beginFrame(FRAME_WELCOME);
     if (writer === null) return;
     writeWelcome(writer, { protocol, identity: local, proof: NO_PROOF, release: this.#context.release });
     frames.endFrame();
     const { purpose, identity: remote, release } = hello;
     this.#events.onChannel(
-      new Channel(frames, { purpose, incoming: true, protocol, local, remote, release }),
+      new Channel(frames, { purpose, incoming: true, protocol, local, remote, release, ...user }),
     );
   }
 

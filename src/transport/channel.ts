@@ -7,6 +7,7 @@ import type { ByteWriter } from "../wire/byte-writer.ts";
 import { FRAME_GOODBYE, FRAME_PING, FRAME_PONG } from "../wire/frame-types.ts";
 import type { Identity, Purpose } from "../wire/handshake-codec.ts";
 import type { FrameManner, FrameStream } from "./frame-stream.ts";
+import type { Login } from "./logins.ts";
 
 /** What the handshake agreed on. */
 export interface ChannelTerms {
@@ -20,6 +21,8 @@ export interface ChannelTerms {
   readonly remote: Identity;
   /** What the other end runs, for people; empty when it does not say. */
   readonly release: string;
+  /** Set if the other end has only the rights of a user. */
+  readonly login?: Login;
 }
 
 /** One handshaken connection. Its owner sets the callbacks right after it gets the channel. */

@@ -50,6 +50,7 @@ export interface DialEvents {
   onReplaced(expected: NodeId, found: Identity): void;
   /** Who answered runs a program that does not speak what it has to. */
   onTooOld(remote: Identity, reason: string): void;
+  onDialFailed(error: CremaError): void;
 }
 
 /** Dials other nodes in the name of `identity()`, which is asked for each attempt. */
@@ -102,7 +103,8 @@ class Attempt implements Dial {
     this.#frames = new FrameStream(context, connection, HANDSHAKE_FRAME_BYTES_MAX);
     connection.onOpen = () => this.#sayHello();
     this.#frames.onFrame = (type, body) => this.#hear(type, body);
-    this.#frames.onClose = (error) => this.#fail(this.#unreachable(reasonOf(error), error));
+    this.#frames.onClose = (error) =>
+      this.#fail(isTlsRefusal(error) ? error : this.#unreachable(reasonOf(error), error));
   }
 
   get isUnanswered(): boolean {
@@ -127,7 +129,7 @@ class Attempt implements Dial {
       protocolMax: this.#context.version.speaks.max,
       purpose: this.#target.purpose,
       identity: this.#local,
-      proof: NO_PROOF,
+      proof: this.#context.proof ?? NO_PROOF,
       expected: this.#target.expected,
       release: this.#context.release,
     });
@@ -194,6 +196,7 @@ class Attempt implements Dial {
     if (this.#over) return;
     this.#context.counters.dialsFailed++;
     this.#finish();
+    this.#events.onDialFailed(error);
     this.#done(null, error);
   }
 
@@ -206,6 +209,14 @@ class Attempt implements Dial {
     const message = `cannot reach ${formatAddress(this.#target.to)}: ${reason}`;
     return new CremaError("CREMA_UNREACHABLE", message, { retryable: true, cause: cause ?? undefined });
   }
+}
+
+/** Whether the network has found that a retry cannot succeed. */
+function isTlsRefusal(error: Error | null): error is CremaError {
+  return (
+    error instanceof CremaError &&
+    (error.code === "CREMA_CERTIFICATE_INVALID" || error.code === "CREMA_PROTOCOL")
+  );
 }
 
 /** Why there was no handshake. Whoever took another port for the cluster port is told so. */

@@ -17,6 +17,7 @@ import {
   FRAME_REQUESTS,
   FRAME_WATCH,
 } from "../wire/frame-types.ts";
+import type { Proof } from "../wire/handshake-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type { FlushQueue } from "./flush-queue.ts";
 import { HeldFrames } from "./held-frames.ts";
@@ -52,6 +53,8 @@ export interface LinkContext {
   readonly release: string;
   /** As what peers are dialled. */
   readonly purpose: "link" | "client";
+  /** Sent in every hello. Default: none. */
+  readonly proof?: Proof | undefined;
 }
 
 /** One connection as frames. Its owner sets the callbacks right after construction. */

@@ -10,7 +10,7 @@ import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Streams } from "../ports/network.ts";
-import type { Identity, Purpose } from "../wire/handshake-codec.ts";
+import type { Identity, Proof, Purpose } from "../wire/handshake-codec.ts";
 import { Acceptor } from "./acceptor.ts";
 import type { Channel } from "./channel.ts";
 import { type Dial, type DialDone, Dialler, type DialTarget } from "./dialler.ts";
@@ -19,6 +19,7 @@ import type { LinkContext } from "./frame-stream.ts";
 import { type Objection, sameIdentity, tooOld } from "./handshake.ts";
 import { type LinkCounters, newLinkCounters } from "./link-counters.ts";
 import { type LinkOptions, resolveLinkOptions } from "./link-options.ts";
+import type { Logins } from "./logins.ts";
 import { type LinkWaiter, PeerLink } from "./peer-link.ts";
 
 export interface PeerLinksConfig {
@@ -34,6 +35,8 @@ export interface PeerLinksConfig {
   readonly options?: Partial<LinkOptions>;
   /** As what peers are dialled: `client` by a program that is no member. Default `link`. */
   readonly purpose?: "link" | "client";
+  /** The login of a client. `streams` must verify the node before they open. Default: none. */
+  readonly proof?: Proof | undefined;
 }
 
 /** Hears the frames of one type on every link, either direction. `body` is valid during the call only. */
@@ -87,6 +90,11 @@ export class PeerLinks {
   /** A program was refused, whoever dialled, that does not speak what members have to. May be told again and again. */
   onTooOld: (remote: Identity, reason: string) => void = () => {};
 
+  /** A dial failed, for a link or a call. */
+  onDialFailed: (error: CremaError) => void = () => {};
+  /** Authenticates clients that log in as users; null: they are refused as too early. */
+  logins: () => Logins | null = () => null;
+
   /** A reason of the owner's to refuse who dialled, such as `CREMA_REMOVED`; null: let it in. */
   objection: (remote: Identity, purpose: Purpose) => Objection | null = () => null;
 
@@ -103,14 +111,17 @@ export class PeerLinks {
       version: config.version ?? new ClusterVersion(),
       release: config.release ?? "",
       purpose: config.purpose ?? "link",
+      proof: config.proof,
     };
     this.#dialler = new Dialler(this.#context, config.streams, config.identity, {
       onForeignCluster: (remote, dialled) => this.onForeignCluster(remote, dialled),
       onReplaced: (expected, found) => this.onReplaced(expected, found),
+      onDialFailed: (error) => this.onDialFailed(error),
       onTooOld: (remote, reason) => this.onTooOld(remote, reason),
     });
     this.#acceptor = new Acceptor(this.#context, config.identity, {
       objection: (remote, purpose) => this.objection(remote, purpose) ?? this.#objection(purpose),
+      logins: () => this.logins(),
       onChannel: (channel) => this.#admit(channel),
       onForeignCluster: (remote) => this.onForeignCluster(remote, null),
       onClusterHeard: (remote) => this.onClusterHeard(remote),
@@ -327,8 +338,10 @@ export class PeerLinks {
   }
 
   #admit(channel: Channel): void {
-    const { purpose, release } = channel.terms;
-    this.onMet(channel.remote, release);
+    const { release, login } = channel.terms;
+    // The handler of calls serves every method, so a user's call goes to the handler of clients.
+    const purpose = login === undefined ? channel.terms.purpose : "client";
+    if (login === undefined) this.onMet(channel.remote, release);
     if (purpose === "link") {
       this.#admitLink(channel);
       return;
@@ -336,7 +349,9 @@ export class PeerLinks {
     const isClient = purpose === "client";
     this.#visitors.add(channel);
     if (isClient) this.#clients++;
+    const stopObserving = login?.onRevoked(() => channel.destroy(new Error("the login was revoked")));
     channel.onRelease = () => {
+      stopObserving?.();
       this.#visitors.delete(channel);
       if (isClient) this.#clients--;
     };

@@ -21,16 +21,25 @@ export type RpcHandler = (
   speaks: number,
 ) => unknown | Promise<unknown>;
 
+/** Returns why the caller may not make a call, or null. */
+export type CallScreen = (method: string, params: unknown) => CremaError | null;
+
 /** Handlers by method name, with a bound on the calls that are being served. */
 export class RpcServer {
   readonly #servedMax: number;
   readonly #handlers = new Map<string, RpcHandler>();
   #serving = 0;
+  /** Those of users. They get at most half of the places, so that members always find one. */
+  #servingUsers = 0;
   /** A handler failed with something that is not a `CremaError`: a bug, or a broken invariant. */
   onHandlerFailure: (method: string, error: unknown) => void = () => {};
 
   constructor(servedMax: number) {
     this.#servedMax = servedMax;
+  }
+
+  get methods(): readonly string[] {
+    return [...this.#handlers.keys()];
   }
 
   /** Once per method. */
@@ -39,24 +48,27 @@ export class RpcServer {
     this.#handlers.set(method, handler);
   }
 
-  /** A call arrived. Throws `WireError` when it is not one. `methods`: the only ones that are open to the caller; null: all. */
-  serve(channel: Channel, body: Uint8Array, methods: ReadonlySet<string> | null = null): void {
+  /** A call arrived. Throws `WireError` when it is not one. Without `screen`, all methods are open to the caller. */
+  serve(channel: Channel, body: Uint8Array, screen?: CallScreen): void {
     const call = readCall(new ByteReader(body));
     const handler = this.#handlers.get(call.method);
-    if (methods?.has(call.method) === false) {
-      this.#refuse(channel, call, new CremaError("CREMA_PROTOCOL", `'${call.method}' is for members only`));
+    const refusal = screen?.(call.method, call.params) ?? null;
+    const isUser = channel.terms.login !== undefined;
+    if (refusal !== null) {
+      this.#refuse(channel, call, refusal);
     } else if (handler === undefined) {
       this.#refuse(channel, call, new CremaError("CREMA_PROTOCOL", `unknown method '${call.method}'`));
-    } else if (this.#serving >= this.#servedMax) {
+    } else if (this.#serving >= this.#servedMax || (isUser && 2 * this.#servingUsers >= this.#servedMax)) {
       const message = `this node has reached its limit of ${this.#servedMax} concurrent calls`;
       this.#refuse(channel, call, new CremaError("CREMA_BUSY", message, { retryable: true }));
     } else {
-      void this.#run(channel, call, handler);
+      void this.#run(channel, call, handler, isUser);
     }
   }
 
-  async #run(channel: Channel, call: CallFrame, handler: RpcHandler): Promise<void> {
+  async #run(channel: Channel, call: CallFrame, handler: RpcHandler, isUser: boolean): Promise<void> {
     this.#serving++;
+    if (isUser) this.#servingUsers++;
     try {
       const value = await handler(call.params, channel.remote, call.timeoutMs, channel.terms.protocol);
       this.#answer(channel, call, { type: "value", id: call.id, value });
@@ -65,6 +77,7 @@ export class RpcServer {
       this.#refuse(channel, call, asCremaError(error));
     } finally {
       this.#serving--;
+      if (isUser) this.#servingUsers--;
     }
   }
 

@@ -14,7 +14,7 @@ import { UnsendableValueError } from "../wire/value-codec.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial } from "./dialler.ts";
 import type { PeerLinks } from "./peer-links.ts";
-import { type RpcHandler, RpcServer } from "./rpc-server.ts";
+import { type CallScreen, type RpcHandler, RpcServer } from "./rpc-server.ts";
 
 /** Options of a remote call between nodes. */
 export interface RpcOptions {
@@ -95,14 +95,19 @@ export class Rpc {
     return this.#open.size;
   }
 
+  /** The methods that this node serves. */
+  get methods(): readonly string[] {
+    return this.#server.methods;
+  }
+
   /** Serves `method`. Once per method. */
   handle(method: string, handler: RpcHandler): void {
     this.#server.handle(method, handler);
   }
 
-  /** A call came on a channel that nobody else serves. Only `methods` may be asked there. */
-  serve(channel: Channel, body: Uint8Array, methods: ReadonlySet<string>): void {
-    this.#server.serve(channel, body, methods);
+  /** A call came on a channel that nobody else serves. It is served only if `screen` lets it pass. */
+  serve(channel: Channel, body: Uint8Array, screen: CallScreen): void {
+    this.#server.serve(channel, body, screen);
   }
 
   /** Asks `target` and answers what its handler returned. `target` may be any node but this one. */

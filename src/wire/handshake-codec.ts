@@ -14,7 +14,7 @@ const MAGIC = 0x4352_4d41;
 /** Frames before the end of the handshake are limited to this. */
 export const HANDSHAKE_FRAME_BYTES_MAX = 2_048;
 const HOST_BYTES_MAX = 255;
-const PROOF_BYTES_MAX = 512;
+const PROOF_BYTES_MAX = 1_536;
 const CODE_BYTES_MAX = 64;
 const MESSAGE_BYTES_MAX = 1_024;
 const RELEASE_BYTES_MAX = 64;
@@ -37,11 +37,11 @@ export interface Identity {
   readonly address: Address;
 }
 
-/** How a side proves that it knows the cluster's secret. Scheme 0: no secret, no proof. */
+/** How a side authenticates. Scheme 0: not in this frame. Scheme 1: as a user, see `login-codec.ts`. */
 export interface Proof {
   /** 0 .. 255. */
   readonly scheme: number;
-  /** At most 512 bytes. */
+  /** At most 1,536 bytes. */
   readonly bytes: Uint8Array;
 }
 

@@ -3,7 +3,7 @@
  * remember them), so existing tags never change.
  */
 import { listFor } from "../base/short-list.ts";
-import { ERROR_REPLY_CODES, ErrorReply, FAULTS, type Reply, refusal } from "../shard/reply.ts";
+import { ERROR_REPLY_CODES, ErrorReply, FAULTS, type Reply } from "../shard/reply.ts";
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { WireError } from "./wire-error.ts";
@@ -35,7 +35,7 @@ export function encodeReply(writer: ByteWriter, reply: Reply): void {
   } else if (reply instanceof ErrorReply) {
     writer.u8(FAULT);
     writer.u8(ERROR_REPLY_CODES.indexOf(reply.code));
-    if (reply.code === "refused") writer.latin1(reply.text);
+    if (reply.code === "refused" || reply.code === "denied") writer.latin1(reply.text);
   } else {
     writer.u8(LIST);
     writer.varint(reply.length);
@@ -79,7 +79,7 @@ function decodeAt(reader: ByteReader, depth: number): Reply {
     case FAULT: {
       const code = ERROR_REPLY_CODES[reader.u8()];
       if (code === undefined) throw new WireError("error reply with unknown code", reader.offset - 1);
-      return code === "refused" ? refusal(reader.latin1()) : FAULTS[code];
+      return code === "refused" || code === "denied" ? new ErrorReply(code, reader.latin1()) : FAULTS[code];
     }
     case LIST: {
       if (depth === DEPTH_MAX) throw new WireError("lists nested too deep", reader.offset);

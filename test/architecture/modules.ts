@@ -42,7 +42,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `index sim run/followed-files.ts config net/secret/key-ring.ts wire/backup/backup-codec.ts
+    `index sim run/followed-files.ts config net/secret/key-ring.ts net/server-trust.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
@@ -80,7 +80,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // Servers know the requests and replies of a shard, never its state.
   server: system(
     `node/logging/request-log.ts changes routing/current-request-api.ts contracts config net/accepting.ts
-     net/shared-input.ts pubsub scheduler scripts/script-commands.ts scripts/script-rights.ts commands access wire
+     net/shared-input.ts transport/logins.ts pubsub scheduler scripts/script-commands.ts scripts/script-rights.ts commands access wire
      shard/execution/command-metadata.ts shard/execution/command-table.ts ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),
   "crema-cache": deterministic("api changes contracts"),
@@ -89,7 +89,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   node: deterministic(
     `api changes routing replica contracts config cluster eventual pubsub host transport scheduler ports scripts
-     commands/command-table.ts wire shard raft swim placement crdt base`,
+     commands/command-table.ts commands/permission-check.ts wire shard raft swim placement crdt base`,
   ),
   api: deterministic(
     "changes routing replica/request-limits.ts contracts pubsub ports commands/command-table.ts wire shard placement/shard-map.ts base",

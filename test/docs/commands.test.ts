@@ -28,6 +28,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
     /^npx crema-node .*--password-file/,
     "test/integration/security/users.test.ts and redis-tls.test.ts run it",
   ],
+  [/^npx crema .*--server-ca/, "test/integration/security/https.test.ts runs it"],
   [/^npx crema-node --eventual-keys/, "test/integration/eventual.test.ts runs it"],
   [/^npx crema-node .*--print-config/, "test/cli/config-formats.test.ts prints and loads each format"],
   [/^npx crema local/, "test/integration/local-command.test.ts runs it"],

@@ -2,6 +2,7 @@
  * An authority of a test, and certificates that it signs.
  */
 import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 const NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
@@ -36,7 +37,8 @@ export class Authority {
     );
   }
 
-  sign(name: string): CertificateFiles {
+  /** `altNames`: such as `DNS:cache.test,IP:127.0.0.1`. */
+  sign(name: string, altNames?: string): CertificateFiles {
     const [cert, key, request] = ["pem", "key", "csr"].map((end) => join(this.#folder, `${name}.${end}`)) as [
       string,
       string,
@@ -44,6 +46,10 @@ export class Authority {
     ];
     openssl("req", ...NEW_KEY, "-subj", `/CN=${name}`, "-keyout", key, "-out", request);
     const by = ["-CA", this.cert, "-CAkey", this.#key, "-CAcreateserial"];
+    if (altNames !== undefined) {
+      writeFileSync(`${request}.ext`, `subjectAltName=${altNames}\n`);
+      by.push("-extfile", `${request}.ext`);
+    }
     openssl("x509", "-req", "-in", request, ...by, "-days", "2", "-out", cert);
     return { cert, key };
   }

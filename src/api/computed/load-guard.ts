@@ -89,6 +89,8 @@ export class LoadGuard {
 
   /** Returns false if a program of release 0.2.0 holds the lease. */
   async takeLease(): Promise<boolean> {
+    // The lease is outside the user's keys. Without it, such a program may load the same value once more.
+    if (this.#requests.source.hasLogin === true) return true;
     const { lease } = this.#keys;
     const put = putCommand(lease.key, GUARDED_LEASE, { ttlMs: GUARD_MS, ifAbsent: true }, 0);
     const reply = await this.#requests.write(lease.shard, { ...put, returnOld: true });

@@ -64,6 +64,8 @@ export function faultText({ code, text }: ErrorReply): string {
       return "BUSY the transaction timed out and was aborted: nothing was changed, retry";
     case "queue-full":
       return "BUSY too many requests are waiting for a transaction that locks this key: nothing was changed, retry";
+    case "denied":
+      return "NOPERM permission denied";
     case "already-acknowledged":
       return "ERR the reply to this write is no longer available";
     default:

@@ -29,6 +29,8 @@ export interface SecureDial {
   readonly isProven: () => boolean;
   /** What is wrong when the other end does not agree. */
   readonly mistrust: string;
+  /** The error of a failed handshake that a retry cannot mend; null: report `mistrust`. */
+  readonly finalError?: (cause: Error | null) => Error | null;
 }
 
 export interface SecureLinks {

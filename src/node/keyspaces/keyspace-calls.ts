@@ -81,12 +81,14 @@ const WATCH_WAIT_MS = 2_000;
 export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
   const api = new LocalKeyspaces(() => node);
   const streams = new ServedStreams(node.clock);
-  calls.handle(METHOD_WATCH, (params) => {
+  calls.handle(METHOD_WATCH, (params, from) => {
     const [stream, keyspace, prefix] = Array.isArray(params) ? (params as readonly unknown[]) : [];
-    if (typeof stream === "number") return streams.next(stream, WATCH_WAIT_MS);
     if (typeof keyspace !== "string" || typeof prefix !== "string")
       throw new CremaError("CREMA_PROTOCOL", "not a keyspace watch");
-    return streams.begin(api.watch(keyspace, prefix, null), WATCH_WAIT_MS);
+    // The rights of a user are checked against the keyspace and prefix of each call.
+    const owner = JSON.stringify([from.node, from.boot, keyspace, prefix]);
+    if (typeof stream === "number") return streams.next(stream, WATCH_WAIT_MS, owner);
+    return streams.begin(api.watch(keyspace, prefix, null), WATCH_WAIT_MS, owner);
   });
   calls.handle(METHOD_KEYSPACES, async (params, _from, timeoutMs, speaks): Promise<KeyspaceAnswer> => {
     const [name, ...given] = Array.isArray(params) ? (params as readonly unknown[]) : [];

@@ -19,6 +19,8 @@ type Next = Promise<IteratorResult<unknown>>;
 
 interface ServedStream {
   readonly iterator: AsyncIterator<unknown>;
+  /** Only a caller that names the same owner may go on. Ids are easy to guess. */
+  readonly owner: string;
   /** Asked for, and not there yet when the last answer left. */
   next: Next | null;
   /** Counts the questions: who asks again has not got the answer to the one before. */
@@ -35,7 +37,7 @@ export class ServedStreams {
     this.#clock = clock;
   }
 
-  begin(values: AsyncIterable<unknown>, waitMs: number | null = null): Promise<StreamItems> {
+  begin(values: AsyncIterable<unknown>, waitMs: number | null = null, owner = ""): Promise<StreamItems> {
     if (this.#streams.size >= STREAMS_MAX)
       throw new CremaError(
         "CREMA_BUSY",
@@ -47,20 +49,21 @@ export class ServedStreams {
     const id = ++this.#lastId;
     this.#streams.set(id, {
       iterator: values[Symbol.asyncIterator](),
+      owner,
       next: null,
       asked: 0,
       timer: this.#limit(id),
     });
-    return this.next(id, waitMs);
+    return this.next(id, waitMs, owner);
   }
 
   /**
    * Resolves with the next value, and with those that are there at the same time; with none when `waitMs` have passed. Rejects with what the stream
    * fails with.
    */
-  async next(id: number, waitMs: number | null = null): Promise<StreamItems> {
+  async next(id: number, waitMs: number | null = null, owner = ""): Promise<StreamItems> {
     const stream = this.#streams.get(id);
-    if (stream === undefined) throw new CremaError("CREMA_PROTOCOL", "this stream has ended");
+    if (stream?.owner !== owner) throw new CremaError("CREMA_PROTOCOL", "this stream has ended");
     stream.timer.cancel();
     stream.timer = this.#limit(id);
     const values: unknown[] = [];

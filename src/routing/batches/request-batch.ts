@@ -211,6 +211,7 @@ export class RequestBatch implements BatchSink {
 /** Whether the reply is meant for the lane instead of the caller. */
 function concernsSession(reply: Reply): boolean {
   return (
-    reply instanceof ErrorReply && (reply.code === "session-expired" || reply.code === "already-acknowledged")
+    reply instanceof ErrorReply &&
+    (reply.code === "session-expired" || reply.code === "denied" || reply.code === "already-acknowledged")
   );
 }

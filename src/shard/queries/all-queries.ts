@@ -8,6 +8,7 @@ export { markedExistsQuery, markedGetManyQuery } from "./marked.ts";
 export { objectQuery } from "./object.ts";
 export { ofDatabaseQuery } from "./of-database.ts";
 export { knownScriptsQuery, librariesQuery } from "./scripts.ts";
+export { sessionOwnerQuery } from "./session-owner.ts";
 export { getManyQuery, getQuery, getRangeQuery, getVersionedQuery, lengthQuery } from "./strings.ts";
 export { tagAgeQuery } from "./tag-age.ts";
 export { uncountedQuery } from "./uncounted.ts";

@@ -199,7 +199,9 @@ export class TwoPhaseParticipant implements WaitingCalls {
     // For the garbage collector, as in `Claims.release`.
     if (this.#prepared.size === 0) this.#prepared = new Map();
     if (claim.heldSinceMs === null) {
-      assert(!commits, "a transaction commits when all its shards are prepared", { ...id });
+      // A client may commit a part of its own that is not prepared. That aborts the part, and must not stop the shard.
+      const isClientFault = this.#shard.entryMeter.limits !== null;
+      assert(!commits || isClientFault, "a transaction commits when all its shards are prepared", { ...id });
       // A "no" would mean that a condition failed. Release 0.2.0 answers so, and entries of its version must too.
       this.#settle(claim, this.#shard.entryMeter.limits === null ? VOTE.no : FAULTS["transaction-ended"]);
       return [];

@@ -6,7 +6,7 @@
 import { CacheApi } from "../api/cache-api.ts";
 import type { Address } from "../base/address.ts";
 import { CloseStack } from "../base/close-stack.ts";
-import { ClusterVersion, SINCE } from "../base/cluster-version.ts";
+import { ClusterVersion } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import {
   groupOfShard,
@@ -119,7 +119,6 @@ export class ClusterClient {
       links: this.links,
       calls: this.#calls,
       nodes: settings.nodes,
-      needs: this.hasLogin ? SINCE.userLogins : SINCE.clients,
       providers: ports.seedProviders ?? [],
       onMap: (map, previous) => this.#follow(map, previous),
       onSuccessor: (map, previous) => this.onSuccessor(map, previous),

@@ -41,8 +41,6 @@ export interface MapFollowerParts {
   readonly calls: Rpc;
   /** Whom the program named. */
   readonly nodes: readonly Address[];
-  /** The cluster version that the client needs. */
-  readonly needs: number;
   /** Polled only while no member answers: a fleet has many more clients than nodes. */
   readonly providers: readonly SeedProvider[];
   /** A newer map has come. */
@@ -177,7 +175,7 @@ export class MapFollower {
     if (found === "alive") {
       this.#failingSinceMs = clock.nowMs();
       this.#hasMetForeign = false;
-    } else if (found !== "unknown" && found.clusterVersion >= this.#parts.needs && !this.#closed) {
+    } else if (found !== "unknown" && found.clusterVersion >= SINCE.clients && !this.#closed) {
       this.#parts.onSuccessor(found, map);
     }
   }
@@ -205,7 +203,7 @@ export class MapFollower {
       this.#known,
       options,
     );
-    if (speaks < this.#parts.needs) throw tooOld(formatAddress(address), this.#parts.needs);
+    if (speaks < SINCE.clients) throw tooOld(formatAddress(address));
     if (!this.met(remote))
       throw new CremaError(
         "CREMA_CLUSTER_MISMATCH",
@@ -226,8 +224,7 @@ export class MapFollower {
   #take(answer: unknown): void {
     if (!(answer instanceof Uint8Array) || this.#closed) return;
     const map = decodeMap(answer);
-    const { needs } = this.#parts;
-    if (map.clusterVersion < needs) throw tooOld("a member of this cluster", needs);
+    if (map.clusterVersion < SINCE.clients) throw tooOld("a member of this cluster");
     // Somebody else may have the address of a node that was named.
     if (this.#map !== null && (map.clusterId !== this.#map.clusterId || map.version <= this.#map.version))
       return;
@@ -248,12 +245,11 @@ async function succeeds(work: Promise<void>): Promise<boolean> {
   }
 }
 
-function tooOld(who: string, needs: number): CremaError {
-  const release = firstRelease(needs);
-  const clients = needs === SINCE.clients ? "clients" : "clients with a user login";
+function tooOld(who: string): CremaError {
+  const release = firstRelease(SINCE.clients);
   return new CremaError(
     "CREMA_PROTOCOL",
-    `${who} may run a release before ${release}: ${clients} need ${release} on all members, and then 'crema upgrade'`,
+    `${who} may run a release before ${release}: clients need ${release} on all members, and then 'crema upgrade'`,
   );
 }
 

@@ -3,6 +3,7 @@
  * little time, and one of few places, and whatever it sends harms nobody else.
  */
 
+import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Connection } from "../ports/network.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
@@ -36,6 +37,11 @@ const WRONG_PASSWORD: Objection = Object.freeze({
 const NO_LOGINS_YET: Objection = Object.freeze({
   code: "CREMA_NOT_READY",
   message: "this node does not accept logins yet",
+});
+
+const LOGINS_NEED_UPGRADE: Objection = Object.freeze({
+  code: "CREMA_PROTOCOL",
+  message: `user logins need release ${firstRelease(SINCE.userLogins)} on all members, and then 'crema upgrade'`,
 });
 
 /** Failed logins that wait for their refusal; further ones are closed without one. They take no place from the handshakes of members. */
@@ -141,6 +147,8 @@ export class Acceptor {
       this.#refuse(frames, local, NO_LOGINS_YET);
     } else if (typeof login === "number") {
       this.#refuseLater(frames, local, login);
+    } else if (!this.#context.version.allows(SINCE.userLogins)) {
+      this.#refuse(frames, local, LOGINS_NEED_UPGRADE);
     } else {
       const verdict = judgeHello({ ...hello, proof: NO_PROOF }, local, this.#context.version);
       const objection =

@@ -74,3 +74,18 @@ it("a script is refused the same commands on a replica of 0.2.0 as on one of thi
     expect(await replica.ask("EXISTS", "app:copy")).toBe(0);
   }
 });
+
+it("a user login is told what a cluster with a member of 0.2.0 lacks", async (context) => {
+  const authority = new Authority(await testFolder(), "fleet");
+  const { cert, key } = authority.sign("server", "IP:127.0.0.1");
+  const flags = { ...new SecretFile(newKey()).flags, shards: "1" };
+  const cluster = new TestCluster();
+  const { cluster: seed } = await cluster.launch(flags, [], [], oldRelease(context, "0.2.0")).untilReady();
+  const current = await cluster
+    .launch({ ...flags, seed, "server-cert": cert, "server-key": key })
+    .untilReady();
+  const logIn = (node: string) =>
+    CremaClient.connect({ nodes: [node], password: "sesame", serverCa: authority.cert });
+  await expect(logIn(seed)).rejects.toThrow("logins need release 0.3.0 and --server-cert on all nodes");
+  await expect(logIn(current.cluster)).rejects.toThrow("0.3.0 on all members, and then 'crema upgrade'");
+});

@@ -2,7 +2,6 @@
  * Stands between one connection with a user login and the replicas of this node. A request passes only if the user's rules allow it, and if
  * every session, transaction, ticket and wait that it names belongs to this client. The check precedes the log, so replicas know no users.
  */
-import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { AttemptSink, BatchSink, EncodedCommands } from "../../contracts/attempt.ts";
 import { proposeSingly } from "../../replica/batched-requests.ts";
@@ -30,7 +29,6 @@ type Interception = (sink: AttemptSink) => void;
 export interface UserRequestsDeps {
   readonly shards: Replicas;
   readonly router: Pick<Router, "read" | "shardMap">;
-  readonly version: VersionGate;
 }
 
 export class UserRequests implements RequestTarget {
@@ -149,7 +147,7 @@ export class UserRequests implements RequestTarget {
   }
 
   #lookUpOwner(shard: ShardId, id: number): void {
-    if (this.#asked.has(shard) || !this.#node.version.allows(SINCE.userLogins)) return;
+    if (this.#asked.has(shard)) return;
     this.#asked.add(shard);
     this.#node.router.read(shard, { type: "session-owner", id }, "linearizable", LOOKUP_TIMEOUT_MS, {
       reply: (owner) => {

@@ -1,5 +1,9 @@
 /** What a node does with frames that `CremaClient` never sends, on a connection with a user login. */
+
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { connect as connectPlainly, createServer } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect } from "node:tls";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { clientIds } from "../../src/access/client-ids.ts";
@@ -27,7 +31,7 @@ import { encodeLogin } from "../../src/wire/login-codec.ts";
 import { encodeQuery } from "../../src/wire/query-codec.ts";
 import { decodeReply } from "../../src/wire/reply-codec.ts";
 import { readCallResult, writeCall } from "../../src/wire/rpc-codec.ts";
-import { LoginCluster } from "./login-cluster.ts";
+import { LoginCluster, SECRET } from "./login-cluster.ts";
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
 /** A new operation, query or method belongs either here or in the rules of `src/node/user-clients`. */
@@ -448,4 +452,24 @@ test("fuzz: keyspace calls with arbitrary arguments stay inside the user's keys"
   expect(await other.eventual("seen").get("other:1")).toBe(CONFIDENTIAL);
   expect(await other.keyspaces.members("seen", "other:1", {})).toEqual([]);
   expect(cluster.lines.filter((line) => line.startsWith("error"))).toEqual([]);
+});
+
+test("a ClientHello that arrives in pieces selects the right handshake", async () => {
+  const relay = createServer({ noDelay: true }, (from) => {
+    const to = connectPlainly({ ...node.address, noDelay: true }).on("error", () => from.destroy());
+    to.pipe(from.on("error", () => to.destroy()));
+    from.once("data", async (hello) => {
+      from.pause();
+      for (let at = 0; at < hello.length; at += 3) {
+        to.write(hello.subarray(at, at + 3));
+        await nextTurn();
+      }
+      from.pipe(to);
+    });
+  });
+  await once(relay.listen(0, "127.0.0.1"), "listening");
+  const nodes = [`127.0.0.1:${relay.address().port}`];
+  for (const options of [cluster.optionsOf("app"), { secret: SECRET }])
+    expect(cluster.keep(await openClient({ ...options, nodes })).current.map.clusterId).toBe(node.clusterId);
+  relay.close();
 });

@@ -41,15 +41,15 @@ const REFUSED_OPS = words(`
   run-script set-bit set-many set-range swap-databases sweep-locks
 `);
 const REFUSED_QUERIES = words(`
-  expiry get-many get-range key-counts keys known-scripts length libraries marked-exists marked-get-many
-  object of-database random-key session-owner ttl type-of versions
+  expiry get-many get-range key-counts key-sample keys known-scripts length libraries marked-exists
+  marked-get-many object of-database random-key session-owner ttl type-of uncounted versions
 `);
 const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.founding cluster.invite cluster.join cluster.map-offer cluster.movesMax
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.report cluster.reports
-  cluster.stops keys-used make-room node.accept-loss node.backup-shard node.clocks node.feed node.figures
-  node.set-expiring node.trouble node.who quarantine.copy quarantine.health quarantine.skip service
-  swim.exchange swim.ping
+  cluster.stops keys-used make-room node.accept-loss node.backup-shard node.clocks node.events node.feed
+  node.figures node.set-expiring node.trouble node.who quarantine.copy quarantine.health quarantine.skip
+  service swim.exchange swim.ping
 `);
 
 const CONFIDENTIAL = "confidential value";

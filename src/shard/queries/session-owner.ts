@@ -8,7 +8,7 @@ export interface SessionOwnerQuery {
 
 export const sessionOwnerQuery: QuerySpec<SessionOwnerQuery> = {
   type: "session-owner",
-  tag: 110,
+  tag: 153,
   uses: false,
   write: (writer, { id }) => writer.varint(id),
   read: (reader) => ({ type: "session-owner", id: reader.varint() }),

@@ -24,6 +24,7 @@ export class ClientLogins implements Logins {
   readonly #log: Pick<RequestNotes, "notLetIn">;
   /** Failures in a row. A connection has one attempt, so they are counted by host. */
   readonly #failures = new Map<string, number>();
+  #lastId = 0;
 
   constructor(users: Users, log: Pick<RequestNotes, "notLetIn">) {
     this.#users = users;
@@ -39,6 +40,7 @@ export class ClientLogins implements Logins {
     if (user === null) return this.#fail(given.user, from);
     this.#failures.delete(from.host);
     return {
+      id: ++this.#lastId,
       user,
       onRevoked: (listener) => this.#observe(user, given, listener),
       noteDenial: () => void this.counters.denied++,

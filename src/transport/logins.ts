@@ -16,6 +16,8 @@ export interface UserRights {
 
 /** The authentication of one connection. */
 export interface Login {
+  /** Unique in this process. */
+  readonly id: number;
   readonly user: UserRights;
   /** Calls `listener` once the password or the rules of the login are outdated. Returns a function that ends the observation. */
   onRevoked(listener: () => void): () => void;

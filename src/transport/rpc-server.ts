@@ -9,16 +9,19 @@ import type { Identity } from "../wire/handshake-codec.ts";
 import { type CallFrame, type CallResultFrame, readCall, writeCallResult } from "../wire/rpc-codec.ts";
 import { UnsendableValueError } from "../wire/value-codec.ts";
 import type { Channel } from "./channel.ts";
+import type { Login } from "./logins.ts";
 
 /**
  * Serves one method. What it throws travels back: a `CremaError` as it is, anything else as `CREMA_INTERNAL`. `speaks` is the newest
- * cluster version that the caller's program and this one speak: what is answered must not need more.
+ * cluster version that the caller's program and this one speak: what is answered must not need more. `login` is set if the
+ * caller has only the rights of a user.
  */
 export type RpcHandler = (
   params: unknown,
   from: Identity,
   timeoutMs: number,
   speaks: number,
+  login?: Login,
 ) => unknown | Promise<unknown>;
 
 /** Returns why the caller may not make a call, or null. */
@@ -70,7 +73,8 @@ export class RpcServer {
     this.#serving++;
     if (isUser) this.#servingUsers++;
     try {
-      const value = await handler(call.params, channel.remote, call.timeoutMs, channel.terms.protocol);
+      const { protocol, login } = channel.terms;
+      const value = await handler(call.params, channel.remote, call.timeoutMs, protocol, login);
       this.#answer(channel, call, { type: "value", id: call.id, value });
     } catch (error) {
       if (!(error instanceof CremaError)) this.onHandlerFailure(call.method, error);

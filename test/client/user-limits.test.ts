@@ -11,6 +11,7 @@ import { Users } from "../../src/access/users.ts";
 import { guardKeyOf } from "../../src/base/computed-keys.ts";
 import { nameIn } from "../../src/base/databases.ts";
 import { Random } from "../../src/base/random.ts";
+import { METHOD_CHANGES } from "../../src/changes/stream/protocol.ts";
 import type { ClusterClient } from "../../src/client/cluster-client.ts";
 import { groupKey } from "../../src/crdt/group-key.ts";
 import type { ClusterNode } from "../../src/node/cluster-node.ts";
@@ -37,12 +38,12 @@ const words = (text: string): string[] => text.trim().split(/\s+/);
 /** A new operation, query or method belongs either here or in the rules of `src/node/user-clients`. */
 const REFUSED_OPS = words(`
   append ask begin-token-era call-function change-libraries clear clear-all drop-waits evict forget-scripts
-  get-delete get-expire increment-float load-script persist raise-counters remove-expired rename restore
-  run-script set-bit set-many set-range swap-databases sweep-locks
+  get-delete get-expire increment-float load-script persist raise-counters record-changes remove-expired
+  rename restore run-script set-bit set-many set-range swap-databases sweep-locks
 `);
 const REFUSED_QUERIES = words(`
   expiry get-many get-range key-counts key-sample keys known-scripts length libraries marked-exists
-  marked-get-many object of-database random-key session-owner ttl type-of uncounted versions
+  marked-get-many object of-database random-key session-owner ttl type-of versions
 `);
 const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.founding cluster.invite cluster.join cluster.map-offer cluster.movesMax
@@ -299,6 +300,37 @@ test("a client cannot continue the keyspace watch of another", async () => {
   while (!isSeen) await other.eventual("seen").put("other:1", CONFIDENTIAL);
   await seen;
   expect(await call("client", "watch-keyspace", [1, "seen", "app:"])).toBe("CREMA_PROTOCOL");
+});
+
+test("the change stream needs +sync, covers only readable prefixes, and keeps consumers apart", async () => {
+  const begin = (prefixes) => ({ type: "begin-snapshot", consumer: "one", shard: 0, prefixes });
+  expect(await call("client", METHOD_CHANGES, begin(["app:"]))).toBe("CREMA_NOT_ALLOWED");
+  await cluster.acl("SETUSER", "app", "+sync");
+  const slowing = {
+    type: "read",
+    consumer: "one",
+    shards: [],
+    bytesMax: 1,
+    prefixes: ["app:"],
+    slowsWriters: true,
+  };
+  for (const params of [begin(null), begin(["app:", "other:"]), slowing, null])
+    expect(await call("client", METHOD_CHANGES, params)).toBe("CREMA_NOT_ALLOWED");
+  await node.changeServer.answer(begin(null), null);
+  const next = { type: "snapshot", consumer: "one", shard: 0 };
+  expect(await call("client", METHOD_CHANGES, next)).toBe("CREMA_WATCH_LAGGED");
+
+  const channel = await dial();
+  const ask = (params) => {
+    sendCall(channel, METHOD_CHANGES, params);
+    return new Promise((resolve) => {
+      channel.onFrame = (_type, body) => resolve(readCallResult(new ByteReader(body.slice())).value);
+    });
+  };
+  await ask(begin(["app:"]));
+  const snapshot = Buffer.from(await ask(next));
+  channel.close();
+  expect([snapshot.includes("app:"), snapshot.includes("other:")]).toEqual([true, false]);
 });
 
 function mutated(random: Random, bytes: Uint8Array): Uint8Array {

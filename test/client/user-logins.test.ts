@@ -14,6 +14,14 @@ const denied = (rule: string) => ({
   message: expect.stringContaining(`the ACL rule ${rule} is required`),
 });
 
+function withResolver() {
+  let resolve: (value?: string) => void;
+  const promise = new Promise((given) => {
+    resolve = given;
+  });
+  return { promise, resolve };
+}
+
 async function all(items) {
   const found = [];
   for await (const item of items) found.push(item);
@@ -85,6 +93,19 @@ describe("three nodes that share the shards without replication", () => {
     await watch.return();
     await expect.poll(() => users.get("2").then(() => users.peek("2"))).toBe("Bob");
     expect(await users.clear()).toBe(1);
+  });
+
+  test("a user waits for a value that another program is loading", async () => {
+    const [begun, loaded] = [withResolver(), withResolver()];
+    const loading = root.getOrSet("app:slow", () => {
+      begun.resolve();
+      return loaded.promise;
+    });
+    await begun.promise;
+    const waiting = app.getOrSet("app:slow", () => "twice");
+    await app.consistentGet("app:slow");
+    loaded.resolve("once");
+    expect(await Promise.all([loading, waiting])).toEqual(["once", "once"]);
   });
 
   test("a user works with its part of an eventual keyspace", async () => {

@@ -24,6 +24,7 @@ import { Router } from "../../routing/router.ts";
 import type { Channel } from "../../transport/channel.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { ServiceRegistry } from "../services/service-registry.ts";
+import { answerUser } from "../user-clients/change-rights.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
@@ -82,7 +83,11 @@ export function createRequestLayer({
   );
   const messageApi = resources.add(new MessageApi(messages, version, clock));
   const changeServer = resources.add(new ChangeServer(node));
-  calls.handle(METHOD_CHANGES, (params) => changeServer.answer(readRequest(params), null));
+  calls.handle(METHOD_CHANGES, (params, _from, _timeoutMs, _speaks, login) =>
+    login === undefined
+      ? changeServer.answer(readRequest(params), null)
+      : answerUser(changeServer, readRequest(params), login),
+  );
   const changes = resources.add(
     new Changes(
       {

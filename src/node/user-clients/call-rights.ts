@@ -4,19 +4,27 @@
  */
 import type { KeyAccess } from "../../base/categories.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import { METHOD_CHANGES } from "../../changes/stream/protocol.ts";
 import { METHOD_FETCH } from "../../cluster/map-spread.ts";
 import { groupOfKey } from "../../crdt/group-key.ts";
 import { KINDS, SETTINGS_ID } from "../../eventual/collection.ts";
 import type { UserRights } from "../../transport/logins.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, type Method } from "../keyspaces/keyspace-calls.ts";
-import { type Denial, needsCommand, needsKey, needsPrefix, notAvailable } from "./request-rights.ts";
+import { denialOfChanges } from "./change-rights.ts";
+import {
+  type Denial,
+  MALFORMED,
+  needsCommand,
+  needsKey,
+  needsPrefix,
+  notAvailable,
+} from "./request-rights.ts";
 
 type Rule<Params> = (user: UserRights, params: Params) => Denial;
 
-const MALFORMED = "the request is malformed";
-
 export const USER_METHODS: ReadonlyMap<string, Rule<unknown>> = new Map<string, Rule<unknown>>([
   [METHOD_FETCH, (_user, known) => (typeof known === "number" ? null : MALFORMED)],
+  [METHOD_CHANGES, denialOfChanges],
   [METHOD_KEYSPACES, denialOfKeyspaceCall],
   [
     METHOD_WATCH,

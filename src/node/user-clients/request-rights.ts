@@ -29,6 +29,8 @@ type Rules<Request extends { readonly type: string }> = {
   ) => Denial;
 };
 
+export const MALFORMED = "the request is malformed";
+
 const SHOWN_BYTES_MAX = 200;
 const COLLECTION_GROUPS: ReadonlySet<string> = new Set(["hash", "list", "set", "sorted-set", "stream"]);
 
@@ -74,6 +76,7 @@ export const USER_OPS: Rules<LogOp> = {
 
 export const USER_QUERIES: Rules<Query> = {
   ...KEY_QUERIES,
+  uncounted: (user, { query }) => denialBy(KEY_QUERIES, user, query),
   "tag-age": (user, { key }) => needsKey(user, "get", key, "read"),
   scan: (user, { pattern }) => needsPrefix(user, "scan", literalPrefix(pattern ?? "*"), "read"),
   count: (user) => needsCommand(user, "dbsize"),

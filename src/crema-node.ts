@@ -4,6 +4,7 @@
  */
 
 import type { CacheValue } from "./api/cache-values.ts";
+import { ClusterConfiguration, ClusterUsers } from "./api/cluster-administration.ts";
 import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { Address } from "./base/address.ts";
 import { CremaError } from "./base/errors.ts";
@@ -136,6 +137,16 @@ export class CremaNode extends CremaCache {
   /** Returns a client for the service `name`. `Handlers` is the type of the object passed to `serve`. */
   service<Handlers extends ServiceHandlers = UnknownHandlers>(name: string): Service<Handlers> {
     return new Service(name, () => this.#running.node);
+  }
+
+  /** Manages the users that belong to the cluster. */
+  get users(): ClusterUsers {
+    return new ClusterUsers(this.#running.settings);
+  }
+
+  /** Manages the configuration values that belong to the cluster. */
+  get config(): ClusterConfiguration {
+    return new ClusterConfiguration(this.#running.settings);
   }
 
   /** Returns the members that this node knows. */

@@ -4,6 +4,7 @@
 
 export type { CacheStats, Codec } from "./api/cache-api.ts";
 export type { CacheValue, Versioned } from "./api/cache-values.ts";
+export type { ClusterConfiguration, ClusterUsers } from "./api/cluster-administration.ts";
 export type { CollectionOptions, TakeOptions } from "./api/collections/collection.ts";
 export type { Hash } from "./api/collections/hash.ts";
 export type { List } from "./api/collections/list.ts";
@@ -59,6 +60,7 @@ export type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
 export type { NodeEvent } from "./contracts/node-events.ts";
 export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
+export type { ClusterUser, ConfigValue, SettingsChange, UserDeletion } from "./contracts/settings-api.ts";
 export type {
   ClusterStatus,
   GroupStatus,
@@ -68,6 +70,7 @@ export type {
   MemberTroubleKind,
   NodeMetrics,
   RebalanceStatus,
+  SettingDifference,
   ShardStatus,
 } from "./contracts/status.ts";
 export type { CremaCache } from "./crema-cache.ts";

@@ -276,6 +276,17 @@ export class ClusterHttp {
     return answer.compared;
   }
 
+  /** The JSON document at `path`. */
+  async read<Answer>(path: string): Promise<Answer> {
+    const answer = await this.#exchange({ method: "GET", path, timeoutMs: STATUS_TIMEOUT_MS });
+    return this.parse(accepted(answer).toString());
+  }
+
+  /** Sends an admin command, and returns its JSON response. */
+  async post<Answer>(path: string, order: object): Promise<Answer> {
+    return this.parse((await this.#order(path, order)).toString());
+  }
+
   /** What the cluster holds. */
   async contents(): Promise<ClusterContents> {
     const answer = await this.#exchange({ method: "GET", path: "/backup", timeoutMs: BACKUP_TIMEOUT_MS });

@@ -12,6 +12,7 @@ import { runCommand } from "../sim/run-command.ts";
 import { scenarioCommand } from "../sim/scenario-command.ts";
 import { UsageError } from "../usage-error.ts";
 import type { CommandArguments, CommandFlag, OperatorCommand } from "./command.ts";
+import { configGetCommand, configSetCommand, configUnsetCommand } from "./config.ts";
 import { debugCommand } from "./debug.ts";
 import { eventsCommand } from "./events.ts";
 import { healthCommand } from "./health.ts";
@@ -29,6 +30,7 @@ import { recoverCommand } from "./recover.ts";
 import { secretCommand } from "./secret.ts";
 import { membersCommand, shardsCommand, statusCommand } from "./show.ts";
 import { upgradeCommand } from "./upgrade.ts";
+import { userDeleteCommand, userListCommand, userSetCommand } from "./users.ts";
 
 export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   localCommand,
@@ -50,6 +52,12 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   rebalanceStatusCommand,
   rebalancePauseCommand,
   rebalanceResumeCommand,
+  userSetCommand,
+  userDeleteCommand,
+  userListCommand,
+  configGetCommand,
+  configSetCommand,
+  configUnsetCommand,
   keyspaceCreateCommand,
   keyspaceListCommand,
   keyspaceDropCommand,
@@ -64,6 +72,8 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
 /** What the first word of all commands of two words stands for. */
 export const COMMAND_GROUPS: Readonly<Record<string, string>> = Object.freeze({
   rebalance: "show, pause or resume rebalancing",
+  user: "set, delete or list the cluster's users",
+  config: "show or change the cluster's settings",
   keyspace: "create, list, drop or repair eventual keyspaces",
   sim: "simulate whole clusters under faults, in virtual time",
 });
@@ -169,9 +179,14 @@ const TEXT_MARK = "\0";
 function markTexts(argv: readonly string[]): readonly string[] {
   const dashes = argv.indexOf("--");
   const end = dashes < 0 ? argv.length : dashes;
+  const line = ` ${argv.join(" ")} `;
+  const takesDashes = COMMANDS.some(
+    ({ name, takesDashedWords }) => takesDashedWords && line.includes(` ${name} `),
+  );
   return argv.flatMap((word, at) => {
     if (at === end) return [];
-    return at > end || word === "-" ? `${TEXT_MARK}${at}` : word;
+    const isDashed = takesDashes && word !== "-h" && /^-[^-]/.test(word);
+    return at > end || word === "-" || isDashed ? `${TEXT_MARK}${at}` : word;
   });
 }
 
@@ -221,7 +236,7 @@ function addCommand(
 /** What is wrong, for people. Of missing arguments yargs only knows how many there are. */
 function refusalText(message: string, argv: readonly string[]): string {
   if (!message.startsWith("Not enough non-option arguments")) return message;
-  const command = COMMANDS.find(({ name }) => argv.includes(name));
+  const command = COMMANDS.findLast(({ name }) => ` ${argv.join(" ")} `.includes(` ${name} `));
   return command === undefined ? message : `${command.name} needs ${command.usage}`;
 }
 

@@ -37,6 +37,8 @@ export interface OperatorCommand {
   readonly usage: string;
   readonly meaning: string;
   readonly flags: readonly CommandFlag[];
+  /** Words with a single leading dash are arguments, such as the ACL rule `-@dangerous`. */
+  readonly takesDashedWords?: true;
   readonly examples: readonly (readonly [command: string, meaning: string])[];
   /** Does the work; the number is the exit code. Throws `UsageError` (2) or any other error (1). */
   run(given: CommandArguments, context: CommandContext): Promise<number>;

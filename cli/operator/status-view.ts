@@ -7,11 +7,14 @@ import { type Cell, textTable } from "../terminal/text-table.ts";
 import { labelsOf, type NodeLabels } from "./node-labels.ts";
 import { groupState, memberState, memberTroubles, troublesIn } from "./status-trouble.ts";
 
+const NODES_NAMED_MAX = 5;
+
 /** Headline, what is wrong, members and shards. */
 export function statusLines(status: ClusterStatus, colours: Colours): readonly string[] {
   return [
     ...headlines(status, colours),
     ...warnings(troublesIn(status), colours),
+    ...differenceLines(status),
     "",
     ...memberTable(status, colours),
     // Who belongs to no cluster knows of no shards.
@@ -52,6 +55,18 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     String(status.shards.filter((shard) => holds(shard, member.nodeId)).length),
   ]);
   return textTable(columns, rows, colours.dim);
+}
+
+/** Differences may be intended, so they are no warnings and do not fail `--check`. */
+function differenceLines(status: ClusterStatus): readonly string[] {
+  const labels = labelsOf(status);
+  return (status.differences ?? []).map(({ name, values }) => {
+    const parts = values.map(({ value, nodes }) => {
+      const where = nodes.length > NODES_NAMED_MAX ? `${nodes.length} nodes` : labels.all(nodes);
+      return `${value === "" ? '""' : value} on ${where}`;
+    });
+    return `note: ${name} differs: ${parts.join("; ")}`;
+  });
 }
 
 function warnings(troubles: readonly string[], colours: Colours): readonly string[] {

@@ -1,8 +1,8 @@
 /**
- * Everybody who may come through the doors of a node. There is always a user called `default`: whoever gives no name is that one. Until
- * somebody says otherwise it needs no password and may do everything.
+ * The users of a node: its local ones, and those of the cluster, which hide local users of the same name. There is always a user called
+ * `default`, for clients that give no name. Unless it is configured, it needs no password and may do everything.
  *
- * Texts are binary strings, one character for each byte, as the Redis door reads them.
+ * Texts are binary strings, one character for each byte, as the Redis server reads them.
  */
 import { hashPassword } from "./passwords.ts";
 import type { Right } from "./rights.ts";
@@ -16,21 +16,32 @@ export interface RuleRefusal {
   readonly error: RuleError;
 }
 
+/** Called after users have changed. Connections of the users in `signedOut` must end; others have their new rules already. */
+export type UsersListener = (signedOut: readonly User[]) => void;
+
 export class Users {
   readonly rights: Rights;
   /** Never another object, for connections keep it. */
   readonly defaultUser: User;
   /** Who has not said yet who they are. Called default, as in Redis, but may do nothing. */
   readonly nobody: User;
+  /** The users in effect. Connections keep these objects, so a change of rules updates them in place. */
   readonly #byName = new Map<string, User>();
-  readonly #listeners = new Set<() => void>();
+  /** The definitions that those derive from. */
+  #local = new Map<string, User>();
+  #cluster: ReadonlyMap<string, User> = new Map();
+  /** Local users that a client has changed while the cluster's users were still unknown. null once they are known. */
+  #changedEarly: Set<string> | null = new Set();
+  readonly #listeners = new Set<UsersListener>();
 
   /** `commands`: what can be allowed and forbidden, beside the rights of crema itself. */
   constructor(commands: readonly Right[]) {
     this.rights = new Rights(commands);
-    this.defaultUser = this.#freshDefaultUser();
+    this.defaultUser = new User(DEFAULT_USER, this.rights);
+    for (const rule of ["on", "nopass", "~*", "&*", "+@all"]) this.defaultUser.apply(rule);
     this.nobody = new User(DEFAULT_USER, this.rights);
     this.#byName.set(DEFAULT_USER, this.defaultUser);
+    this.#local.set(DEFAULT_USER, this.defaultUser.copy());
   }
 
   /** Who somebody is that has not given a name. */
@@ -38,13 +49,33 @@ export class Users {
     return this.defaultUser.isOpen ? this.defaultUser : this.nobody;
   }
 
-  /** By name, in order. */
+  /** The users in effect, ordered by name. */
   get all(): readonly User[] {
-    return [...this.#byName.values()].sort((left, right) => (left.name < right.name ? -1 : 1));
+    return byName(this.#byName);
+  }
+
+  /** The definitions of this node's own users, including hidden ones, ordered by name. */
+  get local(): readonly User[] {
+    return byName(this.#local);
+  }
+
+  /** Whether {@link setClusterUsers} has been called. */
+  get knowsCluster(): boolean {
+    return this.#changedEarly === null;
   }
 
   find(name: string): User | undefined {
     return this.#byName.get(name);
+  }
+
+  isClusterUser(name: string): boolean {
+    return this.#cluster.has(name);
+  }
+
+  /** Returns a function that removes the listener. */
+  onChange(listener: UsersListener): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
   /** Who comes in with `name` and `password`; null for nobody. Takes as long for a name that is none as for a wrong password. */
@@ -55,65 +86,85 @@ export class Users {
     return user !== undefined && isRight ? user : null;
   }
 
-  /** Changes the user called `name`, or makes them, by all of `rules` or none. Whoever is there as this user has the new rules at once. */
+  /** Creates or changes a local user, by all of `rules` or none. Its connections have the new rules at once. */
   set(name: string, rules: readonly string[]): RuleRefusal | null {
-    const user = this.#byName.get(name);
-    const draft = user?.copy() ?? new User(name, this.rights);
-    for (const rule of rules) {
-      const error = draft.apply(rule);
-      if (error !== null) return { rule, error };
-    }
-    if (user === undefined) this.#byName.set(name, draft);
-    else user.become(draft);
-    this.#changed();
+    const draft = this.#local.get(name)?.copy() ?? new User(name, this.rights);
+    const refusal = applyRules(draft, rules);
+    if (refusal !== null) return refusal;
+    this.#local.set(name, draft);
+    this.#changedEarly?.add(name);
+    this.#update([name], () => false);
     return null;
   }
 
-  /** Who was removed, whose connections have to end; null when there is nobody of that name. The default user stays. */
+  /** Removes a local user, and returns it if it was in effect. The default user stays. */
   remove(name: string): User | null {
-    const user = this.#byName.get(name);
-    if (user === undefined || user === this.defaultUser) return null;
-    this.#byName.delete(name);
-    this.#changed();
-    return user;
+    if (name === DEFAULT_USER || !this.#local.delete(name)) return null;
+    return this.#update([name], () => false)[0] ?? null;
   }
 
-  /** Puts `users` in the place of all; a default user that they lack is off. Returns those who are gone or have other rules now: their connections have to end. */
+  /** Replaces the local users; a default user that `users` lack is off. Returns the named users that are gone or have changed. */
   replaceAll(users: readonly User[]): readonly User[] {
-    const before = new Map(this.#byName);
-    this.#byName.clear();
-    this.#byName.set(DEFAULT_USER, this.defaultUser);
-    for (const user of [new User(DEFAULT_USER, this.rights), ...users]) {
-      const known = before.get(user.name);
-      if (user.name === DEFAULT_USER) this.defaultUser.become(user);
-      else this.#byName.set(user.name, known?.equals(user) === true ? known : user);
-    }
-    this.#changed();
-    return [...before.values()].filter((user) => this.#byName.get(user.name) !== user);
+    const names = [...this.#local.keys(), ...users.map(({ name }) => name)];
+    this.#local = new Map([new User(DEFAULT_USER, this.rights), ...users].map((user) => [user.name, user]));
+    return this.#update(names, (name) => name !== DEFAULT_USER);
   }
 
   /**
-   * The default user passes with any password of `hashes` from now on: SHA-256 in hexadecimal, see `hashPassword`. `isOpen`: without one, too.
-   * Who is there already stays.
+   * Replaces the cluster's users. A connection that was authenticated by one source does not continue under a different definition from
+   * the other, with one exception: when a member's cluster takes over the default user, its clients stay, as after a password change.
+   */
+  setClusterUsers(users: readonly User[]): void {
+    const before = this.#cluster;
+    const changedEarly = this.#changedEarly;
+    const names = [...before.keys(), ...users.map(({ name }) => name), ...(changedEarly ?? [])];
+    this.#cluster = new Map(users.map((user) => [user.name, user]));
+    this.#changedEarly = null;
+    // These changes were authorised by a default user that the cluster overrides.
+    if (this.#cluster.has(DEFAULT_USER))
+      for (const name of changedEarly ?? []) if (name !== DEFAULT_USER) this.#local.delete(name);
+    this.#update(names, (name) => {
+      if (this.#cluster.has(name) === before.has(name)) return false;
+      return name !== DEFAULT_USER || changedEarly !== null || before.has(name);
+    });
+  }
+
+  /**
+   * The local default user passes with any password of `hashes` from now on: SHA-256 in hexadecimal, see `hashPassword`. `isOpen`: without one,
+   * too. Its connections stay.
    */
   setDefaultPasswords(hashes: readonly string[], isOpen: boolean): void {
-    this.defaultUser.setPasswords(hashes, isOpen);
-    this.#changed();
+    this.#local.get(DEFAULT_USER)?.setPasswords(hashes, isOpen);
+    this.#update([DEFAULT_USER], () => false);
   }
 
-  /** Calls `listener` after each change of any user, until the returned function is called. */
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
+  /** Puts the definitions of `names` into effect. Returns the users that are signed out: removed ones, and changed ones if `signsOut`. */
+  #update(names: readonly string[], signsOut: (name: string) => boolean): readonly User[] {
+    const signedOut: User[] = [];
+    for (const name of new Set(names)) {
+      const definition = this.#cluster.get(name) ?? this.#local.get(name);
+      const user = this.#byName.get(name);
+      if (user !== undefined && definition?.equals(user) === true) continue;
+      const isKept = user !== undefined && definition !== undefined && !signsOut(name);
+      if (user !== undefined && !isKept) signedOut.push(user);
+      if (definition === undefined) this.#byName.delete(name);
+      else if (isKept || user === this.defaultUser) user.become(definition);
+      else this.#byName.set(name, definition.copy());
+    }
+    for (const listener of this.#listeners) listener(signedOut);
+    return signedOut;
   }
+}
 
-  #changed(): void {
-    for (const listener of this.#listeners) listener();
+/** Applies `rules` to `user` up to the first invalid one. */
+export function applyRules(user: User, rules: readonly string[]): RuleRefusal | null {
+  for (const rule of rules) {
+    const error = user.apply(rule);
+    if (error !== null) return { rule, error };
   }
+  return null;
+}
 
-  #freshDefaultUser(): User {
-    const user = new User(DEFAULT_USER, this.rights);
-    for (const rule of ["on", "nopass", "~*", "&*", "+@all"]) user.apply(rule);
-    return user;
-  }
+function byName(users: ReadonlyMap<string, User>): readonly User[] {
+  return [...users.values()].sort((left, right) => (left.name < right.name ? -1 : 1));
 }

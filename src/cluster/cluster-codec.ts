@@ -22,6 +22,7 @@ import { ByteWriter } from "../wire/byte-writer.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type { ClusterMap, MapMember, MapMemberState, MemberIdentity, ShardPlacement } from "./cluster-map.ts";
 import type { MapCommand, WantedReplicas } from "./map-command.ts";
+import { readChanges, readSettings, writeChanges, writeSettings } from "./settings/shared-settings.ts";
 
 const HOST_BYTES_MAX = 255;
 /** Names and zones have at most 64 characters, so at most 256 bytes. */
@@ -36,12 +37,16 @@ const COMMANDS: readonly MapCommand["type"][] = [
   "set-settings",
   "remove-lost",
   "raise-cluster-version",
+  "change-shared",
+  "begin-recovery",
 ];
 /** Least bytes of an identity, and of a shard's placement: what a count is checked against. */
 const IDENTITY_BYTES_MIN = 8 + 8 + 1 + 2 + 1 + 1 + 8 + 2 + 2;
 const NODE_BYTES = 8;
-/** Ends a map whose shards are ranges of slots. Others end before it, as they always did. */
+/** Flags in a byte after the shards. A map that has none of them ends before that byte. */
 const CRC16 = 1;
+/** The shared settings follow. */
+const SHARED = 2;
 
 export function encodeMap(map: ClusterMap): Uint8Array {
   const writer = new ByteWriter(1_024);
@@ -60,7 +65,9 @@ export function encodeMap(map: ClusterMap): Uint8Array {
     writeNodes(writer, founding);
     writeNodes(writer, wanted);
   }
-  if (map.keyHash === "crc16") writer.u8(CRC16);
+  const flags = (map.keyHash === "crc16" ? CRC16 : 0) | (map.shared === undefined ? 0 : SHARED);
+  if (flags !== 0) writer.u8(flags);
+  if (map.shared !== undefined) writeSettings(writer, map.shared);
   return writer.take();
 }
 
@@ -86,11 +93,13 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
     const wanted = readNodes(reader, REPLICATION_FACTOR_MAX);
     shards.push({ founding, wanted: sameList(founding, wanted) });
   }
-  const bySlots = reader.remaining > 0 && within(reader, reader.u8(), CRC16, CRC16) === CRC16;
+  const flags = reader.remaining > 0 ? within(reader, reader.u8(), CRC16, CRC16 | SHARED) : 0;
+  const shared = (flags & SHARED) === 0 ? {} : { shared: readSettings(reader) };
   reader.expectEnd();
   const settings = { rebalancePaused };
   return {
-    ...(bySlots ? { keyHash: "crc16" as const } : {}),
+    ...((flags & CRC16) === 0 ? {} : { keyHash: "crc16" as const }),
+    ...shared,
     version,
     clusterVersion,
     placementVersion,
@@ -136,9 +145,15 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
       writer.bool(command.settings.rebalancePaused);
       break;
     case "remove-lost":
+    case "begin-recovery":
       writeNodes(writer, command.lost);
       writeWanted(writer, command.shards);
       writeNodes(writer, command.systemVoters);
+      if (command.type === "begin-recovery") writer.varint(command.mapVersion);
+      break;
+    case "change-shared":
+      writer.varint(command.basedOn);
+      writeChanges(writer, command.changes);
       break;
     case "raise-cluster-version":
       writer.varint(command.mapVersion);
@@ -160,6 +175,8 @@ export function decodeMapCommand(bytes: Uint8Array): MapCommand {
 /** The cluster version that `command` needs. */
 export function versionOf(command: MapCommand): number {
   if (command.type === "raise-cluster-version") return command.clusterVersion;
+  if (command.type === "change-shared") return SINCE.sharedSettings;
+  if (command.type === "begin-recovery") return SINCE.automaticRecovery;
   return command.type === "add-member" && command.speaks >= SINCE.provenMembers
     ? SINCE.provenMembers
     : CLUSTER_VERSION_MIN;
@@ -199,11 +216,17 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
     }
     case "set-settings":
       return { type, settings: { rebalancePaused: reader.bool() } };
-    case "remove-lost": {
+    case "remove-lost":
+    case "begin-recovery": {
       const lost = readNodes(reader, MEMBERS_MAX);
       const shards = readWanted(reader);
-      return { type, lost, shards, systemVoters: readNodes(reader, SYSTEM_VOTERS_MAX) };
+      const removal = { lost, shards, systemVoters: readNodes(reader, SYSTEM_VOTERS_MAX) };
+      return type === "remove-lost"
+        ? { type, ...removal }
+        : { type, ...removal, mapVersion: reader.varint() };
     }
+    case "change-shared":
+      return { type, basedOn: reader.varint(), changes: readChanges(reader) };
     case "raise-cluster-version":
       return { type, clusterVersion: since, mapVersion: reader.varint() };
     case undefined:

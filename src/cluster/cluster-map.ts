@@ -6,6 +6,7 @@
 import type { Address } from "../base/address.ts";
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
 import type { PlacementMember } from "../placement/placement-member.ts";
+import type { SharedSettings } from "./settings/shared-settings.ts";
 
 /** `dead`: declared by the system leader after gossip and a grace. `draining`: asked to leave. Both hold no new replica. */
 export type MapMemberState = "alive" | "dead" | "draining";
@@ -68,6 +69,8 @@ export interface ClusterMap {
   /** By shard id. */
   readonly shards: readonly ShardPlacement[];
   readonly settings: ClusterSettings;
+  /** Absent until the first is set, and in the map of a client. Needs `SINCE.sharedSettings`. */
+  readonly shared?: SharedSettings;
 }
 
 /** Members by id, made when somebody is first looked up: of a thousand, each is asked for on every change of the map. */

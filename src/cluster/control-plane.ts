@@ -36,6 +36,7 @@ import { ReplicaDriver } from "./rebalancing/replica-driver.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { ReportBoard } from "./report-board.ts";
 import { type GatheredReports, ReportGathering } from "./report-gathering.ts";
+import { SettingsWriter } from "./settings/settings-writer.ts";
 import type { StoreVersion } from "./store-version.ts";
 import { SystemGroup } from "./system-group.ts";
 import { SystemLeader } from "./system-leader.ts";
@@ -81,6 +82,7 @@ export class ControlPlane {
   readonly board: ReportBoard;
   readonly recovery: Recovery;
   readonly upgrade: Upgrade;
+  readonly settings: SettingsWriter;
   readonly #replicas: OwnReplicas;
   readonly #spread: MapSpread;
   readonly #leader: SystemLeader;
@@ -184,6 +186,13 @@ export class ControlPlane {
       system: this.system,
       version: parts.version,
       map: () => this.map,
+    });
+    this.settings = new SettingsWriter({
+      clock,
+      system: this.system,
+      spread: this.#spread,
+      version: parts.version,
+      map: () => this.#knownMap(),
     });
     this.#groupLinks = new GroupLinks({ self, groups, links: parts.links, clock });
     this.driver.start();

@@ -3,6 +3,7 @@
  */
 import type { BootNonce, NodeId, ShardId } from "../base/ids.ts";
 import type { ClusterSettings, MapMemberState, MemberIdentity } from "./cluster-map.ts";
+import type { SettingChange } from "./settings/shared-settings.ts";
 
 /**
  * Idempotent by node id and boot nonce. Another member at the same address is thereby proved dead (its process was
@@ -79,6 +80,22 @@ export interface RaiseClusterVersion {
   readonly mapVersion: number;
 }
 
+/** Refused if the shared settings no longer have the version `basedOn`, unless they already equal the result, as after a retry. */
+export interface ChangeShared {
+  readonly type: "change-shared";
+  readonly basedOn: number;
+  readonly changes: readonly SettingChange[];
+}
+
+/**
+ * As {@link RemoveLost}, but only on the map with `mapVersion`, and always starts a new recovery ballot, even if `lost` is empty.
+ * It is not idempotent, and is never retried. @see recovery/auto-recovery.ts
+ */
+export interface BeginRecovery extends Omit<RemoveLost, "type"> {
+  readonly type: "begin-recovery";
+  readonly mapVersion: number;
+}
+
 export type MapCommand =
   | AddMember
   | UpdateMember
@@ -87,7 +104,9 @@ export type MapCommand =
   | SetPlacement
   | SetSettings
   | RemoveLost
-  | RaiseClusterVersion;
+  | RaiseClusterVersion
+  | ChangeShared
+  | BeginRecovery;
 
 /** Why a command was refused, for programs. */
 export type MapRefusal =
@@ -101,6 +120,7 @@ export type MapRefusal =
   | "still-wanted"
   | "too-old"
   | "map-changed"
+  | "too-large"
   | "bad-placement";
 
 export type MapResult =

@@ -23,6 +23,8 @@ import {
 } from "./cluster-map.ts";
 import type {
   AddMember,
+  BeginRecovery,
+  ChangeShared,
   MapCommand,
   MapRefusal,
   MapResult,
@@ -34,6 +36,7 @@ import type {
   SetSettings,
   UpdateMember,
 } from "./map-command.ts";
+import { entriesOf, NO_SHARED_SETTINGS, sizeRefusal, withChanges } from "./settings/shared-settings.ts";
 
 export type { MapResult } from "./map-command.ts";
 
@@ -102,6 +105,12 @@ export function applyMapCommand(map: ClusterMap, command: MapCommand): Outcome {
       return removeLost(map, command);
     case "raise-cluster-version":
       return raiseClusterVersion(map, command);
+    case "change-shared":
+      return changeShared(map, command);
+    case "begin-recovery":
+      return map.version === command.mapVersion
+        ? removeLost(map, command)
+        : refused("map-changed", `the map has version ${map.version} now, not ${command.mapVersion}`);
     default:
       return unreachable(command);
   }
@@ -195,9 +204,12 @@ function setPlacement(map: ClusterMap, command: SetPlacement): Outcome {
 }
 
 /** Said twice it is done once: with all of them gone already nothing changes. */
-function removeLost(map: ClusterMap, { lost, shards, systemVoters }: RemoveLost): Outcome {
+function removeLost(
+  map: ClusterMap,
+  { type, lost, shards, systemVoters }: RemoveLost | BeginRecovery,
+): Outcome {
   const gone = new Set(lost.filter((node) => findMember(map, node) !== null));
-  if (gone.size === 0) return map;
+  if (gone.size === 0 && type === "remove-lost") return map;
   const members = map.members.filter(({ nodeId }) => !gone.has(nodeId));
   const left = new Set(members.map(({ nodeId }) => nodeId));
   const named = new Map(shards.map(({ shard, wanted }) => [shard as number, wanted]));
@@ -225,6 +237,16 @@ function removeLost(map: ClusterMap, { lost, shards, systemVoters }: RemoveLost)
 function setSettings(map: ClusterMap, { settings }: SetSettings): Outcome {
   if (settings.rebalancePaused === map.settings.rebalancePaused) return map;
   return { ...map, version: map.version + 1, settings };
+}
+
+function changeShared(map: ClusterMap, { basedOn, changes }: ChangeShared): Outcome {
+  const { shared: before = NO_SHARED_SETTINGS } = map;
+  const shared = withChanges(before, changes);
+  if (shared === before && (changes.length > 0 || before.version === basedOn)) return map;
+  if (before.version !== basedOn)
+    return refused("map-changed", `the settings have version ${before.version} now, not ${basedOn}`);
+  const tooLarge = sizeRefusal(entriesOf(shared));
+  return tooLarge === null ? { ...map, version: map.version + 1, shared } : refused("too-large", tooLarge);
 }
 
 function raiseClusterVersion(map: ClusterMap, { clusterVersion, mapVersion }: RaiseClusterVersion): Outcome {

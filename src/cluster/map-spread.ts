@@ -8,6 +8,7 @@
  * The number is not part of what each member says of itself: then every change of the map would make every member say
  * something new to every other, and in a fleet that grows gossip carried nothing else (decisions/0016).
  */
+import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Gossip } from "../host/gossip.ts";
@@ -65,9 +66,11 @@ export class MapSpread {
     parts.calls.handle(METHOD_FETCH, (known, from, _timeoutMs, speaks) => {
       const { map } = parts.store;
       if (map === null || map.version <= Number(known)) return null;
-      // A client refuses a map with a cluster version that it does not know. It only needs the features of its own release.
-      const isOlderClient = speaks < map.clusterVersion && findMember(map, from.node) === null;
-      return isOlderClient ? encodeMap({ ...map, clusterVersion: speaks }) : this.#bytesOf(map);
+      const needsOwnCopy = speaks < map.clusterVersion || map.shared !== undefined;
+      if (!needsOwnCopy || findMember(map, from.node) !== null) return this.#bytesOf(map);
+      // A client must not see password hashes, and refuses a map with a cluster version that it does not know.
+      const { shared: _, ...forClients } = map;
+      return encodeMap({ ...forClients, clusterVersion: Math.min(speaks, map.clusterVersion) });
     });
   }
 
@@ -88,6 +91,28 @@ export class MapSpread {
         // Not reached now: it fetches the map when it hears of the version.
       });
     }
+  }
+
+  /** Sends `map` to all other members that gossip considers alive. Resolves with the members that have not confirmed it. */
+  async deliver(map: ClusterMap): Promise<readonly NodeId[]> {
+    const { calls, self, gossip } = this.#parts;
+    const alive = new Set(gossip.members().flatMap(({ id, state }) => (state === "alive" ? id : [])));
+    const others = map.members.map(({ nodeId }) => nodeId).filter((node) => node !== self);
+    const unconfirmed = new Set(others);
+    const waiting = others.filter((node) => alive.has(node));
+    const bytes = this.#bytesOf(map);
+    const sendInTurn = async (): Promise<void> => {
+      for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
+        try {
+          await calls.call(node, METHOD_OFFER, bytes, { timeoutMs: CALL_TIMEOUT_MS });
+          unconfirmed.delete(node);
+        } catch (error) {
+          if (!(error instanceof CremaError)) throw error;
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: DIRECT_MEMBERS_MAX }, sendInTurn));
+    return [...unconfirmed];
   }
 
   /**

@@ -12,15 +12,18 @@ import type { Feed, FeedOptions } from "./feed.ts";
 import type { NodeEvent } from "./node-events.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
 import type { RecentEvents } from "./recorded-event.ts";
+import type { SettingsApi } from "./settings-api.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./status.ts";
 
 /** The settings that can change while a node runs. Changes last until the process ends. */
 export interface RuntimeConfig {
   /** Accounted bytes of all replicas that the node may hold; 0: no limit. */
   maxMemoryBytes: number;
+  /** Keys of all replicas that the node may hold; 0: no limit. */
+  maxEntries: number;
   /** What is evicted at the limit. */
   evictionPolicy: "lru" | "lfu" | "none";
-  /** Settles when the leaders of this node's shards have both settings, or have timed out. */
+  /** Settles when the leaders of this node's shards have these settings, or have timed out. */
   readonly limitKnown: Promise<void>;
   /** The limit leaves no room for even the smallest key. */
   readonly isFull: boolean;
@@ -37,6 +40,7 @@ export interface AdminApi {
   readonly nodeId: NodeId;
   /** null until the node belongs to a cluster. */
   readonly clusterId: ClusterId | null;
+  readonly settings: SettingsApi;
   /** Why the node is not ready to serve, for people; null when it is. */
   notReadyReason(): string | null;
   /** What is wrong with this node's address and network although it may be ready, for people. */

@@ -77,6 +77,14 @@ export interface ShardStatus extends GroupStatus {
   readonly shard: ShardId;
 }
 
+/** A setting or local user in which members differ. */
+export interface SettingDifference {
+  /** A parameter of `CONFIG GET`, a flag, or `user NAME`. */
+  readonly name: string;
+  /** The most common value first. */
+  readonly values: readonly { readonly value: string; readonly nodes: readonly NodeId[] }[];
+}
+
 /** The status of the cluster, as far as this node could determine it within a second. */
 export interface ClusterStatus {
   readonly nodeId: NodeId;
@@ -91,6 +99,8 @@ export interface ClusterStatus {
   readonly shards: readonly ShardStatus[];
   /** Human-readable problems with the responding node's address, network or seeds. Absent if there are none. */
   readonly problems?: readonly string[];
+  /** Absent if all responding members agree. Members of releases before 0.3.0 are not compared. */
+  readonly differences?: readonly SettingDifference[];
 }
 
 /** The state of rebalancing. Any node reports it for the whole cluster. */

@@ -1,7 +1,7 @@
 /**
  * Who sends a request, and what they may do.
  */
-import type { User } from "../access/user.ts";
+import { DEFAULT_USER, type User } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
 import { HttpFailure } from "./http-failure.ts";
 import { lackingRule, type RouteRight } from "./route-right.ts";
@@ -10,12 +10,19 @@ export class Caller {
   readonly #users: Users;
   readonly #user: User;
   readonly #doubt: HttpFailure | null;
+  readonly #knewCluster: boolean;
 
   /** `doubt`: why it may be somebody else than `user`, and then only what is for everybody is served. */
   constructor(users: Users, user: User, doubt: HttpFailure | null) {
     this.#users = users;
     this.#user = user;
     this.#doubt = doubt;
+    this.#knewCluster = users.knowsCluster;
+  }
+
+  /** The node has joined since it authenticated this caller, and the cluster overrides the default user. */
+  get predatesClusterUsers(): boolean {
+    return !this.#knewCluster && this.#users.isClusterUser(DEFAULT_USER);
   }
 
   /** null for whoever needs no password. */
@@ -25,7 +32,7 @@ export class Caller {
 
   /** Whether they may know more of this node than whether it is well. Rules may change while a request runs, and users go. */
   get mayKnow(): boolean {
-    const isThere = this.#users.find(this.#user.name) === this.#user;
+    const isThere = this.#users.find(this.#user.name) === this.#user && !this.predatesClusterUsers;
     return isThere && this.#doubt === null && lackingRule(this.#user, "crema|status", "") === null;
   }
 

@@ -52,6 +52,7 @@ export interface ListenerDeps {
   readonly requests: RequestNotes;
   readonly ids: RequestIds;
   readonly access: HttpAccess;
+  readonly usersKnown: Promise<void>;
   /** A request for a value that takes so long is slow. */
   readonly slowMs: number;
   /** Of a request's line and headers. */
@@ -103,7 +104,8 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     parts.onAnswered(route?.path ?? "unknown", method, response.statusCode, seconds);
   });
   try {
-    const caller = await parts.access.callerOf(message, route?.isForOtherPages);
+    if (route !== undefined && route.right !== "nothing") await parts.usersKnown;
+    let caller = await parts.access.callerOf(message, route?.isForOtherPages);
     if (found === null || route === undefined) {
       refuseRoute(parts, found, id, response);
       return;
@@ -114,6 +116,10 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     caller.check(route.right, parameter);
     checkType(route, message);
     const body = await readBody(message, route.bodyBytesMax ?? Number.POSITIVE_INFINITY);
+    if (caller.predatesClusterUsers) {
+      caller = await parts.access.callerOf(message, route.isForOtherPages);
+      caller.check(route.right, parameter);
+    }
     parts.turns.begins(method, route.path);
     const request = new HttpRequest({ id, message, response, parameter, query, body, caller });
     const answer = await run(parts, route, request);

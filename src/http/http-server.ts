@@ -40,6 +40,7 @@ import { keyBrowserRoutes } from "./routes/key-browser.ts";
 import { keyEditorRoutes } from "./routes/key-editor.ts";
 import { keyRoutes } from "./routes/key-routes.ts";
 import { memoryRoutes } from "./routes/memory-routes.ts";
+import { settingsRoutes } from "./routes/settings-routes.ts";
 
 export interface HttpServerOptions {
   readonly host: string;
@@ -55,6 +56,8 @@ export interface HttpServerOptions {
   readonly keyspaces?: KeyspaceApi;
   /** Default: everybody may do everything. */
   readonly users?: Users;
+  /** Requests that need a right wait until it resolves. Default: they do not wait. */
+  readonly usersKnown?: Promise<void>;
   /** Default: `host`. */
   readonly names?: HttpNames;
   /** What the Redis door counts; null when it is closed. */
@@ -135,6 +138,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
         requests.notLetIn(() => strangerText(user, `HTTP request from ${clientOf(socket)}`));
       },
     ),
+    usersKnown: options.usersKnown ?? Promise.resolve(),
     slowMs: options.slowRequestMs || Number.POSITIVE_INFINITY,
     headBytesMax: HEAD_BYTES_MAX,
     onAnswered: (route, method, status, seconds) =>
@@ -179,6 +183,7 @@ export function allRoutes(services: HttpServices): readonly Route[] {
     ...eventualRoutes(services),
     ...adminRoutes(services),
     ...rebalanceRoutes(services),
+    ...settingsRoutes(services),
     ...backupRoutes(services),
     ...debugRoutes(services),
     ...dashboardRoutes(services),

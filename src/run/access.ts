@@ -16,8 +16,13 @@ import { AclFileStore } from "./acl-file-store.ts";
 import { FollowedFiles, warnIfOthersRead } from "./followed-files.ts";
 import type { World } from "./world.ts";
 
+/** Only the default user, who needs no password. */
+export function unconfiguredUsers(): Users {
+  return new Users(rightsOf(COMMAND_SPECS));
+}
+
 export class Access {
-  readonly users = new Users(rightsOf(COMMAND_SPECS));
+  readonly users = unconfiguredUsers();
   /** null: users come from no file. */
   store: UserStore | null = null;
   #passwordFile: FollowedFiles | null = null;

@@ -31,10 +31,11 @@ export class AclFileStore implements UserStore {
 
   /** In one step, so that no half of a file is ever read. Remarks are lost, as in Redis. */
   async save(): Promise<void> {
-    const { all, defaultUser } = this.#users;
+    const { local } = this.#users;
     // Saving the password that comes from the secret would keep it valid after the secret has changed.
-    const omitsDefault = !this.definesDefault && defaultUser.equals(this.#implicitDefault());
-    const text = formatAclFile(all.filter((user) => !omitsDefault || user !== defaultUser));
+    const implicit = this.#implicitDefault();
+    const omitsDefault = !this.definesDefault && local.some((user) => user.equals(implicit));
+    const text = formatAclFile(local.filter(({ name }) => !omitsDefault || name !== DEFAULT_USER));
     const mode = await stat(this.#path).then(
       (known) => known.mode & 0o777,
       () => PRIVATE,

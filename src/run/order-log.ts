@@ -8,9 +8,6 @@ import type { NodeId } from "../base/ids.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
 import type { SkipOrder } from "../contracts/quarantine.ts";
 
-/** The program that holds the node calls one of its methods. */
-export const BY_PROGRAM = "by the program";
-
 /** Orders, in the words of the log. */
 export const ORDERS = Object.freeze({
   join: (seeds: readonly Address[], force: boolean) =>

@@ -16,6 +16,7 @@ import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts"
 import type { AdminApi, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
 import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
+import { BY_PROGRAM } from "../contracts/settings-api.ts";
 import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
@@ -31,9 +32,10 @@ import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
 import { switchExpiry } from "../replica/expiry-switch.ts";
 import { reloadReplicas } from "../replica/reload.ts";
 import { CurrentRequestApi } from "../routing/current-request-api.ts";
+import { ClusterSettings } from "./cluster-settings.ts";
 import { EventHistory } from "./event-history.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
-import { BY_PROGRAM, ORDERS, OrderLog } from "./order-log.ts";
+import { ORDERS, OrderLog } from "./order-log.ts";
 import { NodeRuntimeConfig } from "./runtime-config.ts";
 import { Servers } from "./servers.ts";
 import { openWorld, type World, type WorldHooks } from "./world.ts";
@@ -50,6 +52,7 @@ export interface RunningNodeHooks extends WorldHooks {
 export class RunningNode {
   readonly servers: Servers;
   readonly shutdown: ShutdownRequests;
+  readonly settings: ClusterSettings;
   /** Of the current instance. */
   readonly keyspaces: KeyspaceApi;
   readonly #lifecycle: Lifecycle;
@@ -110,6 +113,13 @@ export class RunningNode {
     this.#tuning = new NodeRuntimeConfig(first);
     this.#history = new EventHistory(first);
     world.events.add((event) => this.#history.record(event));
+    this.settings = new ClusterSettings({
+      current,
+      tuning: this.#tuning,
+      keyspaceEvents: this.#keyspaceEvents,
+      orders: this.#orders,
+      log: world.log,
+    });
   }
 
   /** Resolves once the node is a member of a cluster. If it rejects, everything that it opened is closed. */
@@ -123,6 +133,7 @@ export class RunningNode {
       running.#listen(running.node);
       await running.#openServers();
       running.#lifecycle.enter("joining");
+      resources.defer(running.settings.limitWait());
       running.node.start();
       await running.#membership(hooks.signal);
       return running;
@@ -227,6 +238,8 @@ export class RunningNode {
     };
     node.figures.tell = (question) => this.servers.figures(question);
     node.links.logins = () => (node.control.isListed ? this.servers.logins : null);
+    node.settings.ofProcess = () => this.settings.own();
+    node.hooks.onMap = () => this.settings.mapChanged();
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
   }
 
@@ -283,6 +296,7 @@ export class RunningNode {
       admin: this.#adminApi(),
       keyspaces: this.keyspaces,
       durable: groups.durable,
+      settings: this.settings,
     });
     this.#advertisePorts(node);
   }
@@ -310,6 +324,7 @@ export class RunningNode {
       get clusterId() {
         return current().clusterId;
       },
+      settings: this.settings,
       notReadyReason: () => this.node.notReadyReason(),
       problems: () => this.node.problems(),
       unsafeToStopReason: () => this.node.view.unsafeToStopReason(),

@@ -3,7 +3,7 @@
 import type { RuntimeConfig } from "../contracts/admin-api.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
 
-type Limits = Pick<RuntimeConfig, "maxMemoryBytes" | "evictionPolicy">;
+type Limits = Pick<RuntimeConfig, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">;
 
 export class NodeRuntimeConfig implements RuntimeConfig {
   #node: ClusterNode;
@@ -17,6 +17,7 @@ export class NodeRuntimeConfig implements RuntimeConfig {
     // Who gave no limit has not asked for eviction, and does not by giving one later.
     this.#limits = {
       maxMemoryBytes: node.options.maxMemoryBytes,
+      maxEntries: node.options.maxEntries,
       evictionPolicy: isLimited ? policy : "none",
     };
   }
@@ -27,6 +28,14 @@ export class NodeRuntimeConfig implements RuntimeConfig {
 
   set maxMemoryBytes(maxMemoryBytes: number) {
     this.#change({ maxMemoryBytes });
+  }
+
+  get maxEntries(): number {
+    return this.#limits.maxEntries;
+  }
+
+  set maxEntries(maxEntries: number) {
+    this.#change({ maxEntries });
   }
 
   get evictionPolicy(): Limits["evictionPolicy"] {

@@ -19,6 +19,7 @@ import { lineLogger } from "../server/logger.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { RespServer } from "../server/resp-server.ts";
 import { CertificateFiles } from "./certificate-files.ts";
+import type { ClusterSettings } from "./cluster-settings.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
 import { processFacts } from "./process-facts.ts";
 import { VERSION } from "./version.ts";
@@ -35,6 +36,7 @@ export interface ServersDeps {
   readonly tuning: RuntimeConfig;
   readonly keyspaces: KeyspaceApi;
   readonly durable: boolean;
+  readonly settings: Pick<ClusterSettings, "attach" | "known">;
 }
 
 export class Servers {
@@ -66,6 +68,7 @@ export class Servers {
     tuning,
     keyspaces,
     durable,
+    settings,
   }: ServersDeps): Promise<void> {
     const { host, respPort, httpPort, requestTimeoutMs, slowRequestMs, slowRequestsKept } = options;
     const { clock, connections, turns, log, serverCertificate } = world;
@@ -86,6 +89,7 @@ export class Servers {
       turns: turns.watch,
       requests,
       slowRequestMs,
+      usersKnown: settings.known,
     };
     if (respPort !== null) {
       const { pipelineOrder, fsync } = options;
@@ -116,6 +120,7 @@ export class Servers {
       });
       certificate?.follow(this.#resp);
     }
+    settings.attach(access.users, this.#resp?.settings ?? null);
     if (httpPort !== null) {
       const { openHttpServer } = await import("../http/http-server.ts");
       this.#http = await openHttpServer({

@@ -97,6 +97,8 @@ export class Client {
   #tracking: ClientTracking | null = null;
   /** Who it came as; nobody, who may do nothing, before it has said so. */
   user: User;
+  /** One of its requests is changing users, and must be answered even if that ends its connection. */
+  isChangingUsers = false;
   /** In a row. */
   wrongPasswords = 0;
 

@@ -17,6 +17,11 @@ const SETTINGS: readonly (readonly [limit: keyof EncodingLimits, ...names: strin
   ["listSize", "list-max-listpack-size", "list-max-ziplist-size"],
 ];
 
+/** `name` in lower case, and in its newer form if it has two. */
+export function currentName(name: string): string {
+  return name.toLowerCase().replace("ziplist", "listpack");
+}
+
 const STREAM_PAGE_ENTRIES = 100;
 
 interface ChangeableNumber {

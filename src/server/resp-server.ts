@@ -35,6 +35,7 @@ import type { RespServices } from "./resp-services.ts";
 import { RespStats } from "./resp-stats.ts";
 import { type TlsCertificate, type TlsHandler, TlsListener } from "./resp-tls.ts";
 import { type NodeFacts, ServerSettings } from "./server-settings.ts";
+import { enforceUsers } from "./sign-out.ts";
 import { type SlowCommand, SlowLog } from "./slow-log.ts";
 import { TrackingTable } from "./tracking/tracking-table.ts";
 import { TurnAllowance, WRITE_STEPS } from "./turn-allowance.ts";
@@ -65,6 +66,8 @@ export interface RespServerOptions {
   readonly users?: Users;
   /** Where they are kept. Default: nowhere. */
   readonly userStore?: UserStore | null;
+  /** Connections are accepted but not read until it resolves. Default: they are read at once. */
+  readonly usersKnown?: Promise<void>;
   /** Connections are encrypted with it. Default: they are not. */
   readonly certificate?: TlsCertificate;
   /** Hears what the event loop is spent on. Default: nobody. */
@@ -81,6 +84,7 @@ export interface RespServer {
   /** Where it listens, with the real port. */
   readonly address: Address;
   readonly stats: RespStats;
+  readonly settings: ServerSettings;
   /** The latest slow requests, the oldest first. */
   slowCommands(): readonly SlowCommand[];
   /** New connections are encrypted with `certificate`. Throws when it is none; only for a server that was opened with one. */
@@ -134,6 +138,9 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   #lastClientId = 0;
   #closing: Promise<void> | null = null;
   #onEmpty: () => void = () => {};
+  readonly #stopEnforcing: () => void;
+  /** Accepted before the users are known; null afterwards. */
+  #held: Set<Socket> | null = null;
 
   constructor(options: RespServerOptions) {
     const requestTimeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
@@ -190,6 +197,11 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       cremaVersion: options.cremaVersion,
       port: () => this.#address.port,
     };
+    this.#stopEnforcing = users.onChange((signedOut) => enforceUsers(this.#clients.values(), signedOut));
+    if (options.usersKnown !== undefined) {
+      this.#held = new Set();
+      void options.usersKnown.then(() => this.#releaseHeld());
+    }
     const { certificate } = options;
     this.#tls = certificate === undefined ? null : new TlsListener(certificate, this, SOCKETS);
     this.#server = this.#tls?.server ?? createServer({ ...SOCKETS, pauseOnConnect: true });
@@ -201,6 +213,10 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   get address(): Address {
     return this.#address;
+  }
+
+  get settings(): ServerSettings {
+    return this.services.settings;
   }
 
   slowCommands(): readonly SlowCommand[] {
@@ -255,7 +271,13 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   }
 
   accept(socket: Socket): void {
-    if (this.#connections.size >= this.services.settings.maxClients) {
+    if (this.#held !== null && this.#held.size < this.services.settings.maxClients) {
+      this.#held.add(
+        socket.on("error", (error) => this.logger.debug({ error }, "error on a RESP connection")),
+      );
+      return;
+    }
+    if (this.#held !== null || this.#connections.size >= this.services.settings.maxClients) {
       this.stats.connectionsRejected++;
       socket.on("error", (error) => this.logger.debug({ error }, "error on a refused RESP connection"));
       // What it has sent is read and dropped: left unread, it would make the system reset the connection before the error arrives.
@@ -269,6 +291,12 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     const connection = new RespConnection(++this.#lastClientId, socket, this);
     this.#connections.add(connection);
     this.#clients.set(connection.client.id, connection.client);
+  }
+
+  #releaseHeld(): void {
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const socket of held) if (!socket.destroyed) this.accept(socket);
   }
 
   /** Those for whom this turn has no time left are the first in the next one. */
@@ -294,6 +322,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   async #close(graceful: boolean, timeoutMs: number): Promise<void> {
     this.#accepting?.end();
+    this.#releaseHeld();
     const stopped = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     const emptied = new Promise<void>((resolve) => {
       this.#onEmpty = resolve;
@@ -306,6 +335,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     const deadline = setTimeout(() => this.#destroyAll(), timeoutMs);
     await emptied;
     clearTimeout(deadline);
+    this.#stopEnforcing();
     this.#tls?.cut();
     await stopped;
   }

@@ -53,17 +53,18 @@ export interface SettingOwners {
   /** As `notify-keyspace-events`. */
   readonly keyspaceEvents: { flags: string };
   readonly trackingTable: { keysMax: number };
-  readonly tuning: Pick<RuntimeConfig, "maxMemoryBytes" | "evictionPolicy">;
+  readonly tuning: Pick<RuntimeConfig, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">;
 }
 
-const NO_OWNERS: SettingOwners = {
+/** Owners that only hold the values. */
+export const unusedOwners = (): SettingOwners => ({
   slowLog: new SlowLog(),
   latency: { thresholdMs: Number.POSITIVE_INFINITY },
   keyspaceEvents: { flags: "" },
   trackingTable: { keysMax: 0 },
   defaultUser: { isOpen: true },
-  tuning: { maxMemoryBytes: 0, evictionPolicy: "none" },
-};
+  tuning: { maxMemoryBytes: 0, maxEntries: 0, evictionPolicy: "none" },
+});
 
 /** The door's settings: fixed ones and those that may change while it runs. */
 export class ServerSettings {
@@ -81,7 +82,7 @@ export class ServerSettings {
     facts: NodeFacts,
     maxClients: number,
     clientsPossible = MAX_CLIENTS_MAX,
-    { slowLog, latency, keyspaceEvents, trackingTable, tuning, defaultUser }: SettingOwners = NO_OWNERS,
+    { slowLog, latency, keyspaceEvents, trackingTable, tuning, defaultUser }: SettingOwners = unusedOwners(),
   ) {
     this.maxClients = maxClients;
     this.#clientsPossible = clientsPossible;
@@ -95,6 +96,17 @@ export class ServerSettings {
           get: () => this.maxClients,
           set: (clients) => {
             this.maxClients = clients;
+          },
+        },
+      ],
+      [
+        "max-entries",
+        {
+          least: 0,
+          most: Number.MAX_SAFE_INTEGER,
+          get: () => tuning.maxEntries,
+          set: (entries) => {
+            tuning.maxEntries = entries;
           },
         },
       ],
@@ -202,7 +214,7 @@ export class ServerSettings {
         "maxmemory-policy",
         {
           get: () => POLICY_NAMES[tuning.evictionPolicy],
-          read: (name) => (policyOf(name) === undefined ? null : name),
+          read: (name) => (policyOf(name) === undefined ? null : name.toLowerCase()),
           set: (name) => {
             tuning.evictionPolicy = policyOf(name) ?? tuning.evictionPolicy;
           },
@@ -224,6 +236,17 @@ export class ServerSettings {
     ]);
   }
 
+  /** The settings that can change, without older names of the same. */
+  get changeableNames(): readonly string[] {
+    const names = [...this.#changeable.keys(), ...this.#texts.keys()];
+    return names.filter((name) => name !== "requirepass" && !name.includes("ziplist"));
+  }
+
+  /** A valid `value` as {@link get} would return it. */
+  normalize(name: string, value: string): string {
+    return this.#texts.get(name)?.read(value) ?? String(Number(value));
+  }
+
   /** The value of the setting called `name` in lower case; undefined when there is none. */
   get(name: string): string | undefined {
     return (
@@ -243,18 +266,25 @@ export class ServerSettings {
     return [...found];
   }
 
-  /** Takes all of `wanted`, or none and says why, in Redis' words. Names are lower case. */
-  apply(wanted: ReadonlyMap<string, string>): string | null {
+  /** Why {@link apply} would refuse `wanted`, in Redis' words; null if it would not. */
+  check(wanted: ReadonlyMap<string, string>): string | null {
     for (const name of wanted.keys()) {
       if (this.get(name) === undefined) {
         return `ERR Unknown option or number of arguments for CONFIG SET - '${name}'`;
       }
     }
     for (const [name, value] of wanted) {
-      const refusal = this.#refusal(name, value);
+      const refusal = this.refusalOf(name, value);
       if (refusal !== null)
         return `ERR CONFIG SET failed (possibly related to argument '${name}') - ${refusal}`;
     }
+    return null;
+  }
+
+  /** Takes all of `wanted`, or none and says why. Names are lower case. */
+  apply(wanted: ReadonlyMap<string, string>): string | null {
+    const refusal = this.check(wanted);
+    if (refusal !== null) return refusal;
     for (const [name, value] of wanted) {
       this.#changeable.get(name)?.set(Number(value));
       const text = this.#texts.get(name);
@@ -263,7 +293,7 @@ export class ServerSettings {
     return null;
   }
 
-  #refusal(name: string, value: string): string | null {
+  refusalOf(name: string, value: string): string | null {
     const text = this.#texts.get(name);
     if (text !== undefined) return text.read(value) === null ? text.refusal : null;
     const changeable = this.#changeable.get(name);

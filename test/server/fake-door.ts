@@ -349,6 +349,7 @@ export class FakeTuning implements RuntimeConfig {
 export class FakeAdmin implements AdminApi {
   readonly nodeId: NodeId = SELF;
   clusterId: ClusterId | null = null;
+  readonly settings = { sharesCommands: false };
   notReady: string | null = null;
   wrong: readonly string[] = [];
   unsafeToStop: string | null = null;

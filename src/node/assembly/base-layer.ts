@@ -35,6 +35,8 @@ export interface NodeHooks {
   onDisplaced: (reason: string) => void;
   /** The cluster map marks the node as draining, and the node has not begun to drain. */
   onDrainAsked: () => void;
+  /** The node has a new cluster map, and has served no request under it yet. */
+  onMap: () => void;
 }
 
 export interface BaseLayer {
@@ -141,7 +143,13 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     ...given,
     clock,
     events,
-    hooks: { onGiveUp: () => {}, onRemoved: () => {}, onDisplaced: () => {}, onDrainAsked: () => {} },
+    hooks: {
+      onGiveUp: () => {},
+      onRemoved: () => {},
+      onDisplaced: () => {},
+      onDrainAsked: () => {},
+      onMap: () => {},
+    },
     standing,
     durable: ports.store.durable,
     isBack: ports.past?.node != null,

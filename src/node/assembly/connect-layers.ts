@@ -93,6 +93,7 @@ function controlListener(node: NodeLayers): ConsensusListener["control"] {
     formerBoots: () => membership.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group)),
     onMap: (map, previous) => {
+      node.hooks.onMap();
       if (control.isListed) node.lifecycle.joined();
       membership.mapChanged(map, previous);
       node.messages.membersChanged();

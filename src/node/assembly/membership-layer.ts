@@ -20,6 +20,7 @@ import { MemberReleases } from "../status/member-releases.ts";
 import { OutageWatch } from "../status/outage-watch.ts";
 import { PortWatch } from "../status/port-watch.ts";
 import { Rebalancing } from "../status/rebalancing.ts";
+import { SettingDifferences } from "../status/setting-differences.ts";
 import { ShardMoves } from "../status/shard-moves.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
@@ -38,6 +39,7 @@ export interface MembershipLayer {
   readonly releases: MemberReleases;
   readonly figures: MemberMetrics;
   readonly cacheCounters: CacheCounters;
+  readonly settings: SettingDifferences;
   readonly moves: ShardMoves;
   readonly outages: OutageWatch;
   readonly view: ClusterView;
@@ -116,6 +118,7 @@ export function createMembershipLayer({
     [ownAddress.problem, ...portWatch.problems(), membership.seedProblem].filter(
       (problem) => problem !== null,
     );
+  const settings = new SettingDifferences(node, calls);
   const serving = { ...node, otherClusters, membership };
   return {
     membership,
@@ -129,9 +132,10 @@ export function createMembershipLayer({
     releases,
     figures: new MemberMetrics(nodeId, calls),
     cacheCounters: new CacheCounters(node.groups),
+    settings,
     moves,
     outages,
-    view: new ClusterView({ ...serving, releases, problems }, calls),
+    view: new ClusterView({ ...serving, releases, settings, problems }, calls),
     rebalancing: new Rebalancing(node, calls),
     sweep: resources.add(new NodeSweep({ ...serving, moves, outages })),
     shutdown: new Shutdown(serving),

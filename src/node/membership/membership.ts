@@ -25,6 +25,7 @@ import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
 import type { OutageWatch } from "../status/outage-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
 import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
+import { ignoredFoundingOptions } from "./founding-options.ts";
 import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
 import type { Encounter } from "./other-clusters.ts";
 import { SeedWatch } from "./seed-watch.ts";
@@ -217,8 +218,7 @@ export class Membership {
     if (listed?.state === "draining" && listed.boot === node.boot && !node.lifecycle.leavesForGood)
       node.hooks.onDrainAsked();
     if (previous === null) {
-      if (node.options.keyHash === "crc16" && map.keyHash !== "crc16")
-        node.log("warn", "--key-hash crc16 has no effect: the cluster was founded with xxhash64");
+      for (const warning of ignoredFoundingOptions(node.options, map)) node.log("warn", warning);
       for (const group of shardsOf(map).groups) node.router.routeChanged(group);
     }
   }

@@ -15,10 +15,12 @@ import type { ShardService } from "../../replica/shard-service.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { MemberTroubles, type ServingMember } from "./member-health.ts";
 import type { MemberReleases } from "./member-releases.ts";
+import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
 
 /** A member that knows what the others run. */
 export interface ReportingMember extends ServingMember {
   readonly releases: MemberReleases;
+  readonly settings: SettingDifferences;
   readonly version: ClusterVersion;
   readonly quarantines: Quarantines;
   readonly shards: ShardService;
@@ -71,7 +73,12 @@ export class ClusterView {
   }
 
   async status(): Promise<ClusterStatus> {
-    const [[reports, quarantined], troubles] = await Promise.all([this.#reports(), this.#troubles.gather()]);
+    const [[reports, quarantined], troubles, settings] = await Promise.all([
+      this.#reports(),
+      this.#troubles.gather(),
+      this.#node.settings.gather(),
+    ]);
+    const differences = differencesIn(settings);
     const { map } = this.#node.control;
     const problems = this.#node.problems();
     const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
@@ -93,6 +100,7 @@ export class ClusterView {
         ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
       })),
       ...(problems.length === 0 ? {} : { problems }),
+      ...(differences.length === 0 ? {} : { differences }),
     };
   }
 

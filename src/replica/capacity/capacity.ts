@@ -133,7 +133,9 @@ export class Capacity {
    * Keeps another limit, or by another policy, from now on. Keys whose use was not noted so far count as unused. Settles when the leaders of its
    * shards know whether they may let them grow, or do not answer.
    */
-  async changeLimits(changed: Pick<NodeOptions, "maxMemoryBytes" | "evictionPolicy">): Promise<void> {
+  async changeLimits(
+    changed: Pick<NodeOptions, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">,
+  ): Promise<void> {
     this.#limits = new CapacityLimits({ ...this.#node.options, ...changed });
     this.meter.usesMax = this.#limits.usesMax;
     this.gate.limits = this.#limits;

@@ -1,36 +1,48 @@
-/** What ACL tells and changes about single users, and about all in the file. Only this node hears of it. */
-import type { User } from "../../access/user.ts";
+/** What ACL tells and changes about single users, and about all in the file. */
+import { DEFAULT_USER } from "../../access/user.ts";
 import { bulkForm, integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
+import { changeCluster } from "./cluster-wide.ts";
 
 const NO_FILE =
   "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.";
 
 export function setUser(request: Request): void {
   const [, , name = "", ...rules] = request.args;
-  if (/[\s\0]/.test(name)) {
-    request.refuse("ERR Usernames can't contain spaces or null characters");
-    return;
+  const { admin, users } = request.client.services;
+  if (/[\s\0]/.test(name)) request.refuse("ERR Usernames can't contain spaces or null characters");
+  else if (admin.settings.sharesCommands)
+    changeCluster(
+      request,
+      (cluster, by) => changingUsers(request, () => cluster.setUser(name, rules, by)),
+      () => request.ok(),
+    );
+  else if (users.isClusterUser(name)) request.refuse(belongsToCluster(name, "set"));
+  else {
+    const refusal = changingUsersNow(request, () => users.set(name, rules));
+    if (refusal === null) request.ok();
+    else request.refuse(`ERR Error in ACL SETUSER modifier '${refusal.rule}': ${refusal.error}`);
   }
-  const refusal = request.client.services.users.set(name, rules);
-  if (refusal !== null) {
-    request.refuse(`ERR Error in ACL SETUSER modifier '${refusal.rule}': ${refusal.error}`);
-    return;
-  }
-  request.ok();
-  dismissListeners(request);
 }
 
 export function removeUsers(request: Request): void {
-  const { users } = request.client.services;
+  const { admin, users } = request.client.services;
   const names = request.args.slice(2);
-  if (names.some((name) => users.find(name) === users.defaultUser)) {
-    request.refuse("ERR The 'default' user cannot be removed");
-    return;
-  }
-  const removed = names.map((name) => users.remove(name)).filter((user) => user !== null);
-  request.answer(integerForm, removed.length);
-  dismiss(request, removed);
+  const removeLocal = (): readonly string[] => names.filter((name) => users.remove(name) !== null);
+  const ofCluster = names.find((name) => users.isClusterUser(name));
+  if (names.includes(DEFAULT_USER)) request.refuse("ERR The 'default' user cannot be removed");
+  else if (admin.settings.sharesCommands)
+    changeCluster(
+      request,
+      (cluster, by) =>
+        changingUsers(request, async () => [
+          ...(await cluster.deleteUsers(names, by)).deleted,
+          ...removeLocal(),
+        ]),
+      (removed) => request.answer(integerForm, new Set(removed).size),
+    );
+  else if (ofCluster !== undefined) request.refuse(belongsToCluster(ofCluster, "delete"));
+  else request.answer(integerForm, changingUsersNow(request, removeLocal).length);
 }
 
 export function answerUser(request: Request): void {
@@ -66,11 +78,8 @@ export function loadUsers(request: Request): void {
     request.refuse(NO_FILE);
     return;
   }
-  userStore.load().then(
-    (changed) => {
-      request.ok();
-      dismiss(request, changed);
-    },
+  changingUsers(request, () => userStore.load()).then(
+    () => request.ok(),
     (error: unknown) =>
       request.refuse(`ERR ${messageOf(error)}. No change to the previously active ACL rules was performed`),
   );
@@ -87,29 +96,26 @@ export function saveUsers(request: Request): void {
     );
 }
 
-/** Ends the connections of `users`; that of `request` once it is answered. */
-function dismiss(request: Request, users: readonly User[]): void {
-  const { clients, users: all } = request.client.services;
-  for (const client of clients.values()) {
-    if (!users.includes(client.user)) continue;
-    client.user = all.nobody;
-    if (client === request.client) client.connection.closeAfterReplies();
-    else client.connection.destroy();
+/** If `change` signs out the client of `request`, that client still receives its reply. */
+function changingUsersNow<Result>({ client }: Request, change: () => Result): Result {
+  client.isChangingUsers = true;
+  try {
+    return change();
+  } finally {
+    client.isChangingUsers = false;
   }
 }
 
-/** Ends the connections that listen to what their user may not hear any more. */
-function dismissListeners(request: Request): void {
-  for (const client of request.client.services.clients.values()) {
-    const { subscriber, user } = client;
-    if (
-      user.isUnrestricted ||
-      subscriber?.hearsOnly((name, isPattern) => user.mayHear(name, isPattern)) !== false
-    )
-      continue;
-    if (client === request.client) client.connection.closeAfterReplies();
-    else client.connection.destroy();
-  }
+/** As {@link changingUsersNow}, for a change that takes time. */
+function changingUsers<Result>({ client }: Request, change: () => Promise<Result>): Promise<Result> {
+  client.isChangingUsers = true;
+  return change().finally(() => {
+    client.isChangingUsers = false;
+  });
+}
+
+function belongsToCluster(name: string, verb: string): string {
+  return `ERR User '${name}' belongs to the cluster: use 'crema user ${verb}', or set cluster-wide-commands`;
 }
 
 function messageOf(error: unknown): string {

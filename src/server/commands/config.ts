@@ -6,7 +6,9 @@ import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { mapForm } from "../../commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
+import { currentName } from "../encoding-settings.ts";
 import type { Request } from "../request.ts";
+import { changeCluster } from "./cluster-wide.ts";
 
 const SECRETS = /^(?:requirepass|masterauth)$/i;
 
@@ -22,7 +24,7 @@ export const CONFIG = defineCommand<Request>({
   syntax: "",
   summary: "A container for server configuration commands.",
   differences:
-    "SET changes these until the node restarts: [encoding settings](#hashes-lists-sets-and-sorted-sets), `latency-monitor-threshold`, `maxclients`, [`maxmemory`, `maxmemory-policy`](#memory), `notify-keyspace-events`, [replica settings](../guides/redis-replicas.md#full-resynchronisation), `slowlog-log-slower-than`, `slowlog-max-len` and `tracking-table-max-keys`. Other known settings accept only their current value.",
+    "SET changes these on one node until it restarts, or [for the whole cluster](../guides/cluster-settings.md): [encoding settings](#hashes-lists-sets-and-sorted-sets), `latency-monitor-threshold`, `maxclients`, `max-entries`, [`maxmemory`, `maxmemory-policy`](#memory), `notify-keyspace-events`, [replica settings](../guides/redis-replicas.md#full-resynchronisation), `slowlog-log-slower-than`, `slowlog-max-len` and `tracking-table-max-keys`. Other known settings accept only their current value.",
   subcommands: () => SUBCOMMANDS,
   redact: (args) => args.map((arg, at) => (at > 2 && SECRETS.test(args[at - 1] ?? "") ? REDACTED : arg)),
   run: (request) => runSubcommand(request, SUBCOMMANDS),
@@ -76,10 +78,25 @@ function setParameters(request: Request): void {
     }
     wanted.set(name, request.arg(at + 1));
   }
-  const { settings, tuning } = request.client.services;
-  const refusal = settings.apply(wanted);
+  const { admin, settings, tuning } = request.client.services;
+  const isShared = admin.settings.sharesCommands;
+  const refusal = isShared ? settings.check(wanted) : settings.apply(wanted);
   if (refusal !== null) request.refuse(refusal);
-  else if (wanted.has("maxmemory") || wanted.has("maxmemory-policy"))
+  else if (isShared) {
+    // A fixed parameter is accepted with the value that it has, and is not stored.
+    const changes = new Map(
+      [...wanted].filter(([name]) => settings.changeableNames.includes(currentName(name))),
+    );
+    changeCluster(
+      request,
+      async (cluster, by) => {
+        await cluster.setConfig(changes, by);
+        // The cluster may have had these values already, and this node others.
+        settings.apply(wanted);
+      },
+      () => request.ok(),
+    );
+  } else if (wanted.has("maxmemory") || wanted.has("maxmemory-policy") || wanted.has("max-entries"))
     void tuning.limitKnown.then(() => request.ok());
   else request.ok();
 }

@@ -1,0 +1,100 @@
+/** `crema config ...`: the configuration values that belong to the cluster. */
+import { Glob } from "../../src/base/glob.ts";
+import type { ConfigValue, SettingsChange } from "../../src/index.ts";
+import { CommandFailed } from "../command-failed.ts";
+import { didYouMean } from "../nearest-name.ts";
+import { UsageError } from "../usage-error.ts";
+import { AnswerRefused } from "./answer-refused.ts";
+import type { ClusterHttp } from "./cluster-http.ts";
+import { type CommandArguments, type CommandContext, JSON_FLAG, type OperatorCommand } from "./command.ts";
+import { labelsOf } from "./node-labels.ts";
+import { writeOutcome } from "./outcome.ts";
+
+export const configGetCommand: OperatorCommand = {
+  name: "config get",
+  usage: "[pattern]",
+  meaning: "show parameters, and whether the cluster or the node sets them",
+  flags: [JSON_FLAG],
+  examples: [],
+  async run(given, context) {
+    const { pattern = "*" } = given.positional;
+    const glob = new Glob(pattern.toLowerCase());
+    const all = await context.cluster.read<readonly ConfigValue[]>("/config");
+    const values = all.filter(({ name }) => glob.matches(name));
+    if (values.length === 0)
+      throw new CommandFailed(
+        `no parameter matches '${pattern}'${didYouMean(
+          pattern,
+          all.map(({ name }) => name),
+        )}`,
+      );
+    const nameWidth = Math.max(...values.map(({ name }) => name.length));
+    const valueWidth = Math.max(...values.map(({ value }) => shown(value).length));
+    const lines = values.map(
+      (each) => `${each.name.padEnd(nameWidth)}  ${shown(each.value).padEnd(valueWidth)}  ${sourceOf(each)}`,
+    );
+    writeOutcome(given, context, values, lines.join("\n"));
+    return 0;
+  },
+};
+
+export const configSetCommand: OperatorCommand = {
+  name: "config set",
+  usage: "<name> <value> [more..]",
+  meaning: "set parameters on all current and future nodes",
+  takesDashedWords: true,
+  flags: [JSON_FLAG],
+  examples: [
+    ["$0 config set maxmemory 2gb maxmemory-policy allkeys-lru", "make every node a cache of 2 GiB"],
+  ],
+  async run(given, context) {
+    const { name = "", value = "" } = given.positional;
+    const words = [name, value, ...given.list];
+    if (words.length % 2 !== 0) throw new UsageError(`config set needs a value for '${words.at(-1)}'`);
+    const pairs = words.flatMap((word, at) => (at % 2 === 0 ? [[word, words[at + 1] ?? ""] as const] : []));
+    return change(given, context, Object.fromEntries(pairs));
+  },
+};
+
+export const configUnsetCommand: OperatorCommand = {
+  name: "config unset",
+  usage: "<names..>",
+  meaning: "remove parameters from the cluster; each node returns to its own value",
+  flags: [JSON_FLAG],
+  examples: [],
+  run: (given, context) => change(given, context, Object.fromEntries(given.list.map((name) => [name, null]))),
+};
+
+export async function changeText({ unconfirmed }: SettingsChange, cluster: ClusterHttp): Promise<string> {
+  if (unconfirmed.length === 0) return "OK";
+  return `OK; not confirmed by ${await nodesText(unconfirmed, cluster)}, where it applies once the node is reachable`;
+}
+
+/** Names, or ids if the user may not read the status. */
+export async function nodesText(nodes: readonly string[], cluster: ClusterHttp): Promise<string> {
+  try {
+    return labelsOf(await cluster.status()).all(nodes);
+  } catch (error) {
+    if (error instanceof AnswerRefused) return nodes.join(" ");
+    throw error;
+  }
+}
+
+async function change(
+  given: CommandArguments,
+  context: CommandContext,
+  values: Readonly<Record<string, string | null>>,
+): Promise<number> {
+  const result = await context.cluster.post<SettingsChange>("/config", values);
+  writeOutcome(given, context, result, await changeText(result, context.cluster));
+  return 0;
+}
+
+function shown(value: string): string {
+  return value === "" ? '""' : value;
+}
+
+function sourceOf({ value, clusterValue }: ConfigValue): string {
+  if (clusterValue === null) return "node";
+  return clusterValue === value ? "cluster" : `node; the cluster has ${shown(clusterValue)}`;
+}

@@ -1,0 +1,19 @@
+/** Options that are fixed when a cluster is founded have no effect on a node that joins it. */
+import type { ClusterMap } from "../../cluster/cluster-map.ts";
+import { NODE_OPTIONS } from "../../config/option-table.ts";
+import type { NodeOptions } from "../../config/options.ts";
+
+/** A warning for each such option that differs both from its default and from the cluster. */
+export function ignoredFoundingOptions(options: NodeOptions, map: ClusterMap): readonly string[] {
+  const founded = {
+    shards: map.shardCount,
+    replicationFactor: map.replicationFactor,
+    keyHash: map.keyHash ?? "xxhash64",
+  };
+  return (["shards", "replicationFactor", "keyHash"] as const)
+    .filter((name) => options[name] !== NODE_OPTIONS[name].default && options[name] !== founded[name])
+    .map(
+      (name) =>
+        `--${NODE_OPTIONS[name].flag} ${options[name]} has no effect: the cluster was founded with ${founded[name]}`,
+    );
+}

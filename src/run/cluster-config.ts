@@ -1,0 +1,65 @@
+/** Applies the cluster's configuration values to this node, and validates new ones. The parameters are those of `CONFIG SET`. */
+import type { ConfigValue } from "../contracts/settings-api.ts";
+import { currentName } from "../server/encoding-settings.ts";
+import type { ServerSettings } from "../server/server-settings.ts";
+import type { NodeLog } from "./node-log.ts";
+
+/** Exists only in the cluster. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
+export const SHARED_COMMANDS = "cluster-wide-commands";
+
+export class ClusterConfig {
+  readonly #settings: ServerSettings;
+  readonly #log: NodeLog;
+  #values: ReadonlyMap<string, string> = new Map();
+  /** The node's own value of each parameter that the cluster has overridden. */
+  readonly #own = new Map<string, string>();
+
+  constructor(settings: ServerSettings, log: NodeLog) {
+    this.#settings = settings;
+    this.#log = log;
+  }
+
+  get sharesCommands(): boolean {
+    return this.#values.get(SHARED_COMMANDS) === "yes";
+  }
+
+  list(): readonly ConfigValue[] {
+    const currentValue = (name: string): string =>
+      this.#settings.get(name) ?? (this.sharesCommands ? "yes" : "no");
+    return [...this.#settings.changeableNames, SHARED_COMMANDS]
+      .sort()
+      .map((name) => ({ name, value: currentValue(name), clusterValue: this.#values.get(name) ?? null }));
+  }
+
+  /** Applies what has changed. A value that was set on this node alone therefore lasts until the cluster changes that parameter. */
+  apply(values: ReadonlyMap<string, string>): void {
+    const before = this.#values;
+    this.#values = values;
+    for (const name of new Set([...before.keys(), ...values.keys()])) {
+      if (name === SHARED_COMMANDS || before.get(name) === values.get(name)) continue;
+      const own = this.#own.get(name) ?? this.#settings.get(name) ?? "";
+      if (values.has(name)) this.#own.set(name, own);
+      else this.#own.delete(name);
+      const refusal = this.#settings.apply(new Map([[name, values.get(name) ?? own]]));
+      if (refusal !== null)
+        this.#log("warn", `cluster setting ${name} does not apply on this node: ${refusal}`);
+    }
+  }
+
+  /** The name and value as they are stored. Throws `RangeError`. */
+  normalize(given: string, value: string | null): readonly [name: string, value: string | null] {
+    const name = currentName(given);
+    if (name === SHARED_COMMANDS) {
+      if (value === null || /^(?:yes|no)$/i.test(value)) return [name, value?.toLowerCase() ?? null];
+      throw new RangeError(`invalid value for ${name}: argument must be 'yes' or 'no'`);
+    }
+    if (!this.#settings.changeableNames.includes(name))
+      throw new RangeError(
+        `'${given}' is not a parameter that can be changed; 'crema config get' lists them`,
+      );
+    if (value === null) return [name, null];
+    const refusal = this.#settings.refusalOf(name, value);
+    if (refusal !== null) throw new RangeError(`invalid value for ${name}: ${refusal}`);
+    return [name, this.#settings.normalize(name, value)];
+  }
+}

@@ -1,0 +1,209 @@
+/**
+ * Keeps this process's users and configuration equal to the cluster's, over all instances of its node, and changes the cluster's.
+ * They are applied in the turn in which the map arrives, so a node never serves data without them.
+ */
+import { changedRules, hasAdministrator, readUser } from "../access/cluster-users.ts";
+import { hashPassword } from "../access/passwords.ts";
+import type { Users } from "../access/users.ts";
+import type { NodeId } from "../base/ids.ts";
+import {
+  NO_SHARED_SETTINGS,
+  type SettingChange,
+  type SharedSettings,
+  withChanges,
+} from "../cluster/settings/shared-settings.ts";
+import type { RuntimeConfig } from "../contracts/admin-api.ts";
+import {
+  BY_PROGRAM,
+  type ClusterUser,
+  type ConfigValue,
+  type SettingsApi,
+  type SettingsChange,
+  type UserDeletion,
+} from "../contracts/settings-api.ts";
+import type { ClusterNode } from "../node/cluster-node.ts";
+import type { OwnSettings } from "../node/status/setting-differences.ts";
+import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
+import { ServerSettings, type SettingOwners, unusedOwners } from "../server/server-settings.ts";
+import { ClusterConfig } from "./cluster-config.ts";
+import type { NodeLog } from "./node-log.ts";
+import type { OrderLog } from "./order-log.ts";
+
+/** The parameters that have an effect without a Redis port. */
+const NODE_PARAMETERS: readonly string[] = [
+  "max-entries",
+  "maxmemory",
+  "maxmemory-policy",
+  "notify-keyspace-events",
+];
+
+/** Joining usually takes milliseconds. A node that finds no cluster must still answer its operator. */
+const HOLD_MS = 2_000;
+
+export interface ClusterSettingsDeps {
+  readonly current: () => ClusterNode;
+  readonly tuning: RuntimeConfig;
+  readonly keyspaceEvents: SettingOwners["keyspaceEvents"];
+  readonly orders: OrderLog;
+  readonly log: NodeLog;
+}
+
+export class ClusterSettings implements SettingsApi {
+  /** Resolves when the node has the cluster's settings, or has looked for a cluster for {@link HOLD_MS} without finding one. */
+  readonly known: Promise<void>;
+  #becomeKnown = (): void => {};
+  readonly #deps: ClusterSettingsDeps;
+  #config: ClusterConfig;
+  #hasRedisServer = false;
+  /** null: no port checks users. */
+  #users: Users | null = null;
+  /** What is in effect; null before the node has joined. */
+  #applied: SharedSettings | null = null;
+
+  constructor(deps: ClusterSettingsDeps) {
+    const { tuning, keyspaceEvents, log } = deps;
+    const owners = { ...unusedOwners(), tuning, keyspaceEvents };
+    this.#deps = deps;
+    this.known = new Promise((resolve) => {
+      this.#becomeKnown = resolve;
+    });
+    this.#config = new ClusterConfig(
+      new ServerSettings({ durable: false }, DEFAULT_RESP_LIMITS.clientsMax, undefined, owners),
+      log,
+    );
+  }
+
+  /** Call before the node starts. */
+  attach(users: Users | null, redisSettings: ServerSettings | null): void {
+    this.#users = users;
+    this.#hasRedisServer = redisSettings !== null;
+    if (redisSettings !== null) this.#config = new ClusterConfig(redisSettings, this.#deps.log);
+  }
+
+  /** Call when the node starts. Returns a function that ends the wait for {@link known}, for a node that closes. */
+  limitWait(): () => void {
+    const timer = this.#deps.current().clock.setTimer(HOLD_MS, this.#becomeKnown);
+    return () => {
+      timer.cancel();
+      this.#becomeKnown();
+    };
+  }
+
+  /** A map that does not list this node comes without settings, so a removed node keeps the ones it has. */
+  mapChanged(): void {
+    const { map, isListed } = this.#deps.current().control;
+    if (map === null || !isListed) return;
+    const { shared = NO_SHARED_SETTINGS } = map;
+    const before = this.#applied;
+    this.#applied = shared;
+    this.#becomeKnown();
+    this.#config.apply(shared.config);
+    if (this.#users === null || (before !== null && sameEntries(before.user, shared.user))) return;
+    const { rights } = this.#users;
+    this.#users.setClusterUsers(
+      [...shared.user].map(([name, rules]) => {
+        const { user, refusal } = readUser(name, rules, rights);
+        if (refusal !== null)
+          this.#deps.log(
+            "error",
+            `cluster user ${name} is disabled on this node: rule '${refusal.rule}': ${refusal.error}`,
+          );
+        return user;
+      }),
+    );
+  }
+
+  /** For the comparison between members. */
+  own(): OwnSettings {
+    const users = this.#users;
+    return {
+      values: this.config()
+        .filter(({ name }) => this.#hasRedisServer || NODE_PARAMETERS.includes(name))
+        .map(({ name, value }) => [name, value]),
+      localUsers:
+        users?.local
+          .filter(({ name }) => !users.isClusterUser(name))
+          .map((user) => [user.name, hashPassword(String(user))]) ?? null,
+    };
+  }
+
+  get sharesCommands(): boolean {
+    return this.#config.sharesCommands;
+  }
+
+  users(): readonly ClusterUser[] {
+    const users = [...(this.#applied?.user ?? [])].map(([name, rules]) => ({ name, rules }));
+    return users.sort((left, right) => (left.name < right.name ? -1 : 1));
+  }
+
+  config(): readonly ConfigValue[] {
+    return this.#config.list();
+  }
+
+  async setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange> {
+    const unconfirmed = await this.#changeUsers(
+      by,
+      `set cluster user ${JSON.stringify(name)}`,
+      (users, { user }) => [{ kind: "user", name, value: changedRules(users, user, name, rules) }],
+    );
+    return { unconfirmed };
+  }
+
+  async deleteUsers(names: readonly string[], by: string): Promise<UserDeletion> {
+    let deleted: readonly string[] = [];
+    const unconfirmed = await this.#changeUsers(
+      by,
+      `delete cluster users ${JSON.stringify(names)}`,
+      (_, { user }) => {
+        deleted = [...new Set(names)].filter((name) => user.has(name));
+        return deleted.map((name) => ({ kind: "user", name, value: null }));
+      },
+    );
+    const stillLocalOn = [...(await this.#deps.current().settings.gather())]
+      .filter(([, { localUsers }]) => localUsers?.some(([name]) => names.includes(name)) === true)
+      .map(([node]) => node);
+    return { unconfirmed, deleted, stillLocalOn };
+  }
+
+  async setConfig(values: ReadonlyMap<string, string | null>, by: string): Promise<SettingsChange> {
+    const changes = [...values].map((given): SettingChange => {
+      const [name, value] = this.#config.normalize(...given);
+      return { kind: "config", name, value };
+    });
+    const text = changes.map(({ name, value }) => (value === null ? `unset ${name}` : `${name}=${value}`));
+    const unconfirmed = await this.#change(by, `change cluster settings: ${text.join(", ")}`, () => changes);
+    await this.#deps.tuning.limitKnown;
+    return { unconfirmed };
+  }
+
+  async #changeUsers(
+    by: string,
+    order: string,
+    compute: (users: Users, settings: SharedSettings) => readonly SettingChange[],
+  ): Promise<readonly NodeId[]> {
+    const users = this.#users ?? (await import("./access.ts")).unconfiguredUsers();
+    return this.#change(by, order, (settings) => {
+      const changes = compute(users, settings);
+      if (by !== BY_PROGRAM && !hasAdministrator(users, withChanges(settings, changes).user))
+        throw new RangeError(
+          "no user could manage users after this change: first create one with a password and +acl|setuser",
+        );
+      return changes;
+    });
+  }
+
+  #change(
+    by: string,
+    order: string,
+    compute: (settings: SharedSettings) => readonly SettingChange[],
+  ): Promise<readonly NodeId[]> {
+    const { control, options } = this.#deps.current();
+    return this.#deps.orders.follow(by, order, () =>
+      control.settings.change(compute, options.requestTimeoutMs),
+    );
+  }
+}
+
+function sameEntries(left: ReadonlyMap<string, string>, right: ReadonlyMap<string, string>): boolean {
+  return left.size === right.size && [...left].every(([name, value]) => right.get(name) === value);
+}

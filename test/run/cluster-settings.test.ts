@@ -1,0 +1,311 @@
+/** Users and configuration that belong to the cluster, on real nodes in this process, through every interface. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { request } from "node:http";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { CremaNode } from "../../src/index.ts";
+import { testFolder } from "../integration/durability/backup-process.ts";
+import { RespClient } from "../integration/resp-client.ts";
+import { waitUntil } from "../integration/wait-until.ts";
+import { freePorts } from "../support/free-ports.ts";
+
+const APP = ["on", ">pw", "~app:*", "&news", "+@all", "-@dangerous"];
+const ADMIN = ["on", ">root", "~*", "&*", "+@all"];
+
+async function open(options = {}, hooks = {}) {
+  const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, shards: 2, ...options }, hooks);
+  onTestFinished(() => node.terminate());
+  await node.waitUntilReady();
+  return node;
+}
+
+const joinTo = (seed, options = {}, hooks = {}) => open({ seeds: [seed.clusterAddress], ...options }, hooks);
+
+async function connect(target, ...credentials) {
+  const client = await RespClient.open(typeof target === "number" ? target : target.respAddress.port);
+  onTestFinished(() => client.close());
+  if (credentials.length > 0) expect(await client.send("AUTH", ...credentials)).toBe("OK");
+  return client;
+}
+
+async function http(node, path, body?, credentials?) {
+  const response = await fetch(`http://127.0.0.1:${node.httpAddress.port}${path}`, {
+    method: body === undefined ? "GET" : "POST",
+    headers: {
+      "content-type": "application/json",
+      ...(credentials && { authorization: `Bearer ${credentials}` }),
+    },
+    body: JSON.stringify(body),
+  });
+  return { status: response.status, body: await response.json() };
+}
+
+const errorOf = async (reply) => (await reply).message;
+const closed = (client) =>
+  waitUntil("the connection is closed", 5_000, async () => expect(client.closed).toBe(true));
+const configOf = async (node, name) => (await (await connect(node)).send("CONFIG", "GET", name))[1];
+
+async function aclFile(text) {
+  const path = join(await testFolder(), "users.acl");
+  writeFileSync(path, text, { mode: 0o600 });
+  return path;
+}
+
+describe("cluster users", () => {
+  it("apply on every member at once, on later ones, and nowhere after their deletion", async () => {
+    const first = await open();
+    const second = await joinTo(first);
+    expect(await first.users.set("app", APP)).toEqual({ unconfirmed: [] });
+    const third = await joinTo(second);
+    const clients = await Promise.all([first, second, third].map((node) => connect(node, "app", "pw")));
+    for (const client of clients) {
+      expect(await client.send("SET", "app:1", "x")).toBe("OK");
+      expect(await errorOf(client.send("GET", "other"))).toMatch(/^NOPERM/);
+    }
+
+    await third.users.set("app", ["%R~other"]);
+    expect(await clients[0].send("GET", "other")).toBeNull();
+
+    expect(await second.users.delete("app")).toEqual({ unconfirmed: [], deleted: ["app"], stillLocalOn: [] });
+    await Promise.all(clients.map(closed));
+    expect(await errorOf((await connect(third)).send("AUTH", "app", "pw"))).toMatch(/^WRONGPASS/);
+    expect((await second.users.delete("app")).deleted).toEqual([]);
+  });
+
+  it("keep every rule of concurrent changes through different nodes", async () => {
+    const first = await open();
+    const nodes = [first, await joinTo(first), await joinTo(first, { respPort: null, httpPort: null })];
+    await Promise.all(Array.from({ length: 9 }, (_, at) => nodes[at % 3].users.set("app", [`~k${at}`])));
+    for (const node of nodes) expect(node.users.list()[0].rules.match(/~k\d/g)).toHaveLength(9);
+  });
+
+  it("end a subscription on another node when its channel is withdrawn", async () => {
+    const first = await open();
+    const second = await joinTo(first);
+    await first.users.set("app", APP);
+    const subscriber = await connect(second, "app", "pw");
+    await subscriber.send("SUBSCRIBE", "news");
+    await first.users.set("app", ["resetchannels"]);
+    await closed(subscriber);
+  });
+
+  it("survive a restart of the whole cluster", async () => {
+    const options = { dataDir: await testFolder() };
+    const before = await open(options);
+    await before.users.set("default", [">secret"]);
+    await before.config.set({ maxmemory: "64mb" });
+    await before.stop();
+    const after = await open(options);
+    expect(await errorOf((await connect(after)).send("GET", "k"))).toMatch(/^NOAUTH/);
+    const client = await connect(after, "secret");
+    expect(await client.send("CONFIG", "GET", "maxmemory")).toEqual(["maxmemory", String(64 * 2 ** 20)]);
+  });
+
+  it("hide local users, which return afterwards and are all that ACL SAVE writes", async () => {
+    const path = await aclFile("user default on nopass ~* +@all\nuser app on >local ~* +@all\n");
+    const node = await open({ aclFile: path });
+    const asLocal = await connect(node, "app", "local");
+    await node.users.set("app", ["reset", ...APP]);
+    await node.users.set("other", APP);
+    await closed(asLocal);
+    const admin = await connect(node);
+    expect(await errorOf(admin.send("ACL", "SETUSER", "app", "~*"))).toMatch(/belongs to the cluster/);
+    expect(await errorOf(admin.send("ACL", "DELUSER", "app"))).toMatch(/belongs to the cluster/);
+    expect(await admin.send("ACL", "SAVE")).toBe("OK");
+    expect(readFileSync(path, "utf8")).not.toMatch(/other|app:/);
+    const asCluster = await connect(node, "app", "pw");
+    expect(await admin.send("ACL", "LOAD")).toBe("OK");
+    expect(await asCluster.send("PING")).toBe("PONG");
+
+    expect((await node.users.delete("app")).stillLocalOn).toEqual([node.nodeId]);
+    await closed(asCluster);
+    await connect(node, "app", "local");
+  });
+
+  it("refuse invalid changes whole, without showing what may be a password", async () => {
+    const node = await open();
+    await expect(node.users.set("app", ["on", "+nonsense"])).rejects.toThrow(/'\+nonsense': Unknown command/);
+    await expect(node.users.set("app", ["on", "hunter2"])).rejects.toThrow(
+      /modifier number 2: Syntax error$/,
+    );
+    await expect(node.users.set("a b", ["on"])).rejects.toThrow(RangeError);
+    await expect(node.users.set("app", "on")).rejects.toThrow(TypeError);
+    await node.users.set("large", [`~${"k".repeat(200_000)}`]);
+    await expect(node.users.set("app", [`~${"k".repeat(100_000)}`])).rejects.toThrow(/at most/);
+    await expect(node.users.set("app", [`~${"k".repeat(300_000)}`])).rejects.toThrow(/at most/);
+    expect(node.users.list().map(({ name }) => name)).toEqual(["large"]);
+  });
+});
+
+describe("a node that joins a cluster with users", () => {
+  async function closedCluster() {
+    const node = await open();
+    await node.users.set("admin", ADMIN);
+    await node.users.set("default", ["off"]);
+    return node;
+  }
+
+  /** A node whose seed does not exist. It joins once the cluster invites it. */
+  async function waitingNode() {
+    const [port, respPort, httpPort, nowhere] = await freePorts(4);
+    const opened = open({ port, respPort, httpPort, seeds: [`127.0.0.1:${nowhere}`], bootstrap: "never" });
+    await waitUntil("the ports are open", 5_000, () => fetch(`http://127.0.0.1:${httpPort}/healthz`));
+    return { opened, port, respPort, httpPort };
+  }
+
+  it("answers the clients that connect first by the cluster's users", async () => {
+    const cluster = await closedCluster();
+    const { opened, port, respPort } = await waitingNode();
+    const signIn = (await connect(respPort)).send("AUTH", "admin", "root");
+    const anonymous = (await connect(respPort)).send("ECHO", "in");
+    await cluster.join([`127.0.0.1:${port}`]);
+    await opened;
+    expect(await signIn).toBe("OK");
+    expect(await errorOf(anonymous)).toMatch(/^NOAUTH/);
+  });
+
+  it("withdraws what it granted while it found no cluster", async () => {
+    const cluster = await closedCluster();
+    const { opened, port, respPort, httpPort } = await waitingNode();
+    const early = await connect(respPort);
+    expect(await early.send("ACL", "SETUSER", "backdoor", ...ADMIN)).toBe("OK");
+    const slowPut = request({
+      port: httpPort,
+      host: "127.0.0.1",
+      method: "PUT",
+      path: "/kv/k",
+      headers: { expect: "100-continue" },
+    });
+    await new Promise((resolve) => slowPut.on("continue", resolve));
+    await cluster.join([`127.0.0.1:${port}`]);
+    await opened;
+    await closed(early);
+    expect(await errorOf((await connect(respPort)).send("AUTH", "backdoor", "root"))).toMatch(/^WRONGPASS/);
+    const response = await new Promise((resolve) => slowPut.on("response", resolve).end("value"));
+    expect(response.resume().statusCode).toBe(401);
+  });
+});
+
+describe("cluster configuration", () => {
+  it("overrides the options of present and later nodes, until it is removed", async () => {
+    const first = await open({ maxMemoryBytes: 32 * 2 ** 20 });
+    await first.config.set({
+      maxmemory: "8mb",
+      "maxmemory-policy": "ALLKEYS-LFU",
+      "hash-max-ziplist-entries": 7,
+    });
+    const second = await joinTo(first, { maxMemoryBytes: 16 * 2 ** 20 });
+    for (const node of [first, second]) {
+      expect(await configOf(node, "maxmemory")).toBe(String(8 * 2 ** 20));
+      expect(await configOf(node, "maxmemory-policy")).toBe("allkeys-lfu");
+      expect(await configOf(node, "hash-max-listpack-entries")).toBe("7");
+    }
+    expect((await first.status()).differences).toBeUndefined();
+    await second.config.set({ maxmemory: null });
+    expect((await first.status()).differences).toEqual([
+      {
+        name: "maxmemory",
+        values: expect.arrayContaining([
+          { value: String(32 * 2 ** 20), nodes: [first.nodeId] },
+          { value: String(16 * 2 ** 20), nodes: [second.nodeId] },
+        ]),
+      },
+    ]);
+  });
+
+  it("is obeyed by a node without ports", async () => {
+    const node = await open({ respPort: null, httpPort: null });
+    await node.config.set({
+      "max-entries": 5,
+      "maxmemory-policy": "noeviction",
+      "notify-keyspace-events": "E$",
+    });
+    const events = node.subscribe("__keyevent@0__:set");
+    await events.started;
+    const fill = async () => {
+      for (let at = 0; at < 20; at++) await node.put(`key:${at}`, "value");
+    };
+    await expect(fill()).rejects.toMatchObject({ code: "CREMA_CAPACITY" });
+    for await (const { message } of events) {
+      expect(String(message)).toMatch(/^key:/);
+      break;
+    }
+  });
+
+  it("refuses unknown, fixed and invalid parameters, and changes none of the others", async () => {
+    const node = await open();
+    for (const values of [{ nonsense: 1 }, { databases: 16 }, { requirepass: "" }, { maxmemory: "much" }])
+      await expect(node.config.set({ "slowlog-max-len": 3, ...values })).rejects.toThrow(RangeError);
+    expect(node.config.list().filter(({ clusterValue }) => clusterValue !== null)).toEqual([]);
+  });
+
+  it("takes ACL SETUSER and CONFIG SET only after the cluster has opted in", async () => {
+    const first = await open();
+    const second = await joinTo(first);
+    const client = await connect(first);
+    expect(await client.send("ACL", "SETUSER", "app", ...APP)).toBe("OK");
+    expect(await client.send("CONFIG", "SET", "slowlog-max-len", "3")).toBe("OK");
+    expect((await second.status()).differences?.map(({ name }) => name)).toEqual([
+      "slowlog-max-len",
+      "user app",
+    ]);
+
+    await second.config.set({ "cluster-wide-commands": "yes" });
+    expect(await client.send("ACL", "SETUSER", "app", "~more:*")).toBe("OK");
+    expect(await client.send("CONFIG", "SET", "slowlog-max-len", "4", "databases", "16")).toBe("OK");
+    expect(await errorOf(client.send("CONFIG", "SET", "maxmemory", "much"))).toMatch(
+      /must be a memory value/,
+    );
+    expect(await errorOf(client.send("ACL", "SETUSER", "app", "+nonsense"))).toMatch(
+      /^ERR Error in ACL SETUSER/,
+    );
+    expect(await (await connect(second, "app", "pw")).send("SET", "more:1", "x")).toBe("OK");
+    expect(await configOf(second, "slowlog-max-len")).toBe("4");
+
+    expect(await client.send("ACL", "DELUSER", "app", "nobody")).toBe(1);
+    expect((await second.status()).differences).toBeUndefined();
+    expect(await client.send("ACL", "USERS")).toEqual(["default"]);
+  });
+
+  it("warns a joining node of founding options that have no effect", async () => {
+    const lines = [];
+    await joinTo(
+      await open(),
+      { shards: 64, replicationFactor: 5 },
+      { onLog: (_, line) => lines.push(line) },
+    );
+    expect(lines.filter((line) => line.includes("has no effect"))).toEqual([
+      "--shards 64 has no effect: the cluster was founded with 2",
+      "--replication-factor 5 has no effect: the cluster was founded with 3",
+    ]);
+  });
+});
+
+describe("the HTTP routes for settings", () => {
+  it("need the rights of ACL and CONFIG, not merely crema|manage", async () => {
+    const node = await open();
+    await node.users.set("ops", ["on", ">pw", "+crema|manage", "+crema|status"]);
+    for (const [path, body] of [
+      ["/users"],
+      ["/config"],
+      ["/users/set", { name: "ops", rules: ["+@all"] }],
+      ["/users/delete", { name: "ops" }],
+      ["/config", { maxmemory: "1mb" }],
+    ])
+      expect((await http(node, path, body, "ops:pw")).status).toBe(403);
+  });
+
+  it("refuse malformed bodies, and a change that would lock every administrator out", async () => {
+    const node = await open();
+    for (const body of [{}, { name: "a" }, { name: 1, rules: [] }, { name: "a", rules: [1] }])
+      expect((await http(node, "/users/set", body)).status).toBe(400);
+    for (const body of [{}, { maxmemory: [] }, { nonsense: "1" }])
+      expect((await http(node, "/config", body)).status).toBe(400);
+    const lockOut = { name: "default", rules: ["off"] };
+    expect((await http(node, "/users/set", lockOut)).body.message).toMatch(/no user could manage users/);
+    await http(node, "/users/set", { name: "ädmin", rules: ADMIN });
+    expect((await http(node, "/users/set", lockOut)).status).toBe(200);
+    expect(node.users.list().map(({ name }) => name)).toEqual(["default", "ädmin"]);
+    expect((await http(node, "/users")).status).toBe(401);
+  });
+});

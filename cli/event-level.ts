@@ -26,6 +26,7 @@ export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {
     case "disk-full":
     case "disk-stalled":
     case "shard-quarantined":
+    case "shard-recovered":
     case "store-damaged":
       return "warn";
     default:

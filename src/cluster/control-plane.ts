@@ -33,7 +33,7 @@ import { type GroupGoal, groupGoal } from "./rebalancing/group-goal.ts";
 import { type RebalanceProgress, rebalanceProgress } from "./rebalancing/rebalance-progress.ts";
 import { ReplicaCleanup } from "./rebalancing/replica-cleanup.ts";
 import { ReplicaDriver } from "./rebalancing/replica-driver.ts";
-import { Recovery } from "./recovery/recovery.ts";
+import { Recovery, type RecoveryParts } from "./recovery/recovery.ts";
 import { ReportBoard } from "./report-board.ts";
 import { type GatheredReports, ReportGathering } from "./report-gathering.ts";
 import { SettingsWriter } from "./settings/settings-writer.ts";
@@ -67,6 +67,7 @@ export interface ControlPlaneParts {
   readonly onCluster: (clusterId: ClusterId, founded: boolean) => void;
   /** The map no longer lists this node although it did not leave. */
   readonly onRemoved: () => void;
+  readonly onRecovered: RecoveryParts["onRecovered"];
   readonly onReplicaClosed: (group: GroupId) => void;
   /** Why nobody may join through this node, for people; null when everybody may. */
   readonly refusesMembers: () => string | null;
@@ -177,7 +178,9 @@ export class ControlPlane {
       gossip: parts.gossip,
       system: this.system,
       map: () => this.map,
-      force: (group) => groups.force(group, () => this.#replicas.machineFor(group)),
+      spread: this.#spread,
+      force: (group, ballot) => groups.force(group, () => this.#replicas.machineFor(group), ballot),
+      onRecovered: parts.onRecovered,
       log: parts.log,
     });
     this.upgrade = new Upgrade({

@@ -108,6 +108,11 @@ export type NodeEvent =
     }
   /** The quarantine at `index` is over on this node. */
   | { readonly type: "shard-resumed"; readonly shard: ShardId; readonly index: number }
+  /**
+   * A shard that had lost its majority continues from the replica on this node, whose log ends at `lastIndex`. Later writes are lost. With
+   * 0 no replica was left, and the shard is empty.
+   */
+  | { readonly type: "shard-recovered"; readonly shard: ShardId; readonly lastIndex: number }
   /** The stored data of a group was damaged, and its leader restores it. */
   | { readonly type: "store-damaged"; readonly group: GroupId; readonly reason: string }
   | {

@@ -293,7 +293,7 @@ export class MultiRaft {
    * Makes this node's replica the only voter of its group, on an operator's word. One that is not here, or was never filled, begins
    * anew with `machine`. False when it leads, or stopped on a broken invariant. @see raft/forced.ts
    */
-  force(id: GroupId, machine: () => StateMachine<unknown>): boolean {
+  force(id: GroupId, machine: () => StateMachine<unknown>, stepsMin = 1): boolean {
     if (this.#failed.has(id)) return false;
     const held = this.#groups.get(id);
     if (held?.isLeader === true) return false;
@@ -301,7 +301,7 @@ export class MultiRaft {
     if (held !== undefined && !isFilled) this.#drop(held);
     const group = isFilled ? held : this.open(id, machine(), { voters: [this.#self], again: true });
     this.#probe?.forced(group);
-    this.#guarded(group, () => void group.raft.forceAlone());
+    this.#guarded(group, () => void group.raft.forceAlone(stepsMin));
     this.markDirty(id);
     return this.#groups.has(id);
   }

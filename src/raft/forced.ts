@@ -1,5 +1,5 @@
 /**
- * The way out when a majority of the voters is lost for good. By an operator's order, one replica becomes the
+ * The way out when a majority of the voters is lost for good. By an operator's order or policy, one replica becomes the
  * only voter and leads with the log that it has.
  *
  * This breaks Raft's guarantees, and is the only thing here that does. Entries that only the lost voters had
@@ -27,12 +27,13 @@ export type ForceResult =
 
 /**
  * Enters a new term, votes for itself, and appends the configuration in which it is the only voter. It leads
- * once all of that is durable. A tombstone of a former life is dropped.
+ * once all of that is durable. A tombstone of a former life is dropped. The term is at least `stepsMin`
+ * steps, which puts a replica that starts empty ahead of earlier forced terms.
  */
-export function forceAlone(state: RaftState): ForceResult {
+export function forceAlone(state: RaftState, stepsMin: number): ForceResult {
   if (state.role === "leader") return { type: "refused", reason: "is-leader" };
   state.tombstone = null;
-  state.standByForce(FORCED_TERM_STEP);
+  state.standByForce(Math.max(FORCED_TERM_STEP, stepsMin * FORCED_TERM_STEP - state.term));
   const { self, term, log } = state;
   const voters: readonly NodeId[] = [self];
   const index = logIndex(log.lastIndex + 1);

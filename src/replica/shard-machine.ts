@@ -197,6 +197,7 @@ export class ShardMachine implements StateMachine<Reply> {
   #listen(): void {
     this.cache.onChange = (change) => this.#held.change(change);
     this.cache.onNote = (key, note) => this.#held.note(key, note);
+    this.cache.onHistoryLost = () => this.#held.interrupt();
   }
 
   #recovery(): MachineRecovery<Reply> {

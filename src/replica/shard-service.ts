@@ -107,8 +107,7 @@ export class ShardService {
       sink.dropped("disk-full");
       return;
     }
-    if (group.raft.term >= FORCED_TERM_STEP && this.#version?.allows(SINCE.lockTable) === true)
-      this.#beginTokenEra(group);
+    if (this.#awaitsEra(group)) this.#beginTokenEra(group);
     const asks = this.gate !== null && group.isLeader && machine instanceof ShardMachine;
     const admitted = asks ? this.gate?.admit(shard, machine, command, sink) : sink;
     if (admitted == null) sink.dropped("capacity");
@@ -127,7 +126,7 @@ export class ShardService {
     const { bytes, count } = commands;
     const isSubmitted =
       group !== undefined &&
-      group.raft.term < FORCED_TERM_STEP &&
+      !this.#awaitsEra(group) &&
       this.gate?.admitsAll(shard) !== false &&
       !hasLongCommand(bytes, commands) &&
       group.submitMany(bytes, count, sink);
@@ -303,12 +302,24 @@ export class ShardService {
     this.#submit(group, command, sink);
   }
 
+  /** This node has begun to lead `shard`. After a forced recovery, watchers should not have to wait for a write to learn of it. */
+  beganLeading(shard: ShardId): void {
+    const group = this.group(shard);
+    if (group !== undefined && this.#awaitsEra(group)) this.#beginTokenEra(group);
+  }
+
+  /** Whether `group` was recovered by force, and its state does not say so yet. */
+  #awaitsEra({ raft, machine }: RaftGroup<Reply>): boolean {
+    if (raft.term < FORCED_TERM_STEP || this.#version?.allows(SINCE.lockTable) !== true) return false;
+    return machine instanceof ShardMachine && machine.cache.locks.tokens.era < eraOf(raft.term);
+  }
+
   /**
    * Before the first token of a shard, and the first after a forced recovery, proposes a new era ahead of the command that may draw it.
    * If the proposal is refused or lost, so is the command behind it.
    */
   #beginTokenEra(group: RaftGroup<Reply>): void {
-    const era = Math.floor(group.raft.term / FORCED_TERM_STEP) + 1;
+    const era = eraOf(group.raft.term);
     if (!(group.machine instanceof ShardMachine) || group.machine.cache.locks.tokens.era >= era) return;
     const wallMs = Math.max(0, Math.floor(this.#clock.wallMs()));
     this.#submit(group, { type: "begin-token-era", era, wallMs }, { answered: () => {}, dropped: () => {} });
@@ -449,4 +460,8 @@ class LeaderRead implements ReadSink, OutcomeSink<Reply> {
   dropped(why: ProposalFailure): void {
     this.#sink.dropped(why === "unknown" ? "not-leader" : why);
   }
+}
+
+function eraOf(term: number): number {
+  return Math.floor(term / FORCED_TERM_STEP) + 1;
 }

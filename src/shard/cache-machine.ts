@@ -322,6 +322,11 @@ export class CacheMachine {
     this.#shard.onNote = listener;
   }
 
+  /** Called when a forced recovery has made earlier revisions meaningless. */
+  set onHistoryLost(listener: (() => void) | null) {
+    this.#shard.onHistoryLost = listener;
+  }
+
   /** Tells `listener` the effects of all that is applied from now on. Answers how to stop. All listeners have the same `setting`. Not while changes are recorded. */
   followEffects(setting: EffectSetting, listener: EffectListener): () => void {
     const shard = this.#shard;

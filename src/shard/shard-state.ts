@@ -27,6 +27,9 @@ import { type LockedKeys, NOTHING_LOCKED } from "./transactions/locked-keys.ts";
 /** A node that holds the shard is at its memory limit, or the key was not used for long. */
 export type EvictionReason = "memory" | "idle";
 
+/** More changes than a surviving replica can plausibly lack. */
+const LOST_REVISIONS_MAX = 2 ** 32;
+
 /** A running snapshot or long read. It is notified before each change, and keeps the former state if it still needs it. */
 export interface PreImageKeeper {
   keepEntry?(keyspace: Keyspace, key: string, entry: Entry): void;
@@ -69,6 +72,7 @@ export class ShardState {
   misses = 0;
   onChange: ((change: Change) => void) | null = null;
   onNote: ((key: string, note: KeyNote) => void) | null = null;
+  onHistoryLost: (() => void) | null = null;
   /** null: nobody follows what commands do. */
   effects: EffectNotes | null = null;
   /** The same object as {@link effects} while the change stream is recorded; otherwise null. */
@@ -296,6 +300,21 @@ export class ShardState {
       if (this.keepers.length !== 0) this.#keep(key, entry);
       keyspace.remove(key, entry);
     }
+  }
+
+  /**
+   * After a forced recovery, lost log entries may have handed out revisions and session ids that this state does not know. Continues both
+   * above `floor`, and discards the history, so that every watcher learns that it has missed changes.
+   */
+  skipLostHistory(floor: number): void {
+    const { changeHistoryMax, changeHistoryBytesMax } = this.options;
+    this.sessions.raiseLastId(floor);
+    this.history = new ChangeHistory(
+      changeHistoryMax,
+      changeHistoryBytesMax,
+      Math.max(floor, this.revision + LOST_REVISIONS_MAX),
+    );
+    this.onHistoryLost?.();
   }
 
   /** Makes later revisions higher than `revision`. Connected watchers continue; earlier changes can no longer be replayed. */

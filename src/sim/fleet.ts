@@ -57,7 +57,9 @@ export interface FleetObserver {
 
 /** What one command line says beyond that of all the others, and of which release its program is. */
 export interface BootOptions
-  extends Partial<Pick<NodeOptions, "bootstrap" | "bootstrapExpect" | "zone" | "weight" | "shards">> {
+  extends Partial<
+    Pick<NodeOptions, "bootstrap" | "bootstrapExpect" | "zone" | "weight" | "shards" | "autoRecoverMs">
+  > {
   /** The caller sees to it that the program can read the disk. */
   readonly speaks?: VersionRange;
   readonly provider?: SeedProvider;

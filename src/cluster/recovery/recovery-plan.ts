@@ -47,9 +47,10 @@ interface HeldReplica extends ReplicaFacts {
 /** `answers`: what each member that answers has told, the planner's own included. */
 export function planRecovery(map: ClusterMap, answers: ReadonlyMap<NodeId, RecoveryFacts>): RecoveryPlan {
   const lost = map.members.map(({ nodeId }) => nodeId).filter((node) => !answers.has(node));
+  const hasLostMembers = lost.length > 0 || map.removed.length > 0;
   const steps: RecoveryStep[] = [];
   for (const [group, replicas] of replicasByGroup(map, answers)) {
-    const step = stepFor(group, replicas, wantedOf(map, group), answers);
+    const step = stepFor(group, replicas, wantedOf(map, group), answers, hasLostMembers);
     if (step !== null) steps.push(step);
   }
   return { lost, obstacle: obstacleTo(lost, answers), steps };
@@ -91,15 +92,19 @@ function stepFor(
   replicas: readonly HeldReplica[],
   wanted: readonly NodeId[],
   answers: ReadonlyMap<NodeId, RecoveryFacts>,
+  hasLostMembers: boolean,
 ): RecoveryStep | null {
   if (replicas.some(({ leads }) => leads)) return null;
   const furthest = furthestOf(replicas);
   const voterSets =
     furthest === null ? [wanted] : [furthest.voters, furthest.votersOutgoing].filter((set) => set.length > 0);
   const canElect = voterSets.every((set) => set.filter((node) => answers.has(node)).length * 2 > set.length);
-  if (canElect) return null;
+  // The map may have assigned a shard to live nodes after all its replicas died. In a new cluster, founders may lack the map instead.
+  const isGone =
+    furthest === null && hasLostMembers && [...answers.values()].every(({ mapVersion }) => mapVersion > 0);
+  if (canElect && !isGone) return null;
   const voters = [...new Set(voterSets.flat())].sort();
-  const answering = voters.filter((node) => answers.has(node));
+  const answering = furthest === null && canElect ? [] : voters.filter((node) => answers.has(node));
   const node = furthest?.node ?? somebody(group, answers);
   const { lastIndex, lastTerm } = furthest ?? { lastIndex: 0, lastTerm: 0 };
   return { group, node, lastIndex, lastTerm, voters, answering };

@@ -4,7 +4,7 @@
  * removes the lost members, so that they are refused should they come back; then the shards, which the cluster fills up
  * again by its ordinary ways.
  *
- * Never done unasked, for it breaks two promises: what only the lost machines had acknowledged is gone; and if they
+ * Only done on an order or with `--auto-recover`, for it breaks two promises: what only the lost machines had acknowledged is gone; and if they
  * live after all, cut off, they go on acknowledging what is thrown away when they are met again.
  * @see raft/forced.ts, decisions/0015
  */
@@ -14,6 +14,7 @@ import {
   groupId,
   type NodeId,
   SHARDS_MAX,
+  type ShardId,
   SYSTEM_GROUP,
   shardOfGroup,
 } from "../../base/ids.ts";
@@ -23,6 +24,8 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import type { ClusterMap } from "../cluster-map.ts";
+import { RECOVERY_VERSION_STEP } from "../map-machine.ts";
+import type { MapSpread } from "../map-spread.ts";
 import { sameSet } from "../rebalancing/replica-lists.ts";
 import type { SystemGroup } from "../system-group.ts";
 import { decodeFacts, encodeFacts, type RecoveryFacts, replicaFacts } from "./recovery-facts.ts";
@@ -43,13 +46,21 @@ export interface RecoveryParts {
   readonly gossip: Gossip;
   readonly system: SystemGroup;
   readonly map: () => ClusterMap | null;
-  /** Makes this node's replica of `group` its only voter. False when it leads, or cannot be used. */
-  readonly force: (group: GroupId) => boolean;
+  readonly spread: Pick<MapSpread, "deliver">;
+  /** Makes this node's replica of `group` its only voter, in a term of at least `ballot` steps. False when it leads, or cannot be used. */
+  readonly force: (group: GroupId, ballot: number) => boolean;
+  /** A shard continues from this node's replica, whose log ends at `lastIndex`; 0: it had none. */
+  readonly onRecovered: (shard: ShardId, lastIndex: number) => void;
   readonly log: (text: string) => void;
 }
 
+/** How many recoveries a cluster has begun. Each moves the map's version a whole step ahead. */
+export function ballotOf(mapVersion: number): number {
+  return Math.floor(mapVersion / RECOVERY_VERSION_STEP);
+}
+
 /** A plan and what it was made from. */
-interface Survey {
+export interface Survey {
   readonly map: ClusterMap;
   readonly answers: ReadonlyMap<NodeId, RecoveryFacts>;
   readonly plan: RecoveryPlan;
@@ -63,17 +74,17 @@ export class Recovery {
     this.#parts = parts;
     parts.calls.handle(METHOD_FACTS, () => encodeFacts(this.#facts()));
     parts.calls.handle(METHOD_FORCE, (params) => {
-      const [group, lastIndex, lastTerm] = Array.isArray(params) ? params : [];
+      const [group, lastIndex, lastTerm, ballot] = Array.isArray(params) ? params : [];
       if (!isNatural(group) || group > SHARDS_MAX || !isNatural(lastIndex) || !isNatural(lastTerm))
         throw new WireError("malformed recovery request: expected a group and its last log entry", 0);
-      this.#forceHere({ group: groupId(group), lastIndex, lastTerm });
+      this.#forceHere({ group: groupId(group), lastIndex, lastTerm }, isNatural(ballot) ? ballot : null);
       return null;
     });
   }
 
   /** What {@link run} would do now. CREMA_NOT_READY without a cluster map. */
   async plan(): Promise<RecoveryPlan> {
-    return (await this.#survey()).plan;
+    return (await this.survey()).plan;
   }
 
   /**
@@ -81,18 +92,52 @@ export class Recovery {
    * group has a leader. Groups that have a majority are not touched. CREMA_RECOVERY_REFUSED: nothing was done.
    * Any other error: it was begun; run it again.
    */
-  async run(lost: readonly NodeId[]): Promise<RecoveryPlan> {
+  run(lost: readonly NodeId[]): Promise<RecoveryPlan> {
+    return this.#exclusively(() => this.#run(lost));
+  }
+
+  /**
+   * Recovers the shards of `survey` as the leader of the system group. Unlike {@link run}, this is safe against a second coordinator. It
+   * commits a ballot that removes the lost members, and chooses replicas only once every member has that ballot and so ignores them. A
+   * replica is forced only while its node has no later ballot, so a later coordinator either sees it forced or prevents that.
+   */
+  runAsLeader({ map, plan, answers }: Survey): Promise<void> {
+    const { system, spread } = this.#parts;
+    return this.#exclusively(async () => {
+      if (plan.steps[0]?.group === SYSTEM_GROUP) throw refused("the system group has no majority");
+      const removal = removalOf(map, plan, answers);
+      const result = await system.proposeHere({
+        ...removal,
+        type: "begin-recovery",
+        mapVersion: map.version,
+      });
+      if (result.type === "refused") throw refused(result.message);
+      const ballot = ballotOf(result.version);
+      await spread.deliver(this.#parts.map() ?? map);
+      const fenced = await this.survey();
+      const ballots = [...fenced.answers.values()].map(({ mapVersion }) => ballotOf(mapVersion));
+      if (fenced.plan.lost.length > 0 || ballots.some((each) => each !== ballot))
+        throw new CremaError("CREMA_BUSY", "not every member has confirmed the recovery", {
+          retryable: true,
+        });
+      const shards = fenced.plan.steps.filter(({ group }) => group !== SYSTEM_GROUP);
+      await Promise.all(shards.map((step) => this.#force(step, ballot)));
+      await this.#untilLed(shards);
+    });
+  }
+
+  async #exclusively<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#running) throw refused("a recovery is already in progress on this node");
     this.#running = true;
     try {
-      return await this.#run(lost);
+      return await work();
     } finally {
       this.#running = false;
     }
   }
 
   async #run(lost: readonly NodeId[]): Promise<RecoveryPlan> {
-    const { map, answers, plan } = await this.#survey();
+    const { map, answers, plan } = await this.survey();
     if (plan.obstacle !== null) throw refused(plan.obstacle);
     if (!sameSet(lost, plan.lost))
       throw refused(`the unreachable members are ${listText(plan.lost)}, not ${listText(lost)}`);
@@ -101,7 +146,7 @@ export class Recovery {
     log(`recovery: forcing ${plan.steps.length} groups and removing ${listText(lost)}`);
     const [first, ...others] = plan.steps;
     const shards = first?.group === SYSTEM_GROUP ? others : plan.steps;
-    if (first?.group === SYSTEM_GROUP) await this.#force(first);
+    if (first?.group === SYSTEM_GROUP) await this.#force(first, null);
     const result = await system.propose(removalOf(map, plan, answers), SETTLE_MS);
     if (result.type === "refused")
       throw new CremaError(
@@ -111,12 +156,13 @@ export class Recovery {
           retryable: true,
         },
       );
-    await Promise.all(shards.map((step) => this.#force(step)));
+    await Promise.all(shards.map((step) => this.#force(step, null)));
     await this.#untilLed(plan.steps);
     return plan;
   }
 
-  async #survey(): Promise<Survey> {
+  /** Asks all members. CREMA_NOT_READY; CREMA_RECOVERY_REFUSED if this node's map is outdated. */
+  async survey(): Promise<Survey> {
     const map = this.#parts.map();
     if (map === null)
       throw new CremaError("CREMA_NOT_READY", "this node has no cluster map yet", { retryable: true });
@@ -160,27 +206,32 @@ export class Recovery {
     };
   }
 
-  async #force({ group, node, lastIndex, lastTerm }: RecoveryStep): Promise<void> {
-    if (node === this.#parts.self) this.#forceHere({ group, lastIndex, lastTerm });
+  async #force({ group, node, lastIndex, lastTerm }: RecoveryStep, ballot: number | null): Promise<void> {
+    if (node === this.#parts.self) this.#forceHere({ group, lastIndex, lastTerm }, ballot);
     else
-      await this.#parts.calls.call(node, METHOD_FORCE, [group, lastIndex, lastTerm], {
+      await this.#parts.calls.call(node, METHOD_FORCE, [group, lastIndex, lastTerm, ballot], {
         timeoutMs: CALL_TIMEOUT_MS,
       });
   }
 
   /** Only if nothing has changed since it was planned: another replica might reach further by now. */
-  #forceHere({ group, lastIndex, lastTerm }: Pick<RecoveryStep, "group" | "lastIndex" | "lastTerm">): void {
-    const { groups, force, log } = this.#parts;
+  #forceHere(
+    { group, lastIndex, lastTerm }: Pick<RecoveryStep, "group" | "lastIndex" | "lastTerm">,
+    ballot: number | null,
+  ): void {
+    const { groups, force, log, onRecovered } = this.#parts;
+    const ownBallot = ballotOf(this.#parts.map()?.version ?? 0);
     const status = groups.get(group)?.raft.status();
     const isAsPlanned =
       lastIndex === 0
         ? status === undefined || status.configuration.voters.length === 0
         : status?.lastIndex === lastIndex && status.lastTerm === lastTerm;
-    if (!isAsPlanned || !force(group))
+    if (!isAsPlanned || (ballot ?? ownBallot) !== ownBallot || !force(group, ownBallot))
       throw new CremaError("CREMA_BUSY", `group ${group} has changed since the recovery was planned`, {
         retryable: true,
       });
     log(`recovery: ${nameOf(group)} continues with only this replica, from ${lastTerm}/${lastIndex}`);
+    if (group !== SYSTEM_GROUP) onRecovered(shardOfGroup(group), lastIndex);
   }
 
   /** Until every group of `steps` is led, and says so. */

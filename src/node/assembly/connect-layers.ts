@@ -129,7 +129,10 @@ function createShardMachine(node: NodeLayers, shard: ShardId): ShardMachine {
     version.allows(SINCE.meteredEntries) ? capacity.gate.limitsOf(shard, machine.cache, pendingBytes) : null;
   machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
   machine.marksOf = () => shardClocks.marksFor(shard);
-  machine.onLeading = () => shardClocks.beginLeading(shard);
   machine.tap = node.changeServer.createTap(shard, machine);
+  machine.onLeading = () => {
+    shardClocks.beginLeading(shard);
+    node.shards.beganLeading(shard);
+  };
   return machine;
 }

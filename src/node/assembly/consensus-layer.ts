@@ -8,6 +8,7 @@ import type { ControlPlaneParts } from "../../cluster/control-plane.ts";
 import { ControlPlane } from "../../cluster/control-plane.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../../cluster/control-situation.ts";
 import { LeaderTable } from "../../cluster/leader-table.ts";
+import { AutoRecovery } from "../../cluster/recovery/auto-recovery.ts";
 import type { PresumedState } from "../../contracts/member.ts";
 import { Gossip } from "../../host/gossip.ts";
 import { MultiRaft } from "../../host/multi-raft.ts";
@@ -97,10 +98,24 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       onMap: (map, previous) => above.listener.control.onMap(map, previous),
       onCluster: (clusterId, founded) => above.listener.control.onCluster(clusterId, founded),
       onRemoved: () => above.listener.control.onRemoved(),
+      onRecovered: (shard, lastIndex) => base.events.emit({ type: "shard-recovered", shard, lastIndex }),
       onReplicaClosed: (group) => above.listener.control.onReplicaClosed(group),
       refusesMembers: () => above.listener.control.refusesMembers(),
     }),
   );
+  if (options.autoRecoverMs > 0)
+    resources.add(
+      new AutoRecovery({
+        afterMs: options.autoRecoverMs,
+        clock,
+        gossip,
+        system: control.system,
+        recovery: control.recovery,
+        version,
+        map: () => control.map,
+        warn: (text) => base.log("warn", text),
+      }),
+    );
   const routeChanged = (group: GroupId): void => above.listener.routeChanged(group);
   const leaders = new LeaderTable((group) => {
     routeChanged(group);

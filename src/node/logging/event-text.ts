@@ -67,6 +67,10 @@ export function describeEvent(event: NodeEvent): string {
       );
     case "shard-resumed":
       return `shard ${event.shard} is no longer quarantined on this node at log entry ${event.index}`;
+    case "shard-recovered":
+      return event.lastIndex === 0
+        ? `shard ${event.shard} was recovered empty, because no replica survived: all its data is lost`
+        : `shard ${event.shard} was recovered from one replica at log entry ${event.lastIndex}: writes acknowledged after that entry are lost`;
     case "checkpoint-taken": {
       const { index, bytes, durationMs } = event;
       return `checkpoint of ${groupText(event.group)} written at index ${index}: ${bytes} bytes in ${Math.round(durationMs)} ms`;

@@ -40,6 +40,12 @@ export class HeldChanges {
     this.#held[this.#count++] = note;
   }
 
+  /** Drops this entry's changes. Once it has succeeded, watchers must ask the history where they stand. */
+  interrupt(): void {
+    this.#overflow ??= this.takeKeys(0);
+    this.#bytesLeft = -1;
+  }
+
   /** The entry has succeeded. */
   release(to: ChangeListeners): void {
     const held = this.#held;

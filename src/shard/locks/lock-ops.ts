@@ -44,7 +44,7 @@ export interface SweepLocksOp {
   readonly absent: readonly BootNonce[];
 }
 
-/** Proposed only by the leader, ahead of the first command that may draw a token. @see FencingTokens.beginEra */
+/** Proposed only by the leader, ahead of the first command that may draw a token, and first after a forced recovery. Eras above 1 follow one. @see FencingTokens.beginEra */
 export interface BeginTokenEraOp {
   readonly type: "begin-token-era";
   readonly era: number;
@@ -68,6 +68,8 @@ const REFERENCE_BYTES = 8;
 const NONCE_BYTES = 8;
 /** Leaves enough safe integers to count on. */
 const REVISION_MAX = 2 ** 52;
+/** Revisions and session ids that are set aside for each era, since a shard that restarts empty knows none of the earlier ones. */
+const ERA_SPAN = 2 ** 40;
 
 const KEYLESS = { carry: (): void => {}, growth: neverGrows, ignoresKeyLocks: true } as const;
 
@@ -165,7 +167,9 @@ export const beginTokenEraOp: LogOpSpec<BeginTokenEraOp> = {
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
   apply(shard, { era, wallMs }) {
+    const isRecovery = era > Math.max(1, shard.locks.tokens.era);
     shard.locks.tokens.beginEra(era, wallMs);
+    if (isRecovery) shard.skipLostHistory(((era - 1) * ERA_SPAN) % REVISION_MAX);
     return null;
   },
 };

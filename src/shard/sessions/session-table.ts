@@ -55,6 +55,11 @@ export class SessionTable {
     this.#sessions.set(session.id, session);
   }
 
+  /** Makes later ids higher than `id`. */
+  raiseLastId(id: number): void {
+    this.#lastId = Math.max(this.#lastId, id);
+  }
+
   /** Sets the highest id ever given out, from a snapshot. */
   restoreLastId(lastId: number): void {
     this.#lastId = lastId;

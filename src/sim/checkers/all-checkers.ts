@@ -32,6 +32,8 @@ export interface CheckerOptions {
   readonly syncsLate?: boolean;
   /** Groups have a history already: who must have heard all of it is left out. Default false. */
   readonly midway?: boolean;
+  /** Committed entries may be discarded by a forced recovery: only checkers that hold nevertheless are used. Default false. */
+  readonly losesHistory?: boolean;
   /** State is compared at every so-manieth index of a group. Default 32. */
   readonly digestEveryIndexes?: number;
   /** What leaders may choose to remove. Default: nothing. */
@@ -55,6 +57,14 @@ export function allCheckers(
     midway = false,
     syncsLate = false,
   } = options;
+  if (options.losesHistory === true)
+    return [
+      new ElectionSafety(of("election-safety")),
+      // Compares only at the end.
+      new ReplicasEqual(of("replicas-equal"), { everyIndexes: Number.MAX_SAFE_INTEGER }),
+      new GroupAlive(of("group-alive")),
+      new WholeEntries(of("whole-entries")),
+    ];
   return [
     new ElectionSafety(of("election-safety")),
     new LogMatching(of("log-matching")),

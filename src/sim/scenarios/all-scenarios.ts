@@ -1,6 +1,7 @@
 /**
  * Every scenario there is. A new one is added here and nowhere else.
  */
+import { automaticRecovery, recoveryInPartition } from "./automatic-recovery.ts";
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clientOutlivesCluster } from "./client-outlives.ts";
 import { clonedDisk } from "./cloned-disk.ts";
@@ -68,5 +69,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   onePowerCut,
   twoReleases,
   failingEntry,
+  automaticRecovery,
+  recoveryInPartition,
   eventualKeyspaces,
 ]);

@@ -256,9 +256,9 @@ export class ScenarioWorld {
   }
 
   #watch(midway: boolean): void {
-    const { clockDriftMax = 0, oneCluster: expectOne = true } = this.#scenario;
+    const { clockDriftMax = 0, oneCluster: expectOne = true, losesHistory = false } = this.#scenario;
     const syncsLate = this.fsync.type !== "always";
-    this.judge.watch({ clockDriftMax, expectOne, midway, syncsLate }, (life) =>
+    this.judge.watch({ clockDriftMax, expectOne, midway, syncsLate, losesHistory }, (life) =>
       this.workload.lifeEnded(life),
     );
   }

@@ -27,6 +27,8 @@ export interface Scenario {
   readonly clockDriftMax?: number;
   /** Whether all that ever belong to a cluster belong to the same one. Default true. */
   readonly oneCluster?: boolean;
+  /** Whether shards may be recovered by force, which discards committed entries. Default false. */
+  readonly losesHistory?: boolean;
   /** From the first machine to the last demand. What every run demands at its end, the runner demands after it. */
   run(world: ScenarioWorld): Promise<void>;
 }

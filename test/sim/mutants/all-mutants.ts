@@ -15,6 +15,7 @@ import { HOST_MUTANTS } from "./host-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
+import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 
 export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
@@ -22,6 +23,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...HOST_MUTANTS,
   ...CLUSTER_MUTANTS,
   ...DISCOVERY_MUTANTS,
+  ...RECOVERY_MUTANTS,
   ...CACHE_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...COLLECTION_MUTANTS,

@@ -163,6 +163,9 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   },
   /** TTLs run while leaders, majorities and whole fleets are down. */
   downtime: { patience: 1, scenario: "downtime", options: {} },
+  /** Several nodes die at once under `--auto-recover`. */
+  "auto-recovery": { patience: 1, scenario: "auto-recovery", options: {} },
+  "auto-recovery-partition": { patience: 1, scenario: "auto-recovery-partition", options: {} },
   /** Leadership moves away and back under a pipeline. */
   "leader-returns": { patience: 1, scenario: "leader-returns", options: {} },
   /** Seed providers whose lists have nothing in common. */

@@ -1,0 +1,111 @@
+/**
+ * `--auto-recover`: the leader of the system group recovers shards that have lacked a majority for the configured time. It never forces the
+ * system group, so only the side of a partition that holds that group's majority can act. This file decides when; `Recovery.runAsLeader`
+ * does it. The time counts on one leader, so a change of leader only delays a recovery.
+ * @see docs/decisions/0015-forced-recovery.md
+ */
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { GroupId, NodeId } from "../../base/ids.ts";
+import type { Gossip } from "../../host/gossip.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import { type ClusterMap, findMember } from "../cluster-map.ts";
+import type { SystemGroup } from "../system-group.ts";
+import { ballotOf, type Recovery, type Survey } from "./recovery.ts";
+
+const CHECK_EVERY_MS = 500;
+/** After a survey that found every shard able to elect a leader, unless the unreachable members change. */
+const QUIET_MS = 30_000;
+
+export interface AutoRecoveryDeps {
+  readonly afterMs: number;
+  readonly clock: Clock;
+  readonly gossip: Pick<Gossip, "member">;
+  readonly system: Pick<SystemGroup, "isLeader">;
+  readonly recovery: Pick<Recovery, "survey" | "runAsLeader">;
+  readonly version: VersionGate;
+  readonly map: () => ClusterMap | null;
+  readonly warn: (text: string) => void;
+}
+
+export class AutoRecovery {
+  readonly #deps: AutoRecoveryDeps;
+  /** When each shard was first found without a majority, in an unbroken series of surveys. */
+  #lostSinceMs: ReadonlyMap<GroupId, number> = new Map();
+  /** The last survey that found nothing to do. */
+  #quiet = { ballot: 0, absent: "", atMs: 0 };
+  #timer: Timer | null;
+
+  constructor(deps: AutoRecoveryDeps) {
+    this.#deps = deps;
+    this.#timer = this.#schedule();
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #schedule(): Timer {
+    return this.#deps.clock.setTimer(CHECK_EVERY_MS, () => {
+      void this.#check()
+        .catch((error: unknown) => {
+          const isExpected = error instanceof CremaError && error.code === "CREMA_RECOVERY_REFUSED";
+          if (this.#timer !== null && !isExpected)
+            this.#deps.warn(`automatic recovery is incomplete and will be retried: ${String(error)}`);
+        })
+        .finally(() => {
+          if (this.#timer !== null) this.#timer = this.#schedule();
+        });
+    });
+  }
+
+  async #check(): Promise<void> {
+    const { afterMs, clock, system, recovery, version, warn } = this.#deps;
+    const map = this.#deps.map();
+    if (map === null || !system.isLeader || !version.allows(SINCE.automaticRecovery)) {
+      this.#lostSinceMs = new Map();
+      return;
+    }
+    // A ballot that this node has not checked may be a recovery whose coordinator died.
+    const situation = { ballot: ballotOf(map.version), absent: this.#absentMembers(map).join() };
+    const isKnown = situation.ballot === this.#quiet.ballot && this.#lostSinceMs.size === 0;
+    const isRecent = situation.absent === this.#quiet.absent && clock.nowMs() - this.#quiet.atMs < QUIET_MS;
+    if (isKnown && (situation.absent === "" || isRecent)) return;
+
+    const survey = await recovery.survey();
+    const { steps, lost, obstacle } = survey.plan;
+    const nowMs = clock.nowMs();
+    const before = this.#lostSinceMs;
+    this.#lostSinceMs = new Map(steps.map(({ group }) => [group, before.get(group) ?? nowMs]));
+    // A leader that has lost its followers takes a moment to step down.
+    const mayStillLoseLeader = lost.some((node) => findMember(survey.map, node)?.state === "alive");
+    if (steps.length === 0 && !mayStillLoseLeader) this.#quiet = { ...situation, atMs: nowMs };
+    if (steps.length === 0 || this.#timer === null) return;
+    if (steps.some(({ group }) => !before.has(group)))
+      warn(
+        `${steps.length} shards have lost their majority: recovering them in ${afterMs / 1_000} s unless their nodes return`,
+      );
+    const isOverdue = [...this.#lostSinceMs.values()].every((sinceMs) => nowMs - sinceMs >= afterMs);
+    if (!isOverdue || obstacle !== null || !givesUpOnlyTheDead(survey)) return;
+    warn(
+      `automatic recovery of ${steps.length} shards; removing the lost nodes: ${lost.join(" ") || "none"}`,
+    );
+    await recovery.runAsLeader(survey);
+  }
+
+  #absentMembers({ members }: ClusterMap): readonly NodeId[] {
+    return members.flatMap(({ nodeId }) => {
+      const state = this.#deps.gossip.member(nodeId)?.state;
+      return state === "alive" || state === "suspect" ? [] : nodeId;
+    });
+  }
+}
+
+/** A recovery removes every unresponsive member. One that no lost shard has waited for must at least have had its `--dead-grace`. */
+function givesUpOnlyTheDead({ map, plan }: Survey): boolean {
+  return plan.lost.every(
+    (node) =>
+      findMember(map, node)?.state !== "alive" || plan.steps.some(({ voters }) => voters.includes(node)),
+  );
+}

@@ -1,0 +1,73 @@
+/** Bugs in automatic recovery, and in what a shard must not reuse after it has lost log entries. */
+import type { Mutant } from "./mutant.ts";
+
+const AUTO_RECOVERY = "src/cluster/recovery/auto-recovery.ts";
+const SHARD_STATE = "src/shard/shard-state.ts";
+
+export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
+  {
+    name: "minority-recovers-too",
+    what: "A node without the system group's majority forces that group as well: both sides of a partition recover.",
+    edits: [
+      {
+        file: AUTO_RECOVERY,
+        find: "map === null || !system.isLeader ||",
+        replace: "map === null ||",
+      },
+      {
+        file: AUTO_RECOVERY,
+        find: "await recovery.runAsLeader(survey);",
+        replace: "await (system.isLeader ? recovery.runAsLeader(survey) : (recovery as Recovery).run(lost));",
+      },
+    ],
+    world: "auto-recovery-partition",
+    caughtBy: ["scenario", "election-safety"],
+  },
+  {
+    name: "recovery-does-not-wait",
+    what: "Shards are recovered as soon as gossip has declared their nodes dead, so a short partition loses writes.",
+    edits: [{ file: AUTO_RECOVERY, find: "nowMs - sinceMs >= afterMs", replace: "nowMs - sinceMs >= 0" }],
+    world: "auto-recovery",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "reassigned-shard-is-not-recovered",
+    what: "A shard without replicas counts as healthy because the map has assigned it to live nodes: it stays down.",
+    edits: [
+      {
+        file: "src/cluster/recovery/recovery-plan.ts",
+        find: "if (canElect && !isGone) return null;",
+        replace: "if (canElect) return null;",
+      },
+    ],
+    world: "auto-recovery",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "recovered-shard-reuses-sessions",
+    what: "A shard that restarts empty hands out session ids again: one node's writes are taken for retries of another's.",
+    edits: [{ file: SHARD_STATE, find: "    this.sessions.raiseLastId(floor);\n", replace: "" }],
+    world: "auto-recovery",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "watchers-miss-a-recovery",
+    what: "Watchers are not told that changes were lost, and near caches keep values that no longer exist.",
+    edits: [{ file: SHARD_STATE, find: "    this.onHistoryLost?.();\n", replace: "" }],
+    world: "auto-recovery",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "recovered-shard-restarts-its-tokens",
+    what: "A shard that restarts empty counts fencing tokens from its revision instead of the wall clock: they fall.",
+    edits: [
+      {
+        file: "src/shard/locks/lock-ops.ts",
+        find: "shard.locks.tokens.beginEra(era, wallMs);",
+        replace: "shard.locks.tokens.beginEra(era, isRecovery ? 0 : wallMs);",
+      },
+    ],
+    world: "auto-recovery",
+    caughtBy: ["scenario"],
+  },
+]);

@@ -341,6 +341,7 @@ export function clusterError(code: CremaErrorCode, options: CremaErrorOptions = 
 /** What CONFIG SET changes; a test says whether the node is full. */
 export class FakeTuning implements RuntimeConfig {
   maxMemoryBytes = 0;
+  maxEntries = 0;
   evictionPolicy: RuntimeConfig["evictionPolicy"] = "none";
   limitKnown: Promise<void> = Promise.resolve();
   isFull = false;

@@ -49,6 +49,7 @@ describe("CONFIG", () => {
   test("GET takes globs", async () => {
     const found = (await use.ask("CONFIG GET max*")) as string[];
     expect(found.filter((_, at) => at % 2 === 0).toSorted()).toEqual([
+      "max-entries",
       "maxclients",
       "maxmemory",
       "maxmemory-policy",

@@ -49,8 +49,8 @@ const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.founding cluster.invite cluster.join cluster.map-offer cluster.movesMax
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.report cluster.reports
   cluster.stops keys-used make-room node.accept-loss node.backup-shard node.clocks node.events node.feed
-  node.figures node.set-expiring node.trouble node.who quarantine.copy quarantine.health quarantine.skip
-  service swim.exchange swim.ping
+  node.figures node.set-expiring node.settings node.trouble node.who quarantine.copy quarantine.health
+  quarantine.skip service swim.exchange swim.ping
 `);
 
 const CONFIDENTIAL = "confidential value";

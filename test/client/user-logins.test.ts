@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:tls";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { CremaClient } from "../../src/crema-client.ts";
+import { openClient } from "../../src/run/open-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { Authority } from "../support/certificates.ts";
 import { LoginCluster, SECRET } from "./login-cluster.ts";
@@ -296,4 +297,20 @@ test("a client follows the replacement of its only seed, and applies each write 
   isReplaced = true;
   await writing;
   expect(await app.increment("app:1")).toBe(count + 1);
+});
+
+test("a user of the cluster logs in on a node that joined later, sees no password hashes, and can be deleted", async () => {
+  const cluster = new LoginCluster();
+  onTestFinished(() => cluster.close());
+  const first = await cluster.add();
+  await first.settings.setUser("shop", ["on", ">shop's", "~shop:*", "+@all"], "test");
+  await cluster.add({ aclFile: null, respPort: null });
+  const options = { ...cluster.optionsOf("shop"), nodes: cluster.addresses.slice(1) };
+  const { cache, map } = cluster.keep(await openClient(options)).current;
+  await cache.put("shop:1", "x");
+  await expect(cache.get("app:1")).rejects.toMatchObject(denied("~app:1"));
+  expect(first.node.control.map).toHaveProperty("shared");
+  expect(map).not.toHaveProperty("shared");
+  await first.settings.deleteUsers(["shop"], "test");
+  await expect(cache.get("shop:1")).rejects.toMatchObject({ code: "CREMA_NOT_AUTHENTICATED" });
 });

@@ -13,11 +13,20 @@ const SOURCES = [`${ROOT}src/`, `${ROOT}cli/`];
  */
 const isBuilt = process.env.CREMA_BUILT === "1" || /^test(:|$)/.test(process.env.npm_lifecycle_event ?? "");
 
-/**
- * Scenarios of whole fleets that the simulator plays in every run. `npm test` plays only some of them on real nodes, too; `npm run test:long`, and
- * whoever names a file, any of them.
- */
-const LEFT_TO_THE_SIMULATOR = "test/chaos/!(bank|fleet-starts).test.ts";
+/** Slow tests that `npm test` omits, to keep CI within its time. `npm run test:long` runs them, and so does naming a file to vitest. */
+const LONG_ONLY = [
+  // The simulator plays these scenarios in every run.
+  "test/chaos/!(bank).test.ts",
+  "test/integration/bulk-clients.test.ts",
+  "test/integration/durability/{foreign-disk,quarantine}.test.ts",
+  "test/integration/membership/{endings,two-machines}.test.ts",
+  // These exhaust a resource of the machine, or build and roll out an image.
+  "test/integration/{descriptors,full-heap}.test.ts",
+  "test/integration/durability/full-disk.test.ts",
+  "test/examples/{container,kubernetes-rollout}.test.ts",
+  "test/shard/eviction/hit-ratio.test.ts",
+  "test/upgrade/{fatal-entries,to-a-secret}.test.ts",
+];
 
 /** What a file stands for: itself, or what was made of it. */
 function loaded(path: string): string {
@@ -48,10 +57,7 @@ export default defineConfig({
   },
   test: {
     include: ["test/**/*.test.ts"],
-    exclude: [
-      ...configDefaults.exclude,
-      ...(process.env.npm_lifecycle_event === "test" ? [LEFT_TO_THE_SIMULATOR] : []),
-    ],
+    exclude: [...configDefaults.exclude, ...(process.env.npm_lifecycle_event === "test" ? LONG_ONLY : [])],
     setupFiles: ["test/support/property-seed.ts"],
     server: { deps: { external: [/\/dist\/(src|cli)\//] } },
     sequence: { sequencer: WaitingFirst },

@@ -17,7 +17,7 @@ import { Monotonic } from "./monotonic.ts";
 import { OneCluster } from "./one-cluster.ts";
 import { OneVotePerTerm } from "./one-vote-per-term.ts";
 import { PresentLives } from "./present-lives.ts";
-import { ReplicasEqual } from "./replicas-equal.ts";
+import { ReplicasEqual, ReplicasEqualAtEnd } from "./replicas-equal.ts";
 import { SessionsAppliedOnce } from "./sessions-applied-once.ts";
 import { SpokenVersions } from "./spoken-versions.ts";
 import { StateMachineSafety } from "./state-machine-safety.ts";
@@ -60,8 +60,7 @@ export function allCheckers(
   if (options.losesHistory === true)
     return [
       new ElectionSafety(of("election-safety")),
-      // Compares only at the end.
-      new ReplicasEqual(of("replicas-equal"), { everyIndexes: Number.MAX_SAFE_INTEGER }),
+      new ReplicasEqualAtEnd(of("replicas-equal")),
       new GroupAlive(of("group-alive")),
       new WholeEntries(of("whole-entries")),
     ];

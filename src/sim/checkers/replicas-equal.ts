@@ -102,6 +102,13 @@ export class ReplicasEqual implements Checker {
   }
 }
 
+/** For runs in which a forced recovery gives one index to different entries. */
+export class ReplicasEqualAtEnd extends ReplicasEqual {
+  override rebuilt(): void {}
+  override applied(): void {}
+  override installed(): void {}
+}
+
 /** null for a machine that this checker knows nothing about. */
 function digestOf({ machine }: RaftGroup<unknown>): string | null {
   if (machine instanceof ShardMachine) return machine.cache.digest();

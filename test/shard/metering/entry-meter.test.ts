@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
+import { amount } from "../../support/amount.ts";
 import {
   call,
   callWith,
@@ -98,7 +99,7 @@ describe.each(MODES)("in an entry %s", (_, limits) => {
 });
 
 describe("a script", () => {
-  it.each([
+  const LOOPS = [
     ["BITCOUNT", "'bitcount', 'bits'", 200],
     ["BITPOS", "'bitpos', 'bits', 1", 200],
     ["BITFIELD", "'bitfield', 'bits', 'incrby', 'u8', 0, 1", 1_000],
@@ -108,7 +109,10 @@ describe("a script", () => {
     ["SINTERCARD", "'sintercard', 2, 'set', 'set'", 100],
     ["a glob that backtracks", "'hscan', 'hash', 0, 'match', '*' .. string.rep('a', 1000) .. 'b'", 1],
     ["a command that is rejected", "'nonsense'", 100_000],
-  ])("that loops over %s runs out of steps early", (_, args, loopsMax) => {
+  ] as const;
+
+  // Each takes seconds, because it uses all steps.
+  it.each(LOOPS.slice(amount(-2, 0)))("that loops over %s runs out of steps early", (_, args, loopsMax) => {
     const shard = filled();
     expect(shard.run(script(`for i = 1, ${loopsMax} do redis.pcall(${args}) end`))).toEqual(NO_STEPS);
   });

@@ -6,12 +6,13 @@
  */
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { GroupId, NodeId } from "../../base/ids.ts";
+import type { NodeId } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
 import type { SystemGroup } from "../system-group.ts";
 import { ballotOf, type Recovery, type Survey } from "./recovery.ts";
+import type { RecoveryStep } from "./recovery-plan.ts";
 
 const CHECK_EVERY_MS = 500;
 /** After a survey that found every shard able to elect a leader, unless the unreachable members change. */
@@ -30,8 +31,8 @@ export interface AutoRecoveryDeps {
 
 export class AutoRecovery {
   readonly #deps: AutoRecoveryDeps;
-  /** When each shard was first found without a majority, in an unbroken series of surveys. */
-  #lostSinceMs: ReadonlyMap<GroupId, number> = new Map();
+  /** When each loss was first found, in an unbroken series of surveys. @see lossOf */
+  #lostSinceMs: ReadonlyMap<string, number> = new Map();
   /** The last survey that found nothing to do. */
   #quiet = { ballot: 0, absent: "", atMs: 0 };
   #timer: Timer | null;
@@ -77,12 +78,12 @@ export class AutoRecovery {
     const { steps, lost, obstacle } = survey.plan;
     const nowMs = clock.nowMs();
     const before = this.#lostSinceMs;
-    this.#lostSinceMs = new Map(steps.map(({ group }) => [group, before.get(group) ?? nowMs]));
+    this.#lostSinceMs = new Map(steps.map(lossOf).map((loss) => [loss, before.get(loss) ?? nowMs]));
     // A leader that has lost its followers takes a moment to step down.
     const mayStillLoseLeader = lost.some((node) => findMember(survey.map, node)?.state === "alive");
     if (steps.length === 0 && !mayStillLoseLeader) this.#quiet = { ...situation, atMs: nowMs };
     if (steps.length === 0 || this.#timer === null) return;
-    if (steps.some(({ group }) => !before.has(group)))
+    if (steps.some((step) => !before.has(lossOf(step))))
       warn(
         `${steps.length} shards have lost their majority: recovering them in ${afterMs / 1_000} s unless their nodes return`,
       );
@@ -100,6 +101,11 @@ export class AutoRecovery {
       return state === "alive" || state === "suspect" ? [] : nodeId;
     });
   }
+}
+
+/** Names a shard and its surviving voters. If another of them goes silent, the wait starts again, so that it gets its time to return. */
+function lossOf({ group, answering }: RecoveryStep): string {
+  return `${group} ${answering.join()}`;
 }
 
 /** A recovery removes every unresponsive member. One that no lost shard has waited for must at least have had its `--dead-grace`. */

@@ -46,14 +46,16 @@ export const automaticRecovery: Scenario = {
     const diedAtMs = world.nowMs;
     for (const victim of victims) world.lose(victim);
     for (const _ of victims) world.later(world.drawMs(5_000), () => void world.bootNew(OPTIONS));
-    if (world.random.nextBelow(3) === 0) await interruptCoordinator(world);
+    const paused = world.random.nextBelow(3) === 0 ? await interruptCoordinator(world, observer) : null;
     await world.pass(5_000);
     await world.whole("lost shards are rebuilt without a command", HEALED_LIMIT_MS);
     world.measure("healthy (ms)", world.nowMs - diedAtMs);
     demandWaited(world, diedAtMs);
 
     const recovered = world.heard.since(diedAtMs, "shard-recovered").map(({ event }) => event);
-    for (const { group, key, holders } of pasts) {
+    // A coordinator that stays away for too long is lost as well, together with its replicas.
+    const isPredictable = paused === null || fleet.lives.includes(paused);
+    for (const { group, key, holders } of isPredictable ? pasts : []) {
       const left = holders.filter((life) => !victims.includes(life)).length;
       const reports = recovered.filter(({ shard }) => shard === shardOfGroup(group));
       world.demand(
@@ -197,10 +199,12 @@ async function untilBallot(world: ScenarioWorld): Promise<FleetLife> {
 }
 
 /** Pauses the coordinator between the removal of the lost nodes and the forcing of replicas, so that it continues late. */
-async function interruptCoordinator(world: ScenarioWorld): Promise<void> {
+async function interruptCoordinator(world: ScenarioWorld, spared: FleetLife): Promise<FleetLife | null> {
   const coordinator = await untilBallot(world);
+  if (coordinator === spared) return null;
   await world.pass(world.drawMs(5));
-  world.fleet.pause(coordinator, 3_000 + world.drawMs(AFTER_MS + 10_000));
+  world.fleet.pause(coordinator, 3_000 + world.drawMs(2 * AFTER_MS));
+  return coordinator;
 }
 
 function demandWaited(world: ScenarioWorld, sinceMs: number): void {

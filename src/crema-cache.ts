@@ -21,15 +21,19 @@ import { Namespace, type NamespaceOptions } from "./api/namespace.ts";
 import { NearCaches } from "./api/near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./api/rate-limit.ts";
 import type { Operation, ResultsOf } from "./api/transaction-operations.ts";
+import { ChangeReader } from "./changes/feed/change-reader.ts";
+import type { Changes } from "./changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
 import type { Watches } from "./changes/watches.ts";
 import type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
+import type { ChangeFeed, ChangeOptions } from "./contracts/change-feed.ts";
 import type { Tracer } from "./contracts/tracing.ts";
 
 /** What answers the calls. */
 export interface CacheSource extends DataSource {
   readonly router: DataSource["router"] & { tracer: Tracer | null };
   readonly watches: Watches;
+  readonly changes: Changes;
 }
 
 /** The data API that {@link CremaNode} and {@link CremaClient} share. Writes are linearizable and applied exactly once. */
@@ -185,6 +189,15 @@ export abstract class CremaCache {
    */
   watch(prefix: string, options?: WatchOptions): Watch {
     return this.#source().watches.watch(prefix, options);
+  }
+
+  /**
+   * Yields every committed change in batches that never split a transaction, and resumes from a batch's `position` through any node.
+   * It continues through failovers, and fails with CREMA_CLOSED when this node or client closes. Throws for invalid options, with
+   * CREMA_CLUSTER_MISMATCH for another cluster's position, and with CREMA_PROTOCOL before `crema upgrade`.
+   */
+  changes(options?: ChangeOptions): ChangeFeed {
+    return new ChangeReader(this.#source().changes, options);
   }
 
   /** Returns a view of the keys that begin with `name:`, with values of one type. */

@@ -4,6 +4,7 @@
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import type {
+  ChangeBatch,
   ClusterId,
   ClusterStatus,
   KeyspaceStatus,
@@ -239,6 +240,29 @@ export class ClusterHttp {
     }
   }
 
+  /** The batches of `GET /changes`, with their strings unchanged. It ends only by throwing. */
+  async *changes(query: URLSearchParams, signal: AbortSignal): AsyncGenerator<ChangeBatch> {
+    const path = `/changes?${query}`;
+    const response = await this.#apis.stream({ method: "GET", path, timeoutMs: STATUS_TIMEOUT_MS, signal });
+    if (response.statusCode !== 200) accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
+    const { address } = this;
+    response.setTimeout(STALL_MS, () => response.destroy());
+    try {
+      for await (const line of this.#lines(response)) {
+        const batch: ChangeBatch | { readonly error: { readonly code: string } } = JSON.parse(line);
+        if (!("error" in batch)) yield batch;
+        else if (batch.error.code === "CREMA_CLOSED") break;
+        else throw refusalOf(200, JSON.stringify(batch.error));
+      }
+    } catch (error) {
+      if (error instanceof AnswerRefused || !(error instanceof CommandFailed)) throw error;
+    } finally {
+      response.destroy();
+    }
+    this.#apis.brokeOff();
+    throw new NodeUnreachable(`${address} closed the connection, or sent nothing for ${STALL_MS / 1_000} s`);
+  }
+
   async rebalanceStatus(): Promise<RebalanceStatus> {
     const answer = await this.#exchange({ method: "GET", path: "/rebalance", timeoutMs: STATUS_TIMEOUT_MS });
     const status: RebalanceStatus = this.parse(accepted(answer).toString());
@@ -356,7 +380,8 @@ export class ClusterHttp {
     response.setEncoding("utf8");
     try {
       for await (const chunk of response) {
-        const lines = (rest + String(chunk)).split("\n");
+        const lines = String(chunk).split("\n");
+        lines[0] = rest + lines[0];
         rest = lines.pop() ?? "";
         for (const line of lines) if (line !== "") yield line;
       }

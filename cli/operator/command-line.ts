@@ -11,6 +11,7 @@ import { demoCommand } from "../sim/demo-command.ts";
 import { runCommand } from "../sim/run-command.ts";
 import { scenarioCommand } from "../sim/scenario-command.ts";
 import { UsageError } from "../usage-error.ts";
+import { changesCommand } from "./changes.ts";
 import type { CommandArguments, CommandFlag, OperatorCommand } from "./command.ts";
 import { configGetCommand, configSetCommand, configUnsetCommand } from "./config.ts";
 import { debugCommand } from "./debug.ts";
@@ -48,6 +49,7 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   secretCommand,
   passwordCommand,
   eventsCommand,
+  changesCommand,
   debugCommand,
   rebalanceStatusCommand,
   rebalancePauseCommand,

@@ -8,6 +8,7 @@ import type { Address } from "../base/address.ts";
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
+import type { ChangeFeed, ChangeOptions, ReadRights } from "./change-feed.ts";
 import type { Feed, FeedOptions } from "./feed.ts";
 import type { NodeEvent } from "./node-events.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
@@ -82,6 +83,8 @@ export interface AdminApi {
   backupShard(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void>;
   /** All keys and their changes, for a replica of Redis. @see Feeds.open */
   openFeed(options: FeedOptions): Feed;
+  /** The change stream, as far as `rights` allow; null: all of it. Throws as `CremaCache.changes` does. */
+  openChanges(options: ChangeOptions, rights: ReadRights | null): ChangeFeed;
   /**
    * Stops or resumes moving replicas for the sake of balance; resolves once it is committed. What has begun is finished, and what
    * died is replaced all the same.

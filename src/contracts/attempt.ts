@@ -8,7 +8,7 @@ export type AttemptFailure =
   | "capacity"
   /** Not appended, because no replica of the shard can apply its log. */
   | "quarantined"
-  /** Not appended, because an earlier write of its lane has failed here and has to be sent again first. */
+  /** Not appended, because an earlier write of its lane has failed here and has to be sent again first, or because writers are slowed. */
   | "out-of-order"
   /** Decided, but the answer cannot travel. */
   | "too-large";

@@ -3,6 +3,8 @@
  */
 import { DEFAULT_USER, type User } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
+import type { ReadRights } from "../contracts/change-feed.ts";
+import { changeRefusal, readRightsOf } from "../server/change-rights.ts";
 import { HttpFailure } from "./http-failure.ts";
 import { lackingRule, type RouteRight } from "./route-right.ts";
 
@@ -44,6 +46,17 @@ export class Caller {
   /** Whether their key patterns allow reading `key`, a binary string. */
   mayRead(key: string): boolean {
     return this.#doubt === null && this.#user.mayUse(key, "read");
+  }
+
+  /** What they may get of the change stream. */
+  get readRights(): ReadRights {
+    return readRightsOf(this.#user);
+  }
+
+  /** Throws `HttpFailure` unless they may follow the change stream, still. */
+  checkChanges(slowsWriters: boolean): void {
+    const refusal = changeRefusal(this.#users, this.#user, slowsWriters);
+    if (refusal !== null) throw new HttpFailure(403, "NOT_ALLOWED", refusal);
   }
 
   /** Why {@link check} would refuse a signed-in user; null if it would not. */

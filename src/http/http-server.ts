@@ -33,6 +33,7 @@ import { type HttpNames, PageGuard } from "./page-guard.ts";
 import { RequestIds } from "./request-ids.ts";
 import { adminRoutes, debugRoutes, eventRoutes, rebalanceRoutes } from "./routes/admin-routes.ts";
 import { backupRoutes } from "./routes/backup-routes.ts";
+import { changeRoutes } from "./routes/change-routes.ts";
 import { dashboardRoutes } from "./routes/dashboard-routes.ts";
 import { eventualRoutes } from "./routes/eventual-routes.ts";
 import { healthRoutes } from "./routes/health-routes.ts";
@@ -109,6 +110,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     keyspaces: options.keyspaces ?? null,
     metrics: new MetricsPage(options.admin, options.respStats, options.logins),
     events: new EventStreams(options.admin, options.logger, options.heartbeatMs ?? HEARTBEAT_MS),
+    changeFeeds: new Set(),
     history: new FleetHistory(
       options.admin,
       new History(
@@ -161,10 +163,11 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
 async function closeServer(
   server: Server,
   connections: HttpConnections,
-  { events, history, logger }: HttpServices,
+  { events, changeFeeds, history, logger }: HttpServices,
 ): Promise<void> {
   const closed = new Promise<void>((resolve) => server.close(() => resolve()));
   events.close();
+  for (const response of changeFeeds) response.destroy();
   history.close();
   connections.closeWhenIdle();
   const deadline = setTimeout(() => {
@@ -179,6 +182,7 @@ export function allRoutes(services: HttpServices): readonly Route[] {
   return [
     ...healthRoutes(services),
     ...eventRoutes(services),
+    ...changeRoutes(services),
     ...keyRoutes(services),
     ...eventualRoutes(services),
     ...adminRoutes(services),

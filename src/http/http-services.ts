@@ -2,6 +2,7 @@
  * Everything the routes of the HTTP door can reach.
  */
 
+import type { ServerResponse } from "node:http";
 import type { AdminApi } from "../contracts/admin-api.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
@@ -17,6 +18,8 @@ export interface HttpServices {
   readonly keyspaces: KeyspaceApi | null;
   readonly metrics: MetricsPage;
   readonly events: EventStreams;
+  /** The open responses of `/changes`. */
+  readonly changeFeeds: Set<ServerResponse>;
   readonly history: FleetHistory;
   readonly logger: Logger;
   /** One deadline for everything a request on keys sets in motion. */

@@ -59,6 +59,8 @@ export class ShardService {
   readonly #longAnswers: IncrementalQueries;
   /** Who says whether a shard may grow. */
   gate: GrowthGate | null = null;
+  /** Shards whose writes are refused for now, so that their lanes retry them: a consumer of the change stream is behind. */
+  readonly slowed = new Set<ShardId>();
   /** Whether expired keys are removed before somebody asks for them. */
   expiresByItself = true;
   /** The machine time by this node's wall clock, for a replica whose own clock has missed a restart; otherwise null. */
@@ -102,6 +104,10 @@ export class ShardService {
       sink.dropped(refusalBy(group));
       return;
     }
+    if (this.slowed.has(shard) && group.isLeader) {
+      sink.dropped("out-of-order");
+      return;
+    }
     const { machine } = group;
     if (group.mayNotGrow && machine instanceof ShardMachine && machine.cache.mayGrow(commandIn(command))) {
       sink.dropped("disk-full");
@@ -127,6 +133,7 @@ export class ShardService {
     const isSubmitted =
       group !== undefined &&
       !this.#awaitsEra(group) &&
+      !this.slowed.has(shard) &&
       this.gate?.admitsAll(shard) !== false &&
       !hasLongCommand(bytes, commands) &&
       group.submitMany(bytes, count, sink);

@@ -7,6 +7,7 @@ import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../base/ids.ts";
 import { ChangeTap } from "../changes/change-tap.ts";
+import { ChangeReader } from "../changes/feed/change-reader.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
@@ -345,6 +346,7 @@ export class RunningNode {
       upgrade: (by) => this.upgrade(by),
       backupShard: (shard, sink, signal) => this.node.backups.send(shard, sink, signal),
       openFeed: (wishes) => this.node.feeds.open(wishes),
+      openChanges: (options, rights) => new ChangeReader(this.node.changes, options, rights),
       setRebalancePaused: (paused, by) => this.setRebalancePaused(paused, by),
       rebalanceStatus: () => this.node.rebalancing.status(),
       setExpiring: (isOn) => switchExpiry(this.node, isOn),

@@ -29,6 +29,7 @@ import { listen } from "./listen.ts";
 import type { Logger } from "./logger.ts";
 import { MessageTexts } from "./messages/message-texts.ts";
 import { Monitors } from "./monitors.ts";
+import { ReplicationStreams } from "./replicas/replication-stream.ts";
 import { type ConnectionOwner, RespConnection } from "./resp-connection.ts";
 import { type RespLimits, resolveRespLimits } from "./resp-options.ts";
 import type { RespServices } from "./resp-services.ts";
@@ -190,6 +191,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       latency,
       times: new CommandTimes(),
       monitors: new Monitors(),
+      replicationStreams: new ReplicationStreams(),
       logger: options.logger,
       clients: this.#clients,
       requestTimeoutMs,

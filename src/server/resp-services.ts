@@ -22,6 +22,7 @@ import type { Monitors } from "./monitors.ts";
 import type { RespStats } from "./resp-stats.ts";
 import type { ServerSettings } from "./server-settings.ts";
 import type { SlowLog } from "./slow-log.ts";
+import type { ReplicationStreams } from "./replicas/replication-stream.ts";
 import type { TrackingTable } from "./tracking/tracking-table.ts";
 
 /** What Redis calls itself at the level of behaviour offered here: client libraries choose features by it. */
@@ -50,6 +51,7 @@ export interface RespServices {
   readonly latency: LatencyEvents;
   readonly times: CommandTimes;
   readonly monitors: Monitors;
+  readonly replicationStreams: ReplicationStreams;
   readonly logger: Logger;
   /** Connected clients by id, oldest first. */
   readonly clients: ReadonlyMap<number, Client>;

@@ -69,6 +69,8 @@ export const FAULT_KINDS = [
   "amplifying-writes",
   // Programs that send many calls without waiting for replies.
   "pipelines",
+  // Programs that follow the change stream.
+  "changes",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -12,6 +12,7 @@ import { drawHost, drawWays } from "./drawn-surroundings.ts";
 import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";
 import { ADDRESS_FAULTS } from "./faults/address-faults.ts";
 import { AMPLIFYING_WRITES } from "./faults/amplifying-writes.ts";
+import { ChangeWorkload } from "./faults/change-workload.ts";
 import type { CheckedWorkload } from "./faults/checked-workload.ts";
 import { CLOCK_DRIFT_MAX, CLOCK_FAULTS } from "./faults/clock-faults.ts";
 import { CollectionBooks, collectionFaults } from "./faults/collection-faults.ts";
@@ -81,6 +82,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "impatient-calls",
   "feeds",
   "amplifying-writes",
+  "changes",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
@@ -119,6 +121,7 @@ class Run {
     new RefusalWorkload(),
     new PipelineWorkload(),
     new ComputedWorkload(),
+    new ChangeWorkload(() => this.#fleet.lives),
   ];
   /** null: nodes hold whatever comes. */
   readonly #limits: LimitOptions | null;
@@ -148,6 +151,8 @@ class Run {
         tickMs: random.nextBetween(5, 10) * 10,
         // Nobody goes before its replicas have: in a world without disks that would be one more loss.
         drainTimeoutMs: 3_600_000,
+        // So small that consumers of the change stream often fall out of it.
+        changeBacklogBytes: 64 * 1024,
         ...this.#limits,
       },
       host: drawHost(random),

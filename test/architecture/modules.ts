@@ -65,7 +65,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "crema-client": deterministic("crema-cache run client node"),
 
   sim: deterministic(
-    `crema-cache client node api routing replica contracts config cluster eventual host transport ports commands/command-table.ts wire
+    `crema-cache client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
      shard store raft swim placement crdt base`,
   ),
   run: system(

@@ -1,5 +1,6 @@
 /**
  * All keys of the cluster as the file that Redis loads, and then what changes, from the leaders of the shards wherever they are.
+ * It serves clusters below version 3, which have no change stream, and readers that want only the file.
  *
  * Each shard is told at a moment of its own, and its effects begin at just that moment. No question for keys or effects is ever
  * repeated: if one fails, nobody knows what its answer held, and the whole feed fails.
@@ -17,6 +18,7 @@ import { type FeedingNode, type FeedQuestion, KEEP_EVERY_MS } from "./feed-serve
 export type AskFeeder = (node: NodeId, question: FeedQuestion) => Promise<Uint8Array | null>;
 
 export class ClusterFeed implements Feed {
+  readonly isResumable = false;
   readonly #node: FeedingNode;
   readonly #ask: AskFeeder;
   readonly #name: string;

@@ -10,6 +10,7 @@ import type { ShardService } from "../../replica/shard-service.ts";
 import type { Background } from "../../scheduler/background.ts";
 import { bytesFromBinary } from "../../wire/binary-text.ts";
 import { WireError } from "../../wire/wire-error.ts";
+import { SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import { ServedFeed } from "./served-feed.ts";
 
 /** Each may keep a backlog. */
@@ -17,9 +18,6 @@ export const FEEDS_MAX = 4;
 /** A reader shows so often that he is there. */
 export const KEEP_EVERY_MS = 1_000;
 const SILENT_MS_MAX = 15_000;
-
-/** All shards know the same libraries of functions: this one tells them. */
-const SHARD_WITH_LIBRARIES = 0;
 
 /** `feed`: a name that the reader chose, and no other has. */
 export type FeedQuestion =

@@ -8,7 +8,9 @@ import type { Background } from "../../scheduler/background.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import { ClusterFeed } from "./cluster-feed.ts";
-import { type FeedingNode, type FeedQuestion, FeedServer, readQuestion } from "./feed-server.ts";
+import type { Changes } from "../stream/changes.ts";
+import { StreamFeed } from "./stream-feed.ts";
+import { FEEDS_MAX, type FeedingNode, type FeedQuestion, FeedServer, readQuestion } from "./feed-server.ts";
 
 const METHOD_FEED = "node.feed";
 const CALL = Object.freeze({ timeoutMs: 2 * BARRIER_TIMEOUT_MS, needs: SINCE.feeds });
@@ -17,17 +19,31 @@ export class Feeds {
   readonly #node: FeedingNode;
   readonly #calls: Rpc;
   readonly #server: FeedServer;
+  readonly #changes: Changes;
+  #streamFeeds: readonly Feed[] = [];
   #opened = 0;
 
-  constructor(node: FeedingNode, calls: Rpc, background: Background) {
+  constructor(node: FeedingNode, calls: Rpc, background: Background, changes: Changes) {
+    this.#changes = changes;
     this.#node = node;
     this.#calls = calls;
     this.#server = new FeedServer(node, background);
     calls.handle(METHOD_FEED, (params) => this.#server.answer(readQuestion(params)));
   }
 
-  /** Only where the cluster version allows `SINCE.feeds`. To be closed, unless it fails. */
-  open(wishes: FeedOptions): Feed {
+  /** Only where the cluster version allows `SINCE.feeds`. To be closed, unless it fails. Throws `CREMA_BUSY`. */
+  open(options: FeedOptions): Feed {
+    if (options.content === "keys" || !this.#changes.isAvailable) return this.openAtLeaders(options);
+    const open = this.#streamFeeds.filter(({ isOpen }) => isOpen);
+    if (open.length >= FEEDS_MAX)
+      throw new CremaError("CREMA_BUSY", `node ${this.#node.nodeId} already feeds ${FEEDS_MAX} replicas`, { retryable: true });
+    const feed = new StreamFeed(this.#changes, this.#node.clock, options);
+    this.#streamFeeds = [...open, feed];
+    return feed;
+  }
+
+  /** A feed that does not use the change stream. Its effects end when a shard starts to record that. */
+  openAtLeaders(wishes: FeedOptions): Feed {
     const name = `${this.#node.boot}:${++this.#opened}`;
     return new ClusterFeed(this.#node, (feeder, question) => this.#ask(feeder, question), name, wishes);
   }

@@ -12,10 +12,11 @@ const ROUND_MS_MAX = 2_000;
 
 export type Barrier = Mark & { readonly timeMs: number };
 
-/** One round. Calls `onBarrier` for each shard as it responds, and returns whether all did. */
+/** One round. Calls `onBarrier` for each shard as it responds, and returns whether all did. `holdOf`: null unless writers are to wait. */
 export async function askBarriers(
   session: StreamSession,
   shards: readonly ShardId[],
+  holdOf: ((shard: ShardId) => number | null) | null,
   onBarrier: (shard: ShardId, barrier: Barrier) => void,
 ): Promise<boolean> {
   const { clock } = session.source;
@@ -32,7 +33,11 @@ export async function askBarriers(
           ?.push(shard);
     }
     const asked = Array.from(byNode, async ([node, own]) => {
-      const result = await session.ask(node, { type: "barrier", shards: own });
+      const result = await session.ask(node, {
+        type: "barrier",
+        shards: own,
+        holds: holdOf && own.map(holdOf),
+      });
       if (result === FAILED) for (const shard of own) session.routes.refused(shard, node, null);
       else
         for (const response of readResponses(result)) {

@@ -55,9 +55,15 @@ export class BacklogMemory {
     while (this.bytes > this.bytesMax) this.#victim().dropOldest();
   }
 
-  /** A log that a consumer will need after its snapshot is spared while it takes at most half of the limit. */
+  /**
+   * Spares the frames that writers wait for, and a log that a consumer will need after its snapshot while it takes at most half
+   * of the limit.
+   */
   #victim(): ChangeLog {
-    for (const { log } of this.#segments) if (log.pins === 0 || 2 * log.bytes > this.bytesMax) return log;
+    for (const { log, sequences } of this.#segments) {
+      const isHeld = log.heldAfter !== null && (sequences.at(-1) as number) > log.heldAfter;
+      if (!isHeld && (log.pins === 0 || 2 * log.bytes > this.bytesMax)) return log;
+    }
     const [oldest] = this.#segments;
     return (oldest as Segment).log;
   }
@@ -71,6 +77,8 @@ export class ChangeLog {
   bytes = 0;
   /** Consumers that need the oldest frames more than others do. */
   pins = 0;
+  /** A consumer that slows the writers has read up to here; null: there is none. */
+  heldAfter: number | null = null;
   readonly #memory: BacklogMemory;
   readonly #segments: Segment[] = [];
 

@@ -5,11 +5,13 @@
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type ShardId } from "../../base/ids.ts";
+import type { ReadRights } from "../../contracts/change-feed.ts";
 import type { Member } from "../../contracts/member.ts";
 import { atReadBarrier } from "../../replica/read-barrier.ts";
 import type { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
 import type { Background } from "../../scheduler/background.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
 import { BacklogMemory, type ChangeLog } from "./change-log.ts";
 import {
   type ChangeRequest,
@@ -18,10 +20,11 @@ import {
   type ShardRead,
   type ShardResponse,
 } from "./protocol.ts";
-import { filterFrames, type ReadRights, type RecordFilter, recordFilter } from "./record-filter.ts";
+import { filterFrames, type RecordFilter, recordFilter } from "./record-filter.ts";
 import { type ServedConsumer, ServedConsumers } from "./served-consumers.ts";
 import { ServedSnapshot } from "./served-snapshot.ts";
 import { ShardTap } from "./shard-tap.ts";
+import { WriterBrake } from "./writer-brake.ts";
 
 /** A response must fit a remote call. */
 const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
@@ -40,6 +43,7 @@ export class ChangeServer {
   readonly memory: BacklogMemory;
   readonly consumers: ServedConsumers;
   readonly #deps: ChangeServerDeps;
+  readonly #brake: WriterBrake;
   /** Shards with a `record-changes` operation in flight. */
   readonly #renewals = new Map<ShardId, Promise<void>>();
   readonly #taps = new Map<ShardId, ShardTap>();
@@ -47,7 +51,14 @@ export class ChangeServer {
   constructor(deps: ChangeServerDeps) {
     this.#deps = deps;
     this.memory = new BacklogMemory(deps.options.changeBacklogBytes);
-    this.consumers = new ServedConsumers(deps.clock);
+    this.consumers = new ServedConsumers(deps.clock, (shard) => this.#brake.update(shard));
+    this.#brake = new WriterBrake({
+      consumers: this.consumers,
+      backlogBytes: this.memory.bytesMax,
+      slowed: deps.shards.slowed,
+      ledLog: (shard) =>
+        deps.shards.group(shard)?.isLeader === true ? (this.#taps.get(shard)?.startedLog ?? null) : null,
+    });
   }
 
   /** The tap for a new replica of `shard`. */
@@ -61,7 +72,10 @@ export class ChangeServer {
       memory: this.memory,
       termAt: (index) => shards.group(shard)?.raft.termAt(index) ?? 0,
       isHalted: () => shards.machine(shard) !== machine,
-      onAdvance: () => this.consumers.wake(shard),
+      onAdvance: () => {
+        this.consumers.wake(shard);
+        this.#brake.advanced(shard);
+      },
     });
     this.#taps.set(shard, tap);
     return tap;
@@ -83,12 +97,41 @@ export class ChangeServer {
     }
     const consumer = this.consumers.heard(request.consumer);
     if (request.type === "read") return this.#read(consumer, request, recordFilter(request.prefixes, rights));
-    if (request.type === "barrier") return Promise.all(request.shards.map((shard) => this.#barrier(shard)));
     if (request.type === "snapshot") return this.#nextOfSnapshot(consumer, request.shard);
-    if (request.type === "begin-snapshot")
-      return [await this.#beginSnapshot(consumer, request.shard, recordFilter(request.prefixes, rights))];
+    if (request.type === "barrier") {
+      // A new leader learns of holds here, even if the consumer reads nothing.
+      for (const [at, shard] of request.shards.entries()) {
+        const sequence = request.holds?.[at] ?? null;
+        if (sequence !== null) this.#hold(consumer, shard, sequence);
+      }
+      return Promise.all(request.shards.map((shard) => this.#atBarrier(shard, () => {})));
+    }
+    if (request.type === "begin-snapshot") {
+      const filter = recordFilter(request.prefixes, rights);
+      const begin = (tap: ShardTap, log: ChangeLog, cache: CacheMachine): void => {
+        const open = (): ServedSnapshot =>
+          new ServedSnapshot({
+            source: cache.beginSnapshot("plain"),
+            head: tap.head(),
+            epochMs: tap.wallMsOf(0),
+            filter,
+          });
+        this.consumers.openSnapshot(consumer, request.shard, log, open);
+        this.counters.snapshots++;
+        if (request.slowsWriters) this.#hold(consumer, request.shard, log.head.sequence);
+      };
+      return [await this.#atBarrier(request.shard, begin)];
+    }
     consumer.waiting?.wake();
     return null;
+  }
+
+  gauges(): Record<string, number> {
+    return {
+      changes_backlog_bytes: this.memory.bytes,
+      changes_consumers: this.consumers.size,
+      changes_slowed_shards: this.#deps.shards.slowed.size,
+    };
   }
 
   close(): void {
@@ -104,7 +147,7 @@ export class ChangeServer {
     const { clock } = this.#deps;
     consumer.waiting?.wake();
     for (const { shard, sequence } of request.shards) {
-      if (request.slowsWriters) consumer.holds.set(shard, sequence);
+      if (request.slowsWriters) this.#hold(consumer, shard, sequence);
       if (sequence >= (consumer.snapshots.get(shard)?.endedAt ?? Infinity)) consumer.closeSnapshot(shard);
     }
     await new Promise<void>((resolve) => {
@@ -155,42 +198,29 @@ export class ChangeServer {
     return { shard, status: "frames", bytes: Buffer.concat(pieces, Math.min(length, room)) };
   }
 
-  async #barrier(shard: ShardId): Promise<ShardResponse> {
+  /** Calls `begin` in the turn in which the barrier is passed, and responds with the mark of that moment. */
+  async #atBarrier(
+    shard: ShardId,
+    begin: (tap: ShardTap, log: ChangeLog, cache: CacheMachine) => void,
+  ): Promise<ShardResponse> {
     const { shards, clock } = this.#deps;
     await this.#keepRecording(shard);
     try {
-      return await atReadBarrier(shards, clock, shard, () => this.#markOf(shard));
+      return await atReadBarrier(shards, clock, shard, (_group, cache): ShardResponse => {
+        const [log, tap] = [this.#logOf(shard), this.#taps.get(shard)];
+        if (log === null || tap === undefined) return this.#elsewhere(shard);
+        begin(tap, log, cache);
+        return { status: "mark", ...tap.head() };
+      });
     } catch (error) {
-      if (!(error instanceof CremaError)) throw error;
+      if (!(error instanceof CremaError) || error.code === "CREMA_BUSY") throw error;
       return this.#elsewhere(shard);
     }
   }
 
-  async #beginSnapshot(
-    consumer: ServedConsumer,
-    shard: ShardId,
-    filter: RecordFilter | null,
-  ): Promise<ShardResponse> {
-    await this.#keepRecording(shard);
-    const { shards } = this.#deps;
-    const [log, tap, cache] = [this.#logOf(shard), this.#taps.get(shard), shards.machine(shard)?.cache];
-    if (
-      log === null ||
-      tap === undefined ||
-      cache === undefined ||
-      shards.group(shard)?.isReadyLeader !== true
-    )
-      return this.#elsewhere(shard);
-    const open = (): ServedSnapshot =>
-      new ServedSnapshot({
-        source: cache.beginSnapshot("plain"),
-        head: tap.head(),
-        epochMs: tap.wallMsOf(0),
-        filter,
-      });
-    this.consumers.openSnapshot(consumer, shard, log, open);
-    this.counters.snapshots++;
-    return this.#markOf(shard);
+  #hold(consumer: ServedConsumer, shard: ShardId, sequence: number): void {
+    consumer.holds.set(shard, sequence);
+    this.#brake.update(shard);
   }
 
   async #nextOfSnapshot(consumer: ServedConsumer, shard: ShardId): Promise<Uint8Array | null> {
@@ -241,11 +271,6 @@ export class ChangeServer {
 
   #logOf(shard: ShardId): ChangeLog | null {
     return this.#deps.shards.canReadLocally(shard) ? (this.#taps.get(shard)?.log ?? null) : null;
-  }
-
-  #markOf(shard: ShardId): ShardResponse {
-    const head = this.#logOf(shard) === null ? undefined : this.#taps.get(shard)?.head();
-    return head === undefined ? this.#elsewhere(shard) : { status: "mark", ...head };
   }
 
   #elsewhere(shard: ShardId): ShardResponse {

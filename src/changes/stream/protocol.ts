@@ -32,8 +32,18 @@ export interface ReadRequest {
 export type RequestBody =
   | ReadRequest
   /** Responds with a mark that includes every acknowledged write, and both sides of every transaction that was decided. */
-  | { readonly type: "barrier"; readonly shards: readonly ShardId[] }
-  | { readonly type: "begin-snapshot"; readonly shard: ShardId; readonly prefixes: readonly string[] | null }
+  | {
+      readonly type: "barrier";
+      readonly shards: readonly ShardId[];
+      /** Of a consumer that slows the writers: how far it has read each of the shards, where it reads them. */
+      readonly holds: readonly (number | null)[] | null;
+    }
+  | {
+      readonly type: "begin-snapshot";
+      readonly shard: ShardId;
+      readonly prefixes: readonly string[] | null;
+      readonly slowsWriters: boolean;
+    }
   /** Responds with the next bytes of the snapshot, or null at its end. */
   | { readonly type: "snapshot"; readonly shard: ShardId }
   /** Ends the consumer's waiting read at once. */
@@ -67,7 +77,7 @@ export function readResponses(value: unknown): readonly ShardResponse[] {
   return value as readonly ShardResponse[];
 }
 
-function isRequestBody({ type, shard, shards, bytesMax, prefixes, slowsWriters }: Fields): boolean {
+function isRequestBody({ type, shard, shards, bytesMax, prefixes, slowsWriters, holds }: Fields): boolean {
   const hasPrefixes =
     prefixes === null || isListOf(prefixes, PREFIXES_MAX, (each) => isString(each, KEY_BYTES_MAX));
   if (type === "read")
@@ -77,8 +87,12 @@ function isRequestBody({ type, shard, shards, bytesMax, prefixes, slowsWriters }
       hasPrefixes &&
       typeof slowsWriters === "boolean"
     );
-  if (type === "barrier") return isListOf(shards, SHARDS_MAX, isShard);
-  if (type === "begin-snapshot") return isShard(shard) && hasPrefixes;
+  if (type === "barrier")
+    return (
+      isListOf(shards, SHARDS_MAX, isShard) &&
+      (holds === null || isListOf(holds, SHARDS_MAX, (each) => each === null || isNatural(each)))
+    );
+  if (type === "begin-snapshot") return isShard(shard) && hasPrefixes && typeof slowsWriters === "boolean";
   return type === "snapshot" ? isShard(shard) : type === "wake" || type === "close";
 }
 

@@ -1,16 +1,13 @@
 /** Removes the records that a consumer did not ask for or may not read, before they leave the node. */
 import { keyStart } from "../../base/databases.ts";
+import type { ReadRights } from "../../contracts/change-feed.ts";
 import type { ChangeRecord } from "../../shard/changes/change-record.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { FRAME_KINDS, FrameSplitter } from "../../wire/changes/change-frame.ts";
 import { readEntryFrame, writeEntryFrame } from "../../wire/changes/entry-frame.ts";
 
-/** What the user of a consumer may read. */
-export interface ReadRights {
-  /** `key` carries its database prefix. */
-  mayReadKey(key: string): boolean;
-  readonly mayReadLibraries: boolean;
-}
+/** Every shard has the same function libraries. A consumer that does not copy shards takes them from this one. */
+export const SHARD_WITH_LIBRARIES = 0;
 
 export type RecordFilter = (records: readonly ChangeRecord[]) => readonly ChangeRecord[];
 

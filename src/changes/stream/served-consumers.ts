@@ -24,6 +24,7 @@ interface OpenSnapshot {
 
 export class ServedConsumer {
   heardAtMs = 0;
+  isForgotten = false;
   /** The shards of the waiting read, and how to end its wait. */
   waiting: { readonly shards: ReadonlySet<ShardId>; readonly wake: () => void } | null = null;
   /** For a consumer that slows the writers: how far it has read each shard here. */
@@ -41,10 +42,13 @@ export class ServedConsumer {
 
 export class ServedConsumers {
   readonly #clock: Clock;
+  readonly #onRelease: (shard: ShardId) => void;
   readonly #byName = new Map<string, ServedConsumer>();
   #timer: Timer | null = null;
 
-  constructor(clock: Clock) {
+  /** `onRelease`: a consumer that held this shard was forgotten. */
+  constructor(clock: Clock, onRelease: (shard: ShardId) => void) {
+    this.#onRelease = onRelease;
     this.#clock = clock;
   }
 
@@ -71,6 +75,7 @@ export class ServedConsumers {
 
   /** Replaces the consumer's snapshot of `shard`. Throws `CREMA_BUSY` if the node serves too many. */
   openSnapshot(consumer: ServedConsumer, shard: ShardId, log: ChangeLog, open: () => ServedSnapshot): void {
+    if (consumer.isForgotten) throw new CremaError("CREMA_CLOSED", "the consumer has gone");
     consumer.closeSnapshot(shard);
     let count = 0;
     for (const { snapshots } of this.values())
@@ -88,7 +93,9 @@ export class ServedConsumers {
     const consumer = this.#byName.get(name);
     if (consumer === undefined) return;
     this.#byName.delete(name);
+    consumer.isForgotten = true;
     consumer.waiting?.wake();
+    for (const shard of consumer.holds.keys()) this.#onRelease(shard);
     for (const shard of consumer.snapshots.keys()) consumer.closeSnapshot(shard);
   }
 

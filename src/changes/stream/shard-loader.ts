@@ -15,6 +15,7 @@ export interface LoaderDeps {
   readonly session: StreamSession;
   readonly merger: Merger;
   readonly prefixes: readonly string[] | null;
+  readonly slowsWriters: boolean;
   onRecords(): void;
   /** The whole snapshot is queued. The shard's entries continue after `mark`. */
   onLoaded(shard: ShardId, mark: Mark): void;
@@ -56,10 +57,10 @@ export class ShardLoader {
 
   /** Returns false if the transfer has to start again. */
   async #transfer(shard: ShardId, reason: GapReason): Promise<boolean> {
-    const { session, merger, prefixes, onLoaded } = this.#deps;
+    const { session, merger, prefixes, slowsWriters, onLoaded } = this.#deps;
     const node = session.routes.nodeOf(shard);
     if (node === null) return false;
-    const result = await session.ask(node, { type: "begin-snapshot", shard, prefixes });
+    const result = await session.ask(node, { type: "begin-snapshot", shard, prefixes, slowsWriters });
     const [begun] = result === FAILED ? [] : readResponses(result);
     if (begun?.status !== "mark") {
       session.routes.refused(shard, node, begun?.status === "elsewhere" ? begun.leader : null);

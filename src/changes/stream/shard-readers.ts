@@ -74,6 +74,11 @@ export class ShardReaders {
     return cursor === undefined ? null : (cursor.witness ?? cursor.mark);
   }
 
+  /** The sequence of the last entry received; null while the shard is not read. */
+  received(shard: ShardId): number | null {
+    return this.#cursors.get(shard)?.mark.sequence ?? null;
+  }
+
   /** Sends a request for every shard that has none and has room in its queue. */
   dispatch(): void {
     const { session, merger, queueBytesMax } = this.#deps;

@@ -40,6 +40,11 @@ export class ShardTap implements EntryTap {
   /** The backlog, which reaches up to the last applied entry; null while the shard records nothing. */
   get log(): ChangeLog | null {
     this.beforeEntry();
+    return this.startedLog;
+  }
+
+  /** As {@link log}, but it does not start a recording that is due. */
+  get startedLog(): ChangeLog | null {
     return this.#recording?.log ?? null;
   }
 

@@ -58,7 +58,7 @@ export class StreamIntake {
       onGap: (shard, reason) => this.#detach(shard, reason),
     });
     const onLoaded = (shard: ShardId, mark: Mark): void => this.#attach(shard, mark);
-    this.#loader = new ShardLoader({ session, merger, prefixes, onRecords: onNews, onLoaded });
+    this.#loader = new ShardLoader({ session, merger, prefixes, slowsWriters, onRecords: onNews, onLoaded });
     for (const shard of this.#shards) {
       const watermark = watermarks[shard] ?? null;
       const ahead = watermark?.ahead ?? null;
@@ -136,7 +136,8 @@ export class StreamIntake {
     };
     const known = this.#shards.map((shard) => this.#readers.furthest(shard));
     const skipping = new Map(this.#detached);
-    const isComplete = await askBarriers(this.#session, this.#shards, (shard, barrier) => {
+    const holdOf = this.#options.slowsWriters ? (shard: ShardId) => this.#readers.received(shard) : null;
+    const isComplete = await askBarriers(this.#session, this.#shards, holdOf, (shard, barrier) => {
       round.sequences[shard] = barrier.sequence;
       const reason = skipping.get(shard) ?? null;
       if (reason !== null) this.#skipTo(shard, reason, barrier);

@@ -102,7 +102,7 @@ export function createRequestLayer({
       node.boot,
     ),
   );
-  const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background));
+  const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background, changes));
   const watches = resources.add(new Watches({ self, clock, shards, shardMap, replicas, channel }));
   const forwarding = new Forwarding(shards, leaders, clock);
   const router: Router = resources.add(

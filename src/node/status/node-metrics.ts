@@ -1,3 +1,4 @@
+import type { ChangeServer } from "../../changes/stream/change-server.ts";
 import type { Watches } from "../../changes/watches.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { MemberState, NodeMetrics } from "../../contracts/status.ts";
@@ -26,6 +27,7 @@ export interface MeteredNode extends Member {
   readonly router: Router;
   readonly forwarding: Forwarding;
   readonly watches: Watches;
+  readonly changeServer: ChangeServer;
   readonly messages: PubSub;
   readonly eventual: Eventual;
   readonly capacity: Capacity;
@@ -91,6 +93,7 @@ function counters(node: MeteredNode): Record<string, number> {
     gossip_exchanges_total: gossip.counters.exchanges,
     events_total: events.emitted,
     long_turns_total: node.turns.count,
+    ...prefixed("changes_", node.changeServer.counters),
     ...node.capacity.counters(),
     ...node.eventual.counters(),
     ...prefixed("link_", { ...links.counters }),
@@ -150,6 +153,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     requests_outstanding: node.router.outstanding,
     rebalance_paused: node.control.map?.settings.rebalancePaused === true ? 1 : 0,
     watches_open: node.watches.open,
+    ...node.changeServer.gauges(),
     ...node.eventual.gauges(),
     message_channels: node.messages.topics("channel") + node.messages.topics("shard-channel"),
     message_patterns: node.messages.topics("pattern"),

@@ -1,9 +1,10 @@
 /** SYNC, PSYNC and REPLCONF: how a redis-server becomes a replica of the cluster, and `redis-cli --rdb` gets a file. */
 
 import { SINCE } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
 import type { CommandSpec } from "../../commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
+import { failureText, NOT_AN_INTEGER, SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { SEE_REPLICAS } from "../../commands/shared/differences.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { RedisReplica, type ReplicaWishes } from "../replicas/redis-replica.ts";
@@ -90,8 +91,13 @@ function syncSpec(name: string, arity: number, syntax: string): CommandSpec<Requ
     refusedInMulti: () => NOT_IN_MULTI,
     run(request) {
       const refusal = refusalOf(request);
-      if (refusal === null) attach(request);
-      else request.refuse(refusal);
+      if (refusal !== null) return request.refuse(refusal);
+      try {
+        attach(request);
+      } catch (error) {
+        if (!(error instanceof CremaError)) throw error;
+        request.refuse(failureText(error));
+      }
     },
   });
 }
@@ -110,15 +116,20 @@ function refusalOf({ client }: Request): string | null {
 
 function attach(request: Request): void {
   const { client } = request;
-  const { admin, settings, logger } = client.services;
+  const { admin, settings, logger, replicationStreams } = client.services;
+  const isPartial = request.spec.name === "psync";
+  // PSYNC names the first byte that it lacks, counted from 1.
+  const next = isPartial ? parseInteger(request.arg(2)) : null;
   client.replica = new RedisReplica({
     connection: client.connection,
     admin,
+    streams: replicationStreams,
     settings: settings.replicas,
     logger,
     wishes: { ...client.replicaWishes },
     request: {
-      isPartial: request.spec.name === "psync",
+      isPartial,
+      previous: next === null ? null : { id: request.arg(1), offset: Number(next) - 1 },
       accept() {
         // It would take answers for commands.
         client.replyMode = "off";

@@ -1,16 +1,14 @@
 /**
- * A client that follows the cluster as a replica follows Redis: it gets a file with all keys, and then commands. Where anything
- * is amiss its connection is closed; then it comes again, and begins anew.
+ * A client that follows the cluster as a replica follows Redis: it gets a file with all keys, and then commands. After a break it
+ * continues its stream if that is still possible. Where anything else is amiss its connection is closed, and it begins anew.
  */
-import { randomBytes } from "node:crypto";
 import { CremaError } from "../../base/errors.ts";
 import { failureText } from "../../commands/replies/error-text.ts";
 import type { AdminApi } from "../../contracts/admin-api.ts";
-import type { Feed } from "../../contracts/feed.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 import type { Logger } from "../logger.ts";
-import { CommandStream } from "./command-stream.ts";
 import type { ReplicaSettings } from "./replica-settings.ts";
+import { type ReplicationStream, type ReplicationStreams, randomName, type StreamSink } from "./replication-stream.ts";
 
 /** Of a file whose length has to be told first, and which is therefore gathered in memory. */
 export const GATHERED_BYTES_MAX = 64 * 1024 * 1024;
@@ -43,6 +41,8 @@ export interface ReplicaConnection {
 export interface ReplicaRequest {
   /** PSYNC: it is told so before the file, and acknowledges what it gets. */
   readonly isPartial: boolean;
+  /** Of PSYNC: the stream that the replica had, and how many of its bytes. */
+  readonly previous: { readonly id: string; readonly offset: number } | null;
   /** Exactly one of both is called, unless the client leaves first. */
   accept(): void;
   refuse(text: string): void;
@@ -51,6 +51,7 @@ export interface ReplicaRequest {
 export interface ReplicaParts {
   readonly connection: ReplicaConnection;
   readonly admin: Pick<AdminApi, "openFeed">;
+  readonly streams: ReplicationStreams;
   readonly settings: ReplicaSettings;
   readonly logger: Logger;
   readonly wishes: ReplicaWishes;
@@ -65,21 +66,38 @@ export class RedisReplica {
   /** When it last showed that it reads, in monotonic milliseconds. */
   heardAtMs = performance.now();
   readonly #parts: ReplicaParts;
-  readonly #feed: Feed;
-  readonly #timer = setInterval(() => this.#look(), LOOK_EVERY_MS);
+  readonly #stream: ReplicationStream;
+  readonly #sink: StreamSink;
+  readonly #timer: NodeJS.Timeout;
   #looksSincePing = 0;
 
+  /** Throws `CremaError` if the node cannot feed another replica. */
   constructor(parts: ReplicaParts) {
+    const { connection, admin, streams, settings, wishes, request } = parts;
     this.#parts = parts;
-    const { wantsFileOnly, wantsNoKeys } = parts.wishes;
-    const content = wantsNoKeys ? "effects" : wantsFileOnly ? "keys" : "both";
-    this.#feed = parts.admin.openFeed({ content, onFailed: (error) => this.#fail(error) });
-    this.#sendFile().catch((error: Error) => this.#fail(error));
+    this.#sink = {
+      write: (text) => connection.write(text),
+      drained: () => connection.drained(),
+      fail: (error) => this.#fail(error),
+    };
+    const content = wishes.wantsNoKeys ? "effects" : wishes.wantsFileOnly ? "keys" : "both";
+    const { id = "", offset = 0 } = request.previous ?? {};
+    const previous = content === "both" ? streams.find(id) : undefined;
+    if (previous?.canResume(offset) === true) {
+      this.#stream = previous;
+      this.#continue(offset);
+    } else {
+      if (previous?.isDetached === true) previous.close();
+      this.#stream = streams.open(admin, content, this.#sink, settings);
+      this.#sendFile().catch((error: Error) => this.#fail(error));
+    }
+    this.#timer = setInterval(() => this.#look(), LOOK_EVERY_MS);
   }
 
   acknowledged(offset: number): void {
     this.offset = Math.max(this.offset, offset);
     this.heardAtMs = performance.now();
+    this.#stream.acknowledge(offset);
     if (this.state === "loading") this.#follow();
   }
 
@@ -87,7 +105,17 @@ export class RedisReplica {
   close(): void {
     this.state = "closed";
     clearInterval(this.#timer);
-    this.#feed.close();
+    this.#stream.detach(this.#sink, this.#parts.request.isPartial);
+  }
+
+  #continue(offset: number): void {
+    const { connection, request, logger } = this.#parts;
+    this.state = "online";
+    this.offset = offset;
+    logger.info({ address: connection.remoteAddress }, "a Redis replica continues without a full sync");
+    connection.write(`+CONTINUE ${this.#stream.id}\r\n`);
+    request.accept();
+    this.#stream.resume(this.#sink, offset);
   }
 
   get #isClosed(): boolean {
@@ -112,7 +140,7 @@ export class RedisReplica {
   async #sendMarked(): Promise<void> {
     const { connection } = this.#parts;
     const mark = randomName();
-    for await (const piece of this.#feed.file()) {
+    for await (const piece of this.#stream.feed.file()) {
       if (this.state === "asked") this.#accept(`$EOF:${mark}\r\n`);
       connection.write(piece);
       await connection.drained();
@@ -124,7 +152,7 @@ export class RedisReplica {
   async #sendGathered(): Promise<void> {
     const pieces: string[] = [];
     let bytes = 0;
-    for await (const piece of this.#feed.file()) {
+    for await (const piece of this.#stream.feed.file()) {
       pieces.push(piece);
       bytes += piece.length;
       this.heardAtMs = performance.now();
@@ -140,34 +168,23 @@ export class RedisReplica {
     const { connection, request, logger } = this.#parts;
     this.state = "file";
     logger.info({ address: connection.remoteAddress }, "starting a full sync of a Redis replica");
-    // No two of them get the same stream, so none can go on where another one stopped.
-    connection.write(request.isPartial ? `+FULLRESYNC ${randomName()} 0\r\n${head}` : head);
+    connection.write(request.isPartial ? `+FULLRESYNC ${this.#stream.id} 0\r\n${head}` : head);
     request.accept();
   }
 
   #follow(): void {
     this.state = "online";
-    const stream = new CommandStream(this.#parts.settings);
-    for (const effects of this.#feed.effects())
-      this.#pass(effects, stream.source()).catch((error: Error) => this.#fail(error));
-  }
-
-  async #pass(effects: AsyncIterable<Uint8Array>, commandsOf: (bytes: Uint8Array) => string): Promise<void> {
-    const { connection } = this.#parts;
-    for await (const bytes of effects) {
-      connection.write(commandsOf(bytes));
-      await connection.drained();
-    }
+    this.#stream.flow();
   }
 
   #look(): void {
-    const { connection, request, settings } = this.#parts;
+    const { request, settings } = this.#parts;
     const isAwaited = this.state === "file" || (this.state === "online" && request.isPartial);
     if (isAwaited && performance.now() - this.heardAtMs > SILENT_MS_MAX) {
       this.#fail(new Error(`the replica sent nothing for ${SILENT_MS_MAX / 1_000} s`));
     } else if (this.state === "online" && ++this.#looksSincePing >= settings.pingSeconds) {
       this.#looksSincePing = 0;
-      connection.write(PING);
+      this.#stream.send(PING);
     }
   }
 
@@ -178,14 +195,9 @@ export class RedisReplica {
     this.close();
     logger.warn(
       { address: connection.remoteAddress, reason: error.message },
-      "a Redis replica must resynchronize",
+      this.#stream.feed.isOpen ? "closed the connection of a Redis replica" : "a Redis replica must resynchronize",
     );
     if (state !== "asked") connection.destroy();
     else request.refuse(error instanceof CremaError ? failureText(error) : `ERR ${error.message}`);
   }
-}
-
-/** Forty characters, as both the mark and the name of a stream have. */
-function randomName(): string {
-  return randomBytes(20).toString("hex");
 }

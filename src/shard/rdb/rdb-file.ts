@@ -3,7 +3,7 @@
  * libraries and keys in any order, and an end marker with a checksum. Values are encoded as in a DUMP payload.
  */
 import { databaseOf, keyOf } from "../../base/databases.ts";
-import type { SnapshotEntry } from "../snapshot/snapshot-record.ts";
+import type { StoredValue } from "../../store/value-table.ts";
 import type { ShardSnapshotSource } from "../snapshot/snapshot-source.ts";
 import { kindText, valuePieces } from "./dump-payload.ts";
 import { libraryText } from "./libraries-dump.ts";
@@ -28,30 +28,44 @@ export interface DumpSetting {
 
 /** What the file has of one shard, in pieces that take little time each and may be empty. `snapshot` tells collections whole. */
 export function* shardPieces(snapshot: ShardSnapshotSource, setting: DumpSetting): Generator<string, void> {
-  let database = -1;
+  const keys = new RdbKeys();
   for (let chunk = snapshot.next(PIECE_BYTES); chunk !== null; chunk = snapshot.next(PIECE_BYTES)) {
-    let text = "";
     for (const record of chunk.records) {
-      if (record.type === "library" && setting.tellsLibraries) text += libraryText(record.source);
+      if (record.type === "library" && setting.tellsLibraries) yield keys.take() + libraryText(record.source);
       if (record.type !== "entry") continue;
-      if (databaseOf(record.key) !== database) {
-        database = databaseOf(record.key);
-        text += IN_DATABASE + lengthText(database);
-      }
-      text += keyText(record, setting);
-      for (const piece of valuePieces(record.value)) {
-        text += piece;
-        if (piece !== "" && text.length < PIECE_BYTES) continue;
-        yield text;
-        text = "";
-      }
+      const { key, value, expiresAtMs, momentMs } = record;
+      yield* keys.add(key, value, expiresAtMs === null ? null : (momentMs ?? setting.wallMsOf(expiresAtMs)));
     }
-    yield text;
+    yield keys.take();
   }
 }
 
-/** A key whose time is over is told, too: the effects of commands that come later may count on it. */
-function keyText({ key, value, expiresAtMs, momentMs }: SnapshotEntry, { wallMsOf }: DumpSetting): string {
-  const expiry = expiresAtMs === null ? "" : EXPIRES_AT + bytesOfNumber(momentMs ?? wallMsOf(expiresAtMs), 8);
-  return expiry + kindText(value) + stringText(keyOf(key));
+/** Encodes consecutive keys of a file. */
+export class RdbKeys {
+  #database = -1;
+  #text = "";
+
+  /**
+   * Yields the text so far whenever it is long, or a large value has taken some time. A key whose time is over belongs in the file,
+   * too: later commands may count on it. `expiresAtMs`: since 1970.
+   */
+  *add(name: string, value: StoredValue, expiresAtMs: number | null): Generator<string, void> {
+    if (databaseOf(name) !== this.#database) {
+      this.#database = databaseOf(name);
+      this.#text += IN_DATABASE + lengthText(this.#database);
+    }
+    if (expiresAtMs !== null) this.#text += EXPIRES_AT + bytesOfNumber(expiresAtMs, 8);
+    this.#text += kindText(value) + stringText(keyOf(name));
+    for (const piece of valuePieces(value)) {
+      this.#text += piece;
+      if (piece === "" || this.#text.length >= PIECE_BYTES) yield this.take();
+    }
+  }
+
+  /** The text that was not yielded yet. */
+  take(): string {
+    const text = this.#text;
+    this.#text = "";
+    return text;
+  }
 }

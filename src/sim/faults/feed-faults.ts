@@ -3,6 +3,7 @@
  * its file and of the effects must have each number once, and none without all that were acknowledged before it.
  */
 
+import { CremaError } from "../../base/errors.ts";
 import type { Feed } from "../../contracts/feed.ts";
 import { stringText } from "../../shard/rdb/rdb-encoding.ts";
 import { RdbReader } from "../../shard/rdb/rdb-reader.ts";
@@ -38,7 +39,8 @@ export class FeedBooks {
 
   async play(life: FleetLife, appends: number): Promise<void> {
     const { router, feeds } = life.node;
-    const key = `fed${++this.replicas}`;
+    const replica = ++this.replicas;
+    const key = `fed${replica}`;
     const acknowledged: number[] = [];
     let feed: Feed | null = null;
     for (let number = 1; number <= appends; number++) {
@@ -48,7 +50,10 @@ export class FeedBooks {
       // Else the node has no shards to ask.
       else if (length === "refused") break;
       if (number !== EARLY_APPENDS) continue;
-      feed = feeds.open({ content: "both", onFailed: () => {} });
+      const options = { content: "both", onFailed: () => {} } as const;
+      // The first replicas get the feed of a cluster that is not upgraded yet.
+      feed = openFeed(() => (replica <= REPLICAS_MAX / 2 ? feeds.openAtLeaders(options) : feeds.open(options)));
+      if (feed === null) break;
       void this.#follow(feed, key, acknowledged);
     }
     feed?.close();
@@ -76,6 +81,16 @@ export class FeedBooks {
       check(number);
     };
     for (const effects of feed.effects()) void pass(effects, new RespRequestParser(take));
+  }
+}
+
+/** null if the node has enough of them, or is closing. */
+function openFeed(open: () => Feed): Feed | null {
+  try {
+    return open();
+  } catch (error) {
+    if (error instanceof CremaError) return null;
+    throw error;
   }
 }
 

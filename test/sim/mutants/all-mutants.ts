@@ -2,6 +2,7 @@
  * Every mutant there is. A new one is added to the list of its module.
  */
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
+import { CHANGE_MUTANTS } from "./change-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
 import { COLLECTION_MUTANTS } from "./collection-mutants.ts";
 import { COMPUTED_MUTANTS } from "./computed-mutants.ts";
@@ -33,5 +34,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...NODE_MUTANTS,
   ...DATA_MUTANTS,
   ...COMPUTED_MUTANTS,
+  ...CHANGE_MUTANTS,
   ...FOUND_BUGS,
 ]);

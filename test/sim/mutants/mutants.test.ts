@@ -31,6 +31,7 @@ const OTHER_FINDERS = [
   "impatient-calls",
   "pipelines",
   "feeds",
+  "changes",
   "eventual-copies",
   "eventual-once",
   "eventual-refusals",

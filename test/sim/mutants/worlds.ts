@@ -183,6 +183,18 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["feeds", "stream-reset", "stream-stall", "isolation", "pause", "heavy-tail"],
     },
   },
+  /** Consumers of the change stream come and go during transactions, while answers are late and leaders change. */
+  changes: {
+    patience: 1,
+    options: {
+      ...SMALL,
+      nodes: 3,
+      shards: 4,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["changes", "heavy-tail", "stream-stall", "pause"],
+    },
+  },
   /** Programs share locks while nodes evict, clocks are wrong, links break and processes stand still. */
   locks: {
     patience: 3,

@@ -1,0 +1,80 @@
+/** What `changes()` returns: the batches of one consumer as plain data. */
+import type { AbortSignalLike } from "../../base/abort-signal.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { ChangeBatch, ChangeFeed, ChangeOptions, ReadRights } from "../../contracts/change-feed.ts";
+import type { ChangeStream } from "../stream/change-stream.ts";
+import type { Changes } from "../stream/changes.ts";
+import { formatPosition } from "../stream/position.ts";
+import { type RecordFilter, recordFilter } from "../stream/record-filter.ts";
+import { resolveChangeOptions } from "./change-options.ts";
+import { plainChanges } from "./plain-change.ts";
+
+const DONE = Object.freeze({ done: true, value: undefined });
+
+export class ChangeReader implements ChangeFeed {
+  readonly started: Promise<void>;
+  readonly #stream: ChangeStream;
+  readonly #filter: RecordFilter | null;
+  readonly #signal: AbortSignalLike | undefined;
+  readonly #onAbort = (): void =>
+    this.#stream.close(new CremaError("CREMA_ABORTED", "the change feed was aborted"));
+  #isReading = false;
+  #isEnded = false;
+
+  /** Throws for invalid options, and as `Changes.open` does. `rights`: null if everything may be read. */
+  constructor(changes: Changes, options: ChangeOptions = {}, rights: ReadRights | null = null) {
+    this.#stream = changes.open(resolveChangeOptions(options));
+    this.#filter = recordFilter(null, rights);
+    this.#signal = options.signal;
+    const ignore = (): void => {};
+    this.started = this.#stream.opened.then(ignore, ignore);
+    if (options.signal?.aborted === true) this.#onAbort();
+    else options.signal?.addEventListener("abort", this.#onAbort);
+  }
+
+  get lagMs(): number {
+    return this.#stream.lagMs;
+  }
+
+  async next(): Promise<IteratorResult<ChangeBatch>> {
+    if (this.#isEnded) return DONE;
+    if (this.#isReading) throw new TypeError("a change feed allows only one reader at a time");
+    this.#isReading = true;
+    try {
+      const batch = await this.#stream.next();
+      if (batch === null) return await this.return();
+      const { events, position, asOfMs } = batch;
+      const value: ChangeBatch = {
+        changes: plainChanges(events, this.#filter),
+        position: formatPosition(position),
+        consistent: position.isConsistent,
+        asOfMs: asOfMs === 0 ? null : Math.floor(asOfMs),
+      };
+      return { done: false, value };
+    } catch (error) {
+      this.close();
+      throw error;
+    } finally {
+      this.#isReading = false;
+    }
+  }
+
+  async return(): Promise<IteratorResult<ChangeBatch>> {
+    this.close();
+    return DONE;
+  }
+
+  close(): void {
+    this.#isEnded = true;
+    this.#signal?.removeEventListener("abort", this.#onAbort);
+    this.#stream.close();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+}

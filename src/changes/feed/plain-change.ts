@@ -1,0 +1,152 @@
+/** Turns the events of the change stream into plain data, without losing a byte. */
+import { Buffer, isUtf8 } from "node:buffer";
+import { unreachable } from "../../base/assert.ts";
+import { databaseOf, keyOf } from "../../base/databases.ts";
+import type { Change, ChangeValue, DataChange } from "../../contracts/change-feed.ts";
+import type { ChangeRecord, RedisFormRecord } from "../../shard/changes/change-record.ts";
+import { scoreText } from "../../store/collections/score-text.ts";
+import { idText } from "../../store/collections/stream-id.ts";
+import type { StoredValue } from "../../store/value-table.ts";
+import { listKind, sortedSetKind } from "../../store/values/all-values.ts";
+import { type RecordFilter, SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
+import type { CommitEvent, StreamEvent } from "../stream/stream-batch.ts";
+
+type DataRecord = Exclude<ChangeRecord, RedisFormRecord>;
+type Convert = (binary: string) => string;
+
+export function plainChanges(events: readonly StreamEvent[], filter: RecordFilter | null): Change[] {
+  const changes: Change[] = [];
+  for (const event of events) {
+    if (event.type === "commit" || event.type === "snapshot") {
+      const records = filter?.(event.records) ?? event.records;
+      const last = records.findLast(isShown);
+      const commit = event.type === "commit" ? event : null;
+      for (const record of records)
+        if (isShown(record)) changes.push(plainChange(record, commit, commit !== null && record === last));
+    } else if (event.type === "snapshot-end") changes.push({ op: event.type, shard: event.shard });
+    else changes.push({ op: event.type, shard: event.shard, reason: event.reason });
+  }
+  return changes;
+}
+
+function isShown(record: ChangeRecord): record is DataRecord {
+  return record.type !== "redis" && (record.type !== "libraries" || record.shard === SHARD_WITH_LIBRARIES);
+}
+
+/** Whether {@link asText} has met bytes that are not UTF-8. */
+let isBinary = false;
+
+function plainChange(record: DataRecord, commit: CommitEvent | null, last: boolean): DataChange {
+  isBinary = false;
+  const change = convert(record, commit, last, asText);
+  return isBinary ? { ...convert(record, commit, last, asBase64), encoding: "base64" } : change;
+}
+
+function asText(binary: string): string {
+  if (Buffer.byteLength(binary) === binary.length) return binary;
+  const bytes = Buffer.from(binary, "latin1");
+  isBinary ||= !isUtf8(bytes);
+  return bytes.toString("utf8");
+}
+
+function asBase64(binary: string): string {
+  return Buffer.from(binary, "latin1").toString("base64");
+}
+
+function convert(record: DataRecord, commit: CommitEvent | null, last: boolean, text: Convert): DataChange {
+  const { shard, sequence } = record;
+  const timeMs = commit?.timeMs ?? null;
+  const transaction = commit?.transaction ?? null;
+  if (record.type === "clear")
+    return { op: "clear", database: record.database, shard, sequence, timeMs, transaction, last };
+  if (record.type === "libraries")
+    return { op: "libraries", sources: record.sources.map(text), shard, sequence, timeMs, transaction, last };
+  const database = databaseOf(record.key);
+  const key = text(database === 0 ? record.key : keyOf(record.key));
+  if (record.type === "delete")
+    return { op: "delete", database, key, reason: record.reason, shard, sequence, timeMs, transaction, last };
+  if (record.type === "more")
+    return {
+      op: "more",
+      database,
+      key,
+      ...plainValue(record.value, text),
+      shard,
+      sequence,
+      timeMs,
+      transaction,
+      last,
+    };
+  const { version } = record;
+  const expiresAtMs = record.expiresAtMs === 0 ? null : record.expiresAtMs;
+  switch (record.type) {
+    case "set": {
+      // Spreading would take most of the time of the commonest change.
+      const { type, value } = plainValue(record.value, text);
+      return {
+        op: "set",
+        database,
+        key,
+        type,
+        value,
+        version,
+        expiresAtMs,
+        shard,
+        sequence,
+        timeMs,
+        transaction,
+        last,
+      } as DataChange;
+    }
+    case "command": {
+      const commands = record.commands.map((args) => args.map(text));
+      return {
+        op: "command",
+        database,
+        key,
+        commands,
+        version,
+        expiresAtMs,
+        shard,
+        sequence,
+        timeMs,
+        transaction,
+        last,
+      };
+    }
+    case "expire":
+      return {
+        op: "expire",
+        database,
+        key,
+        version,
+        expiresAtMs,
+        shard,
+        sequence,
+        timeMs,
+        transaction,
+        last,
+      };
+    default:
+      return unreachable(record);
+  }
+}
+
+function plainValue(value: StoredValue, text: Convert): ChangeValue {
+  if (typeof value === "string") return { type: "string", value: text(value) };
+  if (listKind.is(value)) return { type: "list", value: [...value.inPieces()].flat().map(text) };
+  if (sortedSetKind.is(value)) {
+    const members: [string, string][] = [];
+    value.visit(0, value.size, (name, score) => members.push([text(name), scoreText(score)]));
+    return { type: "zset", value: members };
+  }
+  if ("entries" in value) {
+    const entries: [string, string[]][] = [];
+    value.entries.ascend("", ({ key, fields }) => entries.push([idText(key), fields.map(text)]) > 0);
+    return { type: "stream", value: entries };
+  }
+  const flat = [...value.inPieces()].flat().map(text);
+  if (value.shape.width === 1) return { type: "set", value: flat };
+  const pair = (_: unknown, at: number) => [flat[2 * at] as string, flat[2 * at + 1] as string] as const;
+  return { type: "hash", value: Array.from({ length: flat.length / 2 }, pair) };
+}

@@ -1,0 +1,54 @@
+/** Who may receive the TCP export, and what. Every omission refuses. */
+import { createHash, timingSafeEqual } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { DEFAULT_USER, type User } from "../access/user.ts";
+import type { Users } from "../access/users.ts";
+import { changeRefusal, readRightsOf } from "../server/change-rights.ts";
+import { wrongPasswordDelayMs } from "../server/sign-in.ts";
+import { binaryFromText } from "../wire/binary-text.ts";
+import { type Credentials, ExportRefused, type Grant } from "./export-connection.ts";
+
+export class ExportAccess {
+  readonly #users: Users;
+  readonly #token: string;
+  readonly #tokenUser: string;
+
+  /** `token` and `tokenUser` are empty if they are not set. */
+  constructor(users: Users, token: string, tokenUser: string) {
+    this.#users = users;
+    this.#token = token;
+    this.#tokenUser = tokenUser;
+  }
+
+  /** For the collector, and for a subscriber with the token. */
+  configured(): Grant {
+    if (this.#tokenUser === "") return { rights: null, check: () => {} };
+    const user = this.#users.find(binaryFromText(this.#tokenUser));
+    if (user === undefined) throw new ExportRefused("NOT_ALLOWED", `user ${this.#tokenUser} of --changes-user does not exist`);
+    return this.#grantOf(user);
+  }
+
+  async admit({ user: name = DEFAULT_USER, password = "", token }: Credentials): Promise<Grant> {
+    if (typeof token === "string" && this.#token !== "" && timingSafeEqual(digest(token), digest(this.#token))) return this.configured();
+    const isWellFormed = token === undefined && typeof name === "string" && typeof password === "string";
+    const user = isWellFormed ? this.#users.authenticate(binaryFromText(name), binaryFromText(password)) : null;
+    // With a token set, a user who needs no password must not be a way around it.
+    if (user !== null && !(user.isOpen && this.#token !== "")) return this.#grantOf(user);
+    await sleep(wrongPasswordDelayMs(0));
+    throw new ExportRefused("NOT_AUTHENTICATED", "authentication failed: send the token, or a user and password");
+  }
+
+  #grantOf(user: User): Grant {
+    return {
+      rights: readRightsOf(user),
+      check: (slowsWriters) => {
+        const refusal = changeRefusal(this.#users, user, slowsWriters);
+        if (refusal !== null) throw new ExportRefused("NOT_ALLOWED", refusal);
+      },
+    };
+  }
+}
+
+function digest(text: string): Buffer {
+  return createHash("sha256").update(text).digest();
+}

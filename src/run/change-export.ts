@@ -1,0 +1,48 @@
+/** Opens the TCP export of the change stream, in the modes that the options ask for. */
+import { readFile } from "node:fs/promises";
+import type { Users } from "../access/users.ts";
+import type { Address } from "../base/address.ts";
+import type { CloseStack } from "../base/close-stack.ts";
+import { collectorOf } from "../config/export-options.ts";
+import type { NodeOptions } from "../config/options.ts";
+import type { AdminApi } from "../contracts/admin-api.ts";
+import { ExportAccess } from "../export/export-access.ts";
+import { ExportListener } from "../export/export-listener.ts";
+import { ExportPusher, type PusherDeps } from "../export/export-pusher.ts";
+import type { RequestLog } from "../node/logging/request-log.ts";
+import { lineLogger } from "../server/logger.ts";
+import { CertificateFiles } from "./certificate-files.ts";
+import type { NodeLog } from "./node-log.ts";
+
+export interface ChangeExportDeps {
+  readonly options: NodeOptions;
+  readonly admin: AdminApi;
+  readonly users: Users;
+  readonly requests: RequestLog;
+  readonly lock: PusherDeps["lock"];
+  readonly log: NodeLog;
+  readonly resources: CloseStack;
+}
+
+/** Resolves with the address for subscribers; null if there is none. */
+export async function openChangeExport(deps: ChangeExportDeps): Promise<Address | null> {
+  const { options, admin, users, requests, lock, log, resources } = deps;
+  const { host, changesPort: port, changesToken: token, changesTlsCert: cert, changesTlsKey: key, changesTlsCa: ca } = options;
+  const shared = { admin, access: new ExportAccess(users, token, options.changesUser), logger: lineLogger(log) };
+  const certificate = resources.add(await CertificateFiles.open({ cert, key, ca }, log));
+  const collector = collectorOf(options.changesTo);
+  if (collector !== null) {
+    const tlsOptions = async () => ({
+      ...(certificate && { cert: certificate.current.cert, key: certificate.current.key }),
+      ...(ca === null ? {} : { ca: await readFile(ca) }),
+    });
+    resources.add(new ExportPusher({ ...shared, collector, token, lock, tlsOptions }));
+  }
+  if (port === null) return null;
+  const onRefused = (describe: () => string): void => requests.notLetIn(describe);
+  const listener = resources.add(new ExportListener({ ...shared, onRefused }, certificate?.current ?? null));
+  certificate?.onChange(() => listener.renewCertificate(certificate.current));
+  const address = await listener.listen({ host, port });
+  log("info", `the change stream is exported on port ${address.port}`);
+  return address;
+}

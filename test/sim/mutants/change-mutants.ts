@@ -1,0 +1,45 @@
+/** Bugs of the change stream. */
+import type { Mutant } from "./mutant.ts";
+
+function mutant(name: string, what: string, file: string, find: string, replace: string): Mutant {
+  const edits = [{ file: `src/changes/stream/${file}`, find, replace }];
+  return { name, what, edits, world: "changes", caughtBy: ["changes"] };
+}
+
+export const CHANGE_MUTANTS: readonly Mutant[] = Object.freeze([
+  mutant(
+    "commit-without-its-parts",
+    "A commit is delivered before the parts on other shards have arrived: a consumer sees half of a transaction.",
+    "merger.ts",
+    "if (this.#queueOf(shard).passedRound > open.round) return true;",
+    "if (this.#queueOf(shard).passedRound > open.round || open.commit !== null) return true;",
+  ),
+  mutant(
+    "position-forgets-early-parts",
+    "A position does not list the parts that came with their commits: a consumer that resumes applies them twice.",
+    "shard-queue.ts",
+    "transactions: [...this.early]",
+    "transactions: []",
+  ),
+  mutant(
+    "backlog-hides-a-gap",
+    "A position that has left the backlog continues with the oldest frame that is left: changes are missed without notice.",
+    "change-log.ts",
+    'if (sequence < this.base.sequence) return "compacted";',
+    'if (sequence < this.base.sequence) return "held";',
+  ),
+  mutant(
+    "consistent-after-snapshots",
+    "A copy counts as consistent once it has caught up after its snapshots, although transactions may still be split.",
+    "cuts.ts",
+    '        this.#enter("settling");\n',
+    '        this.#enter("settling");\n        this.#phase = "consistent";\n',
+  ),
+  mutant(
+    "cut-from-an-old-round",
+    "A cut is taken from the round that has already begun: it lacks writes that were acknowledged before it was requested.",
+    "stream-intake.ts",
+    "const id = this.merger.round + 1;",
+    "const id = this.merger.round;",
+  ),
+]);

@@ -30,11 +30,22 @@ export type { Address } from "./base/address.ts";
 export { CremaError, type CremaErrorCode } from "./base/errors.ts";
 export type { WatchChange } from "./changes/watch-feed.ts";
 export type { Watch, WatchOptions } from "./changes/watch-reader.ts";
-export type { Change, ChangeBatch, ChangedKey, ChangedKeyState, ChangeFeed, ChangeOptions, ChangeOrigin, ChangeValue, DataChange, ShardNotice } from "./contracts/change-feed.ts";
 export type { GivenClientOptions } from "./client/client-options.ts";
 export type { RejoinedEvent } from "./client/rejoining-client.ts";
 export type { SeedProvider, SeedRequest } from "./cluster/seeds/seed-provider.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
+export type {
+  Change,
+  ChangeBatch,
+  ChangedKey,
+  ChangedKeyState,
+  ChangeFeed,
+  ChangeOptions,
+  ChangeOrigin,
+  ChangeValue,
+  DataChange,
+  ShardNotice,
+} from "./contracts/change-feed.ts";
 export type { CremaCache } from "./crema-cache.ts";
 export { CremaClient } from "./crema-client.ts";
 export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";

@@ -96,6 +96,11 @@ export class CremaNode extends CremaCache {
     return this.#running.servers.httpAddress;
   }
 
+  /** The address of `changesPort`, or null if it is closed. */
+  get changesAddress(): Address | null {
+    return this.#running.servers.changesAddress;
+  }
+
   /**
    * Delivers `message` at most once to every subscriber of `channel` in the cluster, including Redis clients. Messages
    * are not stored. Returns the number of subscribers that this node knows of.

@@ -35,7 +35,6 @@ export { parseFsync } from "./base/fsync-policy.ts";
 export type { ClusterId, NodeId, ShardId } from "./base/ids.ts";
 export type { WatchChange } from "./changes/watch-feed.ts";
 export type { Watch, WatchOptions } from "./changes/watch-reader.ts";
-export type { Change, ChangeBatch, ChangedKey, ChangedKeyState, ChangeFeed, ChangeOptions, ChangeOrigin, ChangeValue, DataChange, ShardNotice } from "./contracts/change-feed.ts";
 export type {
   GroupMove,
   MovePhase,
@@ -59,6 +58,18 @@ export {
 } from "./config/options.ts";
 export type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
+export type {
+  Change,
+  ChangeBatch,
+  ChangedKey,
+  ChangedKeyState,
+  ChangeFeed,
+  ChangeOptions,
+  ChangeOrigin,
+  ChangeValue,
+  DataChange,
+  ShardNotice,
+} from "./contracts/change-feed.ts";
 export type { NodeEvent } from "./contracts/node-events.ts";
 export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
 export type { ClusterUser, ConfigValue, SettingsChange, UserDeletion } from "./contracts/settings-api.ts";

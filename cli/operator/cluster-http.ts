@@ -244,7 +244,8 @@ export class ClusterHttp {
   async *changes(query: URLSearchParams, signal: AbortSignal): AsyncGenerator<ChangeBatch> {
     const path = `/changes?${query}`;
     const response = await this.#apis.stream({ method: "GET", path, timeoutMs: STATUS_TIMEOUT_MS, signal });
-    if (response.statusCode !== 200) accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
+    if (response.statusCode !== 200)
+      accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
     const { address } = this;
     response.setTimeout(STALL_MS, () => response.destroy());
     try {

@@ -20,7 +20,6 @@ export const CREMA_RIGHTS: readonly Right[] = Object.freeze([
   /** Orders a leave, a recovery, an upgrade, a rebalancing. */
   { name: "crema|manage", categories: ADMINISTRATION },
   { name: "crema|backup", categories: ADMINISTRATION },
-  { name: "crema|changes", categories: ADMINISTRATION },
   { name: "crema|restore", categories: ADMINISTRATION },
 ]);
 

@@ -50,7 +50,7 @@ export class User {
 
   /**
    * Whether `command` may be run, in any case. `subcommand`: what follows it in the request; needed for commands that are families, like CONFIG,
-   * and for the rights `crema|status`, `crema|manage`, `crema|backup`, `crema|changes` and `crema|restore`.
+   * and for the rights `crema|status`, `crema|manage`, `crema|backup` and `crema|restore`.
    */
   mayRun(command: string, subcommand?: string): boolean {
     return this.isUnrestricted || this.#commands.allows(command, subcommand);

@@ -1,10 +1,10 @@
 /** The options of the change stream's TCP export. They are part of the table in `option-table.ts`. */
 import { type Address, parseAddress } from "../base/address.ts";
-import { file, optionalPort, text } from "./option-kinds.ts";
+import { doorPort, file, text } from "./option-kinds.ts";
 
 export const EXPORT_OPTIONS = Object.freeze({
   /** Port on which subscribers get the change stream: 0 = any free port, null = disabled. */
-  changesPort: optionalPort({
+  changesPort: doorPort({
     flag: "changes-port",
     group: "listening",
     meaning: "port for subscribers of the change stream; 0 = any free port",
@@ -60,7 +60,8 @@ export function collectorOf(url: string): Collector | null {
   if (url === "") return null;
   const [, scheme, rest = ""] = /^(tcp|tls):\/\/(.+:\d+)$/.exec(url) ?? [];
   const address = parseAddress(rest, 0);
-  if (address === null || address.port === 0) throw new TypeError("option changesTo must be tcp://host:port or tls://host:port");
+  if (address === null || address.port === 0)
+    throw new TypeError("option changesTo must be tcp://host:port or tls://host:port");
   return { ...address, usesTls: scheme === "tls" };
 }
 
@@ -74,7 +75,8 @@ export function checkExportOptions(options: {
 }): void {
   const { changesPort, changesTlsCert: cert, changesTlsKey: key, changesTlsCa: ca } = options;
   const collector = collectorOf(options.changesTo);
-  if ((cert === null) !== (key === null)) throw new TypeError("options changesTlsCert and changesTlsKey must be set together");
+  if ((cert === null) !== (key === null))
+    throw new TypeError("options changesTlsCert and changesTlsKey must be set together");
   if (changesPort !== null && ca !== null && cert === null)
     throw new TypeError("option changesTlsCa needs changesTlsCert: certificates of subscribers require TLS");
   if (changesPort === null && (cert ?? ca) !== null && collector?.usesTls !== true)

@@ -5,6 +5,7 @@
  */
 import { SHARDS_MAX } from "../base/ids.ts";
 import { IDLE_MS_MAX, REPLICATION_FACTOR_MAX, SLOW_REQUESTS_KEPT_MAX } from "../base/limits.ts";
+import { EXPORT_OPTIONS } from "./export-options.ts";
 import {
   address,
   addresses,
@@ -224,6 +225,7 @@ export const NODE_OPTIONS = Object.freeze({
     group: "security",
     meaning: "require Redis client certificates signed by these CAs",
   }),
+  ...EXPORT_OPTIONS,
 
   /** Number of shards, fixed when the cluster is founded. */
   shards: integer(16, [1, SHARDS_MAX], {

@@ -10,6 +10,7 @@ import {
   parseAddress,
 } from "../base/address.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
+import { checkExportOptions } from "./export-options.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
 import { CUSTOM_PREFIX, isProviderSeed } from "./seed-source.ts";
@@ -80,6 +81,7 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
     throw new TypeError("options respTlsCert and respTlsKey must be set together");
   if (options.respTlsCa !== null && options.respTlsCert === null)
     throw new TypeError("option respTlsCa needs respTlsCert: client certificates require TLS");
+  checkExportOptions(options);
   return Object.freeze(options);
 }
 

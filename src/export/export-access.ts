@@ -1,41 +1,57 @@
-/** Who may receive the TCP export, and what. Every omission refuses. */
+/** Who may receive the TCP export, and what. */
 import { createHash, timingSafeEqual } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_USER, type User } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
-import { changeRefusal, readRightsOf } from "../server/change-rights.ts";
+import { readRightsOf } from "../changes/stream/read-rights.ts";
+import { changeRefusal } from "../server/change-rights.ts";
 import { wrongPasswordDelayMs } from "../server/sign-in.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { type Credentials, ExportRefused, type Grant } from "./export-connection.ts";
 
 export class ExportAccess {
   readonly #users: Users;
+  readonly #usersKnown: Promise<void>;
   readonly #token: string;
   readonly #tokenUser: string;
 
   /** `token` and `tokenUser` are empty if they are not set. */
-  constructor(users: Users, token: string, tokenUser: string) {
+  constructor(users: Users, usersKnown: Promise<void>, token: string, tokenUser: string) {
+    this.#usersKnown = usersKnown;
     this.#users = users;
     this.#token = token;
     this.#tokenUser = tokenUser;
   }
 
   /** For the collector, and for a subscriber with the token. */
-  configured(): Grant {
+  async configured(): Promise<Grant> {
+    await this.#usersKnown;
     if (this.#tokenUser === "") return { rights: null, check: () => {} };
     const user = this.#users.find(binaryFromText(this.#tokenUser));
-    if (user === undefined) throw new ExportRefused("NOT_ALLOWED", `user ${this.#tokenUser} of --changes-user does not exist`);
+    if (user === undefined)
+      throw new ExportRefused("NOT_ALLOWED", `user ${this.#tokenUser} of --changes-user does not exist`);
     return this.#grantOf(user);
   }
 
   async admit({ user: name = DEFAULT_USER, password = "", token }: Credentials): Promise<Grant> {
-    if (typeof token === "string" && this.#token !== "" && timingSafeEqual(digest(token), digest(this.#token))) return this.configured();
+    if (
+      typeof token === "string" &&
+      this.#token !== "" &&
+      timingSafeEqual(digest(token), digest(this.#token))
+    )
+      return this.configured();
+    await this.#usersKnown;
     const isWellFormed = token === undefined && typeof name === "string" && typeof password === "string";
-    const user = isWellFormed ? this.#users.authenticate(binaryFromText(name), binaryFromText(password)) : null;
+    const user = isWellFormed
+      ? this.#users.authenticate(binaryFromText(name), binaryFromText(password))
+      : null;
     // With a token set, a user who needs no password must not be a way around it.
     if (user !== null && !(user.isOpen && this.#token !== "")) return this.#grantOf(user);
     await sleep(wrongPasswordDelayMs(0));
-    throw new ExportRefused("NOT_AUTHENTICATED", "authentication failed: send the token, or a user and password");
+    throw new ExportRefused(
+      "NOT_AUTHENTICATED",
+      "authentication failed: send the token, or a user and password",
+    );
   }
 
   #grantOf(user: User): Grant {

@@ -61,9 +61,16 @@ export async function serveExport(socket: Socket, deps: ConnectionDeps): Promise
   socket.once("close", () => closed.abort());
   socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
   try {
-    const { user, password, token, compression = "none", ...options } = await readRequest(socket, closed.signal);
+    const {
+      user,
+      password,
+      token,
+      compression = "none",
+      ...options
+    } = await readRequest(socket, closed.signal);
     const grant = await deps.admit({ user, password, token });
-    if (compression !== "none" && compression !== "lz4") throw new ExportRefused("BAD_REQUEST", "compression must be 'none' or 'lz4'");
+    if (compression !== "none" && compression !== "lz4")
+      throw new ExportRefused("BAD_REQUEST", "compression must be 'none' or 'lz4'");
     const slowsWriters = options.slowWriters === true;
     grant.check(slowsWriters);
     const feed = open(deps, { ...options, signal: closed.signal }, grant);
@@ -71,7 +78,8 @@ export async function serveExport(socket: Socket, deps: ConnectionDeps): Promise
     for await (const batch of feed) {
       grant.check(slowsWriters);
       const frame = jsonFrame(batch);
-      if (!socket.write(compression === "lz4" ? compressFrame(frame) : frame)) await drained(socket, closed.signal, slowsWriters);
+      if (!socket.write(compression === "lz4" ? compressFrame(frame) : frame))
+        await drained(socket, closed.signal, slowsWriters);
     }
   } catch (error) {
     if (!socket.destroyed) failure ??= refuse(socket, error as Error);
@@ -92,7 +100,9 @@ function open(deps: ConnectionDeps, options: ChangeOptions, { rights }: Grant): 
   try {
     return deps.openChanges(options, rights);
   } catch (error) {
-    throw error instanceof TypeError || error instanceof RangeError ? new ExportRefused("BAD_REQUEST", error.message) : error;
+    throw error instanceof TypeError || error instanceof RangeError
+      ? new ExportRefused("BAD_REQUEST", error.message)
+      : error;
   }
 }
 
@@ -114,7 +124,10 @@ function readRequest(socket: Socket, signal: AbortSignal): Promise<Record<string
       if (bytes > REQUEST_BYTES_MAX) finish(`the request exceeds ${REQUEST_BYTES_MAX} bytes`);
       else if (end >= 0) finish(null);
     };
-    const timer = setTimeout(() => finish(`no request came within ${REQUEST_MS_MAX / 1_000} s`), REQUEST_MS_MAX);
+    const timer = setTimeout(
+      () => finish(`no request came within ${REQUEST_MS_MAX / 1_000} s`),
+      REQUEST_MS_MAX,
+    );
     signal.addEventListener("abort", () => finish("the connection closed"));
     socket.on("data", onData);
   }).then(parseRequest);
@@ -127,12 +140,14 @@ function parseRequest(line: Buffer): Record<string, unknown> {
   } catch {
     // The parser's message could quote a password.
   }
-  if (typeof request === "object" && request !== null && !Array.isArray(request)) return request as Record<string, unknown>;
+  if (typeof request === "object" && request !== null && !Array.isArray(request))
+    return request as Record<string, unknown>;
   throw new ExportRefused("BAD_REQUEST", "the request must be one line with a JSON object");
 }
 
 async function drained(socket: Socket, signal: AbortSignal, waitsForever: boolean): Promise<void> {
-  const cutOff = (): void => void socket.destroy(new Error(`the receiver read too little for ${STALL_MS_MAX / 1_000} s`));
+  const cutOff = (): void =>
+    void socket.destroy(new Error(`the receiver read too little for ${STALL_MS_MAX / 1_000} s`));
   const timer = waitsForever ? undefined : setTimeout(cutOff, STALL_MS_MAX);
   try {
     await once(socket, "drain", { signal });
@@ -143,7 +158,9 @@ async function drained(socket: Socket, signal: AbortSignal, waitsForever: boolea
 
 function refuse(socket: Socket, error: Error): Error {
   const isKnown = error instanceof ExportRefused || error instanceof CremaError;
-  const { code, message } = isKnown ? error : { code: "CREMA_INTERNAL", message: "internal error; see the node's log" };
+  const { code, message } = isKnown
+    ? error
+    : { code: "CREMA_INTERNAL", message: "internal error; see the node's log" };
   socket.end(jsonFrame({ error: { code, message } }));
   setTimeout(() => socket.destroy(), FAREWELL_MS).unref();
   return error;

@@ -30,7 +30,8 @@ export class ExportListener {
   constructor(deps: ListenerDeps, certificate: TlsCertificate | null) {
     this.#deps = deps;
     const accept = (socket: Socket): void => void this.#serve(socket);
-    const failed = (address: string, reason: string): void => deps.onRefused(() => `subscriber ${address}: ${reason}`);
+    const failed = (address: string, reason: string): void =>
+      deps.onRefused(() => `subscriber ${address}: ${reason}`);
     this.#tls = certificate && new TlsListener(certificate, { accept, failed }, {});
     this.#server = this.#tls?.server ?? createServer(accept);
     this.#server.maxConnections = CONNECTIONS_MAX;

@@ -25,7 +25,10 @@ export interface PusherDeps {
   /** Called for each connection, so that renewed files are used. */
   tlsOptions(): Promise<SecureContextOptions>;
   /** Waits for a cluster-wide lock. Its `signal` aborts when it is lost. */
-  lock(name: string, signal: AbortSignal): Promise<{ readonly signal: AbortSignal; release(): Promise<unknown> }>;
+  lock(
+    name: string,
+    signal: AbortSignal,
+  ): Promise<{ readonly signal: AbortSignal; release(): Promise<unknown> }>;
 }
 
 export class ExportPusher {
@@ -49,7 +52,8 @@ export class ExportPusher {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       // Before the node has joined, there is no lock to ask for.
-      if (this.#deps.admin.clusterId !== null) await this.#takeTurn(signal).catch((error: Error) => this.#report(error));
+      if (this.#deps.admin.clusterId !== null)
+        await this.#takeTurn(signal).catch((error: Error) => this.#report(error));
       await sleep(this.#retryMs, undefined, { signal }).catch(() => {});
     }
   }
@@ -70,7 +74,7 @@ export class ExportPusher {
     const cut = (): void => void socket.destroy(new Error("this node has lost the lock"));
     const ended = serveExport(socket, {
       openChanges: (options, rights) => admin.openChanges(options, rights),
-      admit: async () => access.configured(),
+      admit: () => access.configured(),
       onStarted: () => {
         this.#retryMs = RETRY_MS.min;
         this.#reported = "";
@@ -78,7 +82,9 @@ export class ExportPusher {
       },
     });
     signal.addEventListener("abort", cut);
-    socket.write(jsonFrame({ hello: { cluster: admin.clusterId, node: admin.nodeId, token: token || null } }));
+    socket.write(
+      jsonFrame({ hello: { cluster: admin.clusterId, node: admin.nodeId, token: token || null } }),
+    );
     return ended.finally(() => signal.removeEventListener("abort", cut));
   }
 
@@ -104,6 +110,9 @@ export class ExportPusher {
     this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS.max);
     if (this.#closing.signal.aborted || reason === this.#reported) return;
     this.#reported = reason;
-    this.#deps.logger.warn({ collector: formatAddress(this.#deps.collector), reason }, "cannot push the change stream; retrying");
+    this.#deps.logger.warn(
+      { collector: formatAddress(this.#deps.collector), reason },
+      "cannot push the change stream; retrying",
+    );
   }
 }

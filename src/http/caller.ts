@@ -3,8 +3,9 @@
  */
 import { DEFAULT_USER, type User } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
+import { readRightsOf } from "../changes/stream/read-rights.ts";
 import type { ReadRights } from "../contracts/change-feed.ts";
-import { changeRefusal, readRightsOf } from "../server/change-rights.ts";
+import { changeRefusal } from "../server/change-rights.ts";
 import { HttpFailure } from "./http-failure.ts";
 import { lackingRule, type RouteRight } from "./route-right.ts";
 

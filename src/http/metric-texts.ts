@@ -34,13 +34,16 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     watches_open: "Open watches of this node's clients.",
   },
   "Change stream": {
-    changes_consumers: "Consumers of the change stream that read from this node, including exports and Redis replicas.",
-    changes_backlog_bytes: "Memory of the recent changes that this node keeps for consumers, up to --change-backlog.",
+    changes_consumers:
+      "Consumers of the change stream that read from this node, including exports and Redis replicas.",
+    changes_backlog_bytes:
+      "Memory of the recent changes that this node keeps for consumers, up to --change-backlog.",
     changes_sent_bytes_total: "Bytes of changes and snapshots that this node sent to consumers.",
     changes_snapshots_total: "Snapshots of a shard that this node began for consumers.",
     changes_misses_total:
       "Reads from a position that was no longer in this node's backlog. If no other replica has it, the consumer gets a snapshot, a gap or an error.",
-    changes_slowed_shards: "Shards led by this node whose writes wait for a consumer that asked to slow the writers.",
+    changes_slowed_shards:
+      "Shards led by this node whose writes wait for a consumer that asked to slow the writers.",
   },
   "Node and cluster": {
     ready: "1 while this node can serve every shard, as reported by /readyz, otherwise 0.",

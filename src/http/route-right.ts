@@ -15,9 +15,10 @@ export type RouteRight = "nothing" | OneRight | readonly OneRight[];
 
 type OneRight = CremaRight | SettingsRight | CommandRight;
 type SettingsRight = "acl|list" | "acl|setuser" | "acl|deluser" | "config|get" | "config|set";
-type CremaRight = "crema|status" | "crema|manage" | "crema|backup" | "crema|changes" | "crema|restore";
+type CremaRight = "crema|status" | "crema|manage" | "crema|backup" | "crema|restore";
 type CommandRight =
   | "scan"
+  | "sync"
   | "get"
   | "set"
   | "del"

@@ -417,7 +417,8 @@ class RemoteAnswer implements AttemptSink, Answer {
     const isUnknown = why === "quarantined" && this.#channel.terms.protocol < SINCE.skippedEntries;
     this.failure = isUnknown ? "busy" : why;
     // Its lane sends a write again after `not-leader`, too.
-    if (why === "out-of-order" && this.#channel.terms.protocol < SINCE.batchedRequests) this.failure = "not-leader";
+    if (why === "out-of-order" && this.#channel.terms.protocol < SINCE.batchedRequests)
+      this.failure = "not-leader";
     if (!this.isRead && (why === "not-leader" || why === "unknown" || why === "out-of-order"))
       this.#forwarding.fences.fence(this.#channel, this.shard, this.#round);
     this.span?.ended(why);

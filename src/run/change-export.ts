@@ -18,6 +18,8 @@ export interface ChangeExportDeps {
   readonly options: NodeOptions;
   readonly admin: AdminApi;
   readonly users: Users;
+  /** Resolves when `users` holds those of the cluster. */
+  readonly usersKnown: Promise<void>;
   readonly requests: RequestLog;
   readonly lock: PusherDeps["lock"];
   readonly log: NodeLog;
@@ -26,9 +28,20 @@ export interface ChangeExportDeps {
 
 /** Resolves with the address for subscribers; null if there is none. */
 export async function openChangeExport(deps: ChangeExportDeps): Promise<Address | null> {
-  const { options, admin, users, requests, lock, log, resources } = deps;
-  const { host, changesPort: port, changesToken: token, changesTlsCert: cert, changesTlsKey: key, changesTlsCa: ca } = options;
-  const shared = { admin, access: new ExportAccess(users, token, options.changesUser), logger: lineLogger(log) };
+  const { options, admin, users, usersKnown, requests, lock, log, resources } = deps;
+  const {
+    host,
+    changesPort: port,
+    changesToken: token,
+    changesTlsCert: cert,
+    changesTlsKey: key,
+    changesTlsCa: ca,
+  } = options;
+  const shared = {
+    admin,
+    access: new ExportAccess(users, usersKnown, token, options.changesUser),
+    logger: lineLogger(log),
+  };
   const certificate = resources.add(await CertificateFiles.open({ cert, key, ca }, log));
   const collector = collectorOf(options.changesTo);
   if (collector !== null) {

@@ -2,6 +2,7 @@
  * A node that runs on this machine, through all its lives, with its doors: what `CremaNode` asks.
  */
 
+import { Lock } from "../api/locks/lock.ts";
 import { type Address, formatAddress } from "../base/address.ts";
 import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
@@ -44,6 +45,8 @@ import { openWorld, type World, type WorldHooks } from "./world.ts";
 /** `leave` by command waits this long. */
 const REMOTE_LEAVE_TIMEOUT_MS = 60_000;
 const JOIN_TIMEOUT_MS = 30_000;
+/** Another node takes over the export to a collector this long after its node has died. */
+const EXPORT_LOCK_MS = 5_000;
 
 export interface RunningNodeHooks extends WorldHooks {
   /** Gives up waiting for a cluster. */
@@ -298,6 +301,7 @@ export class RunningNode {
       keyspaces: this.keyspaces,
       durable: groups.durable,
       settings: this.settings,
+      lock: (name, signal) => Lock.acquire(this.node, name, "exclusive", { ttlMs: EXPORT_LOCK_MS, signal }),
     });
     this.#advertisePorts(node);
   }

@@ -19,6 +19,7 @@ import { lineLogger } from "../server/logger.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { RespServer } from "../server/resp-server.ts";
 import { CertificateFiles } from "./certificate-files.ts";
+import type { ChangeExportDeps } from "./change-export.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
 import { processFacts } from "./process-facts.ts";
@@ -37,6 +38,7 @@ export interface ServersDeps {
   readonly keyspaces: KeyspaceApi;
   readonly durable: boolean;
   readonly settings: Pick<ClusterSettings, "attach" | "known">;
+  readonly lock: ChangeExportDeps["lock"];
 }
 
 export class Servers {
@@ -44,6 +46,8 @@ export class Servers {
   #http: HttpServer | null = null;
   /** Authenticates `CremaClient` programs on the cluster port; null: the node has no server certificate. */
   logins: ClientLogins | null = null;
+  /** Where subscribers of the change stream connect; null: nowhere. */
+  changesAddress: Address | null = null;
   /** All but the Redis server, which closes earlier: before the node does. */
   readonly #resources = new CloseStack();
 
@@ -69,10 +73,12 @@ export class Servers {
     keyspaces,
     durable,
     settings,
+    lock,
   }: ServersDeps): Promise<void> {
     const { host, respPort, httpPort, requestTimeoutMs, slowRequestMs, slowRequestsKept } = options;
     const { clock, connections, turns, log, serverCertificate } = world;
-    if (respPort === null && httpPort === null && serverCertificate === null) return;
+    const exportsChanges = options.changesPort !== null || options.changesTo !== "";
+    if (respPort === null && httpPort === null && serverCertificate === null && !exportsChanges) return;
     const { Access } = await import("./access.ts");
     const access = this.#resources.add(await Access.open(options, world));
     const requests = this.#resources.add(new RequestLog(clock, (line) => log("warn", line)));
@@ -141,6 +147,18 @@ export class Servers {
         }),
       });
       this.#resources.add(this.#http);
+    }
+    if (exportsChanges) {
+      const { openChangeExport } = await import("./change-export.ts");
+      const resources = this.#resources;
+      this.changesAddress = await openChangeExport({
+        ...shared,
+        options,
+        users: access.users,
+        lock,
+        log,
+        resources,
+      });
     }
   }
 

@@ -19,10 +19,10 @@ import type { Logger } from "./logger.ts";
 import type { MessageTexts } from "./messages/message-texts.ts";
 import type { PushLimits } from "./messages/push-line.ts";
 import type { Monitors } from "./monitors.ts";
+import type { ReplicationStreams } from "./replicas/replication-stream.ts";
 import type { RespStats } from "./resp-stats.ts";
 import type { ServerSettings } from "./server-settings.ts";
 import type { SlowLog } from "./slow-log.ts";
-import type { ReplicationStreams } from "./replicas/replication-stream.ts";
 import type { TrackingTable } from "./tracking/tracking-table.ts";
 
 /** What Redis calls itself at the level of behaviour offered here: client libraries choose features by it. */

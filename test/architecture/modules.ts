@@ -69,11 +69,12 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      shard store raft swim placement crdt base`,
   ),
   run: system(
-    `http server client node changes routing replica contracts discovery config net disk cluster eventual pubsub host
+    `export http server client node api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
      scheduler ports access commands/command-table.ts wire placement base`,
   ),
+  export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
   http: system(
-    `server node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
+    `server changes/stream/read-rights.ts node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
      net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} placement/shard-map.ts base`,
     "node:* prom-client",
   ),

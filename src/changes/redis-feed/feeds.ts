@@ -7,10 +7,10 @@ import { BARRIER_TIMEOUT_MS } from "../../replica/read-barrier.ts";
 import type { Background } from "../../scheduler/background.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
-import { ClusterFeed } from "./cluster-feed.ts";
 import type { Changes } from "../stream/changes.ts";
-import { StreamFeed } from "./stream-feed.ts";
+import { ClusterFeed } from "./cluster-feed.ts";
 import { FEEDS_MAX, type FeedingNode, type FeedQuestion, FeedServer, readQuestion } from "./feed-server.ts";
+import { StreamFeed } from "./stream-feed.ts";
 
 const METHOD_FEED = "node.feed";
 const CALL = Object.freeze({ timeoutMs: 2 * BARRIER_TIMEOUT_MS, needs: SINCE.feeds });
@@ -36,7 +36,9 @@ export class Feeds {
     if (options.content === "keys" || !this.#changes.isAvailable) return this.openAtLeaders(options);
     const open = this.#streamFeeds.filter(({ isOpen }) => isOpen);
     if (open.length >= FEEDS_MAX)
-      throw new CremaError("CREMA_BUSY", `node ${this.#node.nodeId} already feeds ${FEEDS_MAX} replicas`, { retryable: true });
+      throw new CremaError("CREMA_BUSY", `node ${this.#node.nodeId} already feeds ${FEEDS_MAX} replicas`, {
+        retryable: true,
+      });
     const feed = new StreamFeed(this.#changes, this.#node.clock, options);
     this.#streamFeeds = [...open, feed];
     return feed;

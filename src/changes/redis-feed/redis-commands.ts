@@ -1,6 +1,7 @@
 /** What a Redis replica is sent for a commit of the change stream. */
-import { CremaError } from "../../base/errors.ts";
+
 import { databaseOf } from "../../base/databases.ts";
+import { CremaError } from "../../base/errors.ts";
 import type { ChangeRecord, ClearRecord } from "../../shard/changes/change-record.ts";
 import { type Effect, onKey } from "../../shard/effects/effect.ts";
 import { dumpOfLibraries } from "../../shard/rdb/libraries-dump.ts";
@@ -8,7 +9,10 @@ import { CLEARED_KEYS_MAX } from "../stream/change-recorder.ts";
 import { SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 
 /** Groups of commands that belong together. Throws `CREMA_WATCH_LAGGED` if Redis cannot repeat a record. */
-export function redisCommandsOf(records: readonly ChangeRecord[], isOnlyShard: boolean): readonly (readonly Effect[])[] {
+export function redisCommandsOf(
+  records: readonly ChangeRecord[],
+  isOnlyShard: boolean,
+): readonly (readonly Effect[])[] {
   const effects: Effect[] = [];
   for (let at = 0; at < records.length; at++) {
     const record = records[at] as ChangeRecord;
@@ -27,11 +31,18 @@ function effectsOf(record: ChangeRecord, isOnlyShard: boolean): readonly Effect[
       return record.commands.map((args) => ({ database: databaseOf(record.key), args }));
     case "set": {
       const { key, value, expiresAtMs } = record;
-      if (typeof value !== "string") return [{ ...onKey("RESTORE", key, `${expiresAtMs}`, "REPLACE", "ABSTTL"), dumped: value }];
-      return [expiresAtMs === 0 ? onKey("SET", key, value) : onKey("SET", key, value, "PXAT", `${expiresAtMs}`)];
+      if (typeof value !== "string")
+        return [{ ...onKey("RESTORE", key, `${expiresAtMs}`, "REPLACE", "ABSTTL"), dumped: value }];
+      return [
+        expiresAtMs === 0 ? onKey("SET", key, value) : onKey("SET", key, value, "PXAT", `${expiresAtMs}`),
+      ];
     }
     case "expire":
-      return [record.expiresAtMs === 0 ? onKey("PERSIST", record.key) : onKey("PEXPIREAT", record.key, `${record.expiresAtMs}`)];
+      return [
+        record.expiresAtMs === 0
+          ? onKey("PERSIST", record.key)
+          : onKey("PEXPIREAT", record.key, `${record.expiresAtMs}`),
+      ];
     case "delete":
       return [onKey("DEL", record.key)];
     case "clear":

@@ -39,7 +39,11 @@ export class StreamFeed implements Feed {
   #loadedShards = 0;
 
   constructor(changes: Changes, clock: Clock, options: FeedOptions) {
-    this.#stream = changes.open({ from: options.content === "effects" ? "now" : "snapshot", onGap: "fail", bytesMax: BATCH_BYTES_MAX });
+    this.#stream = changes.open({
+      from: options.content === "effects" ? "now" : "snapshot",
+      onGap: "fail",
+      bytesMax: BATCH_BYTES_MAX,
+    });
     this.#clock = clock;
     this.#options = options;
   }
@@ -61,7 +65,8 @@ export class StreamFeed implements Feed {
             text = "";
             await this.#nextTurn();
           }
-        if (this.#backlog.bytes > BACKLOG_BYTES_MAX) throw lagged(`the change backlog exceeded ${BACKLOG_BYTES_MAX} bytes`);
+        if (this.#backlog.bytes > BACKLOG_BYTES_MAX)
+          throw lagged(`the change backlog exceeded ${BACKLOG_BYTES_MAX} bytes`);
       }
       text += RDB_EOF;
       checksum.add(text);
@@ -84,7 +89,8 @@ export class StreamFeed implements Feed {
     try {
       while (this.isOpen) {
         if (this.#backlog.isEmpty) {
-          for (const event of (await this.#stream.next())?.events ?? []) if (event.type === "commit") this.#queue(event.records);
+          for (const event of (await this.#stream.next())?.events ?? [])
+            if (event.type === "commit") this.#queue(event.records);
         } else await this.#nextTurn();
         const text = this.#backlog.read(READ_BYTES_MAX);
         if (text !== "" && this.isOpen) yield bytesFromBinary(text);
@@ -104,13 +110,17 @@ export class StreamFeed implements Feed {
       yield* this.#endCollection(event.shard);
       yield this.#keys.take();
       this.#loadedShards++;
-    } else if (this.#collections.has(event.shard)) throw lagged(`the snapshot of shard ${event.shard} was interrupted`);
+    } else if (this.#collections.has(event.shard))
+      throw lagged(`the snapshot of shard ${event.shard} was interrupted`);
     else this.#collections.set(event.shard, null);
   }
 
   *#addRecord(record: ChangeRecord): Generator<string, void> {
     if (record.type === "more") {
-      collectionKindOf(record.value).join(this.#collections.get(record.shard)?.value as Collection, record.value);
+      collectionKindOf(record.value).join(
+        this.#collections.get(record.shard)?.value as Collection,
+        record.value,
+      );
     } else if (record.type === "libraries" && record.shard === SHARD_WITH_LIBRARIES) {
       yield this.#keys.take() + record.sources.map(libraryText).join("");
     } else if (record.type === "set") {

@@ -63,6 +63,12 @@ export type ShardResponse = { readonly shard: ShardId } & (
 
 type Fields = Readonly<Record<string, unknown>>;
 
+/** Whether `request` can make writers wait. */
+export function slowsWriters(request: ChangeRequest): boolean {
+  if (request.type === "barrier") return request.holds !== null;
+  return (request.type === "read" || request.type === "begin-snapshot") && request.slowsWriters;
+}
+
 /** Throws `WireError` if `params` are not a request. */
 export function readRequest(params: unknown): ChangeRequest {
   if (!isFields(params) || !isString(params.consumer, 128) || !isRequestBody(params))

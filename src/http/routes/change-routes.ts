@@ -48,7 +48,7 @@ export function changeRoutes({ admin, changeFeeds, logger }: HttpServices): read
     });
     return null;
   };
-  return [{ method: "GET", path: "/changes", right: "crema|changes", streams: true, run }];
+  return [{ method: "GET", path: "/changes", right: "sync", streams: true, run }];
 }
 
 /** Values that have the wrong type are passed on, and refused with the other invalid options. */

@@ -1,7 +1,7 @@
 /** The change stream for a client with a user login. */
-import { keyOf } from "../../base/databases.ts";
 import type { ChangeServer } from "../../changes/stream/change-server.ts";
-import { type ChangeRequest, readRequest } from "../../changes/stream/protocol.ts";
+import { type ChangeRequest, readRequest, slowsWriters } from "../../changes/stream/protocol.ts";
+import { readRightsOf } from "../../changes/stream/read-rights.ts";
 import type { Login, UserRights } from "../../transport/logins.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import { type Denial, MALFORMED, needsCommand, needsPrefix } from "./request-rights.ts";
@@ -20,7 +20,7 @@ export function denialOfChanges(user: UserRights, params: unknown): Denial {
   const denials = [
     needsCommand(user, "sync"),
     ...prefixes.map((prefix) => needsPrefix(user, "sync", prefix, "read")),
-    request.type === "read" && request.slowsWriters ? needsCommand(user, "crema|manage") : null,
+    slowsWriters(request) ? needsCommand(user, "crema|manage") : null,
   ];
   return denials.find((denial) => denial !== null) ?? null;
 }
@@ -31,11 +31,5 @@ export function answerUser(
   request: ChangeRequest,
   { id, user }: Login,
 ): Promise<unknown> {
-  return server.answer(
-    { ...request, consumer: `login ${id} ${request.consumer}` },
-    {
-      mayReadKey: (name) => user.mayUse(keyOf(name), "read"),
-      mayReadLibraries: user.mayRun("function", "list"),
-    },
-  );
+  return server.answer({ ...request, consumer: `login ${id} ${request.consumer}` }, readRightsOf(user));
 }

@@ -8,7 +8,12 @@ import type { AdminApi } from "../../contracts/admin-api.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 import type { Logger } from "../logger.ts";
 import type { ReplicaSettings } from "./replica-settings.ts";
-import { type ReplicationStream, type ReplicationStreams, randomName, type StreamSink } from "./replication-stream.ts";
+import {
+  type ReplicationStream,
+  type ReplicationStreams,
+  randomName,
+  type StreamSink,
+} from "./replication-stream.ts";
 
 /** Of a file whose length has to be told first, and which is therefore gathered in memory. */
 export const GATHERED_BYTES_MAX = 64 * 1024 * 1024;
@@ -195,7 +200,9 @@ export class RedisReplica {
     this.close();
     logger.warn(
       { address: connection.remoteAddress, reason: error.message },
-      this.#stream.feed.isOpen ? "closed the connection of a Redis replica" : "a Redis replica must resynchronize",
+      this.#stream.feed.isOpen
+        ? "closed the connection of a Redis replica"
+        : "a Redis replica must resynchronize",
     );
     if (state !== "asked") connection.destroy();
     else request.refuse(error instanceof CremaError ? failureText(error) : `ERR ${error.message}`);

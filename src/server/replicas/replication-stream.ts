@@ -39,7 +39,12 @@ export class ReplicationStream {
   #waiting: (() => void)[] = [];
   #expiry: NodeJS.Timeout | null = null;
 
-  constructor(open: (onFailed: (error: Error) => void) => Feed, sink: StreamSink, settings: ReplicaSettings, onClosed: () => void) {
+  constructor(
+    open: (onFailed: (error: Error) => void) => Feed,
+    sink: StreamSink,
+    settings: ReplicaSettings,
+    onClosed: () => void,
+  ) {
     this.feed = open((error) => this.#fail(error));
     this.#sink = sink;
     this.#settings = settings;
@@ -54,7 +59,8 @@ export class ReplicationStream {
   flow(): void {
     this.#isFlowing = true;
     const commands = new CommandStream(this.#settings);
-    for (const effects of this.feed.effects()) this.#pass(effects, commands.source()).catch((error: Error) => this.#fail(error));
+    for (const effects of this.feed.effects())
+      this.#pass(effects, commands.source()).catch((error: Error) => this.#fail(error));
   }
 
   send(text: string): void {
@@ -78,7 +84,12 @@ export class ReplicationStream {
 
   /** Whether a replica that has `offset` bytes can continue. */
   canResume(offset: number): boolean {
-    return this.#isFlowing && this.feed.isOpen && offset <= this.#offset && offset >= this.#offset - this.#tailBytes;
+    return (
+      this.#isFlowing &&
+      this.feed.isOpen &&
+      offset <= this.#offset &&
+      offset >= this.#offset - this.#tailBytes
+    );
   }
 
   /** Sends `sink` everything after `offset`. A former connection, whose break may not have been noticed, is failed. */
@@ -135,10 +146,18 @@ export class ReplicationStream {
 export class ReplicationStreams {
   readonly #byId = new Map<string, ReplicationStream>();
 
-  open(admin: Pick<AdminApi, "openFeed">, content: FeedContent, sink: StreamSink, settings: ReplicaSettings): ReplicationStream {
-    for (const stream of this.#byId.values()) if (this.#byId.size >= STREAMS_MAX && stream.isDetached) stream.close();
+  open(
+    admin: Pick<AdminApi, "openFeed">,
+    content: FeedContent,
+    sink: StreamSink,
+    settings: ReplicaSettings,
+  ): ReplicationStream {
+    for (const stream of this.#byId.values())
+      if (this.#byId.size >= STREAMS_MAX && stream.isDetached) stream.close();
     const open = (onFailed: (error: Error) => void): Feed => admin.openFeed({ content, onFailed });
-    const stream: ReplicationStream = new ReplicationStream(open, sink, settings, () => this.#byId.delete(stream.id));
+    const stream: ReplicationStream = new ReplicationStream(open, sink, settings, () =>
+      this.#byId.delete(stream.id),
+    );
     this.#byId.set(stream.id, stream);
     return stream;
   }

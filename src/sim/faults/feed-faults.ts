@@ -52,7 +52,9 @@ export class FeedBooks {
       if (number !== EARLY_APPENDS) continue;
       const options = { content: "both", onFailed: () => {} } as const;
       // The first replicas get the feed of a cluster that is not upgraded yet.
-      feed = openFeed(() => (replica <= REPLICAS_MAX / 2 ? feeds.openAtLeaders(options) : feeds.open(options)));
+      feed = openFeed(() =>
+        replica <= REPLICAS_MAX / 2 ? feeds.openAtLeaders(options) : feeds.open(options),
+      );
       if (feed === null) break;
       void this.#follow(feed, key, acknowledged);
     }

@@ -68,6 +68,7 @@ export const ROWS: readonly Row[] = [
   ]),
   // What encryption between nodes takes.
   ...setAndGet(" with a secret", "crema-secret", "without one", "crema"),
+  ...followed(),
   ...localReads(),
   ...direct(),
   ...byRedisBenchmark(),
@@ -241,6 +242,16 @@ function transactions(): readonly Row[] {
       "with-batch",
     ),
   ];
+}
+
+/** What the change stream costs the writers. The floor is 0.8. */
+function followed(): readonly Row[] {
+  return [1, 16].map((pipeline) => ({
+    name: `SET with one subscriber of the change stream, ${shapeText(64, pipeline)}, against none`,
+    figure: "rate",
+    ours: side("crema-followed", resp("SET", 64, pipeline)),
+    peer: side("crema", resp("SET", 64, pipeline)),
+  }));
 }
 
 function messages(): readonly Row[] {

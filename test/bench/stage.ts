@@ -9,6 +9,7 @@ import type { Cluster, ClusterKind } from "./clusters/cluster.ts";
 import { startCrema } from "./clusters/crema.ts";
 import { startEmbedded, startLocal } from "./clusters/embedded.ts";
 import { startEtcd } from "./clusters/etcd.ts";
+import { withSubscriber } from "./clusters/followed.ts";
 import { startRedis } from "./clusters/redis.ts";
 import { DEFAULT_DATA } from "./job.ts";
 import { type Programs, pathOf } from "./programs.ts";
@@ -118,6 +119,8 @@ export class Stage {
           profileDirectory,
           flags: secretFlags(directory),
         });
+      case "crema-followed":
+        return startCrema({ ...SHAPE, dataDirectory: null, profileDirectory }).then(withSubscriber);
       case "etcd":
         return startEtcd(pathOf(etcd), directory);
       case "redis":

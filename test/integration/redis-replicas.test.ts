@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../../src/base/random.ts";
 import { FEEDS_MAX } from "../../src/changes/redis-feed/feed-server.ts";
 import { crc64 } from "../../src/shard/rdb/crc64.ts";
+import { requestText } from "../../src/wire/resp/request-text.ts";
 import { amount } from "../support/amount.ts";
 import { DATABASES, drawCommands } from "./drawn-commands.ts";
 import { testFolder } from "./durability/backup-process.ts";
@@ -169,7 +170,7 @@ function isMoment(args: readonly string[], at: number): boolean {
 }
 
 it.skipIf(!hasRedis)(
-  "redis-server follows three nodes from the middle of their writes, and again after one died (skipped where it is not installed)",
+  "redis-server follows three nodes from the middle of their writes, and needs no full sync after one died (skipped where it is not installed)",
   async () => {
     const cluster = new TestCluster();
     const [first, second, third] = await cluster.start(3, { shards: "4" });
@@ -199,9 +200,12 @@ it.skipIf(!hasRedis)(
       async () => (await clientAt(port).function("LIST")).length === 0,
     );
     await third.kill();
+    await source.call("CLIENT", "KILL", "TYPE", "replica");
     await writeAtRandom(ports, 99, 200);
     await expectEqualSoon(first.respPort, port);
 
+    expect(log.match(/Full resync from master/g)).toHaveLength(1);
+    expect(log).toContain("Successful partial resynchronization");
     expect(log).not.toContain("CRITICAL");
     expect(await source.info("replication")).toContain(`slave0:ip=127.0.0.1,port=${port},state=online`);
   },
@@ -235,6 +239,32 @@ it("a file with a mark is whole, and commands follow only when the replica says 
   await waitUntil("it is closed", 5_000, () => replica.isClosed);
 });
 
+it("PSYNC continues at any byte that was not acknowledged, and otherwise starts again", async () => {
+  const [port] = await portsOf(1, 2);
+  const client = clientAt(port);
+  const first = new TestReplica(port, "PSYNC ? -1");
+  await first.untilFile();
+  const id = first.received.split(" ")[1];
+  await client.set("one", "1");
+  const bytes = (await first.upTo("one")).map(requestText).join("").length;
+
+  const second = new TestReplica(port, `PSYNC ${id} ${bytes - 2}`);
+  await waitUntil("the first connection is closed", 5_000, () => first.isClosed);
+  await client.set("two", "2");
+  const expected = `+CONTINUE ${id}\r\n1\r\n${requestText(["SET", "two", "2"])}`;
+  await waitUntil("the rest arrives", 5_000, () => second.received === expected);
+
+  second.send(`REPLCONF ACK ${bytes}`);
+  await waitUntil("it counts", 5_000, async () =>
+    (await client.info("replication")).includes(`offset=${bytes},`),
+  );
+  for (const request of [`PSYNC ${id} 1`, `PSYNC ${id} 100000`, `PSYNC ${"0".repeat(40)} 1`]) {
+    const other = new TestReplica(port, request);
+    await other.untilFile();
+    expect(other.received).toMatch(/^\+FULLRESYNC /);
+  }
+});
+
 it("who wants changes only gets an empty file", async () => {
   const [port] = await portsOf(1, 4);
   const client = clientAt(port);
@@ -259,7 +289,6 @@ it("a replica is closed where it would miss something, and writes go on", async 
     );
   };
 
-  await closing(() => client.call("DEBUG", "RELOAD"));
   await closing(async () => {
     await client.mset(Array.from({ length: 10_001 }, (_, at) => [`{a}${at}`, "v"]).flat());
     await client.flushall();
@@ -267,6 +296,7 @@ it("a replica is closed where it would miss something, and writes go on", async 
   await closing(async (replica) => {
     replica.socket.pause();
     for (let written = 0; written < 100; written++) await client.set("k", "x".repeat(2 ** 20));
+    replica.socket.resume();
   });
 }, 60_000);
 

@@ -4,7 +4,6 @@ import { unreachable } from "../../base/assert.ts";
 import { databaseOf, keyOf } from "../../base/databases.ts";
 import type { Change, ChangeValue, DataChange } from "../../contracts/change-feed.ts";
 import type { ChangeRecord, RedisFormRecord } from "../../shard/changes/change-record.ts";
-import { scoreText } from "../../store/collections/score-text.ts";
 import { idText } from "../../store/collections/stream-id.ts";
 import type { StoredValue } from "../../store/value-table.ts";
 import { listKind, sortedSetKind } from "../../store/values/all-values.ts";
@@ -137,7 +136,7 @@ function plainValue(value: StoredValue, text: Convert): ChangeValue {
   if (listKind.is(value)) return { type: "list", value: [...value.inPieces()].flat().map(text) };
   if (sortedSetKind.is(value)) {
     const members: [string, string][] = [];
-    value.visit(0, value.size, (name, score) => members.push([text(name), scoreText(score)]));
+    value.visit(0, value.size, (name, score) => members.push([text(name), String(score).replace("Infinity", "inf")]));
     return { type: "zset", value: members };
   }
   if ("entries" in value) {

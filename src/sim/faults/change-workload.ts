@@ -9,7 +9,7 @@ import type { Random } from "../../base/random.ts";
 import type { ChangeStream } from "../../changes/stream/change-stream.ts";
 import { Mirror } from "../../changes/stream/mirror.ts";
 import { formatPosition, parsePosition } from "../../changes/stream/position.ts";
-import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
+import type { StreamBatch, StreamEvent } from "../../changes/stream/stream-batch.ts";
 import type { StreamOptions } from "../../changes/stream/stream-options.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { LuaScripts } from "../../scripts/lua-scripts.ts";
@@ -30,6 +30,13 @@ class Copy {
   mirror = newMirror();
   /** Only this consumer may change the mirror. */
   stream: ChangeStream | null = null;
+  /** Of the last change of each account, since the last snapshot. */
+  readonly versions = new Map<string, number>();
+
+  discard(): void {
+    this.mirror = newMirror();
+    this.stream = null;
+  }
 }
 
 function newMirror(): Mirror {
@@ -66,7 +73,12 @@ export class ChangeWorkload implements CheckedWorkload {
       const steps = keys.map(
         (key, at) => ({ type: "increment", key, by: at === 0 ? 1 - keys.length : 1 }) as const,
       );
-      return async ({ cache }) => void (await outcomeOf(cache.transaction(steps, CALL)));
+      // Back to back, so that some transaction is nearly always half applied.
+      const times = random.nextBetween(1, 12);
+      return async ({ cache }) => {
+        for (let left = times; left > 0; left--)
+          if ((await outcomeOf(cache.transaction(steps, CALL))) instanceof CremaError) return;
+      };
     }
     if (dice < 12) return (program) => this.#count(program);
     if (dice < 14)
@@ -84,7 +96,9 @@ export class ChangeWorkload implements CheckedWorkload {
       heartbeatMs: random.nextBetween(20, 1_000),
     };
     const batches = random.nextBetween(1, 60);
+    const startsAnew = random.nextBelow(3) === 0;
     return async (program) => {
+      if (startsAnew) copy.discard();
       let left = batches;
       await this.#follow(copy, program, options, forMs, () => --left === 0);
     };
@@ -155,18 +169,29 @@ export class ChangeWorkload implements CheckedWorkload {
       events.every(({ type }) => type === "commit");
     try {
       for (const event of events) {
+        this.#checkOnce(copy, event);
         mirror.applyEvent(event);
         if (isWhole) this.#checkTotal(copy);
       }
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
       this.#wrong ??= error.message;
-      copy.mirror = newMirror();
+      copy.discard();
       return false;
     }
     mirror.position = position;
     if (position.isConsistent) this.#checkTotal(copy);
     return true;
+  }
+
+  #checkOnce({ versions }: Copy, event: StreamEvent): void {
+    if (event.type === "snapshot-begin") versions.clear();
+    for (const record of event.type === "commit" ? event.records : []) {
+      if (record.type !== "set" || !ACCOUNTS.includes(record.key)) continue;
+      if (record.version <= (versions.get(record.key) ?? 0))
+        this.#wrong ??= `version ${record.version} of ${record.key} came twice or out of order`;
+      versions.set(record.key, record.version);
+    }
   }
 
   #checkTotal(copy: Copy): void {

@@ -7,6 +7,7 @@ export type ClusterKind =
   | "crema"
   | "crema-durable"
   | "crema-secret"
+  | "crema-followed"
   | "crema-other"
   | "etcd"
   | "redis"

@@ -220,3 +220,43 @@ test("a position of another cluster is refused, and so is a damaged one", async 
   for (const text of ["", "x", formatPosition(from).slice(1), `${formatPosition(from)}AA`])
     expect(() => parsePosition(text)).toThrow(TypeError);
 });
+
+test("a consumer that slows the writers misses nothing, and the writes that waited keep their order", async () => {
+  const cluster = await startCluster(14, { changeBacklogBytes: 256 * 1024 });
+  const client = await connected(cluster, 9);
+  const stream = client.changes.open({ from: "now", onGap: "fail", slowsWriters: true, heartbeatMs: 100 });
+  await cluster.settle(stream.opened);
+  let written = 0;
+  const writing = (async () => {
+    for (let round = 0; round < 200; round++) {
+      const values = [0, 1, 2].map((step) => `${3 * round + step}`.padEnd(4_000));
+      await Promise.all(values.map((value) => client.cache.put("key", value, { timeoutMs: 60_000 })));
+      written += 3;
+    }
+  })();
+  await cluster.run(20_000);
+  expect(written).toBeLessThan(600);
+  expect(cluster.members.map(({ node }) => node.shards.slowed.size).sort()).toEqual([0, 0, 1]);
+  const seen: number[] = [];
+  while (seen.length < 600)
+    for (const { records } of (await cluster.settle(stream.next())).events)
+      seen.push(Number(records[0].value));
+  await cluster.settle(writing);
+  expect(seen).toEqual(Array.from({ length: 600 }, (_, number) => number));
+});
+
+test("writers go on when the consumer that slowed them has died", async () => {
+  const cluster = await startCluster(15, { changeBacklogBytes: 64 * 1024 });
+  const client = await connected(cluster, 9);
+  await cluster.settle(client.changes.open({ from: "now", slowsWriters: true }).opened);
+  const { cache } = cluster.members[0].node;
+  const put = () => cluster.settle(cache.put("key", "x".repeat(20_000), { timeoutMs: 1_000 }));
+  await expect(
+    (async () => {
+      for (let left = 100; left > 0; left--) await put();
+    })(),
+  ).rejects.toMatchObject({ ambiguous: false });
+  client.clock.halt();
+  await cluster.run(17_000);
+  await put();
+});

@@ -136,7 +136,9 @@ function plainValue(value: StoredValue, text: Convert): ChangeValue {
   if (listKind.is(value)) return { type: "list", value: [...value.inPieces()].flat().map(text) };
   if (sortedSetKind.is(value)) {
     const members: [string, string][] = [];
-    value.visit(0, value.size, (name, score) => members.push([text(name), String(score).replace("Infinity", "inf")]));
+    value.visit(0, value.size, (name, score) =>
+      members.push([text(name), String(score).replace("Infinity", "inf")]),
+    );
     return { type: "zset", value: members };
   }
   if ("entries" in value) {

@@ -86,7 +86,7 @@ function syncSpec(name: string, arity: number, syntax: string): CommandSpec<Requ
     group: "server",
     syntax,
     summary: "Sends all keys of the cluster, and then every change, as Redis does to a replica.",
-    differences: `Always sends all keys of the cluster, so the user must be allowed to read them. ${SEE_REPLICAS}`,
+    differences: `Sends all keys of the cluster, so the user must be allowed to read them. ${SEE_REPLICAS}`,
     since: SINCE.feeds,
     refusedInMulti: () => NOT_IN_MULTI,
     run(request) {

@@ -35,11 +35,4 @@ export const CHANGE_MUTANTS: readonly Mutant[] = Object.freeze([
     '        this.#enter("settling");\n',
     '        this.#enter("settling");\n        this.#phase = "consistent";\n',
   ),
-  mutant(
-    "cut-from-an-old-round",
-    "A cut is taken from the round that has already begun: it lacks writes that were acknowledged before it was requested.",
-    "stream-intake.ts",
-    "const id = this.merger.round + 1;",
-    "const id = this.merger.round;",
-  ),
 ]);

@@ -303,7 +303,13 @@ test("a client cannot continue the keyspace watch of another", async () => {
 });
 
 test("the change stream needs +sync, covers only readable prefixes, and keeps consumers apart", async () => {
-  const begin = (prefixes) => ({ type: "begin-snapshot", consumer: "one", shard: 0, prefixes, slowsWriters: false });
+  const begin = (prefixes) => ({
+    type: "begin-snapshot",
+    consumer: "one",
+    shard: 0,
+    prefixes,
+    slowsWriters: false,
+  });
   expect(await call("client", METHOD_CHANGES, begin(["app:"]))).toBe("CREMA_NOT_ALLOWED");
   await cluster.acl("SETUSER", "app", "+sync");
   const slowing = {
@@ -314,7 +320,10 @@ test("the change stream needs +sync, covers only readable prefixes, and keeps co
     prefixes: ["app:"],
     slowsWriters: true,
   };
-  const holding = [{ type: "barrier", consumer: "one", shards: [0], holds: [1] }, { ...begin(["app:"]), slowsWriters: true }];
+  const holding = [
+    { type: "barrier", consumer: "one", shards: [0], holds: [1] },
+    { ...begin(["app:"]), slowsWriters: true },
+  ];
   for (const params of [begin(null), begin(["app:", "other:"]), slowing, ...holding, null])
     expect(await call("client", METHOD_CHANGES, params)).toBe("CREMA_NOT_ALLOWED");
   await node.changeServer.answer(begin(null), null);

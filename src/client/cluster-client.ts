@@ -142,7 +142,10 @@ export class ClusterClient {
           replicas: surroundings.replicas,
           cluster: () => this.#follower.map,
           leaderOf: (shard) => this.#leaders.get(groupOfShard(shard)).leader,
-          ask: (node, request, timeoutMs) => callChanges(this.#calls, node, request, timeoutMs),
+          ask: (node, request, timeoutMs) => {
+            if (this.links.addressOf(node) === null) this.#follower.doubt();
+            return callChanges(this.#calls, node, request, timeoutMs);
+          },
         },
         self.boot,
       ),

@@ -2,18 +2,16 @@
  * One connection of the TCP export, whichever side opened it. The receiver sends one line of JSON with the options of `changes()`, and
  * then gets frames of JSON. @see docs/guides/changes.md
  */
-import { once } from "node:events";
 import type { Socket } from "node:net";
 import { CremaError } from "../base/errors.ts";
 import type { ChangeFeed, ChangeOptions, ReadRights } from "../contracts/change-feed.ts";
+import { drained } from "../server/change-backpressure.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { beginFrame, compressFrame, endFrame, FRAME_KINDS } from "../wire/changes/change-frame.ts";
 
 const REQUEST_MS_MAX = 10_000;
 /** The position of 4,096 shards and the longest prefixes fit. */
 const REQUEST_BYTES_MAX = 256 * 1024;
-/** A receiver that takes no batch for this long is cut off, unless it slows the writers. */
-const STALL_MS_MAX = 60_000;
 const KEEP_ALIVE_MS = 10_000;
 /** For the last frame to leave. */
 const FAREWELL_MS = 2_000;
@@ -143,17 +141,6 @@ function parseRequest(line: Buffer): Record<string, unknown> {
   if (typeof request === "object" && request !== null && !Array.isArray(request))
     return request as Record<string, unknown>;
   throw new ExportRefused("BAD_REQUEST", "the request must be one line with a JSON object");
-}
-
-async function drained(socket: Socket, signal: AbortSignal, waitsForever: boolean): Promise<void> {
-  const cutOff = (): void =>
-    void socket.destroy(new Error(`the receiver read too little for ${STALL_MS_MAX / 1_000} s`));
-  const timer = waitsForever ? undefined : setTimeout(cutOff, STALL_MS_MAX);
-  try {
-    await once(socket, "drain", { signal });
-  } finally {
-    clearTimeout(timer);
-  }
 }
 
 function refuse(socket: Socket, error: Error): Error {

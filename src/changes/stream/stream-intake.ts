@@ -92,10 +92,8 @@ export class StreamIntake {
   }
 
   #detach(shard: ShardId, reason: GapReason): void {
-    const { from, onGap } = this.#options;
     this.#readers.drop(shard);
-    const policy =
-      reason !== "start" || typeof from !== "string" ? onGap : from === "now" ? "skip" : "snapshot";
+    const policy = reason === "start" ? this.#startPolicy : this.#options.onGap;
     if (policy === "fail") {
       const why = reason === "forked" ? "belongs to a history that was lost" : "is no longer in the backlog";
       this.gap ??= new CremaError("CREMA_WATCH_LAGGED", `the position of shard ${shard} ${why}`);
@@ -107,6 +105,13 @@ export class StreamIntake {
     this.#detached.set(shard, policy === "skip" ? reason : null);
     if (policy === "skip") this.requestRound();
     else this.#loader.load(shard, reason);
+  }
+
+  /** For a shard without a watermark. Under `fail`, only an interrupted first snapshot leaves one so, unless the layout has changed. */
+  get #startPolicy(): StreamOptions["onGap"] {
+    const { from, onGap } = this.#options;
+    if (typeof from === "string") return from === "now" ? "skip" : "snapshot";
+    return onGap === "fail" && from.shards.length === this.#shards.length ? "snapshot" : onGap;
   }
 
   #attach(shard: ShardId, mark: Mark): void {

@@ -1,8 +1,8 @@
 /** `GET /changes`: the change stream as JSON Lines, one batch per line. */
-import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { CremaError } from "../../base/errors.ts";
 import type { ChangeFeed, ChangeOptions } from "../../contracts/change-feed.ts";
+import { drained } from "../../server/change-backpressure.ts";
 import { badRequest, failureAnswer, HttpFailure, INTERNAL_FAILURE } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
@@ -31,7 +31,8 @@ export function changeRoutes({ admin, changeFeeds, logger }: HttpServices): read
   const run = (request: HttpRequest): null => {
     const { response, caller } = request;
     const options = optionsOf(request);
-    const check = (): void => caller.checkChanges(options.slowWriters === true);
+    const slowsWriters = options.slowWriters === true;
+    const check = (): void => caller.checkChanges(slowsWriters);
     check();
     const feed = open(request, options);
     changeFeeds.add(response);
@@ -40,7 +41,7 @@ export function changeRoutes({ admin, changeFeeds, logger }: HttpServices): read
       feed.close();
     });
     response.on("error", (error) => logger.debug({ error }, "change feed failed"));
-    send(feed, response, check).catch((error: unknown) => {
+    send(feed, response, slowsWriters, check).catch((error: unknown) => {
       if (response.destroyed) return;
       const answer = failureAnswer(error);
       if (answer === null) logger.error({ error }, "change feed failed");
@@ -66,7 +67,12 @@ function optionsOf({ response }: HttpRequest): ChangeOptions {
   return Object.fromEntries(entries);
 }
 
-async function send(feed: ChangeFeed, response: ServerResponse, check: () => void): Promise<void> {
+async function send(
+  feed: ChangeFeed,
+  response: ServerResponse,
+  slowsWriters: boolean,
+  check: () => void,
+): Promise<void> {
   const gone = new AbortController();
   response.on("close", () => gone.abort());
   response.writeHead(200, {
@@ -77,6 +83,7 @@ async function send(feed: ChangeFeed, response: ServerResponse, check: () => voi
   response.flushHeaders();
   for await (const batch of feed) {
     check();
-    if (!response.write(`${JSON.stringify(batch)}\n`)) await once(response, "drain", { signal: gone.signal });
+    const line = `${JSON.stringify(batch)}\n`;
+    if (!response.write(line)) await drained(response, gone.signal, slowsWriters);
   }
 }

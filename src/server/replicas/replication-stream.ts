@@ -64,6 +64,7 @@ export class ReplicationStream {
   }
 
   send(text: string): void {
+    if (text === "") return;
     this.#sink?.write(text);
     this.#offset += text.length;
     this.#tail.push(text);

@@ -119,7 +119,7 @@ export class StreamBooks {
     const args = ["xack", KEY, GROUP, ...chosen.map(([id]) => id)];
     const reply = await ask(life, { args, atMs: this.#atMs }, "write", timeoutMs);
     if (reply === "unknown") return;
-    if (reply !== "refused" && reply !== chosen.length)
+    if (reply !== "refused" && reply !== chosen.length && !this.#isVoid)
       this.#wrong ??= `${reply} of ${chosen.length} entries of ${consumer} were pending: ${args.join(" ")}`;
     for (const [, delivery] of chosen) delivery.acknowledged = reply === "refused" ? "no" : "yes";
   }

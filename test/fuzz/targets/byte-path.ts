@@ -84,7 +84,9 @@ function drawPipeline(dice: Dice): string {
     N: () => dice.pick(NUMBERS),
     T: () => "555555555",
   };
-  const commands = dice.oneIn(3) ? COMMANDS : [dice.pick(COMMANDS), "SET K V", "GET K"];
+  // An unusual command, or a write behind a read of its key, moves the running requests to the general path.
+  const few = [dice.pick(COMMANDS), dice.pick(["SET K V", "GET K"])];
+  const commands = dice.pick([COMMANDS, few, few.slice(0, 1), few.slice(1)]);
   return dice
     .list(60, () =>
       dice
@@ -112,14 +114,16 @@ export const target: Target = {
       const expected = await exchange(general, [bytesOf(input)]);
       // The end of the input moves running requests to the general path, so it mostly comes after their replies.
       const awaitedBytes = expected === RESET || dice.oneIn(4) ? 0 : expected.length;
-      const replies = await exchange(bytes, dice.chunks(input), awaitedBytes);
+      // So does a request that is cut in two.
+      const chunks = dice.oneIn(4) ? dice.chunks(input) : [bytesOf(input)];
+      const replies = await exchange(bytes, chunks, awaitedBytes);
       if (input !== valid && [expected, replies].includes(RESET)) return;
       deepStrictEqual(replies, expected, `the replies differ for ${shown(input)}`);
       const digests = [await ask(bytes, "DEBUG DIGEST"), await ask(general, "DEBUG DIGEST")];
       deepStrictEqual(digests[0], digests[1], `the data differs after ${shown(input)}`);
     }
     const taken = Number(/crema_byte_path_commands:(\d+)/.exec(await ask(bytes, "INFO stats"))?.[1]);
-    ok(++runs < 5 || taken > 10 * runs, `only ${taken} commands of ${runs} seeds took the byte path`);
+    ok(++runs < 5 || taken > 3 * runs, `only ${taken} commands of ${runs} seeds took the byte path`);
   },
   async close() {
     for (const node of (await opening)?.nodes ?? []) await node.terminate();

@@ -8,6 +8,9 @@ import { readResponses, type ShardResponse } from "./protocol.ts";
 import type { GapReason } from "./stream-batch.ts";
 import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 
+/** A smaller response shows that the consumer keeps up. */
+const SMALL_RESPONSE_BYTES = 256 * 1024;
+
 export interface ReaderDeps {
   readonly session: StreamSession;
   readonly merger: Merger;
@@ -15,6 +18,8 @@ export interface ReaderDeps {
   readonly slowsWriters: boolean;
   /** Of each shard's queue. */
   readonly queueBytesMax: number;
+  /** The least time between two requests to a node that has sent little, so that a busy node is not asked in each of its turns. */
+  readonly intervalMs: number;
   onEntries(): void;
   /** The shard is no longer read. */
   onGap(shard: ShardId, reason: GapReason): void;
@@ -104,6 +109,8 @@ export class ShardReaders {
 
   async #read(node: NodeId, cursors: readonly Cursor[]): Promise<void> {
     const { session, prefixes, slowsWriters, queueBytesMax: bytesMax } = this.#deps;
+    const { clock } = session.source;
+    const nextAtMs = clock.nowMs() + this.#deps.intervalMs;
     const request = { isWoken: false };
     this.#requests.set(node, request);
     const shards = cursors.map((cursor) => {
@@ -114,10 +121,11 @@ export class ShardReaders {
       return { shard, sequence: mark.sequence, check: mark.check, skipBytes: frames.pendingBytes, witness };
     });
     const result = await session.ask(node, { type: "read", shards, bytesMax, prefixes, slowsWriters });
-    this.#requests.delete(node);
     const responses = new Map(
       result === FAILED ? [] : readResponses(result).map((each) => [each.shard, each]),
     );
+    request.isWoken = true;
+    let bytes = 0;
     const resting: Cursor[] = [];
     for (const cursor of cursors) {
       const { shard } = cursor;
@@ -125,10 +133,15 @@ export class ShardReaders {
       cursor.request = null;
       const response =
         result === FAILED ? ({ shard, status: "elsewhere", leader: null } as const) : responses.get(shard);
+      if (response?.status === "frames") bytes += response.bytes.length;
       if (response !== undefined && !this.#take(cursor, node, response)) resting.push(cursor);
     }
     this.#deps.onEntries();
     if (resting.length > 0) session.run(this.#rest(resting));
+    const pauseMs =
+      bytes > 0 && bytes < Math.min(SMALL_RESPONSE_BYTES, bytesMax) ? nextAtMs - clock.nowMs() : 0;
+    if (pauseMs >= 1) await session.sleep(pauseMs);
+    this.#requests.delete(node);
     this.dispatch();
   }
 

@@ -16,6 +16,8 @@ import { RETRY_MS, type StreamSession } from "./stream-session.ts";
 /** What is read ahead of the consumer, for all shards together and for one. */
 const READ_AHEAD_BYTES = 16 * 1024 * 1024;
 const QUEUE_BYTES = Object.freeze({ min: 16 * 1024, max: 512 * 1024 });
+/** Under load, a node is read at most this often; less often if batches may wait anyway. */
+const READ_INTERVAL_MS = Object.freeze({ min: 8, max: 100 });
 
 export class StreamIntake {
   readonly merger: Merger;
@@ -54,6 +56,7 @@ export class StreamIntake {
       queueBytesMax: Math.floor(
         Math.min(QUEUE_BYTES.max, Math.max(QUEUE_BYTES.min, READ_AHEAD_BYTES / shardCount)),
       ),
+      intervalMs: Math.min(READ_INTERVAL_MS.max, Math.max(READ_INTERVAL_MS.min, options.delayMs / 2)),
       onEntries: onNews,
       onGap: (shard, reason) => this.#detach(shard, reason),
     });

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { shardId } from "../../../src/base/ids.ts";
 import { formatPosition, parsePosition, reaches } from "../../../src/changes/stream/position.ts";
+import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { Follower, SHARDS, startCluster, transfer } from "./bank.ts";
@@ -259,4 +260,25 @@ test("writers go on when the consumer that slowed them has died", async () => {
   client.clock.halt();
   await cluster.run(17_000);
   await put();
+});
+
+test("before cluster version 3 the stream is refused, and Redis replicas are fed by the leaders", async () => {
+  const cluster = new VirtualCluster(16);
+  const { node } = cluster.start(
+    1,
+    [],
+    { shards: 2 },
+    { store: new VolatileLogStore(), speaks: { min: 1, max: 2 } },
+  );
+  await cluster.until(() => cluster.ready, 30_000);
+  expect(() => node.changes.open()).toThrow(/run 'crema upgrade'/);
+  const feed = node.feeds.open({ content: "both", onFailed: () => {} });
+  await cluster.settle(
+    (async () => {
+      for await (const _ of feed.file());
+    })(),
+  );
+  await fill(cluster, 1, 1);
+  const { value } = await cluster.settle(feed.effects()[0][Symbol.asyncIterator]().next());
+  expect([Buffer.from(value).includes("fill0"), node.changeServer.memory.bytes]).toEqual([true, 0]);
 });

@@ -25,8 +25,15 @@ import { ChangeReader } from "./changes/feed/change-reader.ts";
 import type { Changes } from "./changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
 import type { Watches } from "./changes/watches.ts";
-import type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
 import type { ChangeFeed, ChangeOptions } from "./contracts/change-feed.ts";
+import { currentPosition } from "./changes/current-position.ts";
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  checkOptions,
+  type PutOptions,
+  type TransactionOptions,
+} from "./contracts/call-options.ts";
 import type { Tracer } from "./contracts/tracing.ts";
 
 /** What answers the calls. */
@@ -198,6 +205,19 @@ export abstract class CremaCache {
    */
   changes(options?: ChangeOptions): ChangeFeed {
     return new ChangeReader(this.#source().changes, options);
+  }
+
+  /**
+   * Returns a position of the change stream that includes every write acknowledged before this call. A read replica can wait for it. It
+   * asks the leader of every shard, and a user needs `+sync`.
+   */
+  async position(options: CallOptions = {}): Promise<string> {
+    checkOptions(options, CALL_OPTIONS);
+    const { changes, clock, cache } = this.#source();
+    return currentPosition(changes, clock, {
+      ...options,
+      timeoutMs: options.timeoutMs ?? cache.requestTimeoutMs,
+    });
   }
 
   /** Returns a view of the keys that begin with `name:`, with values of one type. */

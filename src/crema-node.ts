@@ -71,6 +71,11 @@ export class CremaNode extends CremaCache {
     return new CremaNode(await RunningNode.open(given, hooks));
   }
 
+  /** For the promotion of a read replica. @internal */
+  static of(running: RunningNode): CremaNode {
+    return new CremaNode(running);
+  }
+
   /** The id of this node. */
   get nodeId(): NodeId {
     return this.#running.node.nodeId;

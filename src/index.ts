@@ -56,6 +56,7 @@ export {
   MEMORY_BYTES_MIN,
   type NodeOptions,
 } from "./config/options.ts";
+export type { GivenReplicaOptions } from "./config/replica-options.ts";
 export type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
 export type {
@@ -72,6 +73,7 @@ export type {
 } from "./contracts/change-feed.ts";
 export type { NodeEvent } from "./contracts/node-events.ts";
 export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
+export type { Promoted, PromoteOptions, ReplicaState, ReplicaStatus } from "./contracts/replica-api.ts";
 export type { ClusterUser, ConfigValue, SettingsChange, UserDeletion } from "./contracts/settings-api.ts";
 export type {
   ClusterStatus,
@@ -87,6 +89,7 @@ export type {
 } from "./contracts/status.ts";
 export type { CremaCache } from "./crema-cache.ts";
 export { CremaNode, type OpenHooks } from "./crema-node.ts";
+export { CremaReplica, type ReplicaHooks } from "./crema-replica.ts";
 export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";
 export type { KeyspaceSettings } from "./eventual/settings.ts";
 export type { EventualStorage, StoredChange } from "./eventual/storage.ts";

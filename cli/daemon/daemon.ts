@@ -19,6 +19,7 @@ import { inlineMore } from "./inlining.ts";
 import { type Logger, openLog } from "./log.ts";
 import { MemoryWatch } from "./memory-watch.ts";
 import { READY_MESSAGE } from "./ready-line.ts";
+import { runReplica } from "./replica-daemon.ts";
 import type { DaemonSettings } from "./settings.ts";
 
 /** Another start with the same settings ends the same way. */
@@ -50,12 +51,10 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   stop.watchSignals();
   if (settings.exitWithParent) stop.watchParent();
 
-  const { seeds } = settings.node;
-  log.info(
-    seeds === undefined || seeds.length === 0
-      ? "starting without seeds"
-      : `starting with seeds ${seeds.map(withoutArguments).join(", ")}`,
-  );
+  const { seeds = [], replicaOf = [] } = settings.node;
+  const listed = [...seeds, ...replicaOf].map(withoutArguments).join(", ");
+  if (replicaOf.length > 0) log.info(`starting as a read replica of ${listed}`);
+  else log.info(seeds.length === 0 ? "starting without seeds" : `starting with seeds ${listed}`);
   const onEvent = (event: NodeEvent): void => {
     log[eventLevel(event)]({ event: event.type }, describeEvent(event));
     // Told to leave through another door than a signal: once it has left, there is nothing to run for.
@@ -66,13 +65,17 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
     log.fatal(errorFields(error), `crema-node cannot continue: ${error.message}`);
     process.exit(1);
   };
-  const opening = CremaNode.open(settings.node, { onEvent, onLog, onFatal }).catch((error: unknown) => {
+  const hooks = { onEvent, onLog, onFatal };
+  const opening =
+    replicaOf.length > 0
+      ? runReplica({ ...settings.node, replicaOf }, hooks, log, stop.requested)
+      : Promise.race([CremaNode.open(settings.node, hooks), stop.requested]);
+  const node = await opening.catch((error: unknown) => {
     log.fatal(errorFields(error), startFailure(error));
     process.exit(error instanceof CremaError && SETTINGS_AT_FAULT.has(error.code) ? 2 : 1);
   });
-  const node = await Promise.race([opening, stop.requested]);
   if (node === undefined) {
-    log.info("stopped before joining a cluster");
+    log.info(replicaOf.length > 0 ? "stopped" : "stopped before joining a cluster");
     process.exit(0);
   }
   new MemoryWatch(growth).watch(() => node.metrics().gauges);

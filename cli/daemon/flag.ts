@@ -56,6 +56,8 @@ export function flagOfOption(spec: OptionDescription, defaultText?: string): Fla
       return namesFlag(words);
     case "bindings":
       return bindingsFlag(words);
+    case "prefixes":
+      return severalValues(described(words, "prefix"), () => {});
     case "host":
       return hostFlag(words);
     case "integer":

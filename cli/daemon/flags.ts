@@ -59,6 +59,7 @@ export const FLAG_GROUPS: readonly FlagGroup[] = Object.freeze([
   { title: "Addresses", flags: [...nodeFlags("listening"), "no-resp", "no-http"] },
   { title: "Security", flags: nodeFlags("security") },
   { title: "Cluster", flags: nodeFlags("cluster") },
+  { title: "Read replica", flags: nodeFlags("replica") },
   { title: "Storage", flags: nodeFlags("disk") },
   { title: "Limits", flags: nodeFlags("holding") },
   {

@@ -2,6 +2,7 @@
  * Puts the three sources of settings together and hands the node what it understands.
  * The command line wins over the environment, the environment over the file, the file over the defaults.
  */
+
 import { NODE_OPTIONS } from "../../src/config/option-table.ts";
 import {
   DEFAULT_HTTP_PORT,
@@ -9,6 +10,7 @@ import {
   DEFAULT_RESP_PORT,
   type NodeOptions,
 } from "../../src/config/options.ts";
+import { misplacedOption } from "../../src/config/replica-options.ts";
 import { UsageError } from "../usage-error.ts";
 import { readCommandLine } from "./command-line.ts";
 import { readConfigFile } from "./config-file.ts";
@@ -57,7 +59,9 @@ export function resolveDaemonSettings(sources: SettingSources): DaemonSettings {
 function nodeOptions(values: FlagValues): Partial<NodeOptions> {
   const host = values.host ?? DEFAULT_NODE_OPTIONS.host;
   const hasSecret = values["secret-file"] !== undefined || values.secret !== undefined;
-  if (values.insecure !== true && !hasSecret && !isLoopback(host)) {
+  const isReplica = values["replica-of"] !== undefined;
+  // A replica has no cluster port, and checks its other ports itself.
+  if (!isReplica && values.insecure !== true && !hasSecret && !isLoopback(host)) {
     throw new UsageError(
       `--host ${host} is not a loopback address, and traffic is not encrypted without ` +
         "a secret: generate one with 'crema secret > cluster.key' and pass it to every " +
@@ -70,6 +74,11 @@ function nodeOptions(values: FlagValues): Partial<NodeOptions> {
     if (group === "disk" && values["data-dir"] === undefined)
       throw new UsageError(`--${flag} needs --data-dir: without it this node stores nothing on disk`);
     options[name] = values[flag];
+  }
+  const misplaced = misplacedOption(options, isReplica);
+  if (misplaced !== undefined) {
+    const why = isReplica ? "does not apply to a read replica" : "needs --replica-of";
+    throw new UsageError(`--${NODE_OPTIONS[misplaced].flag} ${why}`);
   }
   return {
     ...options,

@@ -1,6 +1,7 @@
 /**
  * What the operator's commands ask a node over HTTP. Any node answers for the whole cluster.
  */
+
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import type {
@@ -9,6 +10,8 @@ import type {
   ClusterStatus,
   KeyspaceStatus,
   NodeEvent,
+  Promoted,
+  PromoteOptions,
   RebalanceStatus,
   RecoveryPlan,
   SkipOrder,
@@ -222,6 +225,14 @@ export class ClusterHttp {
   async upgrade(): Promise<UpgradePlan> {
     const plan: UpgradePlan = this.parse((await this.#order("/admin/upgrade", {})).toString());
     return plan;
+  }
+
+  /** Has the read replica found a new cluster. Large copies take minutes. */
+  async promote(order: PromoteOptions): Promise<Promoted> {
+    const request = { path: "/admin/promote", body: JSON.stringify(order), contentType: "application/json" };
+    const answer = await this.#exchange({ ...request, method: "POST", timeoutMs: 3_600_000 });
+    const promoted: Promoted = this.parse(accepted(answer).toString());
+    return promoted;
   }
 
   /** Events from now on, until the node closes. */

@@ -1,6 +1,7 @@
 /**
  * The command line of `crema`: one table of commands, one way to refuse what is not in it.
  */
+
 import yargs, { type Argv } from "yargs";
 import { backupCommand } from "../backup/backup-command.ts";
 import { restoreCommand } from "../backup/restore-command.ts";
@@ -26,6 +27,7 @@ import {
 } from "./keyspaces.ts";
 import { joinCommand, leaveCommand } from "./membership.ts";
 import { passwordCommand } from "./password.ts";
+import { promoteCommand } from "./promote.ts";
 import { rebalancePauseCommand, rebalanceResumeCommand, rebalanceStatusCommand } from "./rebalance.ts";
 import { recoverCommand } from "./recover.ts";
 import { secretCommand } from "./secret.ts";
@@ -45,6 +47,7 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   joinCommand,
   leaveCommand,
   recoverCommand,
+  promoteCommand,
   upgradeCommand,
   secretCommand,
   passwordCommand,

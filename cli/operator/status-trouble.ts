@@ -52,6 +52,7 @@ type NameOf = (nodeId: string) => string;
 /** The asked node's own problems first. Empty: the fleet is healthy. */
 export function troublesOf(status: ClusterStatus, nameOf?: NameOf): readonly Trouble[] {
   const own = (status.problems ?? []).map((text) => ({ state: "problem", text }));
+  if (status.replica !== undefined) return own;
   return [
     ...own,
     ...troubledMembers(status, nameOf),

@@ -1,16 +1,20 @@
 /**
  * The cluster in tables of 80 columns: who is a member, and who holds, leads and votes in which shard.
  */
+
 import type { ClusterStatus, GroupStatus, MemberStatus } from "../../src/index.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
 import { labelsOf, type NodeLabels } from "./node-labels.ts";
+import { replicaLines } from "./promote.ts";
 import { groupState, memberState, memberTroubles, troublesIn } from "./status-trouble.ts";
 
 const NODES_NAMED_MAX = 5;
 
 /** Headline, what is wrong, members and shards. */
 export function statusLines(status: ClusterStatus, colours: Colours): readonly string[] {
+  if (status.replica !== undefined)
+    return [...replicaLines(status.replica), ...warnings(troublesIn(status), colours)];
   return [
     ...headlines(status, colours),
     ...warnings(troublesIn(status), colours),

@@ -8,7 +8,15 @@ import { keyspaceFlags } from "./keyspace-flags.ts";
 import { CUSTOM_PREFIX, isProviderSeed, parseSeedSource } from "./seed-source.ts";
 
 /** Where an option stands in `--help` and on the reference page. */
-export type OptionGroup = "finding" | "listening" | "security" | "cluster" | "disk" | "holding" | "process";
+export type OptionGroup =
+  | "finding"
+  | "replica"
+  | "listening"
+  | "security"
+  | "cluster"
+  | "disk"
+  | "holding"
+  | "process";
 
 export interface OptionWords<Flag extends string | null> {
   /** `resp-port` is `--resp-port`, `CREMA_RESP_PORT` and a field of the configuration file. null: for programs only. */
@@ -29,7 +37,17 @@ export interface OptionWords<Flag extends string | null> {
 
 /** How a value is written and what limits it has. */
 export type OptionKind =
-  | { readonly kind: "addresses" | "address" | "names" | "bindings" | "host" | "switch" | "fsync" }
+  | {
+      readonly kind:
+        | "addresses"
+        | "address"
+        | "names"
+        | "bindings"
+        | "prefixes"
+        | "host"
+        | "switch"
+        | "fsync";
+    }
   | { readonly kind: "integer" | "number"; readonly least: number; readonly most: number }
   /** In milliseconds or bytes. `zeroIsNone`: 0 is allowed too, and means that there is no limit or that nothing is done. */
   | {
@@ -107,6 +125,21 @@ export function bindings<const Flag extends string | null>(
     if (wrong !== undefined) throw new TypeError(`option ${name}: '${wrong}' is not prefix=name`);
   };
   return { ...words, type: { kind: "bindings" }, default: Object.freeze([]), check };
+}
+
+/** Up to 256 beginnings of keys, none of them empty. */
+export function prefixes<const Flag extends string | null>(
+  words: OptionWords<Flag>,
+): OptionSpec<readonly string[], Flag> {
+  const check = (name: string, texts: readonly string[]): void => {
+    if (
+      !Array.isArray(texts) ||
+      texts.length > 256 ||
+      texts.some((text) => typeof text !== "string" || text === "")
+    )
+      throw new TypeError(`option ${name} must be a list of up to 256 non-empty strings`);
+  };
+  return { ...words, type: { kind: "prefixes" }, default: Object.freeze([]), check };
 }
 
 /** Whether `text` is the name of a machine, or the `*` that stands for any. */

@@ -26,6 +26,7 @@ import {
   text,
   toggle,
 } from "./option-kinds.ts";
+import { REPLICA_OPTIONS } from "./replica-option-table.ts";
 
 /** The smallest memory limit, in bytes. A lower value is probably a mistake of units. */
 export const MEMORY_BYTES_MIN = 1024 * 1024;
@@ -76,6 +77,8 @@ export const NODE_OPTIONS = Object.freeze({
     group: "finding",
     meaning: "time to wait for unreachable seeds before founding without them",
   }),
+
+  ...REPLICA_OPTIONS,
 
   /** Address that all ports listen on. A non-loopback address needs a secret, or `insecure`. */
   host: host("127.0.0.1", {

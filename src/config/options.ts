@@ -13,6 +13,7 @@ import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import { checkExportOptions } from "./export-options.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
+import type { REPLICA_OPTIONS } from "./replica-option-table.ts";
 import { CUSTOM_PREFIX, isProviderSeed } from "./seed-source.ts";
 
 export {
@@ -32,7 +33,7 @@ export type NodeOptions = { readonly [Name in keyof OptionTable]: OptionValue<Op
  * The options of {@link CremaNode.open}. All are optional, and a seed can also be an address, such as another node's
  * `clusterAddress`, or a {@link SeedProvider}.
  */
-export type GivenNodeOptions = Partial<Omit<NodeOptions, "seeds">> & {
+export type GivenNodeOptions = Partial<Omit<NodeOptions, "seeds" | keyof typeof REPLICA_OPTIONS>> & {
   readonly seeds?: readonly (string | Address | SeedProvider)[];
 };
 
@@ -56,6 +57,7 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   const defined = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
   // Anything else than a list is refused below.
   if (Array.isArray(given.seeds)) defined.seeds = given.seeds.map(seedText);
+  if (Array.isArray(defined.replicaOf)) defined.replicaOf = defined.replicaOf.map(seedText);
   const options: NodeOptions = { ...DEFAULT_NODE_OPTIONS, ...defined };
   for (const name of Object.keys(NODE_OPTIONS) as OptionName[]) checkOption(name, options[name]);
   if (options.advertise !== null) {

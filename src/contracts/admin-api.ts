@@ -13,6 +13,7 @@ import type { Feed, FeedOptions } from "./feed.ts";
 import type { NodeEvent } from "./node-events.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
 import type { RecentEvents } from "./recorded-event.ts";
+import type { ReplicaAdmin } from "./replica-api.ts";
 import type { SettingsApi } from "./settings-api.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./status.ts";
 
@@ -42,6 +43,10 @@ export interface AdminApi {
   /** null until the node belongs to a cluster. */
   readonly clusterId: ClusterId | null;
   readonly settings: SettingsApi;
+  /** Set if this process is a read replica, and no member. */
+  readonly replica: ReplicaAdmin | undefined;
+  /** @see CremaCache.position */
+  position(timeoutMs: number): Promise<string>;
   /** Why the node is not ready to serve, for people; null when it is. */
   notReadyReason(): string | null;
   /** What is wrong with this node's address and network although it may be ready, for people. */

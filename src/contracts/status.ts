@@ -1,6 +1,7 @@
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RebalanceProgress } from "../cluster/rebalancing/rebalance-progress.ts";
 import type { QuarantinedReplica } from "./quarantine.ts";
+import type { ReplicaStatus } from "./replica-api.ts";
 
 /** The state of a member in gossip and in the cluster map. */
 export type MemberState = "joining" | "alive" | "suspect" | "dead" | "draining" | "left";
@@ -101,6 +102,8 @@ export interface ClusterStatus {
   readonly problems?: readonly string[];
   /** Absent if all responding members agree. Members of releases before 0.3.0 are not compared. */
   readonly differences?: readonly SettingDifference[];
+  /** Only from a read replica, which reports no members and no shards. */
+  readonly replica?: ReplicaStatus;
 }
 
 /** The state of rebalancing. Any node reports it for the whole cluster. */

@@ -6,6 +6,7 @@
  *   log/          the records, in LevelDB
  *   checkpoints/  machines at some index, which records name
  *   archive/      what former ids left behind, or was damaged; the newest few
+ *   copy/         only of a read replica, which has none of the three above
  *
  * Node.js has no locks of its own, and LevelDB has one that ends with its process. So an empty database stands for the lock, and
  * is taken before anything else is looked at: what another process is writing must not be taken for damaged.
@@ -25,7 +26,15 @@ import { syncFolder } from "./checkpoint-files.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 import { storeError } from "./store-error.ts";
 
-const PRODUCT = "crema-node";
+export type DirectoryRole = "member" | "replica";
+
+/** Releases that know no read replicas refuse the second. */
+const PRODUCTS: Readonly<Record<DirectoryRole, string>> = {
+  member: "crema-node",
+  replica: "crema-read-replica",
+};
+/** What a member keeps. In a replica's directory it is left over from a promotion that was not committed. */
+const MEMBER_DATA: readonly string[] = ["log", "checkpoints", "eventual", "archive"];
 const DESCRIPTION = "crema.json";
 /** What may lie in a folder that is not described yet: a file system's own, and what a crash of the first start left. */
 const MAY_BE_THERE: readonly string[] = ["lost+found", "lock", `${DESCRIPTION}.tmp`];
@@ -35,8 +44,10 @@ export class DataDirectory implements StoreFormat {
   readonly path: string;
   readonly #lock: Level;
   #version: number;
+  #role: DirectoryRole;
 
-  private constructor(path: string, lock: Level, version: number) {
+  private constructor(path: string, lock: Level, version: number, role: DirectoryRole) {
+    this.#role = role;
     this.path = path;
     this.#lock = lock;
     this.#version = version;
@@ -46,17 +57,21 @@ export class DataDirectory implements StoreFormat {
    * Takes the folder at `path`, which is made when it is not there. Rejects with CREMA_STORE_LOCKED, CREMA_STORE_FORMAT (not ours,
    * or newer), CREMA_STORE_UNWRITABLE, CREMA_DISK_FULL; then nothing in it was changed.
    */
-  static async open(path: string): Promise<DataDirectory> {
+  static async open(path: string, role: DirectoryRole = "member"): Promise<DataDirectory> {
     const absolute = resolve(path);
     try {
       await makePrivateFolder(absolute);
       await access(absolute, constants.W_OK);
-      const version = await formatOf(absolute);
+      const version = await formatOf(absolute, role);
       const lock = new Level(join(absolute, "lock"));
       await lock.open();
-      const directory = new DataDirectory(absolute, lock, version ?? CLUSTER_VERSION_MIN);
+      const directory = new DataDirectory(absolute, lock, version ?? CLUSTER_VERSION_MIN, role);
       try {
-        if (version === null) await describe(absolute, CLUSTER_VERSION_MIN);
+        if (version === null) await describe(absolute, CLUSTER_VERSION_MIN, role);
+        // A promotion may have been committed before the lock was taken.
+        else await formatOf(absolute, role);
+        if (role === "replica") await directory.discardMemberData();
+        else await rm(directory.copyPath, { recursive: true, force: true });
       } catch (error) {
         await directory.close();
         throw error;
@@ -65,6 +80,28 @@ export class DataDirectory implements StoreFormat {
     } catch (error) {
       throw storeError(absolute, error);
     }
+  }
+
+  get role(): DirectoryRole {
+    return this.#role;
+  }
+
+  get copyPath(): string {
+    return join(this.path, "copy");
+  }
+
+  /** Commits the promotion of a replica, whose log and checkpoints are complete. */
+  async becomeMember(): Promise<void> {
+    await describe(this.path, this.#version, "member");
+    this.#role = "member";
+    await rm(this.copyPath, { recursive: true, force: true });
+  }
+
+  /** Removes what an uncommitted promotion has written. */
+  async discardMemberData(): Promise<void> {
+    // The file decides: a commit that failed may have renamed it nevertheless.
+    await formatOf(this.path, "replica");
+    for (const name of MEMBER_DATA) await rm(join(this.path, name), { recursive: true, force: true });
   }
 
   get logPath(): string {
@@ -86,7 +123,7 @@ export class DataDirectory implements StoreFormat {
   }
 
   async #describe(version: number): Promise<void> {
-    await describe(this.path, version);
+    await describe(this.path, version, this.#role);
     this.#version = version;
   }
 
@@ -117,7 +154,7 @@ export class DataDirectory implements StoreFormat {
 }
 
 /** The format of the data directory at `path`; null when the folder is empty. */
-async function formatOf(path: string): Promise<number | null> {
+async function formatOf(path: string, role: DirectoryRole): Promise<number | null> {
   const text = await readFile(join(path, DESCRIPTION), "utf8").catch(ignoreMissing);
   if (text === undefined) {
     const found = (await readdir(path)).filter((name) => !MAY_BE_THERE.includes(name));
@@ -128,7 +165,14 @@ async function formatOf(path: string): Promise<number | null> {
     );
   }
   const description = parse(text);
-  if (description?.product !== PRODUCT || typeof description.format !== "number")
+  if (description?.product === PRODUCTS[role === "member" ? "replica" : "member"])
+    throw new CremaError(
+      "CREMA_STORE_FORMAT",
+      role === "member"
+        ? `${path} belongs to a read replica: start with --replica-of, and run 'crema promote' to make it a cluster`
+        : `${path} belongs to a member of a cluster, such as a promoted replica: start without --replica-of, or choose another directory`,
+    );
+  if (description?.product !== PRODUCTS[role] || typeof description.format !== "number")
     throw new CremaError(
       "CREMA_STORE_FORMAT",
       `${join(path, DESCRIPTION)} does not describe a Crema data directory`,
@@ -153,11 +197,11 @@ function parse(text: string): { readonly product?: unknown; readonly format?: un
   }
 }
 
-async function describe(path: string, format: number): Promise<void> {
+async function describe(path: string, format: number, role: DirectoryRole): Promise<void> {
   const target = join(path, DESCRIPTION);
   const file = await open(`${target}.tmp`, "w");
   try {
-    await file.writeFile(`${JSON.stringify({ product: PRODUCT, format })}\n`);
+    await file.writeFile(`${JSON.stringify({ product: PRODUCTS[role], format })}\n`);
     await file.sync();
   } finally {
     await file.close();

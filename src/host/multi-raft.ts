@@ -210,7 +210,8 @@ export class MultiRaft {
   open<Result>(id: GroupId, machine: StateMachine<Result>, start: GroupStart): RaftGroup<Result> {
     const beginning = beginningOf(start, this.#tombstones.has(id) && start.again !== true);
     if (this.#store.durable) {
-      const checkpoint = beginning.base.index === 0 ? null : checkpointNow(machine);
+      const checkpoint =
+        beginning.base.index === 0 ? null : (machine.foundingCheckpoint ?? checkpointNow(machine));
       this.#turns.began({ group: id, checkpoint, entries: [], ...beginning });
     }
     return this.#begin(id, machine, beginning, []);

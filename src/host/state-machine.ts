@@ -5,6 +5,7 @@
 
 import type { LogIndex } from "../base/ids.ts";
 import type { LateResult } from "../base/late-result.ts";
+import type { KeptCheckpoint } from "../ports/log-store.ts";
 
 /** A state at one log index as bytes, taken a slice at a time while later entries go on being applied. */
 export interface SnapshotSource {
@@ -25,6 +26,8 @@ export interface SnapshotSink {
 }
 
 export interface StateMachine<Result> {
+  /** The state that the machine's group is founded with, if that is large and the store has it already. */
+  readonly foundingCheckpoint?: KeptCheckpoint | null;
   /**
    * Works ahead for the next batch, if it takes long, until `isTimeUp` says so. Returns whether it can be applied now. Nothing changes by it,
    * and nothing is applied before it has returned true. Left out: batches never take long.

@@ -2,6 +2,7 @@
  * The HTTP door: health, status, metrics, events, values and orders. The routes are in the files beside this one;
  * here they are put together, opened and closed.
  */
+
 import type { Server } from "node:http";
 import { Users } from "../access/users.ts";
 import type { Address } from "../base/address.ts";
@@ -41,6 +42,7 @@ import { keyBrowserRoutes } from "./routes/key-browser.ts";
 import { keyEditorRoutes } from "./routes/key-editor.ts";
 import { keyRoutes } from "./routes/key-routes.ts";
 import { memoryRoutes } from "./routes/memory-routes.ts";
+import { replicaRoutes } from "./routes/replica-routes.ts";
 import { settingsRoutes } from "./routes/settings-routes.ts";
 
 export interface HttpServerOptions {
@@ -190,7 +192,9 @@ export function allRoutes(services: HttpServices): readonly Route[] {
     ...settingsRoutes(services),
     ...backupRoutes(services),
     ...debugRoutes(services),
-    ...dashboardRoutes(services),
+    ...replicaRoutes(services),
+    // The dashboard shows members and shards, which a read replica does not have.
+    ...(services.admin.replica === undefined ? dashboardRoutes(services) : []),
     ...keyBrowserRoutes(services),
     ...keyEditorRoutes(services),
     ...memoryRoutes(services),

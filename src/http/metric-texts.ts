@@ -243,6 +243,14 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     swim_pauses_total:
       "Pauses of this process that it detected, caused by a processor quota, swapping or a suspended machine.",
   },
+  "Read replicas": {
+    read_replica_lag_seconds:
+      "A read replica has every write that was acknowledged this long ago. Up to 0.25 when it is idle; infinite before its first copy.",
+    read_replica_following: "1 while a read replica keeps up with its source, otherwise 0.",
+    read_replica_records_total: "Records of changes and snapshots that a read replica has received.",
+    read_replica_snapshots_total:
+      "Shards that a read replica has copied whole. Growth after the first copy means that --change-backlog is too small.",
+  },
   "Links between nodes": {
     link_frames_sent_total: "Frames sent to other nodes over TCP.",
     link_frames_received_total: "Frames received from other nodes over TCP.",

@@ -116,7 +116,7 @@ function assemble(
   const below = { ...member, ...data, ...requests };
   const node = { ...below, ...createMembershipLayer({ ...shared, node: below, random }) };
 
-  connectLayers(node, slots);
+  connectLayers(node, slots, ports.initialShards);
   node.releases.met(node.linkIdentity(), ports.release ?? "");
   return node;
 }

@@ -1,7 +1,9 @@
 /**
  * What the world gives to a node: real machines in production, virtual ones in the simulator.
  */
+
 import type { VersionRange } from "../base/cluster-version.ts";
+import type { ShardId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
@@ -10,12 +12,20 @@ import type { HostProbe } from "../host/multi-raft-events.ts";
 import type { HostOptions } from "../host/options.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { JournalFile, LogStore, StoredPast, StoreFormat } from "../ports/log-store.ts";
+import type { JournalFile, KeptCheckpoint, LogStore, StoredPast, StoreFormat } from "../ports/log-store.ts";
 import type { DataBounds, Machine, Whereabouts } from "../ports/machine.ts";
 import type { Datagrams, Resolver, Streams } from "../ports/network.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
+
+/** The state that a shard is founded with. */
+export interface InitialShard {
+  /** Of its snapshot. */
+  readonly slices: Iterable<Uint8Array>;
+  /** The same in the node's store; null in memory mode. */
+  readonly checkpoint: KeptCheckpoint | null;
+}
 
 export interface NodePorts {
   readonly clock: Clock;
@@ -38,6 +48,8 @@ export interface NodePorts {
   readonly store: LogStore;
   /** What `store.load()` answered: this node is the one it tells of. Absent, or without a node in it: a new node. */
   past?: StoredPast;
+  /** For a node that founds a cluster alone. It removes each state when it has used it. Absent: shards begin empty. */
+  readonly initialShards?: Map<ShardId, InitialShard>;
   /** What the store says of itself. Absent: it says nothing. */
   readonly format?: StoreFormat;
   /** Where the entry that is being replayed is marked. Absent: a crash is not attributed to an entry. */

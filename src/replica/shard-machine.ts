@@ -5,6 +5,7 @@
 import { assert } from "../base/assert.ts";
 import type { LogIndex } from "../base/ids.ts";
 import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
+import type { KeptCheckpoint } from "../ports/log-store.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { CacheMachine } from "../shard/cache-machine.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
@@ -70,6 +71,8 @@ export class ShardMachine implements StateMachine<Reply> {
   /** @see StateMachine.onLeading */
   onLeading: (() => void) | null = null;
   tap: EntryTap | null = null;
+  /** @see StateMachine.foundingCheckpoint */
+  foundingCheckpoint: KeptCheckpoint | null = null;
   /** Of nodes whose clients wait here. */
   readonly questions = new LongPolls();
   /** Of processes that wait for locks here. */

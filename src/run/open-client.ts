@@ -1,6 +1,7 @@
 /**
  * A client on this machine: sockets that only dial, and the client on them.
  */
+
 import { randomBytes } from "node:crypto";
 import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { Random } from "../base/random.ts";
@@ -9,6 +10,7 @@ import {
   type GivenClientOptions,
   resolveClientOptions,
 } from "../client/client-options.ts";
+import type { ClientPorts } from "../client/cluster-client.ts";
 import { RejoiningClient } from "../client/rejoining-client.ts";
 import { openProviders } from "../discovery/open-providers.ts";
 import { SystemClock } from "../net/system-clock.ts";
@@ -21,29 +23,37 @@ import type { UserLogin } from "./user-login.ts";
 export async function openClient(given: GivenClientOptions): Promise<RejoiningClient> {
   const options = resolveClientOptions(given);
   return openOrClose(async (onFailure) => {
-    const sockets = onFailure.add(new CloseStack());
-    const seedProviders = await openProviders(given.nodes, sockets);
-    const secret = sockets.add(await openSecret(options));
-    const login = sockets.add(await openLogin(options));
-    const streams = sockets.add(
-      openDialling({
-        ...(secret === null ? {} : { security: secret.security.links }),
-        ...(login === null ? {} : { dialAsUser: login.dial }),
-      }),
-    );
-    const seed = randomBytes(8);
-    const ports = {
-      clock: new SystemClock(),
-      random: new Random(seed.readUInt32BE(0), seed.readUInt32BE(4)),
-      streams: { ...streams, close: () => sockets.close() },
-      seedProviders,
-      ...(login === null ? {} : { login: login.draw }),
-      keyHash: await loadKeyHash(),
-    };
+    const ports = await openClientPorts(given.nodes, options, onFailure.add(new CloseStack()));
     const client = onFailure.add(new RejoiningClient(ports, options));
     await client.current.connect(options.connectTimeoutMs, () => given.signal?.aborted === true);
     return client;
   });
+}
+
+/** Registers what it opens in `sockets`, which closes with the streams. */
+export async function openClientPorts(
+  nodes: GivenClientOptions["nodes"],
+  options: ClientOptions,
+  sockets: CloseStack,
+): Promise<ClientPorts> {
+  const seedProviders = await openProviders(nodes, sockets);
+  const secret = sockets.add(await openSecret(options));
+  const login = sockets.add(await openLogin(options));
+  const streams = sockets.add(
+    openDialling({
+      ...(secret === null ? {} : { security: secret.security.links }),
+      ...(login === null ? {} : { dialAsUser: login.dial }),
+    }),
+  );
+  const seed = randomBytes(8);
+  return {
+    clock: new SystemClock(),
+    random: new Random(seed.readUInt32BE(0), seed.readUInt32BE(4)),
+    streams: { ...streams, close: () => sockets.close() },
+    seedProviders,
+    ...(login === null ? {} : { login: login.draw }),
+    keyHash: await loadKeyHash(),
+  };
 }
 
 async function openSecret(options: SecretOptions): Promise<FollowedSecret | null> {

@@ -1,6 +1,7 @@
 /**
  * One life of a node on this machine: its store, its sockets, and the node on them.
  */
+
 import { randomBytes } from "node:crypto";
 import { type CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
@@ -16,6 +17,7 @@ import { type ClusterNode, createClusterNode } from "../node/cluster-node.ts";
 import { optionsAfterDamage } from "../node/lifecycle/node-supervisor.ts";
 import type { JournalFile, LogStore, StoredPast } from "../ports/log-store.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
+import type { Promotion } from "./promotion.ts";
 import { VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 
@@ -26,11 +28,20 @@ interface Memory {
 }
 
 /** The node owns its store and sockets. If opening fails, they are closed. */
-export function openClusterNode(world: World, given: NodeOptions): Promise<ClusterNode> {
-  return openOrClose((resources) => open(world, given, resources));
+export function openClusterNode(
+  world: World,
+  given: NodeOptions,
+  promotion?: Promotion,
+): Promise<ClusterNode> {
+  return openOrClose((resources) => open(world, given, resources, promotion));
 }
 
-async function open(world: World, given: NodeOptions, resources: CloseStack): Promise<ClusterNode> {
+async function open(
+  world: World,
+  given: NodeOptions,
+  resources: CloseStack,
+  promotion?: Promotion,
+): Promise<ClusterNode> {
   const {
     clock,
     turns,
@@ -96,6 +107,7 @@ async function open(world: World, given: NodeOptions, resources: CloseStack): Pr
       services,
       release: VERSION,
       ...disk,
+      ...(promotion === undefined ? {} : { initialShards: await promotion.prepare(store) }),
     },
     options,
     log,

@@ -21,7 +21,11 @@ export function processFacts(options: NodeOptions, recent: RecentPast): object {
     heapBytesMax: getHeapStatistics().heap_size_limit,
     time: new Date().toISOString(),
     uptimeSeconds: Math.round(process.uptime()),
-    options: withoutSecrets({ ...options, seeds: options.seeds.map(withoutArguments) }),
+    options: withoutSecrets({
+      ...options,
+      seeds: options.seeds.map(withoutArguments),
+      replicaOf: options.replicaOf.map(withoutArguments),
+    }),
     events: recent.events,
     log: recent.lines,
   };

@@ -9,12 +9,14 @@ import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../base/ids.ts";
 import { ChangeTap } from "../changes/change-tap.ts";
 import { ChangeReader } from "../changes/feed/change-reader.ts";
+import { currentPosition } from "../changes/current-position.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts";
+import { misplacedOption } from "../config/replica-options.ts";
 import type { AdminApi, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
 import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
@@ -129,17 +131,23 @@ export class RunningNode {
   /** Resolves once the node is a member of a cluster. If it rejects, everything that it opened is closed. */
   static async open(given: GivenNodeOptions, hooks: RunningNodeHooks): Promise<RunningNode> {
     const options = resolveNodeOptions(given);
+    const misplaced = misplacedOption(given, false);
+    if (misplaced !== undefined) throw new TypeError(`option ${misplaced} needs CremaReplica.open`);
+    const { promotion } = hooks;
     return openOrClose(async (onFailure) => {
       const resources = onFailure.add(new CloseStack());
       const world = await openWorld(options, given, hooks, resources);
-      const running = new RunningNode(world, await openClusterNode(world, options), resources);
+      const running = new RunningNode(world, await openClusterNode(world, options, promotion), resources);
       onFailure.add(running.#lifecycle);
       running.#listen(running.node);
-      await running.#openServers();
+      if (promotion === undefined) await running.#openServers();
       running.#lifecycle.enter("joining");
       resources.defer(running.settings.limitWait());
       running.node.start();
       await running.#membership(hooks.signal);
+      if (promotion === undefined) return running;
+      await promotion.commit(running.node);
+      await running.#openServers();
       return running;
     });
   }
@@ -330,6 +338,8 @@ export class RunningNode {
         return current().clusterId;
       },
       settings: this.settings,
+      replica: undefined,
+      position: (timeoutMs) => currentPosition(this.node.changes, this.node.clock, { timeoutMs }),
       notReadyReason: () => this.node.notReadyReason(),
       problems: () => this.node.problems(),
       unsafeToStopReason: () => this.node.view.unsafeToStopReason(),

@@ -37,6 +37,7 @@ import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
 import type { NodeLog } from "./node-log.ts";
 import { openReplica } from "./open-replica.ts";
+import type { Promotion } from "./promotion.ts";
 import { RecentPast } from "./recent-past.ts";
 
 /** Who is told about the node, beside its listeners. */
@@ -46,6 +47,8 @@ export interface WorldHooks {
   readonly onFatal?: (error: CremaError) => void;
   /** Where this node keeps eventual keyspaces whose `storage` is `disk`. Default: in `dataDir`, if there is one. */
   readonly eventualStorage?: EventualStorage;
+  /** Set if the node takes over from a read replica. */
+  readonly promotion?: Promotion;
 }
 
 /** What a node keeps when it comes back under a new id. */
@@ -118,7 +121,9 @@ export async function openWorld(
   const turns = resources.add(watchTurns(clock, options.longTurnMs, log));
   const secret = await openSecret(options, log, resources);
   const serverCertificate = resources.add(await openServerCertificate(options, log));
-  const directory = resources.add(await openDirectory(options.dataDir));
+  const directory = hooks.promotion?.directory ?? (await openDirectory(options.dataDir));
+  // Until a promotion is committed, the directory belongs to the replica.
+  resources.defer(() => (directory?.role === "member" ? directory.close() : undefined));
   const replica = await openReplica(clock, directory, hooks.eventualStorage ?? null, log);
   resources.defer(() => replica.keeping?.close());
   const world: World = {

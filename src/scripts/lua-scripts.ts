@@ -122,7 +122,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const isShort = order.isShortOfMemory === true || meter.isShardFull;
     if (isShort && header.whenShortOfMemory === "refused") return SHORT_OF_MEMORY;
     const limits = {
-      isReadOnly: order.isReadOnly || header.isReadOnly,
+      isReadOnly: order.isReadOnly || header.isReadOnly || order.onCopy !== undefined,
       mayGrow: !isShort || header.whenShortOfMemory === "runs",
     };
     if (this.#rights.text !== order.rights) this.#rights = new ScriptRights(order.rights);

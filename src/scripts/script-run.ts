@@ -250,7 +250,7 @@ export class ScriptRun {
     if (command.isForbidden) return "ERR This Redis command is not allowed from script";
     if (spec.group === "stream" && spec.mayWait?.(args) === true)
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
-    if (this.#limits.isReadOnly && command.writes) return READ_ONLY;
+    if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
     if (!this.#limits.mayGrow && command.needsMemory) return SHORT_OF_MEMORY;
     if (spec.family === "keyspace" && this.#shardApi.shardMap.count > 1) {
       return `ERR ${spec.name} concerns all shards, and a script works on one`;

@@ -13,7 +13,7 @@ import { amplifies } from "../shard/metering/amplifiers.ts";
 import { ScanCursors } from "../shard/queries/scan-cursors.ts";
 import type { Query } from "../shard/query.ts";
 import { type ErrorReply, refusal } from "../shard/reply.ts";
-import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
+import type { CopyRules, ScriptOrder } from "../shard/scripts/script-runner.ts";
 import type { Consistency, ReplySink, ShardApi } from "../shard/shard-api.ts";
 import type { ShardState } from "../shard/shard-state.ts";
 import { runStep, type SingleOp } from "../shard/transactions/step.ts";
@@ -46,6 +46,7 @@ export class ScriptShardApi implements ShardApi {
   #lastKey: string | undefined;
   #lastShard: ShardId;
   readonly #atMs: number;
+  readonly #onCopy: CopyRules | undefined;
 
   constructor(
     shard: ShardState,
@@ -61,6 +62,7 @@ export class ScriptShardApi implements ShardApi {
     this.#shardMaps = shardMaps;
     this.#seed = command.seed;
     this.#atMs = command.atMs;
+    this.#onCopy = command.onCopy;
     // Whoever was asked has found the shard by the keys that are declared.
     this.#lastKey = command.keys[0];
     this.#lastShard = shardId(command.shard);
@@ -95,8 +97,8 @@ export class ScriptShardApi implements ShardApi {
   }
 
   write(_shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
-    if (this.#isTooLong(command)) {
-      sink.reply(TOO_LONG);
+    if (this.#onCopy !== undefined || this.#isTooLong(command)) {
+      sink.reply(this.#onCopy === undefined ? TOO_LONG : refusal(this.#onCopy.writeRefusal));
       return;
     }
     const rewritten = logOpSpec(command).rewrites?.(this.shard, command) ?? 0;
@@ -118,7 +120,7 @@ export class ScriptShardApi implements ShardApi {
 
   read(_shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
     if (this.#isTooLong(query)) sink.reply(TOO_LONG);
-    else sink.reply(runStep(this, { command: null, query }, this.#index));
+    else sink.reply(this.#onCopy?.refusalOf(query) ?? runStep(this, { command: null, query }, this.#index));
   }
 
   /** A script cannot pause, so what would take long has to come from elsewhere. */

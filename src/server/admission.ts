@@ -10,6 +10,7 @@ import type { AdminApi } from "../contracts/admin-api.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
 import { refusalOfAccess } from "./access-check.ts";
 import type { ServerCommand } from "./command-table.ts";
+import { refusalOnReplica } from "./replica-refusal.ts";
 import type { Request } from "./request.ts";
 
 /** A client that has asked for another database may believe to have it, for libraries send on without looking at the answer. */
@@ -60,6 +61,8 @@ function refusalOf(request: Request, database: number): string | null {
   if (misplaced !== null) return misplaced;
   if (client.wantsDatabase && (hasKeys(spec) || spec.family === "keyspace")) return IN_DATABASE;
   if (!arityAllows(spec.arity, args.length)) return wrongArguments(spec.name);
+  const unavailable = client.services.admin.replica === undefined ? null : refusalOnReplica(spec, args);
+  if (unavailable !== null) return unavailable;
   if (spec.since !== undefined && !client.services.shardApi.allows(spec.since))
     return notJoined(client.services.admin) ?? needsRelease("this command needs", spec.since);
   const refusal = hasKeys(spec) ? refusalOfKeys(spec, args, database) : null;

@@ -8,7 +8,7 @@ import { unreachable } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import { processMemory } from "./process-memory.ts";
-import { attachedReplicas, replicationOffset } from "./replicas/replication-state.ts";
+import { attachedReplicas, replicationOffset, sourceOf } from "./replicas/replication-state.ts";
 import { REDIS_VERSION, type RespServices } from "./resp-services.ts";
 
 export const INFO_SECTIONS = [
@@ -59,6 +59,22 @@ function replicaFields(services: RespServices): readonly Field[] {
   return [["connected_slaves", lines.length], ...lines.map((line, at): Field => [`slave${at}`, line])];
 }
 
+function roleFields({ admin }: RespServices): readonly Field[] {
+  const replica = admin.replica?.status();
+  if (replica === undefined) return [["role", "master"]];
+  const { host, port } = sourceOf(replica);
+  return [
+    ["role", "slave"],
+    ["master_host", host],
+    ["master_port", port],
+    ["master_link_status", replica.state === "following" ? "up" : "down"],
+    ["master_sync_in_progress", replica.state === "loading" ? 1 : 0],
+    ["slave_read_only", 1],
+    ["crema_replica_state", replica.state],
+    ["crema_replica_lag_ms", replica.lagMs ?? -1],
+  ];
+}
+
 function fieldsOf(
   section: InfoSection,
   services: RespServices,
@@ -89,7 +105,7 @@ function fieldsOf(
       return statsFields(services);
     case "replication":
       return [
-        ["role", "master"],
+        ...roleFields(services),
         ...replicaFields(services),
         ["master_repl_offset", replicationOffset(services)],
       ];
@@ -122,7 +138,8 @@ function fieldsOf(
 
 /** Clients that read it ask again after a while, and send nothing before. */
 function loadingFields(services: RespServices): readonly Field[] {
-  if (shardCountOf(services) !== null) return [["loading", 0]];
+  if (shardCountOf(services) !== null && services.admin.replica?.status().state !== "loading")
+    return [["loading", 0]];
   return [
     ["loading", 1],
     ["loading_eta_seconds", 1],

@@ -30,7 +30,7 @@ import { readString } from "./key-lookup.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
 import { logOpSpec } from "./log-op-table.ts";
-import type { EntryLimits } from "./metering/entry-meter.ts";
+import { type EntryLimits, NO_GROWTH_LIMIT } from "./metering/entry-meter.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
 import type { EvictItem } from "./ops/evict.ts";
 import { type CacheOptions, resolveCacheOptions } from "./options.ts";
@@ -49,6 +49,7 @@ import { ShardSnapshotSource, type SnapshotForm } from "./snapshot/snapshot-sour
 import { stateDigest } from "./snapshot/state-digest.ts";
 import type { CacheStatistics } from "./statistics.ts";
 import { keysOf } from "./transactions/keys-of.ts";
+import { runStep, type Step } from "./transactions/step.ts";
 import type { DecisionRecord } from "./transactions/transaction-records.ts";
 import type { PrepareOp } from "./transactions/two-phase-ops.ts";
 import { TwoPhaseParticipant } from "./transactions/two-phase-participant.ts";
@@ -361,6 +362,23 @@ export class CacheMachine {
     applyRecord(shard, record);
     shard.keyspace.maintain();
     this.#cursors.sweep(shard.keyspace);
+  }
+
+  /** For such a copy: runs a query, or a script that cannot write, at `clockMs` and within the limits of a log entry. */
+  runOnCopy(step: Step, clockMs: number): Reply {
+    const shard = this.#shard;
+    shard.entryMeter.beginEntry(NO_GROWTH_LIMIT);
+    shard.entryMeter.beginCommand();
+    try {
+      return shard.readAt(clockMs, () => runStep(this.#asked, step, 0));
+    } finally {
+      shard.entryMeter.endEntry();
+    }
+  }
+
+  /** For such a copy. @see ShardState.raiseRevision */
+  raiseRevision(revision: number): void {
+    this.#shard.raiseRevision(revision);
   }
 
   /** Revision of the last change; 0 before the first. */

@@ -59,17 +59,18 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   keyv: system("", "node:events"),
   opentelemetry: system("crema-cache contracts base", "@opentelemetry/api"),
-  index: deterministic(`crema-node ${PUBLIC_TYPES}`),
+  index: deterministic(`crema-replica crema-node ${PUBLIC_TYPES}`),
   "client-index": deterministic(`crema-client client ${PUBLIC_TYPES}`),
+  "crema-replica": deterministic("crema-node crema-cache run contracts config base"),
   "crema-node": deterministic(`run ${PUBLIC_TYPES} placement/shard-map.ts`),
   "crema-client": deterministic("crema-cache run client node"),
 
   sim: deterministic(
-    `crema-cache client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
+    `crema-cache read-replica client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
      shard store raft swim placement crdt base`,
   ),
   run: system(
-    `export http server client node api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
+    `export http server crema-cache read-replica client node api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
      scheduler ports access commands/command-table.ts wire placement base`,
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
@@ -85,6 +86,10 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      shard/execution/command-metadata.ts shard/execution/command-table.ts ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),
   "crema-cache": deterministic("api changes contracts"),
+  "read-replica": deterministic(
+    "client changes replica contracts cluster scheduler ports scripts commands/command-table.ts wire shard store placement base",
+    "node:buffer",
+  ),
   client: deterministic(
     "node api changes routing replica contracts config cluster transport ports commands/command-table.ts wire placement base",
   ),

@@ -26,6 +26,11 @@ export class Mirror {
     return machine;
   }
 
+  /** Takes over a shard that another mirror has built. */
+  replace(shard: ShardId, machine: CacheMachine): void {
+    this.#shards.set(shard, machine);
+  }
+
   /** Throws `CREMA_PROTOCOL` if a record does not fit. The mirror then has no position, and must start again from a snapshot. */
   apply({ events, position }: Pick<StreamBatch, "events" | "position">): void {
     this.position = null;

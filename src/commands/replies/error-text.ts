@@ -95,6 +95,9 @@ const FAILURE_WORDS: Readonly<Partial<Record<CremaErrorCode, string>>> = {
   CREMA_CROSS_SHARD: "CROSSSLOT",
   CREMA_DISK_FULL: "MISCONF",
   CREMA_WRONG_TYPE: "WRONGTYPE",
+  CREMA_READONLY: "READONLY",
+  CREMA_REPLICA_LAGGING: "MASTERDOWN",
+  CREMA_REPLICA_LOADING: "LOADING",
 };
 
 export function keyTooLong(bytes: number, bytesMax: number): string {

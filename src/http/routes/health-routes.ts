@@ -25,7 +25,12 @@ export function healthRoutes({ admin, metrics }: HttpServices): readonly Route[]
         const reason = toldTo(request, admin.notReadyReason());
         const problems = request.caller.mayKnow ? admin.problems() : [];
         const more = problems.length === 0 ? {} : { problems };
-        return { status: reason === null ? 200 : 503, body: { ready: reason === null, reason, ...more } };
+        const replica = request.caller.mayKnow ? admin.replica?.status() : undefined;
+        const lag = replica === undefined ? {} : { lagMs: replica.lagMs };
+        return {
+          status: reason === null ? 200 : 503,
+          body: { ready: reason === null, reason, ...lag, ...more },
+        };
       },
     },
     {

@@ -1,6 +1,7 @@
 /**
  * Values by HTTP: raw bytes under `/kv/<key>`. The key is percent-encoded UTF-8 and may contain slashes.
  */
+
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
@@ -16,6 +17,7 @@ import type { HttpAnswer, Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
 import { entityTag, KeyConditions, preconditionFailed } from "../key-conditions.ts";
 import { KeyRequests } from "../key-requests.ts";
+import { awaitFreshness } from "./replica-routes.ts";
 
 /** Response headers: the version that compare-and-set compares, and what remains of the time to live. */
 const VERSION_HEADER = "crema-version";
@@ -50,6 +52,7 @@ class Values {
   async get(request: HttpRequest): Promise<HttpAnswer> {
     const key = keyOf(request);
     const conditions = new KeyConditions(request.headers);
+    if (this.#services.admin.replica !== undefined) await awaitFreshness(this.#services, request);
     const found = await this.#keys.read(key, { type: "get-versioned", key }, consistencyOf(request));
     if (found === null) throw conditions.allow(null) ? keyNotFound() : preconditionFailed();
     const [value, version, remainingMs] = replyArray(found);
@@ -135,7 +138,9 @@ function keyOf(request: HttpRequest): string {
 
 function consistencyOf(request: HttpRequest): Consistency {
   const wanted = request.query("consistency");
-  if (wanted === undefined) return "linearizable";
+  // A linearizable read of a member includes every position.
+  if (wanted === undefined || (wanted === "local" && request.query("after") !== undefined))
+    return "linearizable";
   if (wanted === "local" || wanted === "linearizable") return wanted;
   throw badRequest(`consistency must be local or linearizable, got ${wanted}`);
 }

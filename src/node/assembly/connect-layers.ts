@@ -8,8 +8,10 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
+import { restoreCheckpoint } from "../../host/group-beginning.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
+import type { NodePorts } from "../node-ports.ts";
 import { servePeers } from "../peer-services.ts";
 import type { BaseLayer, BaseListener } from "./base-layer.ts";
 import type { ConsensusLayer, ConsensusListener } from "./consensus-layer.ts";
@@ -20,17 +22,19 @@ import type { RequestLayer, RequestListener } from "./request-layer.ts";
 
 export type NodeLayers = BaseLayer & ConsensusLayer & DataLayer & RequestLayer & MembershipLayer;
 
+type InitialShards = NodePorts["initialShards"];
+
 export interface ListenerSlots {
   readonly base: ListenerSlot<BaseListener>;
   readonly consensus: ListenerSlot<ConsensusListener>;
   readonly requests: ListenerSlot<RequestListener>;
 }
 
-export function connectLayers(node: NodeLayers, slots: ListenerSlots): void {
+export function connectLayers(node: NodeLayers, slots: ListenerSlots, initial: InitialShards): void {
   slots.base.connect(baseListener(node));
   slots.consensus.connect({
     raft: raftListener(node),
-    control: controlListener(node),
+    control: controlListener(node, initial),
     gossipEvent: (event) => onGossipEvent(node, node.knownLeaders.hints, event),
     routeChanged: (group) => node.router.routeChanged(group),
   });
@@ -87,11 +91,11 @@ function raftListener(node: NodeLayers): ConsensusListener["raft"] {
   };
 }
 
-function controlListener(node: NodeLayers): ConsensusListener["control"] {
+function controlListener(node: NodeLayers, initial: InitialShards): ConsensusListener["control"] {
   const { membership, control } = node;
   return {
     formerBoots: () => membership.formerBoots,
-    shardMachine: (group) => createShardMachine(node, shardOfGroup(group)),
+    shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
       node.hooks.onMap();
       if (control.isListed) node.lifecycle.joined();
@@ -110,7 +114,7 @@ function controlListener(node: NodeLayers): ConsensusListener["control"] {
 }
 
 /** The state machine of a new replica of `shard`, connected to the node's watches, limits and clocks. */
-function createShardMachine(node: NodeLayers, shard: ShardId): ShardMachine {
+function createShardMachine(node: NodeLayers, shard: ShardId, initial: InitialShards): ShardMachine {
   const { capacity, watches, shardClocks, version } = node;
   const machine = new ShardMachine(capacity.meter, node.turns, node.scripts, SHARD_COMMANDS, {
     // The boot nonce is random, and only members of the cluster know it.
@@ -134,5 +138,11 @@ function createShardMachine(node: NodeLayers, shard: ShardId): ShardMachine {
     shardClocks.beginLeading(shard);
     node.shards.beganLeading(shard);
   };
+  const state = initial?.get(shard);
+  if (state !== undefined) {
+    initial?.delete(shard);
+    restoreCheckpoint(machine, state.slices);
+    machine.foundingCheckpoint = state.checkpoint;
+  }
   return machine;
 }

@@ -17,6 +17,7 @@ export { MEMORY } from "./memory.ts";
 export { MONITOR } from "./monitor.ts";
 export { DISCARD, EXEC, MULTI } from "./multi.ts";
 export { PING } from "./ping.ts";
+export { POSITION, WAITPOS } from "./position.ts";
 export { PUBLISH, SPUBLISH } from "./publish.ts";
 export { PUBSUB } from "./pubsub.ts";
 export { QUIT } from "./quit.ts";

@@ -1,7 +1,7 @@
 /** ROLE: the replication section of INFO as a structured reply. */
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { plainForm } from "../../commands/replies/reply-forms.ts";
-import { attachedReplicas, replicationOffset } from "../replicas/replication-state.ts";
+import { attachedReplicas, replicationOffset, sourceOf } from "../replicas/replication-state.ts";
 import type { Request } from "../request.ts";
 
 export const ROLE = defineCommand<Request>({
@@ -17,9 +17,17 @@ export const ROLE = defineCommand<Request>({
   syntax: "",
   summary: "Returns the replication role.",
   differences:
-    "Every node is a `master`. The offset is `master_repl_offset` of `INFO`, and cannot be compared with the offsets of the [Redis replicas](../guides/redis-replicas.md) attached to the node.",
+    "Every member is a `master`, and a [read replica](../guides/read-replicas.md) a `slave`. The offset is `master_repl_offset` of `INFO`, and cannot be compared with the offsets of the [Redis replicas](../guides/redis-replicas.md) attached to the node.",
   run(request) {
     const { services } = request.client;
+    const replica = services.admin.replica?.status();
+    if (replica !== undefined) {
+      const { host, port } = sourceOf(replica);
+      const link =
+        replica.state === "following" ? "connected" : replica.state === "loading" ? "sync" : "connect";
+      request.answer(plainForm, ["slave", host, port, link, replicationOffset(services)]);
+      return;
+    }
     // Like Redis, it omits a replica that is still receiving the keys.
     const replicas = attachedReplicas(services)
       .filter(({ isOnline }) => isOnline)

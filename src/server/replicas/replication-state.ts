@@ -1,4 +1,6 @@
 /** What a node reports about replication, in Redis' terms. Every node accepts writes for all shards, so each is a master. */
+import { type Address, parseAddress } from "../../base/address.ts";
+import type { ReplicaStatus } from "../../contracts/replica-api.ts";
 import type { RespServices } from "../resp-services.ts";
 
 /** A Redis replica that is connected to this node. */
@@ -30,4 +32,9 @@ export function attachedReplicas({ clients }: RespServices): readonly AttachedRe
 /** The number of commands that the shard replicas on this node have applied. */
 export function replicationOffset({ admin }: RespServices): number {
   return admin.metrics().counters.cache_commands_applied_total ?? 0;
+}
+
+/** The first known address of a read replica's source, which Redis calls its master. */
+export function sourceOf({ sourceAddresses: [first = ""] }: ReplicaStatus): Address {
+  return parseAddress(first) ?? { host: "?", port: 0 };
 }

@@ -2,6 +2,7 @@
 
 import { InvariantError } from "../../base/assert.ts";
 import type { EntryMeter } from "../metering/entry-meter.ts";
+import type { Query } from "../query.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
 
 /** One run of a script. */
@@ -30,6 +31,16 @@ export interface ScriptOrder {
   readonly isShortOfMemory?: true | undefined;
   /** What the node asked wants to know of its commands: how many there were, or each of them. Absent: nothing. */
   readonly tells?: "counts" | "calls" | undefined;
+  /** Set by a read replica, and never encoded. */
+  readonly onCopy?: CopyRules;
+}
+
+/** The limits of a script that runs on a read replica's copy of a shard. */
+export interface CopyRules {
+  /** The error of every command that writes. */
+  readonly writeRefusal: string;
+  /** Why the copy cannot answer `query`; null if it can. */
+  refusalOf(query: Query): ErrorReply | null;
 }
 
 /** A function that a library registers. */

@@ -1,0 +1,57 @@
+/** What a new cluster takes over from a read replica: the state of each shard, as the snapshot that its Raft group begins with. */
+import { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
+import type { SnapshotRecord } from "../shard/snapshot/snapshot-record.ts";
+import { ByteWriter } from "../wire/byte-writer.ts";
+import { encodeSnapshotChunk } from "../wire/snapshot-codec.ts";
+import type { ReadReplica } from "./read-replica.ts";
+import type { ReplicaCopy, SourceFacts } from "./replica-copy.ts";
+
+/** More versions than the source can plausibly have used without the replica's knowledge. */
+const UNSEEN_VERSIONS_MAX = 2 ** 32;
+const SLICE_BYTES = 256 * 1024;
+
+/** Returns the cluster that `replica` would replace. Rejects with CREMA_PROMOTION_REFUSED. */
+export async function checkPromotion(replica: ReadReplica, force: boolean): Promise<SourceFacts> {
+  const { source, served } = replica.copy;
+  if (source === null) throw refused("it has never reached its source, and has no data");
+  if (force) return source;
+  const { prefixes } = replica.status();
+  const override = "add --force to accept that";
+  if (served === null)
+    throw refused(`its copy is incomplete, and may hold parts of transactions; ${override}`);
+  if (prefixes.length > 0) throw refused(`it holds only the prefixes ${prefixes.join(", ")}; ${override}`);
+  const sign = await replica.link.signOfLife(source);
+  if (sign !== null)
+    throw refused(`its source is reachable (${sign}), and two clusters would accept writes; ${override}`);
+  return source;
+}
+
+export function refused(why: string): CremaError {
+  return new CremaError("CREMA_PROMOTION_REFUSED", `the replica was not promoted: ${why}`);
+}
+
+/** Versions in the new cluster begin above this. */
+export function revisionFloor(copy: ReplicaCopy): number {
+  return copy.versionMax + UNSEEN_VERSIONS_MAX;
+}
+
+/** The slices of the snapshot of `shard`. The copy's expiry times count from 1970, so the shard's clock begins at `wallMs`. */
+export function* foundingSnapshot(copy: ReplicaCopy, shard: ShardId, wallMs: number): Generator<Uint8Array> {
+  const source = copy.shard(shard).beginSnapshot("plain");
+  const writer = new ByteWriter();
+  let keys = 0;
+  const convert = (record: SnapshotRecord): SnapshotRecord => {
+    if (record.type === "header") return { ...record, revision: revisionFloor(copy), machineTimeMs: wallMs };
+    // The copy's own revisions only order its keys.
+    return record.type === "entry" ? { ...record, createdRevision: ++keys } : record;
+  };
+  try {
+    for (let chunk = source.next(SLICE_BYTES); chunk !== null; chunk = source.next(SLICE_BYTES)) {
+      encodeSnapshotChunk(writer, { ...chunk, records: chunk.records.map(convert) });
+      yield writer.take();
+    }
+  } finally {
+    source.close();
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * The data of a read replica. Reads see one consistent position, which each batch advances in one turn.
+ *
+ * While a shard is sent again, the stream's positions are not consistent. Reads then stay at the last consistent one: the new shard is
+ * built beside the old, and the changes of the other shards wait. All of it takes effect in the turn in which consistency returns.
+ */
+import type { ClusterId, ShardId } from "../base/ids.ts";
+import { Mirror } from "../changes/stream/mirror.ts";
+import type { Position } from "../changes/stream/position.ts";
+import type { StreamBatch, StreamEvent } from "../changes/stream/stream-batch.ts";
+import { type ShardLayout, shardsOf } from "../placement/shard-map.ts";
+import type { CacheMachine } from "../shard/cache-machine.ts";
+import type { ChangeRecord } from "../shard/changes/change-record.ts";
+import { plainBytesOf } from "../store/value-table.ts";
+
+/** Memory of a waiting record besides its text. */
+const RECORD_BYTES = 128;
+
+/** The cluster that a copy was made of. */
+export interface SourceFacts extends ShardLayout {
+  readonly clusterId: ClusterId;
+  readonly replicationFactor: number;
+  /** Of its members, as `host:port`. */
+  readonly addresses: readonly string[];
+}
+
+/** What was received since the last consistent position. */
+interface Staged {
+  readonly mirror: Mirror;
+  /** The shards that `mirror` holds. */
+  readonly resent: Set<ShardId>;
+  /** The changes of all other shards. */
+  readonly waiting: ChangeRecord[];
+  waitingBytes: number;
+}
+
+export class ReplicaCopy {
+  source: SourceFacts | null = null;
+  /** Where the stream continues; null: at a snapshot. */
+  position: Position | null = null;
+  /** The position that {@link shard} shows; null: the shards must not be read. */
+  served: Position | null = null;
+  /** Whether the copy was ever complete. From then on it may be the only one, and is not given up for another cluster's data. */
+  wasComplete = false;
+  /** The highest version and the latest time that the source is known to have used. */
+  versionMax = 0;
+  timeMsMax = 0;
+  readonly #createShard: () => CacheMachine;
+  #mirror: Mirror;
+  #staged: Staged | null = null;
+
+  constructor(createShard: () => CacheMachine) {
+    this.#createShard = createShard;
+    this.#mirror = new Mirror(createShard);
+  }
+
+  /** Do not keep it across turns. */
+  shard(shard: ShardId): CacheMachine {
+    return this.#mirror.shard(shard);
+  }
+
+  get shards(): readonly CacheMachine[] {
+    return shardsOf(this.source).ids.map((shard) => this.#mirror.shard(shard));
+  }
+
+  get isStaging(): boolean {
+    return this.#staged !== null;
+  }
+
+  /** Accounted bytes, including what is staged: in all, and on the heap. */
+  get size(): { readonly bytes: number; readonly heapBytes: number } {
+    const staged = this.#staged;
+    const resent = staged === null ? [] : Array.from(staged.resent, (shard) => staged.mirror.shard(shard));
+    const size = { bytes: staged?.waitingBytes ?? 0, heapBytes: staged?.waitingBytes ?? 0 };
+    for (const { accountedBytes, heapBytes } of [...this.shards, ...resent]) {
+      size.bytes += accountedBytes;
+      size.heapBytes += heapBytes;
+    }
+    return size;
+  }
+
+  /**
+   * Returns whether `batch` alone leads from the previous served position to the new one. Throws `CREMA_PROTOCOL` if a record does
+   * not fit; the stream must then start again from a snapshot.
+   */
+  apply({ events, position }: Pick<StreamBatch, "events" | "position">): boolean {
+    const isWhole = position.isConsistent && events.every(({ type }) => type === "commit");
+    const continues = this.served !== null && this.#staged === null && isWhole;
+    if (this.served !== null && !continues)
+      this.#staged ??= {
+        mirror: new Mirror(this.#createShard),
+        resent: new Set(),
+        waiting: [],
+        waitingBytes: 0,
+      };
+    if (this.#staged === null) this.served = null;
+    this.position = null;
+    for (const event of events) {
+      this.#noteCounters(event);
+      if (this.#staged === null) this.#mirror.applyEvent(event);
+      else this.#stage(this.#staged, event);
+    }
+    if (position.isConsistent) {
+      this.unstage();
+      this.served = position;
+      this.wasComplete = true;
+    }
+    this.position = position;
+    return continues;
+  }
+
+  /** Applies what is staged, which frees the old shards. Nothing is served until the next consistent position. */
+  unstage(): void {
+    const staged = this.#staged;
+    if (staged === null) return;
+    const { position } = this;
+    this.#staged = null;
+    this.served = null;
+    this.position = null;
+    for (const shard of staged.resent) this.#mirror.replace(shard, staged.mirror.shard(shard));
+    for (const record of staged.waiting)
+      if (!staged.resent.has(record.shard)) this.shard(record.shard).applyRecord(record);
+    this.position = position;
+  }
+
+  /** Begins an empty copy of `source`. */
+  reset(source: SourceFacts): void {
+    this.source = source;
+    this.position = null;
+    this.served = null;
+    this.#staged = null;
+    this.#mirror = new Mirror(this.#createShard);
+  }
+
+  #stage(staged: Staged, event: StreamEvent): void {
+    if (event.type === "snapshot-begin") {
+      staged.resent.add(event.shard);
+      staged.mirror.applyEvent(event);
+      // SCAN cursors are revisions. A scan that spans the replacement then repeats keys instead of missing them.
+      staged.mirror.shard(event.shard).raiseRevision(this.shard(event.shard).revision);
+    }
+    for (const record of "records" in event ? event.records : []) {
+      if (staged.resent.has(record.shard)) staged.mirror.shard(record.shard).applyRecord(record);
+      else {
+        staged.waiting.push(record);
+        staged.waitingBytes += bytesOf(record);
+      }
+    }
+  }
+
+  #noteCounters(event: StreamEvent): void {
+    if ("timeMs" in event && event.timeMs > this.timeMsMax) this.timeMsMax = event.timeMs;
+    if ("records" in event)
+      for (const record of event.records)
+        if ("version" in record && record.version > this.versionMax) this.versionMax = record.version;
+  }
+}
+
+function bytesOf(record: ChangeRecord): number {
+  let bytes = RECORD_BYTES + ("key" in record ? record.key.length : 0);
+  if ("value" in record) bytes += plainBytesOf(record.value);
+  if (record.type === "command") for (const { length } of record.commands.flat()) bytes += length;
+  return bytes;
+}

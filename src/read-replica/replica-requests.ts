@@ -1,0 +1,240 @@
+/**
+ * The request interface of a read replica, for the servers and the typed API. Every read is answered from the copy before its call
+ * returns. A command that reads several shards therefore sees one position, and never half of a transaction.
+ */
+import { CLUSTER_VERSION_MAX } from "../base/cluster-version.ts";
+import { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
+import type { Random } from "../base/random.ts";
+import type { EmbeddedApi } from "../contracts/request-api.ts";
+import { type HashModulo, type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
+import type { Clock } from "../ports/clock.ts";
+import { IncrementalQueries } from "../replica/incremental-queries.ts";
+import { queryLimitError } from "../replica/request-limits.ts";
+import { NO_TURN_NOTES } from "../scheduler/turn-watch.ts";
+import type { LogOp } from "../shard/log-op.ts";
+import type { Query } from "../shard/query.ts";
+import { type Reply, refusal } from "../shard/reply.ts";
+import type { CopyRules } from "../shard/scripts/script-runner.ts";
+import {
+  type CommandInvocation,
+  type Consistency,
+  type KeysQuestion,
+  NO_WAIT,
+  type ReplySink,
+  type TransactionCondition,
+  type TransactionStep,
+  type WaitingCall,
+} from "../shard/shard-api.ts";
+import type { SingleOp } from "../shard/transactions/step.ts";
+import type { Conditions } from "./conditions.ts";
+import { refusalOfKeys } from "./held-keys.ts";
+import type { ReplicaCopy } from "./replica-copy.ts";
+
+export interface RequestDeps {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly hashModulo: HashModulo;
+  readonly copy: ReplicaCopy;
+  readonly prefixes: readonly string[] | null;
+  readonly conditions: Conditions;
+  /** What every read fails with now, or null. */
+  refusal(): CremaError | null;
+}
+
+const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
+
+export function readOnlyError(): CremaError {
+  return new CremaError("CREMA_READONLY", "You can't write against a read only replica.");
+}
+
+export class ReplicaRequests implements EmbeddedApi {
+  readonly counters = { reads: 0, failures: 0 };
+  readonly #deps: RequestDeps;
+  readonly #shardMaps: ShardMapCache;
+  readonly #longAnswers: IncrementalQueries;
+  readonly #scriptRules: CopyRules = {
+    writeRefusal: `READONLY ${readOnlyError().message}`,
+    refusalOf: (query) => {
+      const error = this.#keyRefusal(query);
+      return error && refusal(`ERR ${error.message}`);
+    },
+  };
+
+  constructor(deps: RequestDeps) {
+    this.#deps = deps;
+    this.#shardMaps = new ShardMapCache(deps.hashModulo);
+    this.#longAnswers = new IncrementalQueries(deps.clock, NO_TURN_NOTES);
+  }
+
+  get shardMap(): ShardMap {
+    const { source } = this.#deps.copy;
+    if (source !== null) return this.#shardMaps.of(source);
+    throw new CremaError("CREMA_NOT_READY", "the replica has not reached its source yet", {
+      retryable: true,
+    });
+  }
+
+  shardOf(key: string): ShardId {
+    return this.shardMap.shardOf(key);
+  }
+
+  allows(needed: number): boolean {
+    return needed <= CLUSTER_VERSION_MAX;
+  }
+
+  wallMs(): number {
+    return this.#deps.clock.wallMs();
+  }
+
+  randomU32(): number {
+    return this.#deps.random.nextU32();
+  }
+
+  read(shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
+    const refused = this.#admit([query]);
+    if (refused !== null) {
+      sink.fail(refused);
+      return;
+    }
+    const machine = this.#deps.copy.shard(shard);
+    // A long answer keeps the state of this moment while it is worked out.
+    const long = machine.longAnswerAt(query, this.#nowMs, null);
+    if (long === null) sink.reply(this.#answer(shard, query, this.#nowMs));
+    else this.#longAnswers.add(long, { answered: (reply) => sink.reply(reply), dropped: () => {} });
+  }
+
+  readHere(shard: ShardId, query: Query): Reply {
+    const refused = this.#admit([query]);
+    if (refused !== null) throw refused;
+    return this.#answer(shard, query, this.#nowMs);
+  }
+
+  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
+    this.read(shard, { type: "stats" }, "local", timeoutMs, sink);
+  }
+
+  readAcrossShards(questions: readonly KeysQuestion[], _timeoutMs: number, sink: ReplySink): void {
+    const refused = this.#admit(questions.map(({ query }) => query));
+    const nowMs = this.#nowMs;
+    if (refused === null) sink.reply(questions.map(({ shard, query }) => this.#answer(shard, query, nowMs)));
+    else sink.fail(refused);
+  }
+
+  /** Scripts arrive here, whether they write or not. */
+  write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
+    this.transact([{ shard, command: command as SingleOp, query: null }], [], timeoutMs, {
+      reply: (replies) => sink.reply((replies as readonly Reply[])[0] ?? null),
+      fail: (error) => sink.fail(error),
+    });
+  }
+
+  transact(
+    given: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    _timeoutMs: number,
+    sink: ReplySink,
+  ): void {
+    const steps = given.flatMap((step) => this.#readOnlyStep(step) ?? []);
+    const checks = conditions.map(({ key }): Query => ({ type: "versions", keys: [key], withExpiry: true }));
+    const refused =
+      steps.length < given.length
+        ? this.#count(readOnlyError())
+        : this.#admit([...checks, ...steps.flatMap(({ query }) => query ?? [])]);
+    if (refused !== null) {
+      sink.fail(refused);
+      return;
+    }
+    const nowMs = this.#nowMs;
+    const holds = conditions.every(({ shard, version, expiresAtMs }, at) => {
+      const found = this.#answer(shard, checks[at] as Query, nowMs) as readonly Reply[];
+      return found[0] === version && (expiresAtMs === undefined || found[1] === expiresAtMs);
+    });
+    sink.reply(holds ? steps.map((step) => this.#deps.copy.shard(step.shard).runOnCopy(step, nowMs)) : null);
+  }
+
+  /** `XREAD BLOCK`, the one blocking command that does not write. */
+  wait(
+    shard: ShardId,
+    { args }: CommandInvocation,
+    forMs: number,
+    _timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall {
+    const { clock, copy, conditions } = this.#deps;
+    const isRead = args[0]?.toLowerCase() === "xread";
+    const refused = isRead ? this.#admit([{ type: "call", args }]) : this.#count(readOnlyError());
+    if (refused !== null) {
+      sink.fail(refused);
+      return NOT_WAITING;
+    }
+    const query: Query = { type: "call", args: this.#withLastIds(shard, args) };
+    let reply: Reply = null;
+    let revision = -1;
+    let isLeft = false;
+    const isDone = (): boolean => {
+      if (copy.served === null || copy.shard(shard).revision === revision) return false;
+      revision = copy.shard(shard).revision;
+      reply = this.#answer(shard, query, this.#nowMs);
+      return reply !== null || forMs === NO_WAIT;
+    };
+    const timer = forMs > 0 ? clock.setTimer(forMs, () => end(null)) : null;
+    const end = conditions.add(isDone, (error) => {
+      timer?.cancel();
+      if (isLeft) return;
+      if (error === null) sink.reply(reply);
+      else sink.fail(error);
+    });
+    const leave = (): boolean => {
+      isLeft = true;
+      end(null);
+      return true;
+    };
+    return { stop: () => end(null), leave };
+  }
+
+  get #nowMs(): number {
+    return Math.floor(this.#deps.clock.wallMs());
+  }
+
+  /** Replaces each `$` of an XREAD by the id of its stream's last entry. */
+  #withLastIds(shard: ShardId, args: readonly string[]): readonly string[] {
+    const firstKey = args.findIndex((arg) => arg.toLowerCase() === "streams") + 1;
+    const streams = (args.length - firstKey) / 2;
+    return args.map((arg, at) => {
+      if (arg !== "$" || at < firstKey + streams) return arg;
+      const last = ["XREVRANGE", args[at - streams] ?? "", "+", "-", "COUNT", "1"];
+      const entries = this.#answer(shard, { type: "call", args: last }, this.#nowMs);
+      return Array.isArray(entries) ? String(entries[0]?.[0] ?? "0-0") : "0-0";
+    });
+  }
+
+  /** null if the step writes. The script cache is the replica's own. */
+  #readOnlyStep(step: TransactionStep): TransactionStep | null {
+    const { command } = step;
+    if (command === null || command.type === "load-script" || command.type === "forget-scripts") return step;
+    if (command.type !== "run-script" && command.type !== "call-function") return null;
+    return { ...step, command: { ...command, order: { ...command.order, onCopy: this.#scriptRules } } };
+  }
+
+  #answer(shard: ShardId, query: Query, nowMs: number): Reply {
+    return this.#deps.copy.shard(shard).queryAt(query, nowMs, null) as Reply;
+  }
+
+  #admit(queries: readonly Query[]): CremaError | null {
+    this.counters.reads++;
+    let refused = this.#deps.refusal();
+    for (const query of queries) refused ??= queryLimitError(query) ?? this.#keyRefusal(query);
+    return refused && this.#count(refused);
+  }
+
+  #keyRefusal(query: Query): CremaError | null {
+    const { prefixes } = this.#deps;
+    return prefixes && refusalOfKeys(prefixes, query);
+  }
+
+  #count(error: CremaError): CremaError {
+    this.counters.failures++;
+    return error;
+  }
+}

@@ -1,0 +1,131 @@
+/** The interfaces of a node, as a read replica offers them to the Redis and HTTP servers. What only a member can do is refused. */
+import { CacheApi } from "../api/cache-api.ts";
+import type { NodeId } from "../base/ids.ts";
+import type { NodeOptions } from "../config/options.ts";
+import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import type { ReplicaAdmin } from "../contracts/replica-api.ts";
+import type { ClusterStatus, NodeMetrics } from "../contracts/status.ts";
+import type { CacheSource } from "../crema-cache.ts";
+import type { Clock } from "../ports/clock.ts";
+import { membersOnly, type ReadReplica } from "../read-replica/read-replica.ts";
+import type { ServersDeps } from "./servers.ts";
+
+const NO_GROUP = Object.freeze({
+  leader: null,
+  term: 0,
+  commitIndex: 0,
+  applyIndex: 0,
+  voters: [],
+  learners: [],
+  joint: false,
+  wanted: [],
+});
+
+/** What the typed API runs on. */
+export function replicaSource(replica: ReadReplica, clock: Clock, options: NodeOptions): CacheSource {
+  const locks = refusing<CacheSource["router"]["locks"]>({});
+  return {
+    cache: new CacheApi(replica.requests, options),
+    clock,
+    router: Object.assign(replica.requests, { locks, tracer: null }),
+    watches: refusing({}),
+    changes: refusing({}),
+  };
+}
+
+export function replicaInterfaces(
+  replica: ReadReplica,
+  nodeId: NodeId,
+  orders: ReplicaAdmin,
+): Omit<ServersDeps, "world" | "options" | "durable"> {
+  const messages = refusing<ServersDeps["messages"]>({ names: () => new Set(), count: () => 0 });
+  const admin = refusing<AdminApi>({
+    nodeId,
+    get clusterId() {
+      return replica.copy.source?.clusterId ?? null;
+    },
+    replica: orders,
+    settings: refusing<AdminApi["settings"]>({ sharesCommands: false }),
+    notReadyReason: () => replica.refusal?.message ?? null,
+    problems: () => replica.status().problems,
+    unsafeToStopReason: async () => {
+      const { state, stored } = replica.status();
+      const mayBeLast = !stored && (state === "disconnected" || state === "source-replaced");
+      return mayBeLast
+        ? "the source is unreachable, and this copy is not stored: it may be the only one"
+        : null;
+    },
+    clusterStatus: async () => statusOf(replica, nodeId),
+    position: async () => replica.position(),
+    members: () => [],
+    metrics: () => metricsOf(replica),
+    onEvent: () => () => {},
+  });
+  const tuning: RuntimeConfig = {
+    get maxMemoryBytes() {
+      return replica.maxMemoryBytes;
+    },
+    set maxMemoryBytes(bytes) {
+      replica.maxMemoryBytes = bytes;
+    },
+    maxEntries: 0,
+    evictionPolicy: "none",
+    limitKnown: Promise.resolve(),
+    isFull: false,
+  };
+  return {
+    shardApi: replica.requests,
+    admin,
+    tuning,
+    messages,
+    changes: refusing({}),
+    keyspaceEvents: refusing<ServersDeps["keyspaceEvents"]>({ flags: "" }),
+    keyspaces: refusing({}),
+    settings: { attach: () => {}, known: Promise.resolve() },
+  };
+}
+
+/** Completes `offered` with methods that throw CREMA_READONLY, so that a method which members gain later is refused as well. */
+function refusing<Api extends object>(offered: Partial<Api>): Api {
+  return new Proxy(offered, {
+    get: (target, name) => (name in target ? Reflect.get(target, name) : membersOnly),
+  }) as Api;
+}
+
+function statusOf(replica: ReadReplica, nodeId: NodeId): ClusterStatus {
+  const status = replica.status();
+  const { source } = replica.copy;
+  const problems = [...new Set([...status.problems, replica.refusal?.message ?? []].flat())];
+  return {
+    nodeId,
+    clusterId: status.sourceClusterId,
+    clusterVersion: 0,
+    mapVersion: 0,
+    shardCount: source?.shardCount ?? 0,
+    replicationFactor: source?.replicationFactor ?? 0,
+    members: [],
+    system: NO_GROUP,
+    shards: [],
+    ...(problems.length === 0 ? {} : { problems }),
+    replica: status,
+  };
+}
+
+export function metricsOf(replica: ReadReplica): NodeMetrics {
+  const { state, keys, bytes } = replica.status();
+  const { counters } = replica.requests;
+  return {
+    counters: {
+      reads_total: counters.reads,
+      request_failures_total: counters.failures,
+      read_replica_records_total: replica.counters.records,
+      read_replica_snapshots_total: replica.counters.snapshots,
+    },
+    gauges: {
+      read_replica_lag_seconds: replica.lagMs / 1_000,
+      read_replica_following: state === "following" ? 1 : 0,
+      cache_replica_keys: keys,
+      cache_accounted_bytes: bytes,
+    },
+  };
+}

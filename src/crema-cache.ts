@@ -21,12 +21,11 @@ import { Namespace, type NamespaceOptions } from "./api/namespace.ts";
 import { NearCaches } from "./api/near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./api/rate-limit.ts";
 import type { Operation, ResultsOf } from "./api/transaction-operations.ts";
+import { currentPosition } from "./changes/current-position.ts";
 import { ChangeReader } from "./changes/feed/change-reader.ts";
 import type { Changes } from "./changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
 import type { Watches } from "./changes/watches.ts";
-import type { ChangeFeed, ChangeOptions } from "./contracts/change-feed.ts";
-import { currentPosition } from "./changes/current-position.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
@@ -34,6 +33,7 @@ import {
   type PutOptions,
   type TransactionOptions,
 } from "./contracts/call-options.ts";
+import type { ChangeFeed, ChangeOptions } from "./contracts/change-feed.ts";
 import type { Tracer } from "./contracts/tracing.ts";
 
 /** What answers the calls. */

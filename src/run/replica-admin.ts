@@ -81,6 +81,7 @@ export function replicaInterfaces(
     changes: refusing({}),
     keyspaceEvents: refusing<ServersDeps["keyspaceEvents"]>({ flags: "" }),
     keyspaces: refusing({}),
+    lock: membersOnly,
     settings: { attach: () => {}, known: Promise.resolve() },
   };
 }

@@ -71,6 +71,8 @@ export const FAULT_KINDS = [
   "pipelines",
   // Programs that follow the change stream.
   "changes",
+  // Read replicas that are killed, paused and cut off.
+  "read-replicas",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

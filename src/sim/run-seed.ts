@@ -32,6 +32,7 @@ import { processFaults } from "./faults/process-faults.ts";
 import { programsFault } from "./faults/program-faults.ts";
 import { QueueWorkload } from "./faults/queue-workload.ts";
 import { RefusalWorkload } from "./faults/refusal-workload.ts";
+import { ReplicaWorkload } from "./faults/replica-workload.ts";
 import { ScriptWorkload } from "./faults/script-workload.ts";
 import { Storm } from "./faults/storm.ts";
 import { StreamBooks, streamFaults } from "./faults/stream-faults.ts";
@@ -83,6 +84,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "feeds",
   "amplifying-writes",
   "changes",
+  "read-replicas",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
@@ -121,6 +123,7 @@ class Run {
     new RefusalWorkload(),
     new PipelineWorkload(),
     new ComputedWorkload(),
+    new ReplicaWorkload(() => this.#fleet),
     new ChangeWorkload(() => this.#fleet.lives),
   ];
   /** null: nodes hold whatever comes. */

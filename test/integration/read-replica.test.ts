@@ -36,11 +36,18 @@ it("shows whole transfers through failover and restarts, and becomes a cluster w
   onTestFinished(() => client.close());
   const flags = { "replica-of": first.ready.cluster, "data-dir": newFolder() };
   let replica = await start(flags);
+  expect(replica.isReady, replica.tail()).toBe(true);
   let transfers = 0;
   const transferAndRead = async (count: number): Promise<void> => {
     for (const end = transfers + count; transfers < end; transfers++) {
-      const steps = [[transfers % 8, -5], [(transfers + 3) % 8, 5]].map(([at, by]) => ({ type: "increment", key: ACCOUNTS[at], by }));
-      const [balances] = await Promise.all([ask(replica, "MGET", ...ACCOUNTS), client.transaction([...steps, { type: "increment", key: "count" }])]);
+      const steps = [
+        [transfers % 8, -5],
+        [(transfers + 3) % 8, 5],
+      ].map(([at, by]) => ({ type: "increment", key: ACCOUNTS[at], by }));
+      const [balances] = await Promise.all([
+        ask(replica, "MGET", ...ACCOUNTS),
+        client.transaction([...steps, { type: "increment", key: "count" }]),
+      ]);
       expect(balances.reduce((sum, each) => sum + Number(each), 0)).toBe(0);
     }
     await ask(replica, "WAITPOS", await client.position(), "20000");
@@ -55,14 +62,20 @@ it("shows whole transfers through failover and restarts, and becomes a cluster w
   replica = await start(flags);
   await transferAndRead(20);
   expect(await replica.httpText("/metrics")).toContain("crema_read_replica_snapshots_total 0");
-  expect(await crema(replica, "status", "--check")).toMatch(/^Read replica of cluster \w+: following\n {2}lag +at most \d+ ms/);
+  expect(await crema(replica, "status", "--check")).toMatch(
+    /^Read replica of cluster \w+: following\n {2}lag +at most \d+ ms/,
+  );
 
   await Promise.all(others.map((node) => node.kill()));
   expect(await replica.terminate()).toEqual({ code: 0, signal: null });
   replica = await start(flags);
   expect(await ask(replica, "GET", "count")).toBe("60");
   expect(await crema(replica, "promote", "--port", "0")).toContain("with 9 keys");
-  await waitUntil("the node is ready", 10_000, () => replica.lines.filter((line) => line.includes("crema-node ready")).length === 2);
+  await waitUntil(
+    "the node is ready",
+    10_000,
+    () => replica.lines.filter((line) => line.includes("crema-node ready")).length === 2,
+  );
   expect(await ask(replica, "INCR", "count")).toBe(61);
   await replica.kill();
   expect((await start(flags)).tail()).toContain("start without --replica-of");

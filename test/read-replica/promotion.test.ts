@@ -5,13 +5,19 @@ import { expect, it, onTestFinished } from "vitest";
 import { waitUntil } from "../integration/wait-until.ts";
 import { newFolder, openNode, openReplica, redisOf } from "./sources.ts";
 
-const REFUSED = (text: string) => ({ code: "CREMA_PROMOTION_REFUSED", message: expect.stringContaining(text) });
+const REFUSED = (text: string) => ({
+  code: "CREMA_PROMOTION_REFUSED",
+  message: expect.stringContaining(text),
+});
 
 it("makes a cluster that others can join, with all data, rising versions and rising tokens", async () => {
   const source = await openNode({ keyHash: "crc16" });
   const replica = await openReplica(source);
   const atSource = await redisOf(source);
-  await atSource("FUNCTION LOAD", "#!lua name=lib\nredis.register_function('seven', function() return 7 end)");
+  await atSource(
+    "FUNCTION LOAD",
+    "#!lua name=lib\nredis.register_function('seven', function() return 7 end)",
+  );
   await atSource("RPUSH list", ...Array.from({ length: 3_000 }, (_, at) => `${at}`.padEnd(50)));
   await source.getOrSet("tagged", () => 1, { tags: ["tag"] });
   await source.put("long", "1", { ttlMs: 3_600_000 });
@@ -33,7 +39,11 @@ it("makes a cluster that others can join, with all data, rising versions and ris
   const joined = await openNode({ seeds: [node.clusterAddress] });
   await node.leave();
   const redis = await redisOf(joined);
-  expect([await redis("LLEN list"), await redis("FCALL seven 0"), await redis("PEXPIRETIME long")]).toEqual([3_000, 7, expiry]);
+  expect([await redis("LLEN list"), await redis("FCALL seven 0"), await redis("PEXPIRETIME long")]).toEqual([
+    3_000,
+    7,
+    expiry,
+  ]);
   expect(await redis("TTL long")).toBeGreaterThan(3_500);
   expect(await redis("TTL long")).toBeLessThanOrEqual(3_600);
   expect((await joined.put("gone", "2")).version).toBeGreaterThan(version);
@@ -71,7 +81,9 @@ it("keeps its stored copy when the source is founded again, and refuses a direct
   cpSync(dataDir, damaged, { recursive: true });
   const snapshot = join(damaged, "copy", "1.snapshot");
   writeFileSync(snapshot, readFileSync(snapshot).subarray(0, -1));
-  await expect(openReplica(source, { dataDir: damaged })).rejects.toMatchObject({ code: "CREMA_STORE_DAMAGED" });
+  await expect(openReplica(source, { dataDir: damaged })).rejects.toMatchObject({
+    code: "CREMA_STORE_DAMAGED",
+  });
 
   // As a promotion leaves it that was not committed.
   mkdirSync(join(dataDir, "log"));

@@ -56,20 +56,40 @@ it("answers every read command as its source does, and refuses every write", asy
   expect(scanned).toContain(await redis("RANDOMKEY"));
   expect(await redis(`EVALSHA_RO ${await redis("SCRIPT LOAD return(7)")} 0`)).toBe(7);
 
-  const writes = "SET s x|GETEX s PX 5|BLPOP l 0|FLUSHALL|FUNCTION FLUSH|FCALL put 1 s|EVAL return(redis.call('del','s')) 0";
+  const writes =
+    "SET s x|GETEX s PX 5|BLPOP l 0|FLUSHALL|FUNCTION FLUSH|FCALL put 1 s|EVAL return(redis.call('del','s')) 0";
   for (const command of commandsIn(writes)) expect(await redis(command), command).toMatch(READ_ONLY);
-  for (const command of commandsIn("SUBSCRIBE a|PUBLISH a b|CLIENT TRACKING ON|SYNC|CONFIG SET max-entries 5|BGREWRITEAOF|DEBUG RELOAD"))
+  for (const command of commandsIn(
+    "SUBSCRIBE a|PUBLISH a b|CLIENT TRACKING ON|SYNC|CONFIG SET max-entries 5|BGREWRITEAOF|DEBUG RELOAD",
+  ))
     expect(await redis(command), command).toMatch(/^-.*not available on a read replica/);
-  for (const write of [() => early.put("s", "x"), () => early.list("l").push("x"), () => early.lock("a"), () => early.tryLock("a"), () => early.getOrSet("none", () => 1), async () => early.watch("")])
+  for (const write of [
+    () => early.put("s", "x"),
+    () => early.list("l").push("x"),
+    () => early.lock("a"),
+    () => early.tryLock("a"),
+    () => early.getOrSet("none", () => 1),
+    async () => early.watch(""),
+  ])
     await expect(write(), String(write)).rejects.toMatchObject({ code: "CREMA_READONLY", ambiguous: false });
   expect((await http(early, "/kv/s", { method: "PUT", body: "x" })).status).toBe(403);
   expect([early.peek("s"), await (await http(early, "/kv/s")).text()]).toEqual(["hello", "hello"]);
   expect(await early.getVersioned("s")).toEqual(await source.getVersioned("s"));
 
-  expect((await redis("ROLE")).slice(0, 4)).toEqual(["slave", "127.0.0.1", source.clusterAddress.port, "connected"]);
-  expect(await redis("INFO")).toMatch(/role:slave.*master_link_status:up.*crema_replica_lag_ms:\d+.*db0:keys=14/s);
+  expect((await redis("ROLE")).slice(0, 4)).toEqual([
+    "slave",
+    "127.0.0.1",
+    source.clusterAddress.port,
+    "connected",
+  ]);
+  expect(await redis("INFO")).toMatch(
+    /role:slave.*master_link_status:up.*crema_replica_lag_ms:\d+.*db0:keys=14/s,
+  );
   expect(await (await http(early, "/metrics")).text()).toMatch(/^crema_read_replica_lag_seconds \d/m);
-  expect(await (await http(early, "/readyz")).json()).toMatchObject({ ready: true, lagMs: expect.any(Number) });
+  expect(await (await http(early, "/readyz")).json()).toMatchObject({
+    ready: true,
+    lagMs: expect.any(Number),
+  });
   expect(source.members()).toHaveLength(1);
 });
 
@@ -79,7 +99,8 @@ it("runs transactions of reads, blocks in XREAD, and lets a writer read its writ
   const [atSource, redis, blocked] = await Promise.all([source, replica, replica].map(redisOf));
   await atSource("MSET a 1 b 2 c 3");
   expect(await redis(`WAITPOS ${await atSource("POSITION")} 5000`)).toBe("OK");
-  const exec = async (commands: string) => (await Promise.all(commandsIn(commands).map((each) => redis(each)))).at(-1);
+  const exec = async (commands: string) =>
+    (await Promise.all(commandsIn(commands).map((each) => redis(each)))).at(-1);
   expect(await exec("WATCH a|MULTI|GET a|MGET b c|EXEC")).toEqual(["1", ["2", "3"]]);
   expect(await exec("MULTI|GET a|DEL b|EXEC")).toMatch(/^-EXECABORT/);
   await redis("WATCH a");
@@ -94,13 +115,17 @@ it("runs transactions of reads, blocks in XREAD, and lets a writer read its writ
   expect(await replica.consistentGet("a")).toBe("6");
   expect((await http(replica, "/kv/a?after=nonsense")).status).toBe(400);
   expect(await redis("WAITPOS nonsense 10")).toMatch(/^-ERR invalid position/);
-  await expect(replica.waitFor(await (await openNode()).position())).rejects.toMatchObject({ code: "CREMA_CLUSTER_MISMATCH" });
+  await expect(replica.waitFor(await (await openNode()).position())).rejects.toMatchObject({
+    code: "CREMA_CLUSTER_MISMATCH",
+  });
 
   await atSource("XADD x 1-1 f old");
   await replica.catchUp();
   expect(await blocked("XREAD BLOCK 1 STREAMS x $")).toBeNull();
   const reading = blocked("XREAD BLOCK 0 STREAMS x $");
-  await waitUntil("the reader blocks", 5_000, async () => (await redis("INFO clients")).includes("blocked_clients:1"));
+  await waitUntil("the reader blocks", 5_000, async () =>
+    (await redis("INFO clients")).includes("blocked_clients:1"),
+  );
   await atSource("XADD x 2-1 f new");
   expect(await reading).toEqual([["x", [["2-1", ["f", "new"]]]]]);
 });
@@ -108,21 +133,34 @@ it("runs transactions of reads, blocks in XREAD, and lets a writer read its writ
 it("refuses keys outside its prefixes, however they are asked for", async () => {
   const source = await openNode({ shards: 1 });
   const atSource = await redisOf(source);
-  for (const command of commandsIn("MSET in:a 1 out:a 2|RPUSH in:l a|SELECT 3|SET in:b 3")) await atSource(command);
+  for (const command of commandsIn("MSET in:a 1 out:a 2|RPUSH in:l a|SELECT 3|SET in:b 3"))
+    await atSource(command);
   const replica = await openReplica(source, { replicaPrefixes: ["in:"] });
   const redis = await redisOf(replica);
   const outside =
     "GET out:a|MGET in:a out:a|EXISTS out:a|HGETALL out:h|TTL out:a|TYPE out:a|KEYS out:*|SCAN 0 MATCH o*|WATCH out:a|SORT_RO in:l ALPHA GET out:*|EVAL return(redis.call('get','out:a')) 0|XREAD BLOCK 0 STREAMS out:x $";
-  for (const command of commandsIn(outside)) expect(await redis(command), command).toMatch(/^-ERR this replica holds only keys that begin with in:/);
+  for (const command of commandsIn(outside))
+    expect(await redis(command), command).toMatch(/^-ERR this replica holds only keys that begin with in:/);
   await expect(replica.get("out:a")).rejects.toMatchObject({ code: "CREMA_NOT_REPLICATED" });
   expect((await http(replica, "/kv/out:a")).status).toBe(421);
-  expect([await redis("GET in:a"), await redis("GET in:none"), await redis("DBSIZE")]).toEqual(["1", null, 2]);
-  expect([await redis("SELECT 3"), await redis("GET in:b"), await redis("KEYS i*")]).toEqual(["OK", "3", ["in:b"]]);
+  expect([await redis("GET in:a"), await redis("GET in:none"), await redis("DBSIZE")]).toEqual([
+    "1",
+    null,
+    2,
+  ]);
+  expect([await redis("SELECT 3"), await redis("GET in:b"), await redis("KEYS i*")]).toEqual([
+    "OK",
+    "3",
+    ["in:b"],
+  ]);
 });
 
 it("hides expired keys without its source, and refuses reads beyond the maximum lag", async () => {
   const source = await openNode();
-  const [patient, strict] = await Promise.all([openReplica(source), openReplica(source, { replicaMaxLagMs: 500 })]);
+  const [patient, strict] = await Promise.all([
+    openReplica(source),
+    openReplica(source, { replicaMaxLagMs: 500 }),
+  ]);
   await source.put("kept", "1");
   await source.put("short", "1", { ttlMs: 700 });
   await patient.catchUp();
@@ -130,7 +168,11 @@ it("hides expired keys without its source, and refuses reads beyond the maximum 
   await waitUntil("the key is hidden", 5_000, () => patient.peek("short") === null);
   expect([await patient.get("kept"), await patient.entryCount()]).toEqual(["1", 1]);
   await expect(patient.catchUp({ timeoutMs: 20 })).rejects.toMatchObject({ code: "CREMA_TIMEOUT" });
-  await waitUntil("the replica is not ready", 5_000, async () => (await http(strict, "/readyz")).status === 503);
+  await waitUntil(
+    "the replica is not ready",
+    5_000,
+    async () => (await http(strict, "/readyz")).status === 503,
+  );
   expect(await (await redisOf(strict))("GET kept")).toMatch(/^-MASTERDOWN .* the maximum is 500 ms/);
   await patient.close();
   await expect(patient.get("kept")).rejects.toMatchObject({ code: "CREMA_CLOSED" });
@@ -157,13 +199,21 @@ it("logs in with the secret or as a user, and authenticates its own clients", as
   await cluster.add();
   await (await cluster.connect("default")).put("app:a", "1");
   const { nodes: replicaOf, serverCa, serverName } = cluster.optionsOf("app");
-  const open = async (options) => cluster.keep(await CremaReplica.open({ replicaOf, respPort: 0, httpPort: 0, ...options }));
+  const open = async (options) =>
+    cluster.keep(await CremaReplica.open({ replicaOf, respPort: 0, httpPort: 0, ...options }));
   const bySecret = await open({ secret: SECRET });
   expect(await (await redisOf(bySecret))("GET app:a")).toMatch(/^-NOAUTH/);
   expect((await http(bySecret, "/kv/app:a")).status).toBe(401);
 
-  const login = { replicaUser: "app", replicaPassword: "app's", replicaServerCa: serverCa, replicaServerName: serverName };
-  await expect(open({ ...login, replicaPassword: "wrong" })).rejects.toMatchObject({ code: "CREMA_NOT_AUTHENTICATED" });
+  const login = {
+    replicaUser: "app",
+    replicaPassword: "app's",
+    replicaServerCa: serverCa,
+    replicaServerName: serverName,
+  };
+  await expect(open({ ...login, replicaPassword: "wrong" })).rejects.toMatchObject({
+    code: "CREMA_NOT_AUTHENTICATED",
+  });
   await cluster.acl("SETUSER", "app", "+sync");
   await expect(open(login)).rejects.toMatchObject({ code: "CREMA_NOT_ALLOWED" });
   const byUser = await open({ ...login, replicaPrefixes: ["app:"], password: "own" });
@@ -175,7 +225,18 @@ it("logs in with the secret or as a user, and authenticates its own clients", as
 
 it("refuses options that do not apply", async () => {
   const replicaOf = ["127.0.0.1:1"];
-  for (const options of [{ seeds: replicaOf }, { shards: 4 }, { evictionPolicy: "lfu" }, { port: 0 }, { replicaUser: "a" }, { replicaPrefixes: [""] }, { replicaOf: [] }, { nonsense: 1 }])
+  for (const options of [
+    { seeds: replicaOf },
+    { shards: 4 },
+    { evictionPolicy: "lfu" },
+    { port: 0 },
+    { replicaUser: "a" },
+    { replicaPrefixes: [""] },
+    { replicaOf: [] },
+    { nonsense: 1 },
+  ])
     await expect(CremaReplica.open({ replicaOf, ...options })).rejects.toThrow(Object.keys(options)[0]);
-  await expect(CremaNode.open({ port: 0, replicaOf })).rejects.toThrow("option replicaOf needs CremaReplica.open");
+  await expect(CremaNode.open({ port: 0, replicaOf })).rejects.toThrow(
+    "option replicaOf needs CremaReplica.open",
+  );
 });

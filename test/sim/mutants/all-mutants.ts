@@ -1,6 +1,7 @@
 /**
  * Every mutant there is. A new one is added to the list of its module.
  */
+
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CHANGE_MUTANTS } from "./change-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
@@ -17,6 +18,7 @@ import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
+import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 
 export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
@@ -35,5 +37,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...DATA_MUTANTS,
   ...COMPUTED_MUTANTS,
   ...CHANGE_MUTANTS,
+  ...REPLICA_MUTANTS,
   ...FOUND_BUGS,
 ]);

@@ -32,6 +32,7 @@ const OTHER_FINDERS = [
   "pipelines",
   "feeds",
   "changes",
+  "read-replicas",
   "eventual-copies",
   "eventual-once",
   "eventual-refusals",

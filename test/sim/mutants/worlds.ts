@@ -195,6 +195,18 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["changes", "heavy-tail", "stream-stall", "pause"],
     },
   },
+  /** Read replicas restart and fall out of backlogs during transactions. */
+  "read-replicas": {
+    patience: 1,
+    options: {
+      ...SMALL,
+      nodes: 3,
+      shards: 4,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["read-replicas", "heavy-tail"],
+    },
+  },
   /** Programs share locks while nodes evict, clocks are wrong, links break and processes stand still. */
   locks: {
     patience: 3,

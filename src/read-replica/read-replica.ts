@@ -3,6 +3,7 @@
  * that cluster, never a member. `src/run` gives it sockets, files and servers; the simulator gives it virtual ones.
  * @see docs/decisions/0057-read-replicas.md
  */
+import type { Timer } from "../ports/clock.ts";
 import type { Address } from "../base/address.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
@@ -29,6 +30,7 @@ import { factsOf, SourceLink } from "./source-link.ts";
 /** The reported lag is measured this often, so an idle replica reports up to this much. */
 const HEARTBEAT_MS = 250;
 const RECONNECT_MS = 500;
+const STATE_CHECK_MS = 1_000;
 /** A replica that is further behind counts as disconnected. */
 const DISCONNECTED_MS = 5_000;
 /** Errors that end {@link ReadReplica.ready}, because the settings are at fault. */
@@ -92,6 +94,7 @@ export class ReadReplica {
   #failure: CremaError | null = null;
   #replacedBy: ClusterId | null = null;
   #full: CremaError | null = null;
+  #stateTimer: Timer | null = null;
   #isSuspended = false;
   #isClosed = false;
 
@@ -132,6 +135,7 @@ export class ReadReplica {
     if (this.copy.served !== null)
       log("info", `resuming from the stored copy of cluster ${this.copy.source?.clusterId}`);
     void this.#run();
+    this.#logStateChanges("loading");
   }
 
   /** Resolves once there is a complete copy. Rejects if the source refuses this replica, or the copy exceeds the memory limit. */
@@ -243,6 +247,7 @@ export class ReadReplica {
   /** Idempotent. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#stateTimer?.cancel();
     this.#conditions.close(new CremaError("CREMA_CLOSED", "the replica is closed"));
     await this.suspend();
     await this.link.close();
@@ -251,6 +256,14 @@ export class ReadReplica {
   get #lagText(): string {
     const { lagMs } = this;
     return `the replica is ${Number.isFinite(lagMs) ? `up to ${Math.ceil(lagMs)} ms` : "an unknown time"} behind its source`;
+  }
+
+  #logStateChanges(before: ReplicaState): void {
+    const { state } = this;
+    if (state === "following" && before !== state) this.#ports.log("info", `following cluster ${this.copy.source?.clusterId}`);
+    if (state === "disconnected" && before === "following" && !this.#isSuspended)
+      this.#ports.log("warn", this.status().problems.join("; "));
+    this.#stateTimer = this.#ports.clock.setTimer(STATE_CHECK_MS, () => this.#logStateChanges(state));
   }
 
   async #run(): Promise<void> {
@@ -332,7 +345,6 @@ export class ReadReplica {
       log("warn", `shard ${event.shard} is copied again: ${why}`);
     }
     if (batch.position.isConsistent && batch.cut > 0) {
-      if (this.#reached.stream !== this.#streams) log("info", `following cluster ${batch.position.cluster}`);
       this.#reached = { stream: this.#streams, cut: batch.cut };
       this.#freshAtMs = clock.nowMs() - stream.lagMs;
     }

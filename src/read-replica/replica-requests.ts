@@ -55,7 +55,7 @@ export class ReplicaRequests implements EmbeddedApi {
   readonly #longAnswers: IncrementalQueries;
   readonly #scriptRules: CopyRules = {
     writeRefusal: `READONLY ${readOnlyError().message}`,
-    refusalOf: (query) => {
+    refusalOf: (query: Query) => {
       const error = this.#keyRefusal(query);
       return error && refusal(`ERR ${error.message}`);
     },

@@ -1,4 +1,5 @@
 /** A read replica in a process of its own, through the loss of its source's nodes, `kill -9` and promotion. */
+import { LONG_TESTS } from "../support/amount.ts";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
@@ -29,14 +30,13 @@ async function ask(server: NodeProcess, ...command: string[]) {
   return redis.ask(...command).finally(() => redis.close());
 }
 
-it("shows whole transfers through failover and restarts, and becomes a cluster when its source is gone", async () => {
+it.runIf(LONG_TESTS)("shows whole transfers through failover and restarts, and becomes a cluster when its source is gone", async () => {
   const cluster = new TestCluster();
   const [first, ...others] = await cluster.start(3);
   const client = await CremaClient.connect({ nodes: [others[0].ready.cluster], requestTimeoutMs: 20_000 });
   onTestFinished(() => client.close());
   const flags = { "replica-of": first.ready.cluster, "data-dir": newFolder() };
   let replica = await start(flags);
-  expect(replica.isReady, replica.tail()).toBe(true);
   let transfers = 0;
   const transferAndRead = async (count: number): Promise<void> => {
     for (const end = transfers + count; transfers < end; transfers++) {

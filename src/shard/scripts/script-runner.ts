@@ -2,7 +2,6 @@
 
 import { InvariantError } from "../../base/assert.ts";
 import type { EntryMeter } from "../metering/entry-meter.ts";
-import type { Query } from "../query.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
 
 /** One run of a script. */
@@ -40,7 +39,7 @@ export interface CopyRules {
   /** The error of every command that writes. */
   readonly writeRefusal: string;
   /** Why the copy cannot answer `query`; null if it can. */
-  refusalOf(query: Query): ErrorReply | null;
+  refusalOf(query: { readonly type: string }): ErrorReply | null;
 }
 
 /** A function that a library registers. */

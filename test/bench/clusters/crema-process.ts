@@ -44,10 +44,9 @@ export class CremaProcess {
         ? null
         : createWriteStream(join(profileDirectory, "node-1.log"), { flags: "a" });
     const defaults = {
-      port: "0",
+      ...("replica-of" in flags ? {} : { port: "0", "drain-timeout": "0" }),
       "resp-port": "0",
       "http-port": "0",
-      "drain-timeout": "0",
       "log-format": "json",
     };
     const argv = [

@@ -1,8 +1,10 @@
 /**
  * `--print-config`: what this start comes to, from all sources and defaults, as a file for `--config`.
  */
+
 import { NODE_OPTIONS } from "../../src/config/option-table.ts";
 import { DEFAULT_NODE_OPTIONS } from "../../src/config/options.ts";
+import { misplacedOption } from "../../src/config/replica-options.ts";
 import { formatByteSize } from "../byte-size.ts";
 import { formatDuration } from "../duration.ts";
 import { tomlText } from "./config-toml.ts";
@@ -18,6 +20,9 @@ export function configText(settings: DaemonSettings): string {
     const { flag, group, type } = option;
     // Without a data directory settings of a disk are refused, as they would have no effect.
     if (flag === null || SECRET_FLAGS.has(flag) || (group === "disk" && options.dataDir === null)) continue;
+    const isOfOtherRole =
+      node.replicaOf === undefined ? group === "replica" : misplacedOption({ [name]: true }, true);
+    if (isOfOtherRole) continue;
     // The running node finds this default, and takes the same value for something else once it is written down.
     if ("defaultText" in option && !Object.hasOwn(node, name)) continue;
     const value = options[name];

@@ -49,10 +49,10 @@ export type GivenReplicaOptions = Partial<
 export function misplacedOption(given: object, isReplica: boolean): OptionName | undefined {
   return (Object.keys(NODE_OPTIONS) as OptionName[]).find((name) => {
     const value: unknown = Reflect.get(given, name);
-    // `--print-config` lists every option with its default.
-    if (value === undefined || JSON.stringify(value) === JSON.stringify(NODE_OPTIONS[name].default))
-      return false;
-    if (NODE_OPTIONS[name].group === "replica") return !isReplica;
+    if (value === undefined) return false;
+    // Programs pass `DEFAULT_NODE_OPTIONS` to a member.
+    if (NODE_OPTIONS[name].group === "replica")
+      return !isReplica && JSON.stringify(value) !== JSON.stringify(NODE_OPTIONS[name].default);
     return isReplica && !SHARED_WITH_REPLICAS.some((shared) => shared === name);
   });
 }

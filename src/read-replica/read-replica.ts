@@ -3,7 +3,7 @@
  * that cluster, never a member. `src/run` gives it sockets, files and servers; the simulator gives it virtual ones.
  * @see docs/decisions/0057-read-replicas.md
  */
-import type { Timer } from "../ports/clock.ts";
+
 import type { Address } from "../base/address.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
@@ -16,6 +16,7 @@ import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { CallOptions } from "../contracts/call-options.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
 import type { ReplicaState, ReplicaStatus } from "../contracts/replica-api.ts";
+import type { Timer } from "../ports/clock.ts";
 import type { Files } from "../ports/files.ts";
 import type { DataBounds } from "../ports/machine.ts";
 import { LuaScripts } from "../scripts/lua-scripts.ts";
@@ -260,7 +261,8 @@ export class ReadReplica {
 
   #logStateChanges(before: ReplicaState): void {
     const { state } = this;
-    if (state === "following" && before !== state) this.#ports.log("info", `following cluster ${this.copy.source?.clusterId}`);
+    if (state === "following" && before !== state)
+      this.#ports.log("info", `following cluster ${this.copy.source?.clusterId}`);
     if (state === "disconnected" && before === "following" && !this.#isSuspended)
       this.#ports.log("warn", this.status().problems.join("; "));
     this.#stateTimer = this.#ports.clock.setTimer(STATE_CHECK_MS, () => this.#logStateChanges(state));

@@ -111,7 +111,7 @@ describe("CONTRIBUTING.md", () => {
 
 describe("docs/architecture.md", () => {
   it("draws the folders of src in the order of the module list, with their purity", () => {
-    const drawn = [...readSource("docs/architecture.md").matchAll(/^(\w+)\/ .*?(pure|system)?$/gm)];
+    const drawn = [...readSource("docs/architecture.md").matchAll(/^([\w-]+)\/ .*?(pure|system)?$/gm)];
     const folders = Object.keys(MODULES).filter(
       (name) => existsSync(join(ROOT, "src", name)) && name !== "adapters",
     );

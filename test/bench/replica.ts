@@ -52,7 +52,9 @@ try {
     await replica.untilReady();
     const syncSeconds = (performance.now() - startedAtMs) / 1_000;
     const bytes = keys * (KEY_BYTES + STORED_VALUE_BYTES) + KEY_COUNT * (KEY_BYTES + DEFAULT_DATA.valueBytes);
-    console.log(`first sync, with the start of the process: ${(bytes / 1e6 / syncSeconds).toFixed(1)} MB/s (floor 30)`);
+    console.log(
+      `first sync, with the start of the process: ${(bytes / 1e6 / syncSeconds).toFixed(1)} MB/s (floor 30)`,
+    );
     const lag = await measureLag(replica.respPort);
     const [p50, p99] = [0.5, 0.99].map((quantile) => lag.quantileMs(quantile).toFixed(1));
     console.log(`lag of ${lag.total} writes: p50 ${p50} ms, p99 ${p99} ms (floor 50)`);
@@ -72,7 +74,9 @@ async function fill(keys: number): Promise<void> {
   const redis = connect(cluster.ports[0] as number);
   const value = "x".repeat(STORED_VALUE_BYTES);
   for (let first = 0; first < keys; first += 1_000)
-    await Promise.all(Array.from({ length: 1_000 }, (_, at) => redis.set(`${first + at}`.padStart(KEY_BYTES, "s"), value)));
+    await Promise.all(
+      Array.from({ length: 1_000 }, (_, at) => redis.set(`${first + at}`.padStart(KEY_BYTES, "s"), value)),
+    );
 }
 
 /** Returns the writes per second during `task`. */

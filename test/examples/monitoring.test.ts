@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { passwordOfSecret } from "../../cli/operator/secret-password.ts";
 import { METRIC_TEXTS } from "../../src/http/metric-texts.ts";
+import { CremaReplica } from "../../src/index.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { metricsPage } from "../architecture/metrics-page.ts";
 import { DOCUMENTS } from "../docs/markdown.ts";
@@ -62,6 +63,17 @@ beforeAll(async () => {
   await node.untilReady();
   // The second time it tells of the first request, too.
   for (let time = 0; time < 2; time++) page = await node.httpText("/metrics");
+  const replica = await CremaReplica.open({
+    replicaOf: [node.ready.cluster],
+    secretFile: secret,
+    httpPort: 0,
+  });
+  const headers = { authorization: node.authorization };
+  const ofReplica = await (
+    await fetch(`http://127.0.0.1:${replica.httpAddress.port}/metrics`, { headers })
+  ).text();
+  page += ofReplica.match(/^(?:# \w+ )?crema_read_replica_.*\n/gm).join("");
+  await replica.close();
   await node.kill();
   rmSync(folder, { recursive: true, force: true });
   for (const [, name = "", labels = ""] of page.matchAll(/^(\w+)(?:\{(.*)\})? \S+$/gm)) {

@@ -23,8 +23,8 @@ const REDIS: ReadonlyMap<string, Recorded> = new Map(
   }),
 );
 
-/** CLIENT ORDER is not Redis' own. That PUBSUB HELP is in no group, unlike the help of all others, is not copied. */
-const OWN = new Set(["client|order", "pubsub|help"]);
+/** CLIENT ORDER, POSITION and WAITPOS are not Redis' own. That PUBSUB HELP is in no group, unlike the help of all others, is not copied. */
+const OWN = new Set(["client|order", "position", "waitpos", "pubsub|help"]);
 
 /** What `flags` of a key specification say about the value. */
 function accessOf(flags: string): string {

@@ -27,7 +27,7 @@ export const backupCommand: OperatorCommand = {
     JSON_FLAG,
   ],
   examples: [
-    ["$0 backup --out monday.crema", "take a point-in-time copy of each shard, with checksums"],
+    ["$0 backup --out monday.crema", "take one consistent cut of the cluster, with checksums"],
     [
       "$0 backup --out monday.crema --key-file backup.key",
       "encrypt the backup; 'crema secret > backup.key' generates a key",
@@ -64,9 +64,15 @@ async function backup(
   try {
     const contents = await cluster.contents();
     const { BackupRun, reasonOf } = await import("./take-backup.ts");
-    const run = new BackupRun(cluster, contents, file, (shard, error) =>
-      screen.print(`retrying shard ${shard}: ${reasonOf(error)}`),
-    );
+    const { cut } = contents;
+    const run =
+      cut === undefined
+        ? new BackupRun(cluster, contents, file, (shard, error) =>
+            screen.print(`retrying shard ${shard}: ${reasonOf(error)}`),
+          )
+        : new (await import("./take-cut.ts")).CutRun(cluster, contents, file, (error) =>
+            screen.print(`starting again: ${reasonOf(error)}`),
+          );
     const progress = () => ({
       doing: "backing up",
       shards: contents.shardCount,
@@ -85,6 +91,8 @@ async function backup(
         ...totals,
         fileBytes,
         encrypted: keys !== null,
+        consistent: cut !== undefined,
+        includesUsers: cut?.readsSettings === true,
         elapsedMs: Math.round(elapsedMs()),
       });
     }
@@ -92,6 +100,12 @@ async function backup(
     screen.print(
       `${counted(totals.shards, "shard")}, ${done}: wrote ${bytesText(fileBytes)} to ${out}${encryptedText(keys !== null)}`,
     );
+    if (cut === undefined)
+      screen.print(
+        "this cluster is below version 3: the backup is not one consistent cut, and lacks eventual keyspaces",
+      );
+    else if (!cut.readsSettings)
+      screen.print("cluster users and settings are not included: that needs +acl|list and +config|get");
     return 0;
   } finally {
     await file.close();
@@ -108,10 +122,16 @@ async function verifyFile(
     throw new UsageError("backup verify does not accept --out or --force");
   const screen = new TransferScreen(stdout, colours, json !== undefined);
   const summary = await checkFile(path, await keysOf(given), screen);
-  const { header, fileBytes, ...counts } = summary;
+  const { header, fileBytes, hasSettings: _, ...counts } = summary;
   const createdAt = new Date(header.createdAtMs).toISOString();
   if (json !== undefined)
-    screen.document({ file: path, clusterId: header.clusterId, createdAt, ...counts, fileBytes });
+    screen.document({
+      file: path,
+      clusterId: header.clusterId,
+      createdAt,
+      ...counts,
+      fileBytes,
+    });
   screen.print(`${path} is valid: ${summaryText(summary)}`);
   screen.print(
     `cluster ${header.clusterId}, ${counted(header.shardCount, "shard")}, created ${createdAt}${encryptedText(summary.encrypted)}`,

@@ -21,10 +21,13 @@ export interface BackupSummary {
   readonly bytes: number;
   readonly fileBytes: number;
   readonly encrypted: boolean;
+  /** Whether it holds cluster users or settings. */
+  readonly hasSettings: boolean;
 }
 
 /**
  * Hands every part of the file to `onPart`, in order. `keys` open an encrypted one, and nothing else; `deep` unpacks the blocks too.
+ * `source` replaces the file's bytes.
  * Throws `CommandFailed` when the file cannot be read, is no backup, has a newer format, needs another key, or is damaged, saying where.
  */
 export async function readBackupFile(
@@ -32,15 +35,18 @@ export async function readBackupFile(
   keys: BackupKeys | null,
   deep: boolean,
   onPart: (part: BackupPart) => void | Promise<void>,
+  source: AsyncIterable<Uint8Array> = bytesOf(path),
 ): Promise<BackupSummary> {
   const decryption = new Decryption(path, keys);
   const reader = new BackupReader({ of: "file", deep });
   let fileBytes = 0;
+  let hasSettings = false;
   try {
-    for await (const bytes of bytesOf(path)) {
+    for await (const bytes of source) {
       fileBytes += bytes.length;
       for (const opened of decryption.push(bytes)) {
         for (const part of reader.push(opened)) {
+          hasSettings ||= part.frame?.type === "block" && part.frame.extra === "settings";
           const taken = onPart(part);
           if (taken instanceof Promise) await taken;
         }
@@ -53,8 +59,17 @@ export async function readBackupFile(
   }
   const { header, totals } = reader;
   if (header === null) throw new Error("a completely read backup has a header");
-  const { shards, blocks, entries, bytes } = totals;
-  return { header, shards, blocks, keys: entries, bytes, fileBytes, encrypted: decryption.isEncrypted };
+  const { blocks, entries, bytes } = totals;
+  return {
+    header,
+    shards: header.shardCount,
+    hasSettings,
+    blocks,
+    keys: entries,
+    bytes,
+    fileBytes,
+    encrypted: decryption.isEncrypted,
+  };
 }
 
 async function openFile(path: string): Promise<FileHandle> {

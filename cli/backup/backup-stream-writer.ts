@@ -2,9 +2,9 @@
  * A backup into a pipe, a device or standard output. What went there cannot be taken back, and a shard whose reading broke off has to be
  * read again: so each shard waits in a temporary file until all of it has arrived in order.
  */
-import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
+import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { nameless } from "../../src/buckets/history-spool.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupSink } from "./backup-sink.ts";
 
@@ -108,16 +108,6 @@ export class BackupStreamWriter implements BackupSink {
     this.#closed = true;
     await this.#waiting.close();
     await this.#closeOutput();
-  }
-}
-
-/** A file that is gone with this process, whatever ends it: it has no name any more. */
-async function nameless(): Promise<FileHandle> {
-  const folder = await mkdtemp(join(tmpdir(), "crema-backup-"));
-  try {
-    return await open(join(folder, "shard"), "w+", 0o600);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
 }
 

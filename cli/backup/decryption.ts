@@ -4,25 +4,26 @@
  */
 import { unreachable } from "../../src/base/assert.ts";
 import {
-  BACKUP_FORMAT,
-  BACKUP_MAGIC,
-  backupHeaderBytes,
-  CRC_BYTES,
-  checkedBackupFormat,
-  ENCRYPTED_BACKUP_FORMAT,
-  HEADER_START_BYTES,
-} from "../../src/wire/backup/backup-codec.ts";
-import { BackupFault } from "../../src/wire/backup/backup-reader.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
-import { CommandFailed } from "../command-failed.ts";
-import {
   CHUNK_BYTES_MAX,
   CHUNK_HEAD_BYTES,
   CHUNK_OVERHEAD_BYTES,
   ChunkOpener,
   HEADER_BODY_BYTES,
   readChunkHead,
-} from "./backup-cipher.ts";
+} from "../../src/buckets/backup-cipher.ts";
+import {
+  BACKUP_FORMAT,
+  BACKUP_MAGIC,
+  backupHeaderBytes,
+  CRC_BYTES,
+  checkedBackupFormat,
+  ENCRYPTED_BACKUP_FORMAT,
+  EXTENDED_BACKUP_FORMAT,
+  HEADER_START_BYTES,
+} from "../../src/wire/backup/backup-codec.ts";
+import { BackupFault } from "../../src/wire/backup/backup-reader.ts";
+import { WireError } from "../../src/wire/wire-error.ts";
+import { CommandFailed } from "../command-failed.ts";
 import type { BackupKeys } from "./key-file.ts";
 
 const HEADER_BYTES = HEADER_START_BYTES + HEADER_BODY_BYTES + CRC_BYTES;
@@ -107,7 +108,7 @@ export class Decryption {
 
   #start(held: Buffer): Uint8Array | null {
     const format = held.readUInt16BE(BACKUP_MAGIC.length);
-    if (format === BACKUP_FORMAT && this.#keys !== null) {
+    if ((format === BACKUP_FORMAT || format === EXTENDED_BACKUP_FORMAT) && this.#keys !== null) {
       throw new CommandFailed(
         `${this.#path} is not encrypted, so its origin cannot be verified. If you trust it, run again without --key-file and CREMA_BACKUP_KEY_FILE`,
       );

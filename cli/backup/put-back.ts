@@ -21,6 +21,8 @@ export interface RestoreOptions {
   readonly unchecked: boolean;
   /** null: the backup is not encrypted. */
   readonly keys: BackupKeys | null;
+  /** Cluster users and settings: with or without the user that restores, or not at all. */
+  readonly users: "others" | "all" | "none";
 }
 
 /** One restore under way; its fields tell how far it is. */
@@ -38,6 +40,9 @@ export class RestoreRun {
   expired = 0;
   /** Libraries of functions that came. */
   libraries = 0;
+  /** Records of eventual keyspaces. */
+  eventual = 0;
+  shared: PutBackAnswer["shared"];
   /** Of the file, sent. */
   bytes = 0;
   /** Whether anything was sent, so that the cluster may hold it. */
@@ -56,25 +61,38 @@ export class RestoreRun {
   }
 
   /** Puts everything back. Throws what stopped it; what was written until then stays. */
-  async run(path: string): Promise<void> {
+  async run(path: string, source?: AsyncIterable<Uint8Array>): Promise<void> {
     let takenAtMs = 0;
+    let settings: Uint8Array | null = null;
     try {
       const { keys, unchecked } = this.#options;
-      await readBackupFile(path, keys, unchecked, async ({ frame, bytes, header }) => {
-        if (header !== null) this.shards = header.shardCount;
-        if (frame?.type === "begin") {
-          takenAtMs = frame.takenAtMs;
-          await this.#raiseCounters(frame.revision, takenAtMs);
-        }
-        if (frame?.type === "shard-end") this.shardsDone++;
-        if (frame?.type !== "block") return;
-        if (frame.continues) await Promise.all(this.#inFlight);
-        await this.#start(bytes, takenAtMs);
-      });
+      await readBackupFile(
+        path,
+        keys,
+        unchecked,
+        async ({ frame, bytes, header }) => {
+          if (header !== null) this.shards = header.shardCount;
+          if (frame?.type === "begin") {
+            takenAtMs = frame.takenAtMs;
+            await this.#raiseCounters(frame.revision, takenAtMs);
+          }
+          if (frame?.type === "shard-end") this.shardsDone++;
+          if (frame?.type !== "block") return;
+          if (frame.extra === "settings") {
+            settings = bytes;
+            return;
+          }
+          if (frame.continues || frame.extra === "eventual") await Promise.all(this.#inFlight);
+          await this.#start(bytes, takenAtMs);
+        },
+        source,
+      );
     } finally {
       await Promise.all(this.#inFlight);
     }
     if (this.#failure !== null) throw this.#failure;
+    // Last, because the restored users may lock this program out.
+    if (settings !== null && this.#options.users !== "none") await this.#send(settings, takenAtMs);
   }
 
   /** Before the keys of a section, so that each gets a version above its former one. */
@@ -99,15 +117,19 @@ export class RestoreRun {
   }
 
   async #send(block: Uint8Array, takenAtMs: number): Promise<void> {
-    const { clusterId, existing } = this.#options;
+    const { clusterId, existing, users } = this.#options;
+    const target = { clusterId, existing, replacesOwnUser: users === "all" };
     const answer = await retried(
-      () => this.#cluster.putBack(block, { clusterId, existing, elapsedMs: this.#elapsedMs(takenAtMs) }),
+      () => this.#cluster.putBack(block, { ...target, elapsedMs: this.#elapsedMs(takenAtMs) }),
       (error) => this.#failure === null && mayPass(error),
     );
     this.#count(block, answer);
   }
 
-  #count(block: Uint8Array, { written, skipped, expired, libraries = 0 }: PutBackAnswer): void {
+  #count(block: Uint8Array, answer: PutBackAnswer): void {
+    const { written, skipped, expired, libraries = 0, eventual = 0 } = answer;
+    this.eventual += eventual;
+    this.shared ??= answer.shared;
     this.written += written;
     this.skipped += skipped;
     this.expired += expired;

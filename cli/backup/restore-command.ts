@@ -19,6 +19,21 @@ export const restoreCommand: OperatorCommand = {
   meaning: "restore a backup into a cluster of any size",
   flags: [
     { name: "in", meaning: "the backup to read, as [file]; - for standard input", placeholder: "file" },
+    {
+      name: "from",
+      meaning: "restore from the automatic backups in s3://bucket/prefix or a directory",
+      placeholder: "location",
+    },
+    {
+      name: "at",
+      meaning: "with --from: the moment to restore, such as 2030-01-31T09:15:00Z",
+      placeholder: "time",
+    },
+    {
+      name: "endpoint",
+      meaning: "URL of an S3 server other than AWS; also CREMA_BACKUP_ENDPOINT",
+      placeholder: "url",
+    },
     KEY_FILE_FLAG,
     { name: "merge", meaning: "restore into a cluster that already holds keys", placeholder: null },
     {
@@ -31,22 +46,37 @@ export const restoreCommand: OperatorCommand = {
       meaning: "resume TTLs as if no time had passed since the backup",
       placeholder: null,
     },
+    {
+      name: "users",
+      meaning: "cluster users and settings: others (all but your own user), all or none [default: others]",
+      placeholder: "which",
+    },
     JSON_FLAG,
   ],
   examples: [
     ["$0 restore --in monday.crema", "restore into an empty cluster"],
     ["aws s3 cp s3://backups/monday.crema - | $0 restore -", "stream the backup without a local file"],
     ["$0 restore --in monday.crema --merge --existing overwrite", "overwrite newer values"],
+    ["$0 restore --from s3://backups/crema --at 2030-01-31T09:15:00Z", "restore the state of that moment"],
   ],
   async run(given, { cluster, colours, stdout }) {
     const { json } = given.flags;
     const path = sourceOf(given);
     const existing = existingOf(given);
+    const users = usersOf(given);
+    const atMs = momentOf(given);
     const keys = await keysOf(given);
     const screen = new TransferScreen(stdout, colours, json !== undefined);
     const startedAtMs = performance.now();
     // What comes through a pipe can be read once: then each part is checked before it is restored, not all of them.
-    const summary = (await isFile(path)) ? await checkFile(path, keys, screen) : null;
+    const endpoint = given.flags.endpoint ?? process.env.CREMA_BACKUP_ENDPOINT ?? "";
+    const archived =
+      given.flags.from === undefined
+        ? null
+        : await (await import("./archived-backup.ts")).openArchivedBackup(path, endpoint, keys, atMs);
+    for (const damage of archived?.damages ?? [])
+      process.stderr.write(`crema: ${damage}; using the last complete state before it\n`);
+    const summary = archived === null && (await isFile(path)) ? await checkFile(path, keys, screen) : null;
     const contents = await cluster.contents();
     if (contents.clusterId === null)
       throw new CommandFailed(`${cluster.address} does not belong to a cluster yet`);
@@ -56,13 +86,19 @@ export const restoreCommand: OperatorCommand = {
           "use --merge to restore anyway, and --existing to skip or overwrite existing keys",
       );
     }
+    if ((summary ?? archived)?.hasSettings && users !== "none" && contents.cut?.writesSettings !== true)
+      throw new CommandFailed(
+        "the backup holds cluster users or settings, which need cluster version 3, +acl|setuser and +config|set. " +
+          "Nothing was written; use --users none to restore only the data",
+      );
     const { RestoreRun, stoppedText } = await import("./put-back.ts");
     const run = new RestoreRun(cluster, {
       clusterId: contents.clusterId,
       existing,
       keepTtl: given.flags["keep-ttl"] !== undefined,
       unchecked: summary === null,
-      keys,
+      keys: archived === null ? keys : null,
+      users,
     });
     const restoringAtMs = performance.now();
     const progress = () => ({
@@ -76,7 +112,7 @@ export const restoreCommand: OperatorCommand = {
       elapsedMs: performance.now() - restoringAtMs,
     });
     try {
-      await screen.during(progress, () => run.run(path));
+      await screen.during(progress, () => run.run(path, archived?.bytes));
     } catch (error) {
       if (!(error instanceof CommandFailed && run.hasBegun)) throw error;
       throw new CommandFailed(stoppedText(error, run, summary?.keys ?? null), { cause: error });
@@ -91,11 +127,24 @@ export const restoreCommand: OperatorCommand = {
         skipped,
         expired,
         libraries,
+        ...(run.eventual > 0 ? { eventual: run.eventual } : {}),
+        ...run.shared,
+        ...(archived === null
+          ? {}
+          : { asOf: new Date(archived.asOfMs).toISOString(), damages: archived.damages }),
         elapsedMs,
       });
     screen.print(
       `restored ${counted(written, "key")}${restText(run)}, ${paceText(run.keys, performance.now() - restoringAtMs)}`,
     );
+    if (archived !== null)
+      screen.print(
+        `this is the state of cluster ${archived.clusterId} as of ${new Date(archived.asOfMs).toISOString()}`,
+      );
+    if (run.shared?.keptUser != null)
+      screen.print(
+        `user ${run.shared.keptUser} was not restored, because you are signed in as it; add --merge --users all to restore it`,
+      );
     if (!run.continuesVersions)
       screen.print(
         "this cluster is below version 3: versions of keys and fencing tokens may be lower than before",
@@ -106,6 +155,11 @@ export const restoreCommand: OperatorCommand = {
 
 function sourceOf({ flags, positional }: CommandArguments): string {
   const path = flags.in ?? positional.file;
+  if (flags.from !== undefined && path !== undefined)
+    throw new UsageError("restore takes a file or --from, not both");
+  if (flags.from !== undefined) return flags.from;
+  if (flags.at !== undefined || flags.endpoint !== undefined)
+    throw new UsageError("--at and --endpoint need --from, the location of automatic backups");
   if (path === undefined) throw new UsageError("restore needs --in file");
   if (flags.in !== undefined && positional.file !== undefined)
     throw new UsageError(`unexpected argument '${positional.file}' after --in`);
@@ -127,11 +181,30 @@ function existingOf({ flags: { merge, existing } }: CommandArguments): "skip" | 
   throw new UsageError(`--existing: '${existing}' is neither skip nor overwrite`);
 }
 
-function restText({ skipped, expired, libraries }: RestoreRun): string {
+/** A time without a zone is refused, since the operator's machine and the logs often differ. */
+function momentOf({ flags: { at } }: CommandArguments): number {
+  if (at === undefined) return Number.POSITIVE_INFINITY;
+  const atMs = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/.test(at)
+    ? Date.parse(at)
+    : Number.NaN;
+  if (Number.isNaN(atMs))
+    throw new UsageError(`--at: '${at}' is not a time with a zone, such as 2030-01-31T09:15:00Z`);
+  if (atMs > Date.now()) throw new UsageError(`--at: ${at} is in the future`);
+  return atMs;
+}
+
+function usersOf({ flags: { users = "others" } }: CommandArguments): "others" | "all" | "none" {
+  if (users === "others" || users === "all" || users === "none") return users;
+  throw new UsageError(`--users: '${users}' is not one of others, all and none`);
+}
+
+function restText({ skipped, expired, libraries, eventual, shared }: RestoreRun): string {
   const parts = [
     ...(libraries > 0
       ? [`with ${countText(libraries)} function ${libraries === 1 ? "library" : "libraries"}`]
       : []),
+    ...(eventual > 0 ? [counted(eventual, "eventual record")] : []),
+    ...(shared === undefined ? [] : [counted(shared.users, "user"), counted(shared.settings, "setting")]),
     ...(skipped > 0 ? [`${countText(skipped)} already existed`] : []),
     ...(expired > 0 ? [`${countText(expired)} had expired`] : []),
   ];

@@ -101,7 +101,7 @@ export class BackupRun {
 }
 
 /** A failure that another try may not meet: of the way, of the moment, or of bytes that were damaged on the way. */
-function mayPass(error: unknown): boolean {
+export function mayPass(error: unknown): boolean {
   if (error instanceof AnswerRefused) return error.retryable;
   if (error instanceof CremaError) {
     return error.retryable || error.code === "CREMA_CLOSED" || error.code === "CREMA_ABORTED";

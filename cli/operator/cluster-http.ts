@@ -43,6 +43,8 @@ export interface ClusterContents {
   readonly shardCount: number;
   readonly keys: number;
   readonly bytes: number;
+  /** The caller's rights for users and settings. Absent: the cluster is below version 3, and has no consistent cuts. */
+  readonly cut?: { readonly readsSettings: boolean; readonly writesSettings: boolean };
 }
 
 /** Where a block goes, and how. */
@@ -51,6 +53,8 @@ export interface PutBackTarget {
   readonly existing: "skip" | "overwrite";
   /** How much of the times to live has passed. */
   readonly elapsedMs: number;
+  /** Whether a block of users may change the user that sends it. */
+  readonly replacesOwnUser?: boolean;
 }
 
 /** What became of the entries of one block. */
@@ -60,6 +64,9 @@ export interface PutBackAnswer {
   readonly expired: number;
   /** Libraries of functions that came. Absent: the block held none. */
   readonly libraries?: number;
+  /** Records of eventual keyspaces. */
+  readonly eventual?: number;
+  readonly shared?: { readonly users: number; readonly settings: number; readonly keptUser: string | null };
 }
 
 /** `escaped`: control characters in answers are made visible, so a name cannot add lines or colours to a view. `exact`: for `--json`. */
@@ -331,8 +338,16 @@ export class ClusterHttp {
   }
 
   /** The section of `shard`, as it comes. Breaking off ends it at the node too. */
-  async *backupShard(shard: number): AsyncGenerator<Uint8Array> {
-    const path = `/backup/shards/${shard}`;
+  backupShard(shard: number): AsyncGenerator<Uint8Array> {
+    return this.#download(`/backup/shards/${shard}`, `shard ${shard}`);
+  }
+
+  /** The history of one consistent cut, as it comes. */
+  backupCut(): AsyncGenerator<Uint8Array> {
+    return this.#download("/backup/cut", "the backup");
+  }
+
+  async *#download(path: string, what: string): AsyncGenerator<Uint8Array> {
     const response = await this.#apis.stream({ method: "GET", path, timeoutMs: BACKUP_TIMEOUT_MS });
     if (response.statusCode !== 200) {
       accepted({ status: response.statusCode ?? 0, body: await buffer(response) });
@@ -340,7 +355,7 @@ export class ClusterHttp {
     try {
       for await (const chunk of withinStall(response)) yield chunk;
     } catch (error) {
-      const message = `${this.address} closed the connection while sending shard ${shard}`;
+      const message = `${this.address} closed the connection while sending ${what}`;
       this.#apis.brokeOff();
       throw new NodeUnreachable(message, { cause: error });
     } finally {
@@ -351,7 +366,8 @@ export class ClusterHttp {
   /** Puts the entries of one block back, unless the node belongs to another cluster than `target` says. */
   async putBack(block: Uint8Array, target: PutBackTarget): Promise<PutBackAnswer> {
     const { clusterId, existing, elapsedMs } = target;
-    const path = `/backup/entries?cluster=${clusterId}&existing=${existing}&elapsedMs=${elapsedMs}`;
+    const ownUser = target.replacesOwnUser ? "&ownUser=replace" : "";
+    const path = `/backup/entries?cluster=${clusterId}&existing=${existing}&elapsedMs=${elapsedMs}${ownUser}`;
     const contentType = "application/octet-stream";
     const timeoutMs = BACKUP_TIMEOUT_MS;
     const answer = await this.#exchange({ method: "POST", path, body: block, contentType, timeoutMs });

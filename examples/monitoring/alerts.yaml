@@ -168,6 +168,15 @@ groups:
         annotations:
           summary: "Replicas from {{ $labels.instance }} have been breaking off on their way to others for 20 minutes: a joining node is not filled."
 
+      # The nodes that do not write the backup report its age too, so the alert also fires when no node writes it.
+      - alert: CremaBackupOld
+        expr: max(crema_backup_age_seconds{job="crema"}) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last good backup is {{ $value | humanizeDuration }} old: the log of the system group's leader has the reason."
+
       - alert: CremaClientsRefused
         expr: increase(crema_resp_connections_rejected_total{job="crema"}[10m]) > 0
         labels:

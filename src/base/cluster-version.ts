@@ -68,6 +68,8 @@ export const SINCE = Object.freeze({
   lockTable: 3,
   /** The log operation `record-changes`, its record in snapshots, and the calls of consumers. */
   changeStream: 3,
+  /** Founding with a pending restore, the log operation `fenced`, and the call for the age of the backup. */
+  restoreAtFounding: 3,
   /** Key blocks in snapshots and checkpoints. */
   keyBlocks: 3,
   /** Rights of a script's caller that name subcommands and turn on the check of key patterns. */

@@ -230,6 +230,7 @@ export class ControlPlane {
       founders: value.voters,
       shardCount: value.shardCount,
       ...(value.keyHash === undefined ? {} : { keyHash: value.keyHash }),
+      restores: value.restores === true,
       replicationFactor: value.replicationFactor,
       clusterVersion: value.clusterVersion,
       systemVoters: value.voters.map(({ nodeId }) => nodeId).slice(0, 5),

@@ -8,6 +8,7 @@
  * The number is not part of what each member says of itself: then every change of the map would make every member say
  * something new to every other, and in a fleet that grows gossip carried nothing else (decisions/0016).
  */
+
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
@@ -18,6 +19,7 @@ import { WireError } from "../wire/wire-error.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, sameNodes } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
+import { isRestoring, RESTORING } from "./settings/restore-state.ts";
 
 /** The key under which gossip carries the version of the map. */
 export const MAP_RUMOUR = "map";
@@ -68,6 +70,8 @@ export class MapSpread {
       if (map === null || map.version <= Number(known)) return null;
       const needsOwnCopy = speaks < map.clusterVersion || map.shared !== undefined;
       if (!needsOwnCopy || findMember(map, from.node) !== null) return this.#bytesOf(map);
+      // Without a map a client sends no requests.
+      if (isRestoring(map)) throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
       // A client must not see password hashes, and refuses a map with a cluster version that it does not know.
       const { shared: _, ...forClients } = map;
       return encodeMap({ ...forClients, clusterVersion: Math.min(speaks, map.clusterVersion) });

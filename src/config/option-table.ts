@@ -3,8 +3,10 @@
  * environment names, `--help` and docs/reference/options.md all derive from this table.
  * An option that the node does not obey must not stand here.
  */
+
 import { SHARDS_MAX } from "../base/ids.ts";
 import { IDLE_MS_MAX, REPLICATION_FACTOR_MAX, SLOW_REQUESTS_KEPT_MAX } from "../base/limits.ts";
+import { BACKUP_OPTIONS } from "./backup-options.ts";
 import { EXPORT_OPTIONS } from "./export-options.ts";
 import {
   address,
@@ -365,6 +367,7 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "become read-only below this much free disk space",
   }),
 
+  ...BACKUP_OPTIONS,
   /**
    * Memory limit for all replicas on this node, in accounted bytes: keys, values and overhead. 0 = no limit. If omitted, the
    * limit is what the process can hold, and writes that add data are refused instead of evicting keys.

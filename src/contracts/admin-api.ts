@@ -8,6 +8,7 @@ import type { Address } from "../base/address.ts";
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
+import type { BackupApi, BackupSink } from "./backup-api.ts";
 import type { ChangeFeed, ChangeOptions, ReadRights } from "./change-feed.ts";
 import type { Feed, FeedOptions } from "./feed.ts";
 import type { NodeEvent } from "./node-events.ts";
@@ -31,11 +32,7 @@ export interface RuntimeConfig {
   readonly isFull: boolean;
 }
 
-/** Where the bytes of a shard's backup go. */
-export interface BackupSink {
-  /** `chunk` is valid during the call only. A promise delays what comes next; a throw or rejection ends the backup. */
-  write(chunk: Uint8Array): void | Promise<void>;
-}
+export type { BackupSink };
 
 /** Status and administration. Each change is logged with its origin (`by`): "over HTTP from 10.0.0.9:51234". */
 export interface AdminApi {
@@ -47,6 +44,7 @@ export interface AdminApi {
   readonly replica: ReplicaAdmin | undefined;
   /** @see CremaCache.position */
   position(timeoutMs: number): Promise<string>;
+  readonly backups: BackupApi;
   /** Why the node is not ready to serve, for people; null when it is. */
   notReadyReason(): string | null;
   /** What is wrong with this node's address and network although it may be ready, for people. */

@@ -7,7 +7,7 @@ import { loadPackage } from "./load-package.ts";
 const PAGE_SIZE = 500;
 
 export function awsProvider(name: string, source: AwsSource): SeedProvider {
-  const sdk = loadPackage<typeof import("@aws-sdk/client-ec2")>("@aws-sdk/client-ec2", "aws:");
+  const sdk = loadPackage<typeof import("@aws-sdk/client-ec2")>("@aws-sdk/client-ec2", "aws: seeds");
   const Filters = [
     { Name: "instance-state-name", Values: ["running"] },
     ...source.tags.map(([key, value]) => ({ Name: `tag:${key}`, Values: [value] })),

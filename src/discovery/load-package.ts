@@ -1,14 +1,14 @@
-/** Loads a package that only one provider needs, in a way that the bundlers of programs neither follow nor complain about. */
+/** Loads a package that only one feature needs, in a way that the bundlers of programs neither follow nor complain about. */
 import { createRequire } from "node:module";
 
 /** Throws a `TypeError` that says what to install. */
-export function loadPackage<Package>(name: string, provider: string): Package {
+export function loadPackage<Package>(name: string, users: string): Package {
   let path: string;
   try {
     path = createRequire(import.meta.url).resolve(name);
   } catch (cause) {
     throw new TypeError(
-      `${provider} seeds need the package ${name}: install it beside crema-node, and do not bundle crema-node`,
+      `${users} need the package ${name}: install it beside crema-node, and do not bundle crema-node`,
       { cause },
     );
   }

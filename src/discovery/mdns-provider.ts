@@ -33,7 +33,7 @@ const ADDRESS_KEY = "address=";
 
 export class MdnsProvider implements SeedProvider {
   readonly name: string;
-  readonly #open = loadPackage<() => MulticastDNS>("multicast-dns", "mdns:");
+  readonly #open = loadPackage<() => MulticastDNS>("multicast-dns", "mdns: seeds");
   readonly #subtype: string;
   readonly #label = `crema-${randomBytes(8).toString("hex")}`;
   /** By address, the number of the query after which it was last heard. */

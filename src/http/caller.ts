@@ -28,6 +28,11 @@ export class Caller {
     return !this.#knewCluster && this.#users.isClusterUser(DEFAULT_USER);
   }
 
+  /** Also of a user that needs no password. */
+  get userName(): string {
+    return this.#user.name;
+  }
+
   /** null for whoever needs no password. */
   get name(): string | null {
     return this.#user.isOpen ? null : this.#user.name;

@@ -193,9 +193,14 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     snapshots_suspended: "Snapshot and backup transfers that are waiting to reconnect.",
     cache_snapshots_open:
       "Local replicas being read for a snapshot, checkpoint or backup. Values overwritten meanwhile stay in memory.",
-    backups_sent_total: "Shards delivered to crema backup through this node.",
+    backups_sent_total:
+      "Backups delivered to crema backup through this node; below cluster version 3, shards.",
     backups_failed_total:
-      "Shards that could not be delivered to crema backup through this node. The command retries for 15 s.",
+      "Attempts of crema backup through this node that failed. The command retries for 15 s.",
+    backup_age_seconds:
+      "Age of the last good automatic backup: the writes that losing the whole fleet would cost. Nodes that do not write it report up to 5 s more. 0 without --backup-to.",
+    automatic_backup_failures_total:
+      "Failed attempts of this node to write, prune or restore automatic backups. The log has the reasons.",
   },
   Disk: {
     checkpoints_total: "Checkpoints written, which allow the log to be truncated. Requires a data directory.",

@@ -15,6 +15,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { JournalFile, KeptCheckpoint, LogStore, StoredPast, StoreFormat } from "../ports/log-store.ts";
 import type { DataBounds, Machine, Whereabouts } from "../ports/machine.ts";
 import type { Datagrams, Resolver, Streams } from "../ports/network.ts";
+import type { BackupStores } from "../ports/object-store.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
@@ -46,6 +47,8 @@ export interface NodePorts {
   /** What the process can hold although a memory limit is set. It only restricts growth that the leader cannot estimate. */
   readonly processMemory?: DataBounds;
   readonly store: LogStore;
+  /** Their owner closes them. Default: none. */
+  readonly backupStores?: BackupStores;
   /** What `store.load()` answered: this node is the one it tells of. Absent, or without a node in it: a new node. */
   past?: StoredPast;
   /** For a node that founds a cluster alone. It removes each state when it has used it. Absent: shards begin empty. */

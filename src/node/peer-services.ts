@@ -35,7 +35,9 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
   METHOD_CHANGES,
 ]);
 
-export type ServingNode = Pick<LinkedMember, "links" | "turns"> & UserServingNode;
+export type ServingNode = Pick<LinkedMember, "links" | "turns"> &
+  Partial<Pick<LinkedMember, "router">> &
+  UserServingNode;
 
 /**
  * Programs that use the cache without being members of the cluster: each has one connection to every node that it asks. They may send requests,
@@ -49,6 +51,8 @@ export function serveClients(node: ServingNode): void {
     const serve = login === undefined ? trustedFrames(node, channel) : userFrames(node, channel, login);
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
+      // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
+      if (type === FRAME_REQUESTS && node.router?.refusal) return;
       serve(type, body);
     };
     channel.onDrain = () => {

@@ -99,6 +99,8 @@ export class Router implements EmbeddedApi, ByteRequests {
   #closed = false;
   /** Why nobody is answered; null: everybody is. */
   #barred: string | CremaError | null = null;
+  /** Why new requests are refused with CREMA_NOT_READY, except through {@link writes}; null: they are served. */
+  refusal: string | null = null;
   #isPrepared = false;
   readonly counters = {
     writes: 0,
@@ -212,6 +214,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     return (
       !this.#closed &&
       this.#barred === null &&
+      this.refusal === null &&
       this.#outstanding < OUTSTANDING_MAX &&
       this.tracer === null &&
       this.#node.layout() !== null
@@ -319,7 +322,7 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
     this.counters.reads++;
-    const refused = this.#barred === null || this.#closed ? this.#refusal() : null;
+    const refused = (this.#barred ?? this.refusal) === null || this.#closed ? this.#refusal() : null;
     if (refused === null) this.#ask(shard, { type: "stats" }, "read", timeoutMs, sink);
     else this.#refuse(refused, sink);
   }
@@ -493,6 +496,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     if (this.#closed) return new CremaError("CREMA_CLOSED", "the node is closed");
     if (this.#node.layout() === null) return notReady();
     if (this.#barred !== null) return barredError(this.#barred, null);
+    if (this.refusal !== null) return new CremaError("CREMA_NOT_READY", this.refusal, { retryable: true });
     if (this.#outstanding < OUTSTANDING_MAX) return null;
     this.counters.busy++;
     return overloadError(OUTSTANDING_MAX);

@@ -2,6 +2,7 @@
  * Keeps this process's users and configuration equal to the cluster's, over all instances of its node, and changes the cluster's.
  * They are applied in the turn in which the map arrives, so a node never serves data without them.
  */
+
 import { changedRules, hasAdministrator, readUser } from "../access/cluster-users.ts";
 import { hashPassword } from "../access/passwords.ts";
 import type { Users } from "../access/users.ts";
@@ -13,6 +14,7 @@ import {
   withChanges,
 } from "../cluster/settings/shared-settings.ts";
 import type { RuntimeConfig } from "../contracts/admin-api.ts";
+import type { RestoredSettings, SettingsRestoreOptions } from "../contracts/backup-api.ts";
 import {
   BY_PROGRAM,
   type ClusterUser,
@@ -174,6 +176,31 @@ export class ClusterSettings implements SettingsApi {
     const unconfirmed = await this.#change(by, `change cluster settings: ${text.join(", ")}`, () => changes);
     await this.#deps.tuning.limitKnown;
     return { unconfirmed };
+  }
+
+  /** Adds the users and configuration values of a backup in one change. */
+  async restore(
+    entries: readonly SettingChange[],
+    { overwrites, keptUser }: SettingsRestoreOptions,
+    by: string,
+  ): Promise<RestoredSettings> {
+    const isKept = ({ kind, name }: SettingChange): boolean => kind === "user" && name === keptUser;
+    let different: readonly SettingChange[] = [];
+    await this.#changeUsers(by, "restore cluster users and settings", (_, settings) => {
+      different = entries.filter(({ kind, name, value }) => {
+        const present = settings[kind].get(name);
+        return (
+          (kind === "user" || kind === "config") && present !== value && (overwrites || present === undefined)
+        );
+      });
+      return different.filter((entry) => !isKept(entry));
+    });
+    const count = (kind: string) => different.filter((each) => each.kind === kind && !isKept(each)).length;
+    return {
+      users: count("user"),
+      settings: count("config"),
+      keptUser: different.some(isKept) ? keptUser : null,
+    };
   }
 
   async #changeUsers(

@@ -94,6 +94,7 @@ async function open(
       resolver,
       seedProviders: world.seedProviders,
       providedPort: world.providedPort,
+      backupStores: world.backupStores,
       machine: SYSTEM_MACHINE,
       ...(whereabouts === null ? {} : { whereabouts }),
       ...(memory === null ? {} : { memory }),

@@ -12,6 +12,7 @@ import { currentPosition } from "../changes/current-position.ts";
 import { ChangeReader } from "../changes/feed/change-reader.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
+import { isRestoring, RESTORING } from "../cluster/settings/restore-state.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
@@ -36,6 +37,7 @@ import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
 import { switchExpiry } from "../replica/expiry-switch.ts";
 import { reloadReplicas } from "../replica/reload.ts";
 import { CurrentRequestApi } from "../routing/current-request-api.ts";
+import { backupApi, openFeed } from "./backup-api.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
 import { EventHistory } from "./event-history.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
@@ -318,14 +320,21 @@ export class RunningNode {
     node.serversOpened(this.servers.respAddress?.port ?? 0, this.servers.httpAddress?.port ?? 0);
   }
 
-  /** Waits for a cluster, through every life that this takes. */
+  /** Waits for a cluster and its restore, through every life that this takes. */
   async #membership(signal: AbortSignal | undefined): Promise<void> {
-    const listed = (): boolean => this.node.control.isListed;
+    const listed = (): boolean => this.node.control.isListed && !isRestoring(this.node.control.map);
     const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
     await this.node.waitFor(() => listed() || givenUp(), Number.POSITIVE_INFINITY);
     if (this.#failure !== null) throw this.#failure;
     if (!listed()) throw new CremaError("CREMA_ABORTED", "aborted before joining a cluster");
     this.#lifecycle.joined();
+  }
+
+  /** The current instance, for reading data past the router. */
+  #restored(): ClusterNode {
+    if (isRestoring(this.node.control.map))
+      throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
+    return this.node;
   }
 
   #adminApi(): AdminApi {
@@ -340,6 +349,7 @@ export class RunningNode {
       settings: this.settings,
       replica: undefined,
       position: (timeoutMs) => currentPosition(this.node.changes, this.node.clock, { timeoutMs }),
+      backups: backupApi(() => this.#restored(), this.settings),
       notReadyReason: () => this.node.notReadyReason(),
       problems: () => this.node.problems(),
       unsafeToStopReason: () => this.node.view.unsafeToStopReason(),
@@ -358,9 +368,9 @@ export class RunningNode {
       skipEntry: (order, by) => this.skipEntry(order, by),
       upgradePlan: () => Promise.resolve(this.node.control.upgrade.plan()),
       upgrade: (by) => this.upgrade(by),
-      backupShard: (shard, sink, signal) => this.node.backups.send(shard, sink, signal),
-      openFeed: (wishes) => this.node.feeds.open(wishes),
-      openChanges: (options, rights) => new ChangeReader(this.node.changes, options, rights),
+      backupShard: (shard, sink, signal) => this.#restored().backups.send(shard, sink, signal),
+      openFeed: (wishes) => openFeed(this.#restored(), wishes),
+      openChanges: (options, rights) => new ChangeReader(this.#restored().changes, options, rights),
       setRebalancePaused: (paused, by) => this.setRebalancePaused(paused, by),
       rebalanceStatus: () => this.node.rebalancing.status(),
       setExpiring: (isOn) => switchExpiry(this.node, isOn),

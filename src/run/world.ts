@@ -30,12 +30,14 @@ import { LongTurnLog } from "../node/logging/long-turn-log.ts";
 import { ServiceRegistry } from "../node/services/service-registry.ts";
 import { type KeyHash, loadKeyHash } from "../placement/key-hash.ts";
 import type { DataBounds } from "../ports/machine.ts";
+import type { BackupStores } from "../ports/object-store.ts";
 import { Listeners } from "../pubsub/listeners.ts";
 import { TurnWatch } from "../scheduler/turn-watch.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
 import type { NodeLog } from "./node-log.ts";
+import { openBackupStores } from "./open-backup-stores.ts";
 import { openReplica } from "./open-replica.ts";
 import type { Promotion } from "./promotion.ts";
 import { RecentPast } from "./recent-past.ts";
@@ -59,6 +61,7 @@ export interface World {
   readonly seedProviders: readonly SeedProvider[];
   /** The configured cluster port. The options of a later instance name the bound port instead, even if the system chose it. */
   readonly providedPort: number;
+  readonly backupStores: BackupStores;
   /** null: others dial what the user has said. */
   readonly whereabouts: MachineWhereabouts | null;
   readonly keyHash: KeyHash;
@@ -130,6 +133,7 @@ export async function openWorld(
     clock,
     resolver,
     seedProviders,
+    backupStores: await openBackupStores(options, log, resources),
     providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
     whereabouts,
     keyHash: await loadKeyHash(),

@@ -5,6 +5,7 @@
  *
  * Nothing here injects faults or checks anything: `faults/` and `checkers/` do, through what is offered here.
  */
+
 import { type Address, formatAddress } from "../base/address.ts";
 import type { VersionRange } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
@@ -12,6 +13,7 @@ import { parseFsync } from "../base/fsync-policy.ts";
 import type { ClusterId } from "../base/ids.ts";
 import { Random } from "../base/random.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
+import type { BACKUP_OPTIONS } from "../config/backup-options.ts";
 import { type NodeOptions, resolveNodeOptions } from "../config/options.ts";
 import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
 import type { Replica } from "../eventual/replica.ts";
@@ -34,6 +36,7 @@ import { NameCache, type NameDone } from "../transport/name-cache.ts";
 import type { Life } from "./life.ts";
 import { type FleetLife, type Machine, releaseOn, whereaboutsOf } from "./machine.ts";
 import { Trace } from "./trace.ts";
+import type { VirtualBucket } from "./virtual-bucket.ts";
 import { VirtualClock } from "./virtual-clock.ts";
 import { type CrashDamage, VirtualDisk } from "./virtual-disk.ts";
 import { VirtualLogStore } from "./virtual-log-store.ts";
@@ -58,7 +61,16 @@ export interface FleetObserver {
 /** What one command line says beyond that of all the others, and of which release its program is. */
 export interface BootOptions
   extends Partial<
-    Pick<NodeOptions, "bootstrap" | "bootstrapExpect" | "zone" | "weight" | "shards" | "autoRecoverMs">
+    Pick<
+      NodeOptions,
+      | "bootstrap"
+      | "bootstrapExpect"
+      | "zone"
+      | "weight"
+      | "shards"
+      | "autoRecoverMs"
+      | keyof typeof BACKUP_OPTIONS
+    >
   > {
   /** The caller sees to it that the program can read the disk. */
   readonly speaks?: VersionRange;
@@ -102,6 +114,8 @@ export class Fleet {
   };
   /** The eventual keyspaces of a new life; `isSuccessor`: the same process goes on under a new id. Default: each life starts empty. */
   replicaFor: ((machine: Machine, isSuccessor: boolean) => Replica) | null = null;
+  /** The location of `backupTo` and `restoreFrom`. */
+  bucket: VirtualBucket | null = null;
   readonly #parts: FleetParts;
   readonly #byProcess = new Map<number, FleetLife>();
   #addresses = 0;
@@ -264,6 +278,7 @@ export class Fleet {
         ...memory,
         ...releaseOn(machine),
         ...(this.replicaFor === null ? {} : { replica: this.replicaFor(machine, isSuccessor) }),
+        ...(this.bucket === null ? {} : { backupStores: this.bucket.storesFor(process, options) }),
         keyHash: this.#parts.keyHash,
         ...(this.#parts.host === undefined ? {} : { host: this.#parts.host }),
         ...(this.#parts.memory === undefined ? {} : { memory: this.#parts.memory }),

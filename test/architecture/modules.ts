@@ -42,7 +42,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `index sim run/followed-files.ts config net/secret/key-ring.ts net/server-trust.ts wire/backup/backup-codec.ts
+    `index sim run/followed-files.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
@@ -70,7 +70,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      shard store raft swim placement crdt base`,
   ),
   run: system(
-    `export http server crema-cache read-replica client node api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
+    `export buckets backup http server crema-cache read-replica client node api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
      scheduler ports access commands/command-table.ts wire placement base`,
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
@@ -94,8 +94,17 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node api changes routing replica contracts config cluster transport ports commands/command-table.ts wire placement base",
   ),
   node: deterministic(
-    `api changes routing replica contracts config cluster eventual pubsub host transport scheduler ports scripts
+    `backup api changes routing replica contracts config cluster eventual pubsub host transport scheduler ports scripts
      commands/command-table.ts commands/permission-check.ts wire shard raft swim placement crdt base`,
+  ),
+  buckets: system(
+    "backup/history/history-item.ts backup/history/restore-point.ts discovery/load-package.ts config ports wire base",
+    "node:* @aws-sdk/client-s3",
+  ),
+  backup: deterministic(
+    `changes routing contracts config cluster eventual transport ports commands/command-table.ts commands/replies/reply-forms.ts wire
+     shard store crdt base`,
+    "node:buffer",
   ),
   api: deterministic(
     "changes routing replica/request-limits.ts contracts pubsub ports commands/command-table.ts wire shard placement/shard-map.ts base",

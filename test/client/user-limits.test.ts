@@ -37,7 +37,7 @@ import { LoginCluster, SECRET } from "./login-cluster.ts";
 const words = (text: string): string[] => text.trim().split(/\s+/);
 /** A new operation, query or method belongs either here or in the rules of `src/node/user-clients`. */
 const REFUSED_OPS = words(`
-  append ask begin-token-era call-function change-libraries clear clear-all drop-waits evict forget-scripts
+  append ask begin-token-era call-function change-libraries clear clear-all drop-waits evict fenced forget-scripts
   get-delete get-expire increment-float load-script persist raise-counters record-changes remove-expired
   rename restore run-script set-bit set-many set-range swap-databases sweep-locks
 `);
@@ -48,7 +48,7 @@ const REFUSED_QUERIES = words(`
 const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.founding cluster.invite cluster.join cluster.map-offer cluster.movesMax
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.report cluster.reports
-  cluster.stops keys-used make-room node.accept-loss node.backup-shard node.clocks node.events node.feed
+  cluster.stops keys-used make-room node.accept-loss node.backup-age node.backup-shard node.clocks node.events node.feed
   node.figures node.set-expiring node.settings node.trouble node.who quarantine.copy quarantine.health
   quarantine.skip service swim.exchange swim.ping
 `);

@@ -111,6 +111,11 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
   }),
   fc.constant<LogOp>({ type: "clear" }),
   fc.constant<LogOp>({ type: "clear-all" }),
+  fc.record({
+    type: fc.constant("fenced" as const),
+    belowRevision: whole,
+    op: fc.constant({ type: "clear-all" as const }),
+  }),
   fc.record({ type: fc.constant("record-changes" as const), forMs: whole }),
   fc.record({ type: fc.constant("close-session" as const), id: whole }),
   fc.record({

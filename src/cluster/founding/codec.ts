@@ -181,16 +181,15 @@ function readAccepted(data: unknown): AcceptedValue {
 function writeValue(value: FoundingValue): unknown[] {
   const { clusterId, founder, voters, shardCount, replicationFactor, clusterVersion, keyHash } = value;
   const fields = [clusterId, founder, voters.map(writeIdentity), shardCount, replicationFactor];
+  if (value.restores) return [...fields, clusterVersion, keyHash ?? null, 1];
   if (keyHash !== undefined) return [...fields, clusterVersion, keyHash];
   return clusterVersion === CLUSTER_VERSION_MIN ? fields : [...fields, clusterVersion];
 }
 
 function readValue(data: unknown): FoundingValue {
-  const [id, founder, voters, shardCount, replicationFactor, version = CLUSTER_VERSION_MIN, keyHash] = tuple(
-    data,
-    5,
-    7,
-  );
+  const [id, founder, voters, shardCount, replicationFactor, ...later] = tuple(data, 5, 8);
+  const [version = CLUSTER_VERSION_MIN, hash, restores = 0] = later;
+  const keyHash = hash ?? undefined;
   if (keyHash !== undefined && keyHash !== "crc16") throw new WireError("unknown key hash", 0);
   const identities = tuple(voters, 1, SEEDS_MAX).map(readIdentity);
   if (new Set(identities.map((voter) => voter.nodeId)).size !== identities.length) {
@@ -204,6 +203,7 @@ function readValue(data: unknown): FoundingValue {
     replicationFactor: integer(replicationFactor, 1, REPLICATION_FACTOR_MAX),
     clusterVersion: integer(version, CLUSTER_VERSION_MIN, CLUSTER_VERSION_MAX),
     ...(keyHash === undefined ? {} : { keyHash }),
+    ...(flag(restores) ? { restores: true } : {}),
   };
 }
 

@@ -445,7 +445,7 @@ export class Founding {
 
   #foundAlone(): void {
     const { clusterId, voters } = { clusterId: randomClusterId(this.#random), voters: [this.#self] };
-    const { shardCount, replicationFactor, speaks: clusterVersion, keyHash } = this.#options;
+    const { shardCount, replicationFactor, speaks: clusterVersion, keyHash, restores } = this.#options;
     const founder = this.#self.nodeId;
     const value = {
       clusterId,
@@ -455,6 +455,7 @@ export class Founding {
       replicationFactor,
       clusterVersion,
       ...(keyHash === undefined ? {} : { keyHash }),
+      ...(restores ? { restores } : {}),
     };
     this.#acceptor.decide(value);
     this.#settle();

@@ -2,10 +2,12 @@
  * The first cluster map, and with it the first placement of every shard. Made by every founding voter from the decided
  * founding value, so it must depend on nothing else.
  */
+
 import type { ClusterId, NodeId } from "../../base/ids.ts";
 import { planReplicas } from "../../placement/plan.ts";
 import { planSystemVoters } from "../../placement/system-voters.ts";
 import { type ClusterMap, type MapMember, type MemberIdentity, placementMembers } from "../cluster-map.ts";
+import { pendingRestore } from "../settings/restore-state.ts";
 
 export interface FoundingMapInput {
   readonly clusterId: ClusterId;
@@ -16,6 +18,7 @@ export interface FoundingMapInput {
   readonly shardCount: number;
   /** Absent: xxhash64. */
   readonly keyHash?: "crc16";
+  readonly restores?: boolean;
   /** What shards shall have once there are enough members. */
   readonly replicationFactor: number;
   /** Default: planned from the founders. */
@@ -46,5 +49,6 @@ export function foundingMap(input: FoundingMapInput): ClusterMap {
     systemVoters: input.systemVoters ?? planSystemVoters(placeable, []),
     shards: replicas.map((wanted) => ({ founding: wanted, wanted })),
     settings: { rebalancePaused: false },
+    ...(input.restores ? { shared: pendingRestore() } : {}),
   };
 }

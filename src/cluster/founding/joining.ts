@@ -52,6 +52,7 @@ export interface JoiningParts {
     readonly foundingDelayMs: number;
     readonly shards: number;
     readonly keyHash: KeyHashName;
+    readonly restoreFrom?: string;
     readonly replicationFactor: number;
   };
   /** The newest cluster version that this program speaks. */
@@ -258,6 +259,7 @@ export class Joining {
         replicationFactor,
         speaks,
         ...(keyHash === "crc16" ? { keyHash } : {}),
+        ...(options.restoreFrom ? { restores: true } : {}),
       },
       random: random.fork(),
       nowMs: clock.nowMs(),

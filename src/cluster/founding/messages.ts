@@ -22,6 +22,8 @@ export interface FoundingValue {
   readonly shardCount: number;
   /** Absent: xxhash64. Else it needs `SINCE.slots`. */
   readonly keyHash?: "crc16";
+  /** The cluster serves nothing until it has restored a backup. Needs `SINCE.restoreAtFounding`. */
+  readonly restores?: true;
   readonly replicationFactor: number;
   /** The newest that all voters speak. Whoever speaks less is never shown the value. @see base/cluster-version.ts */
   readonly clusterVersion: number;
@@ -126,6 +128,8 @@ export interface FoundingOptions {
   readonly shardCount: number;
   /** Absent: xxhash64. */
   readonly keyHash?: "crc16";
+  /** The cluster serves nothing until it has restored a backup. Needs `SINCE.restoreAtFounding`. */
+  readonly restores?: true;
   readonly replicationFactor: number;
   /** The newest cluster version that this program speaks. */
   readonly speaks: number;

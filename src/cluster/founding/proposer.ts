@@ -271,6 +271,11 @@ export class FoundingProposer {
     const { self, options, random } = this.#parts;
     const bound = ballot.boundValue;
     if (bound === null) {
+      if (options.restores && ballot.clusterVersion < SINCE.restoreAtFounding) {
+        this.#lose(nowMs);
+        this.#deadValue = `--restore-from needs seeds that all run ${firstRelease(SINCE.restoreAtFounding)}`;
+        return null;
+      }
       if (options.keyHash !== undefined && ballot.clusterVersion < SINCE.slots) {
         this.#lose(nowMs);
         this.#deadValue = `--key-hash ${options.keyHash} needs seeds that all run ${firstRelease(SINCE.slots)}`;
@@ -284,6 +289,7 @@ export class FoundingProposer {
         replicationFactor: options.replicationFactor,
         clusterVersion: ballot.clusterVersion,
         ...(options.keyHash === undefined ? {} : { keyHash: options.keyHash }),
+        ...(options.restores ? { restores: true } : {}),
       };
     }
     const living = this.#founders(nowMs).map(({ identity }) => identity);

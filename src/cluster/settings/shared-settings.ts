@@ -6,8 +6,8 @@
 import type { ByteReader } from "../../wire/byte-reader.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 
-/** `user`: ACL rules by user name. `config`: values by parameter name. */
-export type SettingKind = "user" | "config";
+/** `user`: ACL rules by user name. `config`: values by parameter name. `restore`: see `restore-state.ts`. */
+export type SettingKind = "user" | "config" | "restore";
 
 /** All texts are binary strings. */
 export interface SharedSettings extends Readonly<Record<SettingKind, ReadonlyMap<string, string>>> {
@@ -30,9 +30,10 @@ export const NO_SHARED_SETTINGS: SharedSettings = Object.freeze({
   version: 0,
   user: new Map<string, string>(),
   config: new Map<string, string>(),
+  restore: new Map<string, string>(),
 });
 
-const KINDS: readonly SettingKind[] = ["user", "config"];
+const KINDS: readonly SettingKind[] = ["user", "config", "restore"];
 
 /** Returns `settings` itself if `changes` change nothing. */
 export function withChanges(settings: SharedSettings, changes: readonly SettingChange[]): SharedSettings {
@@ -41,6 +42,7 @@ export function withChanges(settings: SharedSettings, changes: readonly SettingC
     version: settings.version + 1,
     user: new Map(settings.user),
     config: new Map(settings.config),
+    restore: new Map(settings.restore),
   };
   for (const { kind, name, value } of changes) {
     if (value === null) next[kind].delete(name);

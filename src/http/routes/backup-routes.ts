@@ -2,6 +2,7 @@
  * Backup and restore by HTTP: what there is, the section of one shard as a stream, and one block of entries put back.
  * What the bytes mean is in `wire/backup/backup-codec.ts`; `crema backup` and `crema restore` are the clients.
  */
+
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { databaseOf } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
@@ -20,6 +21,7 @@ import {
 import { decodeBackupLibraries } from "../../wire/backup/backup-libraries.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import { type PutBackOptions, putBack } from "../block-restore.ts";
+import type { Caller } from "../caller.ts";
 import { badRequest, failureAnswer, HttpFailure, INTERNAL_FAILURE } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
@@ -40,13 +42,28 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       path: "/backup",
       // A restore looks first whether anything is there.
       right: ["crema|backup", "crema|restore"],
-      run: async () => ({
+      run: async ({ caller }) => ({
         body: {
           clusterId: admin.clusterId,
           shardCount: shardApi.shardMap.count,
           ...(await contents(services)),
+          ...(shardApi.allows(SINCE.changeStream) ? { cut: cutRights(caller) } : {}),
         },
       }),
+    },
+    {
+      method: "GET",
+      path: "/backup/cut",
+      right: "crema|backup",
+      streams: true,
+      async run({ caller, response }) {
+        requireCuts(services, "a consistent backup needs");
+        const sink = new ResponseSink(response, () => {});
+        sink.end(
+          await admin.backups.sendCut(cutRights(caller).readsSettings ? ["user", "config"] : [], sink),
+        );
+        return null;
+      },
     },
     {
       method: "GET",
@@ -71,6 +88,46 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       run: async (request) => ({ body: { raised: await raiseCounters(services, request) } }),
     },
   ];
+}
+
+/** Users include password hashes, and restoring them grants rights, so both need the rights of the ACL commands. */
+function cutRights(caller: Caller): { readsSettings: boolean; writesSettings: boolean } {
+  return {
+    readsSettings: caller.may("acl|list", "") && caller.may("config|get", ""),
+    writesSettings: caller.may("acl|setuser", "") && caller.may("config|set", ""),
+  };
+}
+
+function requireCuts({ shardApi }: HttpServices, subject: string): void {
+  if (!shardApi.allows(SINCE.changeStream))
+    throw badRequest(`${subject} a cluster whose members all run ${firstRelease(SINCE.changeStream)}`);
+}
+
+/** Restores a block of eventual keyspaces, or of users and settings. */
+async function restoreExtra(
+  services: HttpServices,
+  request: HttpRequest,
+  { extra, packed }: BackupBlock,
+  { existing }: PutBackOptions,
+): Promise<object> {
+  const { backups } = services.admin;
+  const { caller } = request;
+  const noKeys = { written: 0, skipped: 0, expired: 0 };
+  requireCuts(services, "restoring eventual keyspaces, users or settings needs");
+  try {
+    if (extra === "eventual") return { ...noKeys, eventual: await backups.restoreEventual(packed) };
+    caller.check("acl|setuser", "");
+    caller.check("config|set", "");
+    const keptUser = request.query("ownUser") === "replace" ? null : caller.userName;
+    const options = { overwrites: existing === "overwrite", keptUser };
+    return {
+      ...noKeys,
+      shared: await backups.restoreSettings(packed, options, `over HTTP from ${request.sender}`),
+    };
+  } catch (error) {
+    if (error instanceof WireError) throw badRequest(`the backup block is damaged: ${error.message}`);
+    throw error instanceof RangeError ? badRequest(error.message) : error;
+  }
 }
 
 async function streamShard({ shardApi, admin, logger }: HttpServices, request: HttpRequest): Promise<null> {
@@ -98,7 +155,8 @@ function restoringSome(services: HttpServices): Route["run"] {
     const options = putBackOptions(request, services);
     const block = blockIn(request.body);
     const sources = block.holdsLibraries ? checked(() => decodeBackupLibraries(block)) : null;
-    const entries = sources === null ? checked(() => decodeBackupEntries(block)) : [];
+    const entries =
+      sources === null && block.extra === undefined ? checked(() => decodeBackupEntries(block)) : [];
     if (sources !== null && !shardApi.allows(SINCE.functions))
       throw badRequest(
         `function libraries need a cluster whose members all run ${firstRelease(SINCE.functions)}`,
@@ -115,6 +173,7 @@ function restoringSome(services: HttpServices): Route["run"] {
     }
     restoring++;
     try {
+      if (block.extra !== undefined) return { body: await restoreExtra(services, request, block, options) };
       return {
         body: await (sources === null
           ? putBack(shardApi, entries, options)

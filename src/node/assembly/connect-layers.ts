@@ -97,6 +97,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     formerBoots: () => membership.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
+      node.automaticBackups.mapChanged();
       node.hooks.onMap();
       if (control.isListed) node.lifecycle.joined();
       membership.mapChanged(map, previous);

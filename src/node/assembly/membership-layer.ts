@@ -1,5 +1,6 @@
 /** Layer 5 of a node: how it finds, joins and leaves a cluster, what it reports about it, and its periodic sweep. */
 
+import { AutomaticBackups } from "../../backup/automatic-backups.ts";
 import type { CloseStack } from "../../base/close-stack.ts";
 import type { Random } from "../../base/random.ts";
 import { Listening } from "../../cluster/founding/listening.ts";
@@ -46,6 +47,7 @@ export interface MembershipLayer {
   readonly rebalancing: Rebalancing;
   readonly sweep: NodeSweep;
   readonly shutdown: Shutdown;
+  readonly automaticBackups: AutomaticBackups;
   /** Problems with the node's address, network or seeds that do not keep it from serving. */
   problems(): readonly string[];
 }
@@ -54,7 +56,7 @@ export interface MembershipLayerDeps {
   readonly node: BaseLayer &
     ConsensusLayer &
     Pick<DataLayer, "eventual" | "capacity" | "shardClocks" | "quarantines"> &
-    Pick<RequestLayer, "router" | "watches" | "messageApi">;
+    Pick<RequestLayer, "router" | "changes" | "watches" | "messageApi">;
   readonly ports: NodePorts;
   readonly random: Readonly<Record<"probe" | "otherClusters" | "membership", Random>>;
   readonly resources: CloseStack;
@@ -119,7 +121,9 @@ export function createMembershipLayer({
       (problem) => problem !== null,
     );
   const settings = new SettingDifferences(node, calls);
-  const serving = { ...node, otherClusters, membership };
+  const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
+  const automaticBackups = resources.add(new AutomaticBackups(node, calls, stores));
+  const serving = { ...node, otherClusters, membership, automaticBackups };
   return {
     membership,
     memberAddresses,
@@ -139,6 +143,7 @@ export function createMembershipLayer({
     rebalancing: new Rebalancing(node, calls),
     sweep: resources.add(new NodeSweep({ ...serving, moves, outages })),
     shutdown: new Shutdown(serving),
+    automaticBackups,
     problems,
   };
 }

@@ -28,6 +28,7 @@ export interface EventualSource {
   readonly eventual: Eventual;
   readonly version: VersionGate;
   readonly clock: Clock;
+  readonly router?: { readonly refusal: string | null };
   readonly options: { readonly requestTimeoutMs: number };
   /** Whether the process has memory for `bytes` more. */
   readonly capacity: { hasMemoryFor(bytes: number): boolean };
@@ -256,6 +257,8 @@ export class LocalKeyspaces implements KeyspaceApi {
     const source = this.#source();
     const { replica } = source.eventual;
     if (replica.isClosed) throw new CremaError("CREMA_CLOSED", "this node is closed");
+    const refusal = source.router?.refusal ?? null;
+    if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
     // A node that has to join its cluster anew takes writes meanwhile.
     if (source.version.allows(SINCE.eventual) || !replica.isUnused) return source;
     throw new CremaError(

@@ -15,7 +15,7 @@ import { lossNow } from "./leave-check.ts";
 import { canHandOver, decidesAlone, isSurvivor, isWholeStop, otherMembers } from "./whole-stop.ts";
 
 export interface DrainingMember extends Member {
-  readonly router: Pick<Router, "outstanding" | "locks">;
+  readonly router: Pick<Router, "outstanding" | "locks" | "refusal">;
   readonly eventual: Pick<Eventual, "beforeLeaving" | "seal">;
 }
 
@@ -147,9 +147,10 @@ export class Drain {
   }
 }
 
-/** A durable node loses nothing: its data stays on its disk. */
+/** A durable node loses nothing: its data stays on its disk. A final backup reports its own failure. */
 async function logLoss(node: DrainingMember): Promise<void> {
-  const loss = node.durable ? null : await lossNow(node);
+  const isBackedUp = node.options.backupTo !== "" && isWholeStop(node);
+  const loss = node.durable || isBackedUp ? null : await lossNow(node);
   if (loss !== null) node.log("warn", `lost with this node: ${lossText(loss)}`);
 }
 

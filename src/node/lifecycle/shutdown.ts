@@ -18,7 +18,7 @@ import { shorterPolicy } from "./drain-policy.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { NodeStanding } from "./standing.ts";
-import { otherMembers } from "./whole-stop.ts";
+import { isWholeStop, otherMembers } from "./whole-stop.ts";
 
 /** The operator who ordered a drain accepts the loss of data. */
 const METHOD_ACCEPT_LOSS = "node.accept-loss";
@@ -36,6 +36,7 @@ export interface ShutdownDeps extends DrainingMember {
   readonly standing: NodeStanding;
   readonly calls: Rpc;
   readonly background: Pick<Background, "hurry">;
+  readonly automaticBackups: { flush(timeoutMs: number): Promise<void> };
   readonly membership: Pick<Membership, "leaves">;
   readonly watches: Pick<Watches, "finish">;
   readonly messageApi: Pick<MessageApi, "finish">;
@@ -112,6 +113,11 @@ export class Shutdown {
 
   async #releaseClients(closeServers: () => Promise<void>): Promise<void> {
     await Promise.all([this.#node.router.locks.releaseAll(), closeServers()]);
+    const { options, router, automaticBackups } = this.#node;
+    if (options.backupTo === "") return;
+    // A write that the last nodes acknowledged after the final backup would be lost.
+    if (isWholeStop(this.#node)) router.refusal ??= "the cluster is stopping";
+    await automaticBackups.flush(options.drainTimeoutMs);
   }
 
   /** Watches and subscriptions end without an error, unlike in an abrupt close. */

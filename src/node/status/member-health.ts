@@ -2,7 +2,9 @@
  * What keeps members from doing their part, in a word for programs and a reason for people. A node knows this of itself. Of the others
  * gossip tells only that one should not lead, and then that one is asked.
  */
+
 import type { NodeId } from "../../base/ids.ts";
+import { isRestoring, RESTORING } from "../../cluster/settings/restore-state.ts";
 import type { Member } from "../../contracts/member.ts";
 import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../../contracts/status.ts";
 import type { Rpc } from "../../transport/rpc.ts";
@@ -14,6 +16,7 @@ export interface ServingMember extends Member {
   readonly standing: NodeStanding;
   readonly membership: { readonly waitingFor: string };
   readonly otherClusters: OtherClusters;
+  readonly router?: { readonly refusal: string | null };
 }
 
 const METHOD_TROUBLE = "node.trouble";
@@ -50,6 +53,7 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
   if (node.otherClusters.refusal !== null) return trouble("barred", node.otherClusters.refusal);
   if (!node.control.isListed)
     return trouble("waiting", "the cluster does not list this node as a member yet");
+  if (isRestoring(node.control.map)) return trouble("waiting", node.router?.refusal ?? RESTORING);
   const failed = [...node.groups.failedGroups];
   if (failed.length > 0)
     return trouble("groups-failed", `groups ${failed.join(", ")} stopped on a broken invariant`);

@@ -1,3 +1,4 @@
+import type { AutomaticBackups } from "../../backup/automatic-backups.ts";
 import type { ChangeServer } from "../../changes/stream/change-server.ts";
 import type { Watches } from "../../changes/watches.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -34,6 +35,7 @@ export interface MeteredNode extends Member {
   readonly bulk: Bulk;
   readonly transfers: SnapshotTransfer;
   readonly backups: Backups;
+  readonly automaticBackups: AutomaticBackups;
   readonly moves: ShardMoves;
   readonly portWatch: PortWatch;
   readonly standing: NodeStanding;
@@ -84,6 +86,7 @@ function counters(node: MeteredNode): Record<string, number> {
     snapshots_failed_total: transfers.counters.failed,
     backups_sent_total: backups.counters.sent,
     backups_failed_total: backups.counters.failed,
+    automatic_backup_failures_total: node.automaticBackups.failures,
     membership_steps_total: control.driver.counters.steps,
     shard_moves_total: node.moves.counters.moves,
     leader_transfers_total: control.driver.counters.transfers,
@@ -152,6 +155,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     answers_waiting: node.forwarding.answersWaiting,
     requests_outstanding: node.router.outstanding,
     rebalance_paused: node.control.map?.settings.rebalancePaused === true ? 1 : 0,
+    backup_age_seconds: node.automaticBackups.ageMs / 1_000,
     watches_open: node.watches.open,
     ...node.changeServer.gauges(),
     ...node.eventual.gauges(),

@@ -9,6 +9,7 @@ export { clearAllOp, clearDatabaseOp, clearOp } from "./clear.ts";
 export { deleteIfVersionOp, deleteOp, getDeleteOp } from "./delete.ts";
 export { evictOp } from "./evict.ts";
 export { expireOp, getExpireOp, persistOp } from "./expire.ts";
+export { fencedOp } from "./fenced.ts";
 export { callFunctionOp, changeLibrariesOp } from "./functions.ts";
 export { incrementFloatOp, incrementOp } from "./increment.ts";
 export { recordChangesOp } from "./record-changes.ts";

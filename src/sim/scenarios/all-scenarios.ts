@@ -1,6 +1,7 @@
 /**
  * Every scenario there is. A new one is added here and nowhere else.
  */
+
 import { automaticRecovery, recoveryInPartition } from "./automatic-recovery.ts";
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clientOutlivesCluster } from "./client-outlives.ts";
@@ -9,6 +10,7 @@ import { downtime } from "./downtime.ts";
 import { emptySeed } from "./empty-seed.ts";
 import { eventualKeyspaces } from "./eventual-keyspaces.ts";
 import { failingEntry } from "./failing-entry.ts";
+import { fleetFromBucket } from "./fleet-from-bucket.ts";
 import { freshFleet } from "./fresh-fleet.ts";
 import { lastMachines } from "./last-machines.ts";
 import { leaderReturns } from "./leader-returns.ts";
@@ -71,5 +73,6 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   failingEntry,
   automaticRecovery,
   recoveryInPartition,
+  fleetFromBucket,
   eventualKeyspaces,
 ]);

@@ -8,7 +8,8 @@
  *   frame   = u8 type, u32 length, that many bytes, CRC-32C of all before it in this frame
  *
  * The header keeps this shape in all formats, so that an old program can recognise a newer file. Format 2 is a
- * file of format 1 that the command has encrypted: `cli/backup/backup-cipher.ts`.
+ * file of another format that the command has encrypted: `buckets/backup-cipher.ts`. Format 3 adds blocks for eventual
+ * keyspaces and for users and settings to format 1. A consistent cut has all its blocks in the first section.
  * Blocks are packed with LZ4 and numbered. The end of a section counts its blocks, and the end of the file
  * its sections. So a missing, doubled or swapped part is found. Checksums are made where the data leaves the
  * shard and checked where it is restored, so no change on the way stays unnoticed.
@@ -30,10 +31,12 @@ import { WireError } from "../wire-error.ts";
 
 /** First bytes of every file. */
 export const BACKUP_MAGIC = Buffer.from("CREMABAK", "latin1");
-/** The format that this code writes and reads. */
+/** Keys and function libraries. */
 export const BACKUP_FORMAT = 1;
 /** A backup within an encrypted envelope. Here only its header is known. */
 export const ENCRYPTED_BACKUP_FORMAT = 2;
+/** Used only for a backup with `extra` blocks, so that earlier releases can read the others. */
+export const EXTENDED_BACKUP_FORMAT = 3;
 
 /**
  * A block is closed once it has this many unpacked bytes. The entry that crosses the limit is still part of
@@ -65,6 +68,7 @@ const FAILED = 5;
 const BLOCK_CONTINUED = 6;
 /** Libraries of functions. Releases that know none refuse it instead of leaving them out. */
 const BLOCK_OF_LIBRARIES = 7;
+const EXTRA_BLOCKS = Object.freeze({ eventual: 8, settings: 9 });
 
 const STRING = 1;
 const STRING_EXPIRING = 2;
@@ -82,6 +86,8 @@ export interface BackupHeader {
   readonly shardCount: number;
   /** Wall-clock milliseconds of the machine that ran `crema backup`, at its start. */
   readonly createdAtMs: number;
+  /** Absent in format 1. */
+  readonly hasExtras?: boolean;
 }
 
 /** The start of a shard's section: which state it holds. */
@@ -125,6 +131,8 @@ export interface BackupBlock {
   readonly continues: boolean;
   /** It holds no keys, but libraries of functions, for `decodeBackupLibraries`. */
   readonly holdsLibraries: boolean;
+  /** It holds no keys, but one frame of `backup/history/history-item.ts`. */
+  readonly extra?: keyof typeof EXTRA_BLOCKS;
   /** For {@link decodeBackupEntries}. A view. */
   readonly packed: Uint8Array;
 }
@@ -154,12 +162,17 @@ export interface BackupFailed {
 export type BackupFrame = BackupBegin | BackupBlock | BackupShardEnd | BackupEnd | BackupFailed;
 
 /** The first bytes of a file. */
-export function encodeBackupHeader({ clusterId, shardCount, createdAtMs }: BackupHeader): Uint8Array {
+export function encodeBackupHeader({
+  clusterId,
+  shardCount,
+  createdAtMs,
+  hasExtras,
+}: BackupHeader): Uint8Array {
   const body = new ByteWriter();
   body.hex64(clusterId);
   body.varint(shardCount);
   body.f64(createdAtMs);
-  return encodeHeaderOf(BACKUP_FORMAT, body.view());
+  return encodeHeaderOf(hasExtras ? EXTENDED_BACKUP_FORMAT : BACKUP_FORMAT, body.view());
 }
 
 /** The header of any format, around its `body`. */
@@ -187,7 +200,7 @@ export function checkedBackupFormat(bytes: Uint8Array): number {
   return new ByteReader(bytes, BACKUP_MAGIC.length).u16();
 }
 
-/** A whole header of {@link BACKUP_FORMAT}. Throws `WireError`. */
+/** A whole header of {@link BACKUP_FORMAT} or {@link EXTENDED_BACKUP_FORMAT}. Throws `WireError`. */
 export function decodeBackupHeader(bytes: Uint8Array): BackupHeader {
   const reader = new ByteReader(bytes, HEADER_START_BYTES, bytes.length - CRC_BYTES);
   const header = {
@@ -196,7 +209,7 @@ export function decodeBackupHeader(bytes: Uint8Array): BackupHeader {
     createdAtMs: readTime(reader),
   };
   reader.expectEnd();
-  return header;
+  return checkedBackupFormat(bytes) === EXTENDED_BACKUP_FORMAT ? { ...header, hasExtras: true } : header;
 }
 
 /** Total length of the frame that starts at `offset` of `bytes`; null if there are too few bytes to know. */
@@ -222,7 +235,8 @@ export function encodeBackupBlock(
   block: Omit<BackupBlock, "type" | "continues" | "holdsLibraries"> &
     Partial<Pick<BackupBlock, "continues" | "holdsLibraries">>,
 ): Uint8Array {
-  const holding = block.holdsLibraries ? BLOCK_OF_LIBRARIES : BLOCK;
+  const plain = block.extra === undefined ? BLOCK : EXTRA_BLOCKS[block.extra];
+  const holding = block.holdsLibraries ? BLOCK_OF_LIBRARIES : plain;
   return frame(
     block.continues ? BLOCK_CONTINUED : holding,
     (writer) => {
@@ -282,6 +296,8 @@ function decodePayload(type: number, reader: ByteReader): BackupFrame {
     case BLOCK:
     case BLOCK_CONTINUED:
     case BLOCK_OF_LIBRARIES:
+    case EXTRA_BLOCKS.eventual:
+    case EXTRA_BLOCKS.settings:
       return {
         type: "block",
         shard: readShardId(reader),
@@ -289,6 +305,8 @@ function decodePayload(type: number, reader: ByteReader): BackupFrame {
         entries: reader.varint(),
         continues: type === BLOCK_CONTINUED,
         holdsLibraries: type === BLOCK_OF_LIBRARIES,
+        ...(type === EXTRA_BLOCKS.eventual ? { extra: "eventual" } : {}),
+        ...(type === EXTRA_BLOCKS.settings ? { extra: "settings" } : {}),
         packed: reader.raw(reader.remaining),
       };
     case SHARD_END:
@@ -344,6 +362,11 @@ export class BackupEntriesWriter {
   /** The block begins with more of a key from the block before. */
   get continues(): boolean {
     return this.#continues;
+  }
+
+  /** Unpacked. */
+  get bytes(): number {
+    return this.#writer.length;
   }
 
   get isEmpty(): boolean {

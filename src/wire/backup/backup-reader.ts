@@ -18,7 +18,7 @@ import {
   decodeBackupEntries,
   decodeBackupFrame,
   decodeBackupHeader,
-  ENCRYPTED_BACKUP_FORMAT,
+  EXTENDED_BACKUP_FORMAT,
   HEADER_START_BYTES,
 } from "./backup-codec.ts";
 import { decodeBackupLibraries } from "./backup-libraries.ts";
@@ -144,8 +144,8 @@ export class BackupReader {
     if (unread.length < length) return null;
     const bytes = Buffer.from(unread.subarray(0, length));
     const format = this.#checked(() => checkedBackupFormat(bytes));
-    if (format !== BACKUP_FORMAT) {
-      const message = `it has format ${format}, and this version of Crema reads formats up to ${ENCRYPTED_BACKUP_FORMAT}`;
+    if (format !== BACKUP_FORMAT && format !== EXTENDED_BACKUP_FORMAT) {
+      const message = `it has format ${format}, and this version of Crema reads formats up to ${EXTENDED_BACKUP_FORMAT}`;
       throw new BackupFault("newer-format", message, BACKUP_MAGIC.length, null);
     }
     const header = this.#checked(() => decodeBackupHeader(bytes));
@@ -185,7 +185,7 @@ export class BackupReader {
         }
         this.#section.blocks++;
         this.#section.entries += frame.entries;
-        if (!this.#deep) return;
+        if (!this.#deep || frame.extra !== undefined) return;
         if (frame.holdsLibraries) {
           this.#checked(() => decodeBackupLibraries(frame));
           return;

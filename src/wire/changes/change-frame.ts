@@ -11,7 +11,14 @@ import { WireError } from "../wire-error.ts";
 
 export const CHANGE_FORMAT_VERSION = 1;
 
-export const FRAME_KINDS = Object.freeze({ entry: 1, snapshot: 2, batch: 3, json: 4, compressed: 5 });
+export const FRAME_KINDS = Object.freeze({
+  entry: 1,
+  snapshot: 2,
+  batch: 3,
+  json: 4,
+  compressed: 5,
+  backup: 6,
+});
 
 /** Length and checksum. */
 const PREFIX_BYTES = 8;

@@ -124,7 +124,9 @@ describe("crema backup", () => {
   it("writes every shard into one file that can be verified", async () => {
     const { code, output } = await backup();
     expect(code).toBe(0);
-    expect(output).toMatch(/^3 shards, 4 keys \(35 B\) in .+: wrote \d+ B to .+a\.crema\n$/);
+    expect(output).toMatch(
+      /^3 shards, 4 keys \(35 B\) in .+: wrote \d+ B to .+a\.crema\n.+not one consistent cut.+\n$/,
+    );
     expect(await readdir(folder)).toEqual(["a.crema"]);
     const { output: verified } = await run(["backup", "verify", path]);
     expect(verified).toMatch(/a\.crema is valid: 4 keys \(35 B\) in 3 blocks, \d+ B compressed\n/);

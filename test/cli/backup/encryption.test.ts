@@ -140,6 +140,7 @@ describe("an encrypted backup", () => {
       const found = decrypted(changed);
       // Another beginning, or another format: the reader of backups refuses that.
       if (bit < 10 * 8 && found.error === null) expect(found.content).toEqual(changed);
+      else if (changed.readUInt16BE(8) === 3) expect(String(found.error)).toContain("is not encrypted");
       else {
         expect(found.error, `bit ${bit}`).toBeInstanceOf(BackupFault);
         expect(content.subarray(0, found.content.length)).toEqual(found.content);

@@ -41,7 +41,13 @@ test("what there is to back up is counted over all shards", async () => {
   await putBack([entry("a", "12"), entry("b", "345"), entry("longer key", "")]);
   expect(await fixture.json("/backup")).toEqual({
     status: 200,
-    body: { clusterId: null, shardCount: 4, keys: 3, bytes: 17 },
+    body: {
+      clusterId: null,
+      shardCount: 4,
+      keys: 3,
+      bytes: 17,
+      cut: { readsSettings: true, writesSettings: true },
+    },
   });
 });
 

@@ -58,7 +58,7 @@ it("a restore from a pipe that was changed on its way stops at the part that is 
   child.stdin.end(bytes);
   const ended = once(child, "exit");
   expect(await text(child.stderr)).toMatch(
-    /- is damaged at byte \d+, in shard 3: .*\n.*stopped after \d+ keys/,
+    /- is damaged at byte \d+, in shard 0: .*\n.*stopped after \d+ keys/,
   );
   expect(await ended).toEqual([1, null]);
 });

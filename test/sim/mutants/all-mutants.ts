@@ -2,6 +2,7 @@
  * Every mutant there is. A new one is added to the list of its module.
  */
 
+import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CHANGE_MUTANTS } from "./change-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
@@ -27,6 +28,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...CLUSTER_MUTANTS,
   ...DISCOVERY_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...BACKUP_MUTANTS,
   ...CACHE_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...COLLECTION_MUTANTS,

@@ -164,6 +164,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** TTLs run while leaders, majorities and whole fleets are down. */
   downtime: { patience: 1, scenario: "downtime", options: {} },
   /** Several nodes die at once under `--auto-recover`. */
+  "fleet-from-bucket": { patience: 1, scenario: "fleet-from-bucket", options: {} },
   "auto-recovery": { patience: 1, scenario: "auto-recovery", options: {} },
   "auto-recovery-partition": { patience: 1, scenario: "auto-recovery-partition", options: {} },
   /** Leadership moves away and back under a pipeline. */

@@ -10,7 +10,7 @@
  * file without its last one was cut. @see docs/decisions/0013-backup-files.md
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes, timingSafeEqual } from "node:crypto";
-import { ENCRYPTED_BACKUP_FORMAT, encodeHeaderOf } from "../../src/wire/backup/backup-codec.ts";
+import { ENCRYPTED_BACKUP_FORMAT, encodeHeaderOf } from "../wire/backup/backup-codec.ts";
 
 const ALGORITHM = "aes-256-gcm";
 const PURPOSE = "crema backup file";

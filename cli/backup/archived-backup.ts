@@ -1,0 +1,42 @@
+/** The state in a location of automatic backups, as the bytes of a backup file. */
+import { findArchivedState } from "../../src/backup/archive/archive-reader.ts";
+import { stateFile } from "../../src/backup/history/state-file.ts";
+import { openLocation } from "../../src/buckets/open-location.ts";
+import { CommandFailed } from "../command-failed.ts";
+import type { BackupKeys } from "./key-file.ts";
+import { reasonOf } from "./take-backup.ts";
+
+export interface ArchivedBackup {
+  readonly clusterId: string;
+  readonly asOfMs: number;
+  readonly hasSettings: boolean;
+  readonly damages: readonly string[];
+  readonly bytes: AsyncIterable<Uint8Array>;
+}
+
+/** Reads and checks everything up to `atMs` once. Throws `CommandFailed`. Idle connections do not keep the program running. */
+export async function openArchivedBackup(
+  location: string,
+  endpoint: string,
+  keys: BackupKeys | null,
+  atMs: number,
+): Promise<ArchivedBackup> {
+  const failed = (cause: unknown) =>
+    new CommandFailed(`cannot restore from ${location}: ${reasonOf(cause)}`, { cause });
+  try {
+    const state = await findArchivedState(openLocation(location, endpoint, keys?.keys ?? []), atMs);
+    if (state === null) throw new Error("it holds no backup");
+    const { history, point, damages } = state;
+    async function* bytes(): AsyncGenerator<Uint8Array> {
+      try {
+        yield* stateFile(history, point);
+      } catch (cause) {
+        throw failed(cause);
+      }
+    }
+    const { clusterId, asOfMs, settings } = point;
+    return { clusterId, asOfMs, hasSettings: settings.length > 0, damages, bytes: bytes() };
+  } catch (cause) {
+    throw failed(cause);
+  }
+}

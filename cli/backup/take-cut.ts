@@ -1,0 +1,91 @@
+/**
+ * One consistent cut into a file. The node's response is spooled, because snapshots and the changes after them can only be merged in
+ * two passes. @see docs/decisions/0056-backups.md
+ */
+import { decodeItem, isBatchFrame } from "../../src/backup/history/history-item.ts";
+import { findRestorePoint, type History } from "../../src/backup/history/restore-point.ts";
+import { stateFile } from "../../src/backup/history/state-file.ts";
+import { HistorySpool } from "../../src/buckets/history-spool.ts";
+import { FrameSplitter } from "../../src/wire/changes/change-frame.ts";
+import { CommandFailed } from "../command-failed.ts";
+import { NodeUnreachable } from "../operator/answer-refused.ts";
+import type { ClusterContents, ClusterHttp } from "../operator/cluster-http.ts";
+import type { BackupSink } from "./backup-sink.ts";
+import { retried } from "./retries.ts";
+import { type BackupTotals, mayPass, reasonOf } from "./take-backup.ts";
+
+const SETTLE_BYTES = 4 * 1024 * 1024;
+
+/** One backup in progress; its fields show how far it is. */
+export class CutRun {
+  shardsDone = 0;
+  keys = 0;
+  readonly #cluster: ClusterHttp;
+  readonly #contents: ClusterContents;
+  readonly #file: BackupSink;
+  readonly #onRetry: (error: unknown) => void;
+  #spool = new HistorySpool();
+
+  constructor(
+    cluster: ClusterHttp,
+    contents: ClusterContents,
+    file: BackupSink,
+    onRetry: (error: unknown) => void,
+  ) {
+    this.#cluster = cluster;
+    this.#contents = contents;
+    this.#file = file;
+    this.#onRetry = onRetry;
+  }
+
+  async run(): Promise<BackupTotals> {
+    try {
+      await retried(() => this.#download(), mayPass, this.#onRetry).catch((error: unknown) => {
+        if (error instanceof CommandFailed && !mayPass(error)) throw error;
+        throw new CommandFailed(`the cluster cannot be read: ${reasonOf(error)}`, { cause: error });
+      });
+      return await this.#write(() => this.#spool.read());
+    } finally {
+      await this.#spool.close();
+    }
+  }
+
+  async #download(): Promise<void> {
+    const splitter = new FrameSplitter();
+    await this.#spool.close();
+    this.#spool = new HistorySpool();
+    for await (const chunk of this.#cluster.backupCut()) {
+      for (const frame of splitter.push(chunk)) {
+        const item = isBatchFrame(frame) ? null : decodeItem(frame);
+        if (item?.type === "failed") throw item.error;
+        if (item?.type === "end") return;
+        await this.#spool.add(frame).catch((cause: unknown) => {
+          throw new CommandFailed(reasonOf(cause), { cause });
+        });
+      }
+    }
+    throw new NodeUnreachable(`${this.#cluster.address} ended the backup early`);
+  }
+
+  async #write(history: History): Promise<BackupTotals> {
+    const { point } = await findRestorePoint(history);
+    if (point === null) throw new CommandFailed(`${this.#cluster.address} sent no consistent state`);
+    if (point.clusterId !== this.#contents.clusterId)
+      throw new CommandFailed(
+        `the backup started in cluster ${this.#contents.clusterId}, but ${this.#cluster.address} now belongs to ${point.clusterId}`,
+      );
+    const totals = { entries: 0, bytes: 0 };
+    let settledBytes = 0;
+    for await (const part of stateFile(history, point, totals)) {
+      await this.#file.write(part);
+      this.keys = totals.entries;
+      this.shardsDone = Math.floor(point.shardCount * Math.min(1, this.keys / (this.#contents.keys + 1)));
+      if (this.#file.length - settledBytes < SETTLE_BYTES) continue;
+      await this.#file.settle();
+      settledBytes = this.#file.length;
+    }
+    await this.#file.commit();
+    this.shardsDone = point.shardCount;
+    return { shards: point.shardCount, keys: totals.entries, bytes: totals.bytes };
+  }
+}

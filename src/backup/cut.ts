@@ -1,0 +1,92 @@
+/** Reads the history of a running cluster up to its first consistent state. */
+import { CremaError } from "../base/errors.ts";
+import type { ChangeStream } from "../changes/stream/change-stream.ts";
+import type { Changes } from "../changes/stream/changes.ts";
+import type { StreamBatch } from "../changes/stream/stream-batch.ts";
+import { entriesOf, NO_SHARED_SETTINGS, type SettingKind } from "../cluster/settings/shared-settings.ts";
+import { replyArray } from "../commands/replies/reply-forms.ts";
+import type { Member } from "../contracts/member.ts";
+import { promisedReply } from "../contracts/promised-reply.ts";
+import { KINDS, SETTINGS_ID } from "../eventual/collection.ts";
+import type { Eventual } from "../eventual/eventual.ts";
+import type { Router } from "../routing/router.ts";
+import { eventualItems, type HistoryItem, type SettingsItem } from "./history/history-item.ts";
+
+export interface BackupNode extends Member {
+  readonly changes: Changes;
+  readonly eventual: Eventual;
+  readonly router: Router;
+}
+
+/** A stream that delivers nothing for this long, not even a heartbeat, has a shard without a leader. */
+const STALL_MS = 15_000;
+/** Consistency takes two rounds of barriers after the last snapshot. */
+export const HEARTBEAT_MS = 250;
+
+/** One cut: every write acknowledged before the call, and each transaction wholly or not at all. `kinds`: the settings to include. */
+export async function* readCut(node: BackupNode, kinds: readonly SettingKind[]): AsyncGenerator<HistoryItem> {
+  // Fails early if a shard has no majority.
+  await highestRevision(node);
+  yield settingsOf(node, kinds);
+  yield* readEventual(node);
+  const stream = node.changes.open({ heartbeatMs: HEARTBEAT_MS });
+  try {
+    yield* readUntilConsistent(node, stream);
+  } finally {
+    stream.close();
+  }
+}
+
+/** The last item is the first consistent batch. */
+export async function* readUntilConsistent(
+  node: BackupNode,
+  stream: ChangeStream,
+): AsyncGenerator<HistoryItem> {
+  for (;;) {
+    const batch = await nextBatch(node, stream);
+    if (batch.position.isConsistent) yield { type: "revision", revision: await highestRevision(node) };
+    yield { type: "batch", batch };
+    if (batch.position.isConsistent) return;
+  }
+}
+
+/** Rejects if the stream stalls or is closed. */
+export async function nextBatch({ clock }: BackupNode, stream: ChangeStream): Promise<StreamBatch> {
+  const timer = clock.setTimer(STALL_MS, () => {
+    const reason = stream.lastFailure?.message ?? "a shard has no leader";
+    stream.close(new CremaError("CREMA_TIMEOUT", `the backup made no progress: ${reason}`));
+  });
+  const batch = await stream.next().finally(() => timer.cancel());
+  if (batch === null) throw new CremaError("CREMA_CLOSED", "the backup was stopped");
+  return batch;
+}
+
+export function settingsOf({ control }: BackupNode, kinds: readonly SettingKind[]): SettingsItem {
+  const entries = entriesOf(control.map?.shared ?? NO_SHARED_SETTINGS);
+  return { type: "settings", entries: entries.filter(({ kind }) => kinds.includes(kind)) };
+}
+
+/** All records of all eventual keyspaces, also those that only other members hold. */
+export async function* readEventual({ eventual }: BackupNode): AsyncGenerator<HistoryItem> {
+  await eventual.repair();
+  const { collections } = eventual.replica;
+  const ids = new Set(collections.keys());
+  for (const [name] of collections.get(SETTINGS_ID)?.map.records() ?? [])
+    for (const kind of [KINDS.values, KINDS.counters, KINDS.sets]) ids.add(kind + name);
+  for (const id of ids) {
+    for (let from: number | null = 0; from !== null; ) {
+      const { records, next } = await eventual.page(id, from);
+      yield* eventualItems(records);
+      from = next;
+    }
+  }
+}
+
+async function highestRevision({ router, options }: BackupNode): Promise<number> {
+  const replies = await Promise.all(
+    router.shardMap.ids.map((shard) =>
+      promisedReply((sink) => router.readStats(shard, options.requestTimeoutMs, sink)),
+    ),
+  );
+  return Math.max(...replies.map((reply) => Number(replyArray(reply)[2])));
+}

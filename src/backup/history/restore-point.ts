@@ -1,0 +1,164 @@
+/**
+ * The first of two passes over a history: it finds the last consistent state, and the keys that change after their snapshot.
+ * Only those have to be held in memory by the second pass, `restored-state.ts`.
+ */
+
+import type { ClusterId, ShardId } from "../../base/ids.ts";
+import type { StreamBatch, StreamEvent } from "../../changes/stream/stream-batch.ts";
+import type { SettingChange } from "../../cluster/settings/shared-settings.ts";
+import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import type { HistoryItem } from "./history-item.ts";
+
+/** Reads the same items each time. */
+export type History = () => AsyncIterable<HistoryItem>;
+
+/** A stored part of a history is missing, truncated or changed. The items before it are valid. */
+export class HistoryDamage extends Error {
+  override readonly name = "HistoryDamage";
+}
+
+/** What happens to a shard after its last snapshot. */
+export interface ShardChanges {
+  /** The event that begins that snapshot, counted from 1 over the selected events. */
+  readonly fromEvent: number;
+  readonly keys: Set<string>;
+  /** null stands for all databases. */
+  readonly cleared: Set<number | null>;
+}
+
+export interface RestorePoint {
+  readonly clusterId: ClusterId;
+  readonly shardCount: number;
+  /** The state includes every write acknowledged before this time. */
+  readonly asOfMs: number;
+  /** No version in the history is higher. */
+  readonly revision: number;
+  /** Leading items of the history that lead to the state. */
+  readonly items: number;
+  /** The requested time; infinite for the latest state. */
+  readonly atMs: number;
+  readonly shards: ReadonlyMap<ShardId, ShardChanges>;
+  /** The cluster's users and configuration values. */
+  readonly settings: readonly SettingChange[];
+  readonly hasEventual: boolean;
+}
+
+/** Commits carry their leaders' time and cuts the consumer's, so reading goes on for this long after the requested time. */
+const CLOCK_SKEW_MS = 5_000;
+
+/**
+ * Selects the events up to a time. Commits are in causal order, not by time. So a commit is skipped if it is too late or touches a
+ * shard that has stopped, and all its shards stop.
+ */
+export class EventSelection {
+  readonly #atMs: number;
+  readonly #stopped = new Set<ShardId>();
+  #wasConsistent = false;
+
+  constructor(atMs: number) {
+    this.#atMs = atMs;
+  }
+
+  /** null: the history cannot be followed further, because the time lies where only whole batches give a consistent state. */
+  select({ events, position }: StreamBatch): readonly StreamEvent[] | null {
+    const isDivisible =
+      this.#wasConsistent && position.isConsistent && events.every(({ type }) => type === "commit");
+    this.#wasConsistent = position.isConsistent;
+    const isLate = (event: StreamEvent): boolean => "timeMs" in event && event.timeMs > this.#atMs;
+    if (this.#stopped.size === 0 && !events.some(isLate)) return events;
+    if (!isDivisible) return null;
+    return events.filter((event) => {
+      const records = "records" in event ? event.records : [];
+      if (!isLate(event) && !records.some(({ shard }) => this.#stopped.has(shard))) return true;
+      for (const { shard } of records) this.#stopped.add(shard);
+      return false;
+    });
+  }
+}
+
+/** The last consistent state up to `atMs`, or null if there is none. `damage` is what ended the history early. */
+export async function findRestorePoint(
+  history: History,
+  atMs = Number.POSITIVE_INFINITY,
+): Promise<{ readonly point: RestorePoint | null; readonly damage: HistoryDamage | null }> {
+  const scan = new Scan(atMs);
+  const damage = await scan.read(history, Number.POSITIVE_INFINITY);
+  if (scan.point === null || !scan.isPastPoint) return { point: scan.point, damage };
+  const exact = new Scan(atMs);
+  return { damage: (await exact.read(history, scan.point.items)) ?? damage, point: exact.point };
+}
+
+class Scan {
+  point: RestorePoint | null = null;
+  /** Events after {@link point} have changed its `shards`. */
+  isPastPoint = false;
+  readonly #atMs: number;
+  readonly #selection: EventSelection;
+  readonly #shards = new Map<ShardId, ShardChanges>();
+  #settings: readonly SettingChange[] = [];
+  #hasEventual = false;
+  #items = 0;
+  #events = 0;
+  #revision = 0;
+
+  constructor(atMs: number) {
+    this.#atMs = atMs;
+    this.#selection = new EventSelection(atMs);
+  }
+
+  async read(history: History, itemsMax: number): Promise<HistoryDamage | null> {
+    try {
+      for await (const item of history()) {
+        this.#items++;
+        this.#hasEventual ||= item.type === "eventual";
+        if (item.type === "settings") this.#settings = item.entries;
+        if (item.type === "revision") this.#revision = Math.max(this.#revision, item.revision);
+        if ((item.type === "batch" && !this.#take(item.batch)) || this.#items === itemsMax) break;
+      }
+      return null;
+    } catch (error) {
+      if (error instanceof HistoryDamage) return error;
+      throw error;
+    }
+  }
+
+  /** Returns whether later batches matter. */
+  #take(batch: StreamBatch): boolean {
+    const events = this.#selection.select(batch);
+    if (events === null) return false;
+    for (const event of events) this.#note(event);
+    const { position, asOfMs } = batch;
+    this.isPastPoint = !position.isConsistent;
+    if (!position.isConsistent) return true;
+    this.point = {
+      clusterId: position.cluster,
+      shardCount: position.shards.length,
+      asOfMs: Math.min(this.#atMs, Math.max(asOfMs, this.point?.asOfMs ?? 0)),
+      revision: this.#revision,
+      items: this.#items,
+      atMs: this.#atMs,
+      shards: this.#shards,
+      // Settings have no time of their own.
+      settings: this.point !== null && asOfMs > this.#atMs ? this.point.settings : this.#settings,
+      hasEventual: this.#hasEventual,
+    };
+    return asOfMs <= this.#atMs + CLOCK_SKEW_MS;
+  }
+
+  #note(event: StreamEvent): void {
+    this.#events++;
+    if (event.type === "snapshot-begin")
+      this.#shards.set(event.shard, { fromEvent: this.#events, keys: new Set(), cleared: new Set() });
+    if (event.type !== "commit" && event.type !== "snapshot") return;
+    for (const record of event.records) {
+      if ("version" in record) this.#revision = Math.max(this.#revision, record.version);
+      if (event.type === "commit") this.#noteChange(record);
+    }
+  }
+
+  #noteChange(record: ChangeRecord): void {
+    const changes = this.#shards.get(record.shard);
+    if (record.type === "clear") changes?.cleared.add(record.database);
+    else if ("key" in record) changes?.keys.add(record.key);
+  }
+}

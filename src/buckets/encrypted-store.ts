@@ -1,0 +1,85 @@
+/** Encrypts whole objects in the format of encrypted backup files. */
+import { HistoryDamage } from "../backup/history/restore-point.ts";
+import type { ObjectStore } from "../ports/object-store.ts";
+import {
+  BACKUP_MAGIC,
+  CRC_BYTES,
+  checkedBackupFormat,
+  HEADER_START_BYTES,
+} from "../wire/backup/backup-codec.ts";
+import { FrameSplitter, openFrame } from "../wire/changes/change-frame.ts";
+import { WireError } from "../wire/wire-error.ts";
+import {
+  CHUNK_BYTES_MAX,
+  CHUNK_HEAD_BYTES,
+  ChunkOpener,
+  ChunkSealer,
+  HEADER_BODY_BYTES,
+  readChunkHead,
+} from "./backup-cipher.ts";
+
+const HEADER_BYTES = HEADER_START_BYTES + HEADER_BODY_BYTES + CRC_BYTES;
+
+/** The first of `keys` encrypts, and all decrypt. Without keys, objects are stored as they are, and encrypted ones are refused. */
+export function encryptedStore(store: ObjectStore, keys: readonly Buffer[]): ObjectStore {
+  const [key] = keys;
+  return {
+    put: (name, bytes) => store.put(name, key === undefined ? bytes : encryptObject(bytes, key)),
+    async get(name) {
+      const bytes = await store.get(name);
+      return bytes === null ? null : decryptObject(name, bytes, keys);
+    },
+    list: (folder) => store.list(folder),
+    delete: (folder, names) => store.delete(folder, names),
+  };
+}
+
+export function encryptObject(bytes: Uint8Array, key: Buffer): Uint8Array {
+  const sealer = new ChunkSealer(key);
+  const count = Math.max(1, Math.ceil(bytes.length / CHUNK_BYTES_MAX));
+  const chunks = Array.from({ length: count }, (_, at) =>
+    sealer.seal(bytes.subarray(at * CHUNK_BYTES_MAX, (at + 1) * CHUNK_BYTES_MAX), at, at === count - 1),
+  );
+  return Buffer.concat([sealer.header, ...chunks]);
+}
+
+/** Throws {@link HistoryDamage}, or a plain error if the keys do not fit: older backups are no substitute then. */
+export function decryptObject(name: string, stored: Uint8Array, keys: readonly Buffer[]): Uint8Array {
+  const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
+  const isEncrypted = bytes.subarray(0, BACKUP_MAGIC.length).equals(BACKUP_MAGIC);
+  if (keys.length === 0) {
+    if (isEncrypted) throw new Error(`${name} is encrypted, and no key file was given`);
+    return bytes;
+  }
+  if (!isEncrypted && passes(() => openFrame(new FrameSplitter().push(bytes)[0] ?? bytes)))
+    throw new Error(
+      `${name} is not encrypted, so its origin cannot be verified; omit the key file if you trust it`,
+    );
+  const damage = () => new HistoryDamage(`${name} is truncated or modified`);
+  if (bytes.length < HEADER_BYTES || !passes(() => checkedBackupFormat(bytes.subarray(0, HEADER_BYTES))))
+    throw damage();
+  const opener = ChunkOpener.find(bytes.subarray(HEADER_START_BYTES, HEADER_BYTES - CRC_BYTES), keys);
+  if (opener === null) throw new Error(`${name} was encrypted with a key that is not in the key file`);
+  const chunks: Uint8Array[] = [];
+  for (let rest = bytes.subarray(HEADER_BYTES); ; ) {
+    const head = rest.length < CHUNK_HEAD_BYTES ? null : readChunkHead(rest);
+    const end = CHUNK_HEAD_BYTES + (head?.sealedBytes ?? 0);
+    if (head === null || rest.length < end) throw damage();
+    const sealed = rest.subarray(CHUNK_HEAD_BYTES, end);
+    const chunk = opener.open(rest.subarray(0, CHUNK_HEAD_BYTES), sealed, chunks.length);
+    if (chunk === null) throw damage();
+    chunks.push(chunk);
+    if (head.last) return Buffer.concat(chunks);
+    rest = rest.subarray(end);
+  }
+}
+
+function passes(check: () => unknown): boolean {
+  try {
+    check();
+    return true;
+  } catch (error) {
+    if (error instanceof WireError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,19 @@
+/** The progress of `--restore-from`, as shared settings of the kind `restore`. One change can so end a restore and set the users. */
+import type { ClusterMap } from "../cluster-map.ts";
+import { NO_SHARED_SETTINGS, type SharedSettings, withChanges } from "./shared-settings.ts";
+
+/** Present from the founding until the restore is complete. Its value is the revision at which the latest attempt is fenced. */
+export const PENDING = "pending";
+/** The cluster whose history was the latest in the location. */
+export const PREDECESSOR = "predecessor";
+
+export const RESTORING = "the cluster is restoring its backup";
+
+export function pendingRestore(): SharedSettings {
+  return withChanges(NO_SHARED_SETTINGS, [{ kind: "restore", name: PENDING, value: "0" }]);
+}
+
+/** Such a cluster serves no data. */
+export function isRestoring(map: ClusterMap | null): boolean {
+  return map?.shared?.restore.has(PENDING) === true;
+}

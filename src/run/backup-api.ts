@@ -1,0 +1,72 @@
+/** The parts of backup and restore that the HTTP routes cannot do with data requests. */
+
+import { readCut } from "../backup/cut.ts";
+import { restoreEventual } from "../backup/eventual-restore.ts";
+import { decodeItem, encodeItem } from "../backup/history/history-item.ts";
+import { CremaError } from "../base/errors.ts";
+import { FEEDS_MAX } from "../changes/redis-feed/feed-server.ts";
+import type { BackupApi } from "../contracts/backup-api.ts";
+import type { Feed, FeedOptions } from "../contracts/feed.ts";
+import type { ClusterNode } from "../node/cluster-node.ts";
+import { WireError } from "../wire/wire-error.ts";
+import type { ClusterSettings } from "./cluster-settings.ts";
+import { CutFeed } from "./cut-feed.ts";
+
+/** Each cut holds snapshots open on other nodes. */
+const CUTS_MAX = 2;
+
+const cutFeeds = new WeakMap<ClusterNode, readonly Feed[]>();
+
+/** A feed for Redis. Throws `CREMA_BUSY`. */
+export function openFeed(node: ClusterNode, options: FeedOptions): Feed {
+  if (options.content !== "keys" || !node.changes.isAvailable) return node.feeds.open(options);
+  const open = cutFeeds.get(node)?.filter(({ isOpen }) => isOpen) ?? [];
+  if (open.length >= FEEDS_MAX)
+    throw new CremaError("CREMA_BUSY", `this node is already sending ${FEEDS_MAX} RDB files`, {
+      retryable: true,
+    });
+  const feed = new CutFeed(node, options);
+  cutFeeds.set(node, [...open, feed]);
+  return feed;
+}
+
+export function backupApi(current: () => ClusterNode, settings: ClusterSettings): BackupApi {
+  let cuts = 0;
+  return {
+    async sendCut(kinds, sink) {
+      if (cuts >= CUTS_MAX) {
+        const message = `this node is already serving ${cuts} backups`;
+        throw new CremaError("CREMA_BUSY", message, { retryable: true, retryAfterMs: 1_000 });
+      }
+      const node = current();
+      let hasBegun = false;
+      cuts++;
+      try {
+        for await (const item of readCut(node, kinds)) {
+          hasBegun = true;
+          await sink.write(encodeItem(item));
+        }
+        node.backups.counters.sent++;
+        return encodeItem({ type: "end", name: "" });
+      } catch (error) {
+        node.backups.counters.failed++;
+        if (!hasBegun || !(error instanceof CremaError)) throw error;
+        node.log("warn", `a backup was interrupted: ${error.message}`);
+        return encodeItem({ type: "failed", error });
+      } finally {
+        cuts--;
+      }
+    },
+    async restoreEventual(packed) {
+      const item = decodeItem(packed);
+      if (item.type !== "eventual") throw new WireError("expected records of eventual keyspaces", 0);
+      await restoreEventual(current(), item.records);
+      return item.records.length;
+    },
+    async restoreSettings(packed, options, by) {
+      const item = decodeItem(packed);
+      if (item.type !== "settings") throw new WireError("expected users and settings", 0);
+      return await settings.restore(item.entries, options, by);
+    },
+  };
+}

@@ -1,0 +1,33 @@
+/** Opens the locations of `--backup-to` and `--restore-from`. Their code is loaded only if one is set. */
+import { readFile } from "node:fs/promises";
+import type { CloseStack } from "../base/close-stack.ts";
+import type { NodeOptions } from "../config/options.ts";
+import type { BackupStores } from "../ports/object-store.ts";
+import type { NodeLog } from "./node-log.ts";
+
+/** Rejects with `TypeError` for an invalid location, endpoint or key file. */
+export async function openBackupStores(
+  { backupTo, restoreFrom, backupEndpoint, backupKeyFile }: NodeOptions,
+  log: NodeLog,
+  resources: CloseStack,
+): Promise<BackupStores> {
+  if (backupTo === "" && restoreFrom === "") return { backupTo: null, restoreFrom: null };
+  const { openLocation } = await import("../buckets/open-location.ts");
+  const keys = backupKeyFile === null ? [] : await readKeys(backupKeyFile, log);
+  const open = (location: string) =>
+    location === "" ? null : resources.add(openLocation(location, backupEndpoint, keys));
+  return { backupTo: open(backupTo), restoreFrom: open(restoreFrom) };
+}
+
+async function readKeys(path: string, log: NodeLog): Promise<readonly Buffer[]> {
+  const { KeyRing } = await import("../net/secret/key-ring.ts");
+  const { warnIfOthersRead } = await import("./followed-files.ts");
+  try {
+    await warnIfOthersRead(path, log);
+    const ring = KeyRing.parse(await readFile(path));
+    if (ring.opensPlain) throw new Error("it contains 'plain'; only keys are allowed");
+    return ring.keys.map(({ backup }) => backup);
+  } catch (cause) {
+    throw new TypeError(`the key file ${path} cannot be used: ${(cause as Error).message}`, { cause });
+  }
+}

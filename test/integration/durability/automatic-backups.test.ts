@@ -1,0 +1,75 @@
+/** A fleet of real processes dies during bank transfers, and a new one restores itself. `npm run test:s3` uses a real S3 server. */
+import { randomBytes } from "node:crypto";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { TestCluster } from "../harness.ts";
+import { waitUntil } from "../wait-until.ts";
+import { crema, redisAt, testFolder } from "./backup-process.ts";
+import { S3_BIN, startS3 } from "./s3-server.ts";
+
+const ACCOUNTS = Array.from({ length: 50 }, (_, at) => `account:${at}`);
+
+it.runIf(S3_BIN !== undefined || process.env.CREMA_TESTS === "long")(
+  "new machines restore an exact total after the writer of the backup and then all others were killed",
+  { timeout: 300_000 },
+  async () => {
+    const keyFile = join(await testFolder(), "backup.key");
+    await writeFile(keyFile, randomBytes(32).toString("base64"), { mode: 0o600 });
+    const endpoint = S3_BIN === undefined ? "" : await startS3();
+    const location = S3_BIN === undefined ? await testFolder() : "s3://backups/bank";
+    const flags = {
+      "backup-to": location,
+      "restore-from": location,
+      "backup-endpoint": endpoint,
+      "backup-key-file": keyFile,
+    };
+    const old = new TestCluster();
+    const nodes = await old.start(3, flags);
+    const acknowledgedAtMs: number[] = [];
+    let isOver = false;
+    for (const redis of nodes.flatMap((node) => [redisAt(node), redisAt(node)])) {
+      const account = () => ACCOUNTS[Math.floor(Math.random() * ACCOUNTS.length)] as string;
+      const transfers = async () => {
+        while (!isOver) {
+          const transfer = redis.multi().incrby(account(), 7).decrby(account(), 7).incr("transfers");
+          if (await transfer.exec().catch(() => null)) acknowledgedAtMs.push(Date.now());
+        }
+      };
+      void transfers();
+    }
+    const runFor = async (ms: number) => {
+      const untilMs = Date.now() + ms;
+      await waitUntil("transfers go on", 60_000, () =>
+        (acknowledgedAtMs.at(-1) ?? 0) > untilMs ? true : null,
+      );
+    };
+    await runFor(2_000);
+    const { system } = await old.status();
+    await nodes.find(({ ready }) => ready.nodeId === system.leader)?.kill();
+    await runFor(10_000);
+    const killedAtMs = Date.now();
+    isOver = true;
+    await Promise.all(old.running.map((node) => node.kill()));
+
+    const [node] = await new TestCluster().start(3, { ...flags, shards: "5" });
+    if (node === undefined) throw new Error("a node is missing");
+    const redis = redisAt(node);
+    const [count, ...balances] = (await redis.mget("transfers", ...ACCOUNTS)).map(Number);
+    expect(balances.reduce((sum, balance) => sum + balance)).toBe(0);
+    const lostMs = killedAtMs - (acknowledgedAtMs[count ?? 0] ?? killedAtMs);
+    process.stderr.write(
+      `restored ${count} of ${acknowledgedAtMs.length} transfers; ${lostMs} ms were lost\n`,
+    );
+    expect(lostMs).toBeLessThan(10_000);
+
+    await redis.flushall();
+    const from = ["--from", location, "--key-file", keyFile, ...(endpoint ? ["--endpoint", endpoint] : [])];
+    const at = new Date(killedAtMs - 4_000).toISOString();
+    expect(await crema(node, "restore", ...from, "--at", at)).toMatchObject({ code: 0, errors: "" });
+    const [earlier, ...then] = (await redis.mget("transfers", ...ACCOUNTS)).map(Number);
+    expect(then.reduce((sum, balance) => sum + balance)).toBe(0);
+    expect(earlier).toBeGreaterThan(0);
+    expect(earlier).toBeLessThan(count ?? 0);
+  },
+);

@@ -25,7 +25,7 @@ export const promoteCommand: OperatorCommand = {
     },
     JSON_FLAG,
   ],
-  examples: [["$0 promote --http 10.1.0.5:7980", "continue from this replica after its source was lost"]],
+  examples: [["$0 promote --http 10.0.0.8:7980", "continue from this replica after its source was lost"]],
   async run({ flags }, { cluster, stdout }) {
     const { port, advertise } = flags;
     if (port !== undefined && !(/^\d+$/.test(port) && Number(port) <= 65_535))

@@ -2,11 +2,13 @@
  * A node's side of the change stream: the backlogs of its replicas, and the requests of consumers.
  * Any replica serves frames, because they hold only committed changes. Only a leader waits for new ones and gives barriers.
  */
+
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type ShardId } from "../../base/ids.ts";
 import type { ReadRights } from "../../contracts/change-feed.ts";
 import type { Member } from "../../contracts/member.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { atReadBarrier } from "../../replica/read-barrier.ts";
 import type { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
@@ -31,6 +33,8 @@ const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 const SNAPSHOT_RESPONSE_BYTES = 1024 * 1024;
 /** A response to a snapshot request is sent after this time, even if it is small. */
 const SNAPSHOT_RESPONSE_MS = 250;
+/** A busy node runs few background steps, so each encodes as many slices as fit into this time. */
+const SNAPSHOT_STEP = Object.freeze({ ms: 1, slicesMax: 8 });
 
 export interface ChangeServerDeps extends Pick<Member, "clock" | "leaderOf"> {
   readonly options: Pick<Member["options"], "changeBacklogBytes" | "changeRetentionMs">;
@@ -233,7 +237,8 @@ export class ChangeServer {
         const step = (): void => {
           try {
             const isDue = clock.nowMs() - open.readAtMs > SNAPSHOT_RESPONSE_MS;
-            if (snapshot.readyBytes >= SNAPSHOT_RESPONSE_BYTES || !snapshot.advance() || isDue) resolve();
+            if (snapshot.readyBytes >= SNAPSHOT_RESPONSE_BYTES || !advanceStep(snapshot, clock) || isDue)
+              resolve();
             else background.queue("snapshot for the change stream", step);
           } catch (error) {
             reject(error);
@@ -276,4 +281,14 @@ export class ChangeServer {
   #elsewhere(shard: ShardId): ShardResponse {
     return { shard, status: "elsewhere", leader: this.#deps.leaderOf(groupOfShard(shard)) };
   }
+}
+
+/** Returns false at the end of the snapshot. */
+function advanceStep(snapshot: ServedSnapshot, clock: Clock): boolean {
+  const untilMs = clock.nowMs() + SNAPSHOT_STEP.ms;
+  for (let left = SNAPSHOT_STEP.slicesMax; left > 0; left--) {
+    if (!snapshot.advance()) return false;
+    if (clock.nowMs() >= untilMs) break;
+  }
+  return true;
 }

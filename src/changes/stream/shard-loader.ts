@@ -8,7 +8,7 @@ import { readResponses } from "./protocol.ts";
 import type { GapReason } from "./stream-batch.ts";
 import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 
-const AT_ONCE = 2;
+const AT_ONCE = 3;
 const QUEUE_BYTES_MAX = 2 * 1024 * 1024;
 
 export interface LoaderDeps {

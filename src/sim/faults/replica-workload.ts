@@ -70,7 +70,10 @@ export class ReplicaWorkload implements CheckedWorkload {
       const steps = keys.map(
         (key, at) => ({ type: "increment", key, by: at === 0 ? 1 - keys.length : 1 }) as const,
       );
-      return async ({ cache }) => void (await outcomeOf(cache.transaction(steps, CALL)));
+      return async ({ cache }) => {
+        if (slot.life === null) this.#start(slot);
+        await outcomeOf(cache.transaction(steps, CALL));
+      };
     }
     if (dice < 26)
       return async ({ cache }) => void (await outcomeOf(cache.list("replicas:list").push(`${dice}`)));

@@ -61,6 +61,7 @@ export const FLAG_GROUPS: readonly FlagGroup[] = Object.freeze([
   { title: "Cluster", flags: nodeFlags("cluster") },
   { title: "Read replica", flags: nodeFlags("replica") },
   { title: "Storage", flags: nodeFlags("disk") },
+  { title: "Backups", flags: nodeFlags("backup") },
   { title: "Limits", flags: nodeFlags("holding") },
   {
     title: "Process",

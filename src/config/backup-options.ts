@@ -11,46 +11,46 @@ export const BACKUP_OPTIONS = Object.freeze({
    */
   backupTo: text(1_024, {
     flag: "backup-to",
-    group: "disk",
+    group: "backup",
     meaning: "back the cluster up to s3://bucket/prefix or a directory",
     placeholder: "location",
   }),
   /** A new cluster loads the latest backup from this location before it serves. It has no effect on an existing cluster. */
   restoreFrom: text(1_024, {
     flag: "restore-from",
-    group: "disk",
+    group: "backup",
     meaning: "a new cluster first loads the latest backup from here",
     placeholder: "location",
   }),
   /** The URL of an S3 server other than AWS, for `backupTo` and `restoreFrom`. */
   backupEndpoint: text(1_024, {
     flag: "backup-endpoint",
-    group: "disk",
+    group: "backup",
     meaning: "URL of an S3 server other than AWS",
     placeholder: "url",
   }),
   /** Keys from `crema secret`, read at start. The first encrypts automatic backups, and all decrypt. */
   backupKeyFile: file({
     flag: "backup-key-file",
-    group: "disk",
+    group: "backup",
     meaning: "file with the key that encrypts automatic backups",
   }),
   /** How often changes are stored. About this much is lost if the whole fleet dies. */
   backupIntervalMs: duration(1_000, [100, HOUR_MS], {
     flag: "backup-interval",
-    group: "disk",
+    group: "backup",
     meaning: "time between two uploads of changes",
   }),
   /** How often a full backup is taken. A restore reads one, and all changes after it. */
   backupFullIntervalMs: duration(HOUR_MS, [1_000, 30 * DAY_MS], {
     flag: "backup-full-interval",
-    group: "disk",
+    group: "backup",
     meaning: "time between two full backups",
   }),
   /** Every moment within this time can be restored. Older backups are deleted, except the latest. */
   backupRetentionMs: duration(DAY_MS, [1_000, 3_650 * DAY_MS], {
     flag: "backup-retention",
-    group: "disk",
+    group: "backup",
     meaning: "how far back automatic backups can be restored",
   }),
 });

@@ -15,6 +15,7 @@ export type OptionGroup =
   | "security"
   | "cluster"
   | "disk"
+  | "backup"
   | "holding"
   | "process";
 

@@ -45,6 +45,7 @@ export function replicaInterfaces(
       return replica.copy.source?.clusterId ?? null;
     },
     replica: orders,
+    backups: refusing({}),
     settings: refusing<AdminApi["settings"]>({ sharesCommands: false }),
     notReadyReason: () => replica.refusal?.message ?? null,
     problems: () => replica.status().problems,

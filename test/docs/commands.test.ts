@@ -133,9 +133,10 @@ it("everything that is left out is there, and has a reason that still holds", ()
 });
 
 it("every figure that the documents name is one that a node tells", async () => {
+  // test/examples/monitoring.test.ts checks those of a read replica.
   const told = await elsewhere.httpText("/metrics");
   for (const file of DOCUMENTS) {
-    const named = inlineCodeIn(file).flatMap((code) => code.match(/\bcrema_\w+/g) ?? []);
+    const named = inlineCodeIn(file).flatMap((code) => code.match(/\bcrema_(?!read_replica_)\w+/g) ?? []);
     expect([file, named.filter((name) => !told.includes(`# TYPE ${name} `))]).toEqual([file, []]);
   }
 });

@@ -70,6 +70,8 @@ it("answers every read command as its source does, and refuses every write", asy
     () => early.tryLock("a"),
     () => early.getOrSet("none", () => 1),
     async () => early.watch(""),
+    async () => early.changes(),
+    async () => early.namespace("n", { near: {} }).get("a"),
   ])
     await expect(write(), String(write)).rejects.toMatchObject({ code: "CREMA_READONLY", ambiguous: false });
   expect((await http(early, "/kv/s", { method: "PUT", body: "x" })).status).toBe(403);

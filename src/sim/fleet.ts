@@ -70,6 +70,8 @@ export interface BootOptions
       | "shards"
       | "autoRecoverMs"
       | keyof typeof BACKUP_OPTIONS
+      | "deadGraceMs"
+      | "drainTimeoutMs"
     >
   > {
   /** The caller sees to it that the program can read the disk. */

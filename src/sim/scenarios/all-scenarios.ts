@@ -26,6 +26,7 @@ import { loseSixOfNine, scaleOutAndIn } from "./scaling.ts";
 import type { Scenario } from "./scenario.ts";
 import { foreignDisk, founderReturns } from "./second-clusters.ts";
 import { seedsDown } from "./seeds-down.ts";
+import { silentLeaver } from "./silent-leaver.ts";
 import { pausedProcess, slowDisk } from "./slow-machines.ts";
 import { orderlyEnds, twoMachines } from "./two-machines.ts";
 import { twoReleases } from "./two-releases.ts";
@@ -50,6 +51,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   clientOutlivesCluster,
   rollingReplacement,
   safeToStop,
+  silentLeaver,
   scaleOutAndIn,
   loseSixOfNine,
   minorityPartition,

@@ -66,12 +66,8 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
         replace: "  return false;\n",
       },
     ],
-    world: "everything",
-    options: {
-      swarm: false,
-      faults: ["leave", "drain", "isolation", "partition", "one-way-partition", "pause", "join"],
-    },
-    caughtBy: ["liveness"],
+    world: "silent-leaver",
+    caughtBy: ["scenario"],
   },
   {
     name: "reads-overtake-held-writes",

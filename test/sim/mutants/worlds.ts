@@ -167,6 +167,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "fleet-from-bucket": { patience: 1, scenario: "fleet-from-bucket", options: {} },
   "auto-recovery": { patience: 1, scenario: "auto-recovery", options: {} },
   "auto-recovery-partition": { patience: 1, scenario: "auto-recovery-partition", options: {} },
+  /** A node is cut off while it leaves. */
+  "silent-leaver": { patience: 1, scenario: "silent-leaver", options: {} },
   /** Leadership moves away and back under a pipeline. */
   "leader-returns": { patience: 1, scenario: "leader-returns", options: {} },
   /** Seed providers whose lists have nothing in common. */

@@ -416,9 +416,8 @@ class RemoteAnswer implements AttemptSink, Answer {
     // An older release does not know this failure; `busy` also ends its request at once.
     const isUnknown = why === "quarantined" && this.#channel.terms.protocol < SINCE.skippedEntries;
     this.failure = isUnknown ? "busy" : why;
-    // Its lane sends a write again after `not-leader`, too.
-    if (why === "out-of-order" && this.#channel.terms.protocol < SINCE.batchedRequests)
-      this.failure = "not-leader";
+    // A release without rounds does not know this failure either, and sends its write again after `not-leader`.
+    if (why === "out-of-order" && this.#round === NO_ROUND) this.failure = "not-leader";
     if (!this.isRead && (why === "not-leader" || why === "unknown" || why === "out-of-order"))
       this.#forwarding.fences.fence(this.#channel, this.shard, this.#round);
     this.span?.ended(why);

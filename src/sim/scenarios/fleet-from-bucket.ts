@@ -91,6 +91,7 @@ class Bank {
   isOpen = true;
   readonly #world: ScenarioWorld;
   readonly #acknowledgedAtMs: number[] = [];
+  #busyUntilMs = 0;
 
   constructor(world: ScenarioWorld) {
     this.#world = world;
@@ -105,6 +106,9 @@ class Bank {
     const world = this.#world;
     if (!this.isOpen) return;
     world.later(20 + world.drawMs(200), () => this.#transfer());
+    // All transfers lock the counter, so they must not pile up.
+    if (world.nowMs < this.#busyUntilMs) return;
+    this.#busyUntilMs = world.nowMs + 2_000;
     const by = 1 + world.random.nextBelow(100);
     cacheOf(world)
       .transaction([
@@ -113,7 +117,10 @@ class Bank {
         { type: "increment", key: COUNT, by: 1 },
       ])
       .then(
-        () => this.#acknowledgedAtMs.push(world.nowMs),
+        () => {
+          this.#acknowledgedAtMs.push(world.nowMs);
+          this.#busyUntilMs = 0;
+        },
         (error: unknown) => {
           if (!(error instanceof CremaError)) throw error;
         },

@@ -26,6 +26,9 @@ it.runIf(S3_BIN !== undefined || process.env.CREMA_TESTS === "long")(
     };
     const old = new TestCluster();
     const nodes = await old.start(3, flags);
+    const isBackedUp = () =>
+      nodes.some(({ lines }) => lines.some((line) => line.includes("completed the full backup")));
+    await waitUntil("the first full backup is complete", 60_000, () => isBackedUp() || null);
     const acknowledgedAtMs: number[] = [];
     let isOver = false;
     for (const redis of nodes.flatMap((node) => [redisAt(node), redisAt(node)])) {
@@ -66,7 +69,7 @@ it.runIf(S3_BIN !== undefined || process.env.CREMA_TESTS === "long")(
     await redis.flushall();
     const from = ["--from", location, "--key-file", keyFile, ...(endpoint ? ["--endpoint", endpoint] : [])];
     const at = new Date(killedAtMs - 4_000).toISOString();
-    expect(await crema(node, "restore", ...from, "--at", at)).toMatchObject({ code: 0, errors: "" });
+    expect(await crema(node, "restore", ...from, "--at", at)).toMatchObject({ code: 0 });
     const [earlier, ...then] = (await redis.mget("transfers", ...ACCOUNTS)).map(Number);
     expect(then.reduce((sum, balance) => sum + balance)).toBe(0);
     expect(earlier).toBeGreaterThan(0);

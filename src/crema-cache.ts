@@ -21,7 +21,6 @@ import { Namespace, type NamespaceOptions } from "./api/namespace.ts";
 import { NearCaches } from "./api/near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./api/rate-limit.ts";
 import type { Operation, ResultsOf } from "./api/transaction-operations.ts";
-import { currentPosition } from "./changes/current-position.ts";
 import { ChangeReader } from "./changes/feed/change-reader.ts";
 import type { Changes } from "./changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
@@ -213,8 +212,8 @@ export abstract class CremaCache {
    */
   async position(options: CallOptions = {}): Promise<string> {
     checkOptions(options, CALL_OPTIONS);
-    const { changes, clock, cache } = this.#source();
-    return currentPosition(changes, clock, {
+    const { changes, cache } = this.#source();
+    return changes.position({
       ...options,
       timeoutMs: options.timeoutMs ?? cache.requestTimeoutMs,
     });

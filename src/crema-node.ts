@@ -46,6 +46,9 @@ export interface OpenHooks {
 const REMOTE_LEAVE_TIMEOUT_MS = 60_000;
 const READY_TIMEOUT_MS = 30_000;
 
+/** For the promotion of a read replica. The package does not export it. */
+export let nodeOf: (running: RunningNode) => CremaNode;
+
 /** A cluster member that runs inside this process. */
 export class CremaNode extends CremaCache {
   readonly #running: RunningNode;
@@ -71,9 +74,8 @@ export class CremaNode extends CremaCache {
     return new CremaNode(await RunningNode.open(given, hooks));
   }
 
-  /** For the promotion of a read replica. @internal */
-  static of(running: RunningNode): CremaNode {
-    return new CremaNode(running);
+  static {
+    nodeOf = (running) => new CremaNode(running);
   }
 
   /** The id of this node. */

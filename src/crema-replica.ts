@@ -7,7 +7,7 @@ import type { PromoteOptions, ReplicaStatus } from "./contracts/replica-api.ts";
 import { BY_PROGRAM } from "./contracts/settings-api.ts";
 import type { NodeMetrics } from "./contracts/status.ts";
 import { CremaCache } from "./crema-cache.ts";
-import { CremaNode, type OpenHooks } from "./crema-node.ts";
+import { type CremaNode, nodeOf, type OpenHooks } from "./crema-node.ts";
 import type { RunningReplica } from "./run/running-replica.ts";
 
 /** Callbacks for {@link CremaReplica.open}. Those of a node also serve the node that a promotion makes. */
@@ -28,7 +28,7 @@ export class CremaReplica extends CremaCache {
     super(() => running.source);
     this.#running = running;
     running.onPromoted = (node) => {
-      this.#node = CremaNode.of(node);
+      this.#node = nodeOf(node);
       onPromoted?.(this.#node);
     };
   }

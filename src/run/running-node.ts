@@ -8,7 +8,6 @@ import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../base/ids.ts";
 import { ChangeTap } from "../changes/change-tap.ts";
-import { currentPosition } from "../changes/current-position.ts";
 import { ChangeReader } from "../changes/feed/change-reader.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
@@ -348,7 +347,7 @@ export class RunningNode {
       },
       settings: this.settings,
       replica: undefined,
-      position: (timeoutMs) => currentPosition(this.node.changes, this.node.clock, { timeoutMs }),
+      position: (timeoutMs) => this.node.changes.position({ timeoutMs }),
       backups: backupApi(() => this.#restored(), this.settings),
       notReadyReason: () => this.node.notReadyReason(),
       problems: () => this.node.problems(),

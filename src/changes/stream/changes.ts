@@ -1,10 +1,13 @@
 /** Opens consumers of the change stream in a node or a client, and ends them when that closes. */
+
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { BootNonce, NodeId } from "../../base/ids.ts";
+import type { CallOptions } from "../../contracts/call-options.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import type { ChangeSource } from "./change-source.ts";
 import { ChangeStream } from "./change-stream.ts";
+import { formatPosition } from "./position.ts";
 import { type ChangeRequest, METHOD_CHANGES } from "./protocol.ts";
 import { DEFAULT_STREAM_OPTIONS, type StreamOptions } from "./stream-options.ts";
 
@@ -39,6 +42,27 @@ export class Changes {
     );
     this.#open.add(stream);
     return stream;
+  }
+
+  /** A position that includes every write acknowledged before this call. Rejects with CREMA_TIMEOUT, or as {@link open} throws. */
+  async position({ timeoutMs, signal }: CallOptions & { readonly timeoutMs: number }): Promise<string> {
+    if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
+    // No prefix: the stream carries no records.
+    const stream = this.open({ from: "now", prefixes: [] });
+    const abort = (): void => stream.close(new CremaError("CREMA_ABORTED", "the call was aborted"));
+    const late = `some shard did not report its position within ${timeoutMs} ms`;
+    const timer = this.#source.clock.setTimer(timeoutMs, () =>
+      stream.close(new CremaError("CREMA_TIMEOUT", late, { retryable: true })),
+    );
+    signal?.addEventListener("abort", abort);
+    if (signal?.aborted) abort();
+    try {
+      return formatPosition(await stream.opened);
+    } finally {
+      timer.cancel();
+      signal?.removeEventListener("abort", abort);
+      stream.close();
+    }
   }
 
   /** Fails all streams with `reason`. */

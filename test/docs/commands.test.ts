@@ -176,9 +176,10 @@ async function runCrema(
   const isEndless = given.flags.watch !== undefined || command.name === "events";
   let output = "";
   const stdout = {
-    write(text: string | Uint8Array): void {
+    write(text: string | Uint8Array, onWritten?: () => void): void {
       output += Buffer.from(text).toString();
       if (isEndless) throw new SeenEnough();
+      onWritten?.();
     },
   };
   const credentials = new Credentials(given.flags.user, environment);

@@ -111,7 +111,7 @@ it.each(inOrder)("$place: $text", async ({ place, text }) => {
     symlinkSync(`${ROOT}dist`, join(cwd, "dist"));
     writeFileSync(join(cwd, "crema.password"), "9d1f0c27\n");
   }
-  const typed = inThisFleet(text).replaceAll(/[\w-]+\.(crema|tgz|password|key)\b/g, (file) =>
+  const typed = inThisFleet(text).replaceAll(/[\w-]+\.(crema|tgz|password|position|key)\b/g, (file) =>
     join(cwd, file),
   );
   if (text.includes(" restore ")) await askRedis(["-p", String(elsewhere.respPort), "flushall"]);

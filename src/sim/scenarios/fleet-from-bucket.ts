@@ -64,7 +64,9 @@ export const fleetFromBucket: Scenario = {
     await interruptRestorer(world);
 
     const serving = () =>
-      fleet.lives.find(({ node, process }) => process.running && !isRestoring(node.control.map));
+      fleet.lives.find(
+        ({ node, process }) => process.running && node.control.isListed && !isRestoring(node.control.map),
+      );
     await world.until("the restore is completed", LIMIT_MS, () => (serving() ? null : "still restoring"));
     const { cache } = memberProgram(serving() as FleetLife);
     const restored = await call(world, cache.getVersioned(COUNT));
@@ -74,15 +76,18 @@ export const fleetFromBucket: Scenario = {
       "at most 2 s of writes are lost",
       () => `${count} of ${stored}`,
     );
+    world.measure("transfers restored", count);
     world.demand((restored?.version ?? 0) > version, "versions keep rising");
     await call(world, cache.put(COUNT, "new"));
-    await world.pass(12_000);
+    await world.pass(8_000);
     await world.whole("the new cluster is healthy", LIMIT_MS);
     const now = await call(world, cacheOf(world).consistentGet(COUNT));
     world.demand(now === "new", "a late restorer changes nothing", () => `${now}`);
     const balances = await call(world, Promise.all(ACCOUNTS.map((key) => cacheOf(world).consistentGet(key))));
     const total = balances.reduce((sum, balance) => sum + Number(balance), 0);
     world.demand(total === 0, "each transfer is restored wholly or not at all", () => balances.join(" "));
+    world.workload.start();
+    await world.pass(1_000);
   },
 };
 

@@ -114,5 +114,8 @@ function digestOf({ machine }: RaftGroup<unknown>): string | null {
   if (machine instanceof ShardMachine) return machine.cache.digest();
   if (!(machine instanceof SystemMachine)) return null;
   const { map } = machine;
-  return map === null ? "no map" : `map ${map.version} ${textChecksum(JSON.stringify(map))}`;
+  if (map === null) return "no map";
+  // A decoded map has its optional fields in another order than a computed one.
+  const fields = Object.entries(map).sort(([left], [right]) => (left < right ? -1 : 1));
+  return `map ${map.version} ${textChecksum(JSON.stringify(fields))}`;
 }

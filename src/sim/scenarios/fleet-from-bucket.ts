@@ -86,6 +86,10 @@ export const fleetFromBucket: Scenario = {
     const balances = await call(world, Promise.all(ACCOUNTS.map((key) => cacheOf(world).consistentGet(key))));
     const total = balances.reduce((sum, balance) => sum + Number(balance), 0);
     world.demand(total === 0, "each transfer is restored wholly or not at all", () => balances.join(" "));
+    const keys = Array.from({ length: bank.begun }, (_, at) => `receipt:${at}`);
+    const receipts = await call(world, Promise.all(keys.map((key) => cacheOf(world).consistentGet(key))));
+    const found = receipts.filter((receipt) => receipt !== null).length;
+    world.demand(found === count, "the backup has no gap", () => `${found} receipts of ${count} transfers`);
     world.workload.start();
     await world.pass(1_000);
   },
@@ -94,6 +98,7 @@ export const fleetFromBucket: Scenario = {
 /** Transfers between accounts on different shards, which also count themselves. */
 class Bank {
   isOpen = true;
+  begun = 0;
   readonly #world: ScenarioWorld;
   readonly #acknowledgedAtMs: number[] = [];
   #busyUntilMs = 0;
@@ -120,6 +125,7 @@ class Bank {
         { type: "increment", key: world.pick(ACCOUNTS), by },
         { type: "increment", key: world.pick(ACCOUNTS), by: -by },
         { type: "increment", key: COUNT, by: 1 },
+        { type: "increment", key: `receipt:${this.begun++}`, by: 1 },
       ])
       .then(
         () => {

@@ -21,7 +21,6 @@ import { Namespace, type NamespaceOptions } from "./api/namespace.ts";
 import { NearCaches } from "./api/near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./api/rate-limit.ts";
 import type { Operation, ResultsOf } from "./api/transaction-operations.ts";
-import { ChangeReader } from "./changes/feed/change-reader.ts";
 import type { Changes } from "./changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
 import type { Watches } from "./changes/watches.ts";
@@ -203,7 +202,7 @@ export abstract class CremaCache {
    * CREMA_CLUSTER_MISMATCH for another cluster's position, and with CREMA_PROTOCOL before `crema upgrade`.
    */
   changes(options?: ChangeOptions): ChangeFeed {
-    return new ChangeReader(this.#source().changes, options);
+    return this.#source().changes.feed(options);
   }
 
   /**

@@ -3,13 +3,17 @@ import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ChangeBatch, ChangeFeed, ChangeOptions, ReadRights } from "../../contracts/change-feed.ts";
 import type { ChangeStream } from "../stream/change-stream.ts";
-import type { Changes } from "../stream/changes.ts";
 import { formatPosition } from "../stream/position.ts";
 import { type RecordFilter, recordFilter } from "../stream/record-filter.ts";
+import type { StreamOptions } from "../stream/stream-options.ts";
 import { resolveChangeOptions } from "./change-options.ts";
 import { plainChanges } from "./plain-change.ts";
 
 const DONE = Object.freeze({ done: true, value: undefined });
+
+interface StreamOpener {
+  open(options: Partial<StreamOptions>): ChangeStream;
+}
 
 export class ChangeReader implements ChangeFeed {
   readonly started: Promise<void>;
@@ -22,7 +26,7 @@ export class ChangeReader implements ChangeFeed {
   #isEnded = false;
 
   /** Throws for invalid options, and as `Changes.open` does. `rights`: null if everything may be read. */
-  constructor(changes: Changes, options: ChangeOptions = {}, rights: ReadRights | null = null) {
+  constructor(changes: StreamOpener, options: ChangeOptions = {}, rights: ReadRights | null = null) {
     this.#stream = changes.open(resolveChangeOptions(options));
     this.#filter = recordFilter(null, rights);
     this.#signal = options.signal;

@@ -4,7 +4,9 @@ import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { BootNonce, NodeId } from "../../base/ids.ts";
 import type { CallOptions } from "../../contracts/call-options.ts";
+import type { ChangeFeed, ChangeOptions } from "../../contracts/change-feed.ts";
 import type { Rpc } from "../../transport/rpc.ts";
+import { ChangeReader } from "../feed/change-reader.ts";
 import type { ChangeSource } from "./change-source.ts";
 import { ChangeStream } from "./change-stream.ts";
 import { formatPosition } from "./position.ts";
@@ -42,6 +44,11 @@ export class Changes {
     );
     this.#open.add(stream);
     return stream;
+  }
+
+  /** A consumer whose batches are plain data. Throws for invalid options, and as {@link open} does. */
+  feed(options?: ChangeOptions): ChangeFeed {
+    return new ChangeReader(this, options);
   }
 
   /** A position that includes every write acknowledged before this call. Rejects with CREMA_TIMEOUT, or as {@link open} throws. */

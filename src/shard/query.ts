@@ -6,6 +6,7 @@ import type { QueryOf } from "./query-spec.ts";
 
 export type Query = QueryOf<(typeof all)[keyof typeof all]>;
 
-export { type CountedQuery, uncounted } from "./queries/uncounted.ts";
+export type { CountedQuery } from "./queries/uncounted.ts";
 /** By which a question for the encoding of a value is answered. */
 export { ENCODING_LIMITS, type EncodingLimits } from "./queries/value-encoding.ts";
+export { uncounted } from "./without-counting.ts";

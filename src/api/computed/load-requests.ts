@@ -2,9 +2,9 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { promisedReply, throwFaults } from "../../contracts/promised-reply.ts";
-import { uncounted } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { Consistency, ReplySink, TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
+import { uncounted } from "../../shard/without-counting.ts";
 import { type StoredValue, storedOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 

@@ -1,4 +1,3 @@
-import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import { type CallQuery, callQuery } from "./call.ts";
 import { type ExistsQuery, existsQuery } from "./key-info.ts";
@@ -65,8 +64,3 @@ export const uncountedQuery: QuerySpec<UncountedQuery> = {
     return reply;
   },
 };
-
-/** `query` without an effect on hits and misses, if the cluster version allows that. */
-export function uncounted(version: VersionGate, query: CountedQuery): CountedQuery | UncountedQuery {
-  return version.allows(SINCE.inspectionQueries) ? { type: "uncounted", query } : query;
-}

@@ -10,7 +10,7 @@ import { type GroupId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../base/
 import type { Random } from "../base/random.ts";
 import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
-import { type HashModulo, type ShardLayout, type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
+import { type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { ShardCommands } from "../shard/execution/command-table.ts";
@@ -42,6 +42,7 @@ import {
   PendingRequest,
   type RequestKind,
 } from "./pending-request.ts";
+import type { RouterDeps } from "./router-deps.ts";
 import { ShardLane } from "./shard-lane.ts";
 import { CompletedTransactions } from "./transactions/completed-transactions.ts";
 import { CrossShardRead, type KnownEntries } from "./transactions/cross-shard-read.ts";
@@ -62,18 +63,6 @@ const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
 ]);
 
 const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
-
-/** What the router asks of the rest of the node. */
-export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish"> {
-  /** Runs `work` once at the end of this turn, if possible before the turn's messages leave. */
-  beforeSending(work: () => void): void;
-  readonly commands: ShardCommands;
-  /** null until the cluster map is known. */
-  layout(): ShardLayout | null;
-  readonly hashModulo: HashModulo;
-  /** A request failed because nobody could decide it, or answered in time. */
-  undecided(shard: ShardId): void;
-}
 
 export class Router implements EmbeddedApi, ByteRequests {
   readonly commands: ShardCommands;

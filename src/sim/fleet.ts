@@ -7,18 +7,13 @@
  */
 
 import { type Address, formatAddress } from "../base/address.ts";
-import type { VersionRange } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { parseFsync } from "../base/fsync-policy.ts";
 import type { ClusterId } from "../base/ids.ts";
 import { Random } from "../base/random.ts";
-import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
-import type { BACKUP_OPTIONS } from "../config/backup-options.ts";
 import { type NodeOptions, resolveNodeOptions } from "../config/options.ts";
 import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
 import type { Replica } from "../eventual/replica.ts";
-import type { HostProbe } from "../host/multi-raft-events.ts";
-import type { HostOptions } from "../host/options.ts";
 import { VolatileLogStore } from "../host/volatile-log-store.ts";
 import { createClusterNode } from "../node/cluster-node.ts";
 import {
@@ -30,9 +25,8 @@ import type { DrainOptions } from "../node/lifecycle/shutdown.ts";
 import { describeEvent } from "../node/logging/event-text.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
-import type { DataBounds } from "../ports/machine.ts";
-import type { Resolver } from "../ports/network.ts";
 import { NameCache, type NameDone } from "../transport/name-cache.ts";
+import type { BootOptions, FleetObserver, FleetParts } from "./fleet-options.ts";
 import type { Life } from "./life.ts";
 import { type FleetLife, type Machine, releaseOn, whereaboutsOf } from "./machine.ts";
 import { Trace } from "./trace.ts";
@@ -49,53 +43,6 @@ const REWRITE_BYTES_MIN = 256 * 1024;
 /** What an operating system waits for DNS servers that do not answer. */
 const RESOLVER_TIMEOUT_MS = 5_000;
 const NO_DAMAGE: CrashDamage = Object.freeze({ loses: false, tears: false });
-
-/** Who watches the lives of a fleet. */
-export interface FleetObserver {
-  probeFor(life: () => Life): HostProbe;
-  started(life: Life): void;
-  ended(life: Life): void;
-  after(life: Life): void;
-}
-
-/** What one command line says beyond that of all the others, and of which release its program is. */
-export interface BootOptions
-  extends Partial<
-    Pick<
-      NodeOptions,
-      | "bootstrap"
-      | "bootstrapExpect"
-      | "zone"
-      | "weight"
-      | "shards"
-      | "autoRecoverMs"
-      | keyof typeof BACKUP_OPTIONS
-      | "deadGraceMs"
-      | "drainTimeoutMs"
-    >
-  > {
-  /** The caller sees to it that the program can read the disk. */
-  readonly speaks?: VersionRange;
-  readonly provider?: SeedProvider;
-}
-
-export interface FleetParts {
-  readonly seed: bigint;
-  readonly keyHash: KeyHash;
-  /** For every node; seeds and names are added. */
-  readonly nodeOptions: Partial<NodeOptions>;
-  readonly host?: Partial<HostOptions>;
-  /** How much data each process can hold. Default: any amount. */
-  readonly memory?: DataBounds;
-  /** Whether machines have disks, and so nodes a memory. Default false. */
-  readonly durable?: boolean;
-  /** Default: a seed is the machine of this name, or else an address. */
-  readonly resolver?: Resolver;
-  /** Whether machines may get other addresses while they run, so that nodes look out for that. Default false. */
-  readonly moves?: boolean;
-  /** Whether nodes advertise the names of their machines instead of addresses. Default false. */
-  readonly advertisesNames?: boolean;
-}
 
 export class Fleet {
   readonly clock = new VirtualClock();

@@ -7,7 +7,7 @@ import type { HostProbe } from "../../host/multi-raft-events.ts";
 import type { Entry } from "../../raft/entry.ts";
 import type { Role } from "../../raft/ready.ts";
 import { checksum } from "../checksum.ts";
-import type { FleetObserver } from "../fleet.ts";
+import type { FleetObserver } from "../fleet-options.ts";
 import type { Life } from "../life.ts";
 
 /** The group of shard 0, which the story is about. */

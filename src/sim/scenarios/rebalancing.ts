@@ -5,7 +5,7 @@
  */
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../../cluster/control-situation.ts";
-import type { BootOptions } from "../fleet.ts";
+import type { BootOptions } from "../fleet-options.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

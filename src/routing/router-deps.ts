@@ -1,0 +1,16 @@
+import type { ShardId } from "../base/ids.ts";
+import type { HashModulo, ShardLayout } from "../placement/shard-map.ts";
+import type { ShardCommands } from "../shard/execution/command-table.ts";
+import type { LaneDeps } from "./lane-deps.ts";
+
+/** What the router asks of the rest of the node. */
+export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish"> {
+  /** Runs `work` once at the end of this turn, if possible before the turn's messages leave. */
+  beforeSending(work: () => void): void;
+  readonly commands: ShardCommands;
+  /** null until the cluster map is known. */
+  layout(): ShardLayout | null;
+  readonly hashModulo: HashModulo;
+  /** A request failed because nobody could decide it, or answered in time. */
+  undecided(shard: ShardId): void;
+}

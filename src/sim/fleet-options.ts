@@ -1,0 +1,57 @@
+import type { VersionRange } from "../base/cluster-version.ts";
+import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
+import type { BACKUP_OPTIONS } from "../config/backup-options.ts";
+import type { NodeOptions } from "../config/options.ts";
+import type { HostProbe } from "../host/multi-raft-events.ts";
+import type { HostOptions } from "../host/options.ts";
+import type { KeyHash } from "../placement/key-hash.ts";
+import type { DataBounds } from "../ports/machine.ts";
+import type { Resolver } from "../ports/network.ts";
+import type { Life } from "./life.ts";
+
+/** Who watches the lives of a fleet. */
+export interface FleetObserver {
+  probeFor(life: () => Life): HostProbe;
+  started(life: Life): void;
+  ended(life: Life): void;
+  after(life: Life): void;
+}
+
+/** What one command line says beyond that of all the others, and of which release its program is. */
+export interface BootOptions
+  extends Partial<
+    Pick<
+      NodeOptions,
+      | "bootstrap"
+      | "bootstrapExpect"
+      | "zone"
+      | "weight"
+      | "shards"
+      | "autoRecoverMs"
+      | keyof typeof BACKUP_OPTIONS
+      | "deadGraceMs"
+      | "drainTimeoutMs"
+    >
+  > {
+  /** The caller sees to it that the program can read the disk. */
+  readonly speaks?: VersionRange;
+  readonly provider?: SeedProvider;
+}
+
+export interface FleetParts {
+  readonly seed: bigint;
+  readonly keyHash: KeyHash;
+  /** For every node; seeds and names are added. */
+  readonly nodeOptions: Partial<NodeOptions>;
+  readonly host?: Partial<HostOptions>;
+  /** How much data each process can hold. Default: any amount. */
+  readonly memory?: DataBounds;
+  /** Whether machines have disks, and so nodes a memory. Default false. */
+  readonly durable?: boolean;
+  /** Default: a seed is the machine of this name, or else an address. */
+  readonly resolver?: Resolver;
+  /** Whether machines may get other addresses while they run, so that nodes look out for that. Default false. */
+  readonly moves?: boolean;
+  /** Whether nodes advertise the names of their machines instead of addresses. Default false. */
+  readonly advertisesNames?: boolean;
+}

@@ -60,11 +60,11 @@ export async function examineNode(
   trust: HttpRequest["trust"] = null,
 ): Promise<NodeFindings> {
   if (address === null) return { files: [], missing: ["its HTTP port is disabled or unknown"] };
-  const door = { address, authorization, trust };
+  const endpoint = { address, authorization, trust };
   const [status, facts, metrics] = await Promise.all([
-    ask<ClusterStatus>(door, "/status", JSON.parse),
-    ask(door, "/debug", readFacts),
-    ask(door, "/metrics", String),
+    ask<ClusterStatus>(endpoint, "/status", JSON.parse),
+    ask(endpoint, "/debug", readFacts),
+    ask(endpoint, "/metrics", String),
   ]);
   const answering = status.answer?.nodeId ?? facts.answer?.nodeId;
   if (answering !== member.nodeId) {
@@ -96,13 +96,13 @@ type Asked<Answer> = { readonly path: string } & (
 
 /** `failure` is to be read after the address. */
 async function ask<Answer>(
-  door: Pick<HttpRequest, "address" | "authorization" | "trust">,
+  endpoint: Pick<HttpRequest, "address" | "authorization" | "trust">,
   path: string,
   read: (text: string) => Answer,
 ): Promise<Asked<Answer>> {
   const failed = (failure: string): Asked<Answer> => ({ path, answer: null, failure });
   try {
-    const { status, body } = await exchange({ ...door, method: "GET", path, timeoutMs: TIMEOUT_MS });
+    const { status, body } = await exchange({ ...endpoint, method: "GET", path, timeoutMs: TIMEOUT_MS });
     if (status === 401) return failed("rejected the credentials: it has different passwords");
     if (status !== 200) return failed(`returned HTTP ${status}`);
     return { path, answer: read(body.toString()), failure: null };

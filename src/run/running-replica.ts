@@ -40,7 +40,7 @@ export class RunningReplica {
   readonly replica: ReadReplica;
   readonly source: CacheSource;
   readonly options: NodeOptions;
-  /** Receives the node that a promotion has made, whoever asked for it. */
+  /** Receives the node that a promotion has made, through the API or HTTP. */
   onPromoted: (node: RunningNode) => void = () => {};
   readonly #parts: Parts;
   #promotion: Promise<RunningNode> | null = null;

@@ -34,7 +34,7 @@ export class FoundingRestore {
 
   /** Resolves when the cluster serves. */
   async run(): Promise<void> {
-    const { log, router } = this.#node;
+    const { log, router, control, events } = this.#node;
     const state = await findArchivedState(this.#store, undefined, () => this.#pause());
     if (state === null) {
       await this.#change(({ restore }) => {
@@ -42,6 +42,7 @@ export class FoundingRestore {
         return [{ kind: "restore", name: PENDING, value: null }];
       });
       log("warn", "the restore location holds no backup; the cluster starts empty");
+      if (control.clusterId !== null) events.emit({ type: "cold-start", clusterId: control.clusterId });
       return;
     }
     const { point, damages, owner } = state;

@@ -10,6 +10,7 @@ import { CremaNode } from "../../src/index.ts";
 import { crema, testFolder } from "../integration/durability/backup-process.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
+import { freePorts } from "../support/free-ports.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 
@@ -18,6 +19,7 @@ async function start({ signal, ...options }: Record<string, unknown> = {}, lines
     { port: 0, respPort: 0, httpPort: 0, shards: 3, backupIntervalMs: 100, ...options },
     {
       signal,
+      onEvent: ({ type }) => void lines.push(`event: ${type}`),
       onLog: (level, message) => void lines.push(`${level}: ${message}`),
     },
   );
@@ -144,4 +146,23 @@ it("a location that cannot be read keeps a new cluster from serving", async () =
   stop.abort();
   await expect(starting).rejects.toMatchObject({ code: "CREMA_ABORTED" });
   await expect(start({ backupTo: "gs://bucket" })).rejects.toThrow("s3://bucket/prefix or a directory");
+});
+
+it("a cold start is reported only if the location holds no backup", async () => {
+  const folder = await testFolder();
+  const [port] = await freePorts(1);
+  const options = {
+    backupTo: folder,
+    restoreFrom: folder,
+    port,
+    seeds: [`127.0.0.1:${port}`],
+    bootstrap: "force",
+  };
+  const empty = await start(options);
+  await logged(empty.lines, /completed the full backup/);
+  expect(empty.lines.filter((line) => line === "event: cold-start")).toHaveLength(1);
+  await empty.node.close();
+  const restored = await start(options);
+  await logged(restored.lines, /restored the state/);
+  expect(restored.lines).not.toContain("event: cold-start");
 });

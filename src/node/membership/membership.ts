@@ -195,7 +195,9 @@ export class Membership {
     // Somebody took it in.
     if (!founded && ports.past?.node?.clusterId !== clusterId) node.otherClusters.companyMet();
     node.events.emit({ type: founded ? "founded" : "joined", clusterId });
-    if (founded && this.#joining.hasSeeds) node.events.emit({ type: "cold-start", clusterId });
+    // A restore reports it if it finds no backup.
+    if (founded && this.#joining.hasSeeds && !node.options.restoreFrom)
+      node.events.emit({ type: "cold-start", clusterId });
   }
 
   mapChanged(map: ClusterMap, previous: ClusterMap | null): void {

@@ -6,7 +6,7 @@
  * |---|---|---|
  * | 1 | 0.1.0 | everything that is not named below |
  * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases; feeds for replicas of Redis |
- * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; automatic recovery |
+ * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; expiry of hash fields; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; automatic recovery |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -64,6 +64,8 @@ export const SINCE = Object.freeze({
   skippedEntries: 3,
   /** Clock marks in log entries and snapshots, expiry times since 1970 in commands and snapshots, and the query `expiry`. */
   wallClockExpiry: 3,
+  /** Hashes with field expiries in commands, snapshots and the change stream, and the removal of expired fields. */
+  fieldExpiry: 3,
   /** The commands in `shard/locks`, the query `lock-news`, and the locks and tokens in snapshots. */
   lockTable: 3,
   /** The log operation `record-changes`, its record in snapshots, and the calls of consumers. */

@@ -1,6 +1,6 @@
 /** Translates the changes of a shard into Redis' keyspace events, from the declarations of commands and log operations. */
 import { assert } from "../base/assert.ts";
-import type { Change } from "../shard/change.ts";
+import { type Change, FIELDS_EXPIRED } from "../shard/change.ts";
 import { COMMON_EVENTS } from "../shard/effects/key-events.ts";
 import type { ShardCommands } from "../shard/execution/command-table.ts";
 import { LOG_OP_EVENTS } from "../shard/log-op-table.ts";
@@ -27,7 +27,7 @@ export class KeyEventNames {
 
   /** The events of a change, in order. FLUSHALL has none, nor has an update that an older release sends without an event. */
   eventsOf({ type, event }: Change): readonly string[] {
-    if (type === "expire") return ["expired"];
+    if (type === "expire") return event === FIELDS_EXPIRED ? [event, "del"] : ["expired"];
     if (type === "evict") return ["evicted"];
     if (type === "clear") return [];
     if (event === undefined) return type === "put" ? ["set"] : type === "delete" ? ["del"] : [];

@@ -13,6 +13,18 @@ export {
   GEOSEARCHSTORE,
 } from "./geo/search.ts";
 export { HINCRBY, HINCRBYFLOAT } from "./hash/counters.ts";
+export { HGETEX, HSETEX } from "./hash/expiring-access.ts";
+export {
+  HEXPIRE,
+  HEXPIREAT,
+  HEXPIRETIME,
+  HPERSIST,
+  HPEXPIRE,
+  HPEXPIREAT,
+  HPEXPIRETIME,
+  HPTTL,
+  HTTL,
+} from "./hash/expiry.ts";
 export { HDEL, HEXISTS, HGET, HGETDEL, HMGET, HMSET, HSET, HSETNX, HSTRLEN } from "./hash/fields.ts";
 export { HGETALL, HKEYS, HLEN, HRANDFIELD, HSCAN, HVALS } from "./hash/listing.ts";
 export { PFADD, PFCOUNT, PFMERGE } from "./hyperloglog/hyperloglog.ts";

@@ -48,7 +48,12 @@ export interface ChangeOrigin {
 export type ChangeValue =
   | { readonly type: "string"; readonly value: string }
   | { readonly type: "list" | "set"; readonly value: readonly string[] }
-  | { readonly type: "hash"; readonly value: readonly (readonly [field: string, value: string])[] }
+  | {
+      readonly type: "hash";
+      readonly value: readonly (readonly [field: string, value: string])[];
+      /** The fields that expire, in milliseconds since 1970. Absent if none does. */
+      readonly fieldExpiries?: readonly (readonly [field: string, expiresAtMs: number])[];
+    }
   | { readonly type: "zset"; readonly value: readonly (readonly [member: string, score: string])[] }
   | {
       readonly type: "stream";

@@ -25,6 +25,7 @@ import { isLong } from "./execution/effort.ts";
 import { IncrementalQuery } from "./execution/incremental-query.ts";
 import { Precomputations } from "./execution/precomputations.ts";
 import type { ExpiredFirst } from "./expired-first.ts";
+import { dueRemovals, nextRemovalMs } from "./field-expiry.ts";
 import { type Growth, neverGrows } from "./growth.ts";
 import { readString } from "./key-lookup.ts";
 import type { LockTable } from "./locks/lock-table.ts";
@@ -245,14 +246,14 @@ export class CacheMachine {
     return this.#transactions.decidedSince(machineMs);
   }
 
-  /** Up to `max` keys to be removed by `nowMs`. They stay until a committed `remove-expired` takes them. */
+  /** Up to `max` keys to be removed, or to lose fields, by `nowMs`. They stay until a committed `remove-expired` takes them. */
   dueExpiries(nowMs: number, max: number): ExpiryItem[] {
-    return this.#shard.keyspace.dueExpiries(nowMs, max);
+    return dueRemovals(this.#shard.keyspace, nowMs, max);
   }
 
-  /** The earliest expiry, or null. */
+  /** The earliest expiry of a key or a field, or null. */
   nextExpiryMs(): number | null {
-    return this.#shard.keyspace.nextExpiryMs();
+    return nextRemovalMs(this.#shard.keyspace);
   }
 
   /**

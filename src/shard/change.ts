@@ -17,5 +17,8 @@ export interface Change {
 /** The event of a change that clients of Redis do not hear of. */
 export const UNTOLD = "";
 
+/** The event of the removal of expired hash fields. */
+export const FIELDS_EXPIRED = "hexpired";
+
 /** What Redis tells of a key although it is no change, such as a new expiry. */
-export type KeyNote = "new" | "expire" | "persist" | "xtrim";
+export type KeyNote = "new" | "expire" | "persist" | "xtrim" | "hexpire";

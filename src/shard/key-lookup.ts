@@ -2,8 +2,17 @@
  * How a query sees a key: present, absent, or present only until its expiry is committed.
  */
 
-import { type Entry, type Keyspace, NEVER_MS, type StringSink } from "../store/keyspace.ts";
+import {
+  dueHashOf,
+  type Entry,
+  type ExpiryItem,
+  hasEnded,
+  type Keyspace,
+  NEVER_MS,
+  type StringSink,
+} from "../store/keyspace.ts";
 import { EXPIRED_FIRST_MAX, ExpiredFirst } from "./expired-first.ts";
+import { EXPIRED_FIELDS } from "./field-expiry.ts";
 import type { ShardState } from "./shard-state.ts";
 
 /**
@@ -11,8 +20,20 @@ import type { ShardState } from "./shard-state.ts";
  * machine time, machine time counts, because expired keys never return.
  */
 export function isExpired(shard: ShardState, entry: Entry, nowMs: number | null): boolean {
-  if (!entry.hasExpiry) return false;
-  return shard.keyspace.expiryOf(entry) <= askedAtMs(shard, nowMs);
+  return hasEnded(shard.keyspace, entry, askedAtMs(shard, nowMs));
+}
+
+/** The removal to commit for a key that exists at machine time, and has expired or lost fields by `nowMs`. */
+export function expiryItemOf(shard: ShardState, key: string, entry: Entry, nowMs: number | null): ExpiryItem {
+  const expiresAtMs = shard.keyspace.expiryOf(entry);
+  return { key, expiresAtMs: expiresAtMs <= askedAtMs(shard, nowMs) ? expiresAtMs : EXPIRED_FIELDS };
+}
+
+/** Whether a field of the key expires after machine time, and by `nowMs`. */
+function losesFields({ keyspace, machineTimeMs }: ShardState, entry: Entry, nowMs: number | null): boolean {
+  if (nowMs === null) return false;
+  const hash = dueHashOf(keyspace, entry, nowMs);
+  return hash !== null && hash.countDue(nowMs) > hash.countDue(machineTimeMs);
 }
 
 /** The time a query is answered for. */
@@ -28,13 +49,14 @@ export function remainingMs(shard: ShardState, entry: Entry, nowMs: number | nul
 
 /**
  * Looks `key` up without counting. A key that has expired at machine time is absent. One that has expired at
- * `nowMs` needs a committed entry first.
+ * `nowMs`, or has lost a field by then, needs a committed entry first.
  */
 export function peek(shard: ShardState, key: string, nowMs: number | null): Entry | undefined | ExpiredFirst {
   const entry = shard.keyspace.get(key);
-  if (entry === undefined || !isExpired(shard, entry, nowMs)) return entry;
+  if (entry === undefined || !(isExpired(shard, entry, nowMs) || losesFields(shard, entry, nowMs)))
+    return entry;
   if (isExpired(shard, entry, null)) return undefined;
-  return new ExpiredFirst([{ key, expiresAtMs: shard.keyspace.expiryOf(entry) }]);
+  return new ExpiredFirst([expiryItemOf(shard, key, entry, nowMs)]);
 }
 
 /** Looks `key` up and counts a hit or a miss. */

@@ -1,17 +1,19 @@
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
+import { Hash } from "../store/collections/hash.ts";
 import { DeterministicRandom } from "../store/deterministic-random.ts";
 import { SegmentKeyspace } from "../store/engine/segment-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { Entry, Keyspace } from "../store/keyspace.ts";
 import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
-import { type Change, type KeyNote, UNTOLD } from "./change.ts";
+import { type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
 import type { ChangeNotes } from "./changes/change-notes.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
+import { settleFields } from "./field-expiry.ts";
 import { LockTable } from "./locks/lock-table.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
 import { ScriptCosts } from "./metering/script-costs.ts";
@@ -149,6 +151,8 @@ export class ShardState {
       this.expire(key, entry);
       return undefined;
     }
+    if (this.keyspace.fieldExpiries.nextMs <= this.machineTimeMs && !settleFields(this, key, entry))
+      return undefined;
     this.touch(entry);
     return entry;
   }
@@ -169,8 +173,12 @@ export class ShardState {
     if (this.meter?.isNeeded === true) entry.heat = this.meter.touched(entry.heat);
   }
 
-  /** Adds an absent key, without expiry. Here and below `event` is that of the change. */
-  insert(key: string, value: StoredValue, event?: string): Entry {
+  /**
+   * Adds an absent key, without expiry. Here and below `event` is that of the change. `isLocal`: the value comes from a key of this shard, so its
+   * fields keep their deadlines; otherwise they expire at their times since 1970.
+   */
+  insert(key: string, value: StoredValue, event?: string, isLocal = false): Entry {
+    if (!isLocal) this.rebase(value);
     if (event !== UNTOLD) this.note(key, "new");
     const revision = this.#recordValue(key, value, event);
     const heat = this.meter === null ? 0 : this.meter.fresh();
@@ -178,11 +186,22 @@ export class ShardState {
   }
 
   /** Overwrites a present key; its expiry stays. */
-  replace(key: string, entry: Entry, value: StoredValue, event?: string): void {
+  replace(key: string, entry: Entry, value: StoredValue, event?: string, isLocal = false): void {
+    if (!isLocal) this.rebase(value);
     if (this.keepers.length !== 0) this.#keep(key, entry);
     // Who follows strings alone must learn that this one is gone.
     if (typeof value !== "string" && entry.isString) this.#record("delete", key, null, UNTOLD);
     this.keyspace.replace(key, entry, value, this.#recordValue(key, value, event));
+  }
+
+  /** Milliseconds since 1970 at machine time 0. A copy of a shard has no clock marks, and counts machine time since 1970. */
+  get epochMs(): number {
+    return Math.floor(this.clockMarks?.epochMs ?? 0);
+  }
+
+  /** Converts the field expiries of a value that comes from elsewhere to the machine time of this shard. */
+  rebase(value: StoredValue): void {
+    if (typeof value !== "string" && value instanceof Hash) value.rebase(this.epochMs);
   }
 
   /** A number that looks random, 31 bits. In an entry that is being applied it is equal on all replicas. */
@@ -245,6 +264,19 @@ export class ShardState {
   expire(key: string, entry: Entry): void {
     this.expirations++;
     this.#remove(key, entry, "expire");
+  }
+
+  /** Removes expired fields of a hash that has others; null: all its fields have expired, and the key is removed. */
+  expireFields(key: string, entry: Entry, fields: readonly string[] | null): void {
+    if (fields === null) {
+      this.#remove(key, entry, "expire", FIELDS_EXPIRED);
+      return;
+    }
+    this.willChange(key, entry);
+    const { value, valueBytes } = entry;
+    for (const field of fields) (value as Hash).delete(field);
+    this.changed(key, entry, valueBytes, FIELDS_EXPIRED);
+    this.effects?.fieldsExpired(key, fields);
   }
 
   /** Removes a key that a leader chose, because memory is short or nobody uses it. */
@@ -355,7 +387,8 @@ export class ShardState {
     if (type === "put" || type === "update" || type === "delete") this.dropGuard(key);
     const revision = this.history.record(type, key, value, event);
     if (this.waits.count !== 0) this.waits.changed(type === "clear" ? null : key);
-    if (this.effects !== null) this.effects.changed(key, type);
+    if (this.effects !== null && (event !== FIELDS_EXPIRED || type !== "update"))
+      this.effects.changed(key, type);
     if (this.onChange !== null) this.onChange({ revision, type, key, value, event });
     return revision;
   }
@@ -370,6 +403,8 @@ export interface EffectNotes {
   /** The value of a key is about to change. */
   changed(name: string, type: Change["type"]): void;
   expiryChanged(name: string): void;
+  /** Expired fields were removed from a hash, which has others. There is no other note of this change. */
+  fieldsExpired(name: string, fields: readonly string[]): void;
   /** All keys of a database, or of all (null), are about to be removed. */
   clearing(database: number | null): void;
   /** What has changed since the last call was done by `command`; null: by nothing that clients can ask for. */

@@ -26,15 +26,16 @@ export function storeCarried(shard: ShardState, key: string, entry: Entry | unde
   return stored;
 }
 
-/** `entry` is what `shard.live(key)` returned. The caller has checked that a new key fits. `event`: of the change. */
+/** `entry` is what `shard.live(key)` returned. The caller has checked that a new key fits. `event` and `isLocal` as in `ShardState.insert`. */
 export function store(
   shard: ShardState,
   key: string,
   entry: Entry | undefined,
   value: StoredValue,
   event?: string,
+  isLocal = false,
 ): Entry {
-  if (entry === undefined) return shard.insert(key, value, event);
-  shard.replace(key, entry, value, event);
+  if (entry === undefined) return shard.insert(key, value, event, isLocal);
+  shard.replace(key, entry, value, event, isLocal);
   return entry;
 }

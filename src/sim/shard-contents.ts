@@ -1,5 +1,7 @@
 /** Compares a shard with the copy that a consumer of the change stream has made of it. */
+
 import type { CacheMachine } from "../shard/cache-machine.ts";
+import { isExpiringHash } from "../store/collections/hash.ts";
 import { TextHash } from "../store/text-hash.ts";
 import { kindOf } from "../store/value-table.ts";
 
@@ -14,7 +16,10 @@ export function contentsOf(cache: CacheMachine): Map<string, string> {
       if (record.type !== "entry") continue;
       const { key, value, version, expiresAtMs, momentMs } = record;
       const kind = kindOf(value);
-      kind.digest(hash, value);
+      // A copy knows only the times since 1970 at which fields expire.
+      const comparable = isExpiringHash(value) ? value.copy() : null;
+      comparable?.rebase(0);
+      kind.digest(hash, comparable ?? value);
       const expiry = expiresAtMs === null ? "never" : (momentMs ?? "unknown");
       contents.set(key, `${kind.name} ${hash.take().join(".")}, version ${version}, expires ${expiry}`);
     }

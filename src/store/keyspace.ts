@@ -4,8 +4,11 @@
  *
  * Replicas apply the same calls and must observe the same results, so nothing here may expose how data lies in memory.
  */
+
 import { databaseOf } from "../base/databases.ts";
+import { Hash } from "./collections/hash.ts";
 import type { ComputedIndex } from "./computed-index.ts";
+import type { FieldExpiryIndex } from "./field-expiry-index.ts";
 import type { StoredValue } from "./value-table.ts";
 
 /** The expiry of a key that has none, in machine milliseconds. */
@@ -121,6 +124,7 @@ export interface Keyspace {
   readonly offHeapBytes: number;
   /** Derived from the keys. */
   readonly computed: ComputedIndex;
+  readonly fieldExpiries: FieldExpiryIndex;
   readonly byBytes: ByteKeyspace;
 
   /** {@link Keyspace.size} of one database. */
@@ -172,11 +176,34 @@ export interface Keyspace {
   isOffHeap(entry: Entry): boolean;
 }
 
-/** Keys in `database` that have not expired at `nowMs`. */
+/** The value of `entry` if it is a hash with a field that has expired at `nowMs`; otherwise null. */
+export function dueHashOf(keyspace: Keyspace, entry: Entry, nowMs: number): Hash | null {
+  if (keyspace.fieldExpiries.nextMs > nowMs || entry.isString) return null;
+  const { value } = entry;
+  return value instanceof Hash && value.nextExpiryMs <= nowMs ? value : null;
+}
+
+/** Whether the key has expired at `nowMs`, or is a hash whose fields all have. */
+export function hasEnded(keyspace: Keyspace, entry: Entry, nowMs: number): boolean {
+  if (entry.hasExpiry && keyspace.expiryOf(entry) <= nowMs) return true;
+  const hash = dueHashOf(keyspace, entry, nowMs);
+  return hash !== null && hash.countDue(nowMs) === hash.size;
+}
+
+/** The keys that have ended at `nowMs` only because all their fields have expired. */
+export function endedHashes(keyspace: Keyspace, nowMs: number): string[] {
+  return keyspace.fieldExpiries.dueKeys(nowMs, keyspace.size).filter((key) => {
+    const entry = keyspace.get(key) as Entry;
+    return keyspace.expiryOf(entry) > nowMs && hasEnded(keyspace, entry, nowMs);
+  });
+}
+
+/** Keys in `database` that have not ended at `nowMs`. */
 export function countLiving(keyspace: Keyspace, database: number, nowMs: number): number {
   const size = keyspace.sizeOf(database);
   if (size === 0) return 0;
-  if (size === keyspace.size) return size - keyspace.countDue(nowMs);
+  const left = size - endedHashes(keyspace, nowMs).filter((key) => databaseOf(key) === database).length;
+  if (size === keyspace.size) return left - keyspace.countDue(nowMs);
   const due = keyspace.dueExpiries(nowMs, keyspace.size);
-  return size - due.filter(({ key }) => databaseOf(key) === database).length;
+  return left - due.filter(({ key }) => databaseOf(key) === database).length;
 }

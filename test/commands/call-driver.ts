@@ -26,8 +26,7 @@ export class CallDriver extends ShardDriver {
 }
 
 /** Requests and answers, a line each, on an empty shard: `LLEN l = 0`. Returns the same lines with the answers that came. */
-export function played(transcript: string): readonly string[] {
-  const shard = new CallDriver();
+export function played(transcript: string, shard = new CallDriver()): readonly string[] {
   return linesOf(transcript).map((line) => {
     const [request = ""] = line.split(" = ");
     return `${request} = ${shard.told(request)}`;

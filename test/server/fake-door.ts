@@ -67,6 +67,7 @@ class FakeShard implements ShardUnderTest {
 
   constructor(nowMs: number, scripts: LuaScripts) {
     this.machine = new CacheMachine({}, null, scripts, SHARD_COMMANDS);
+    this.machine.clockMarks = { atMs: nowMs, epochMs: 0, nodes: [] };
     const command = { type: "open-session", node: SELF, boot: bootNonce("00000000000000bb") } as const;
     const [session] = this.#apply(nowMs, { session: 0, sequence: 0, lowWater: 0, command });
     this.#session = session as number;

@@ -8,6 +8,7 @@ import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import type { Change } from "../../src/shard/change.ts";
 import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
+import { type EntryLimits, NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
 import type { SetOp } from "../../src/shard/ops/set.ts";
 import type { CacheOptions } from "../../src/shard/options.ts";
 import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
@@ -22,6 +23,8 @@ export class ShardDriver {
   readonly changes: Change[] = [];
   nowMs = 1_000;
   session: number;
+  /** null: entries of cluster version 2. */
+  limits: EntryLimits | null = null;
   #index = 0;
   #sequence = 0;
 
@@ -29,6 +32,13 @@ export class ShardDriver {
     this.machine = new CacheMachine(options, null, NO_RUNNER, SHARD_COMMANDS);
     this.machine.onChange = (change) => this.changes.push(change);
     this.session = this.open();
+  }
+
+  /** Continues with entries of cluster version 3. Machine time 0 is `epochMs` since 1970. */
+  upgrade(epochMs = 1_800_000_000_000): this {
+    this.limits = NO_GROWTH_LIMIT;
+    this.machine.clockMarks = { atMs: this.nowMs, epochMs, nodes: [] };
+    return this;
   }
 
   /** Opens one more session and answers its id. */
@@ -41,7 +51,7 @@ export class ShardDriver {
   /** Applies one entry as it is. */
   entry(commands: readonly SessionOp[]): Reply[] {
     this.#index++;
-    return this.machine.apply(logIndex(this.#index), this.nowMs, commands).map((reply) => {
+    return this.machine.apply(logIndex(this.#index), this.nowMs, commands, this.limits).map((reply) => {
       if (reply instanceof LateResult) throw new Error("the command waits");
       return reply;
     });

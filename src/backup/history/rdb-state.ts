@@ -20,7 +20,7 @@ export async function* rdbState(
     checksum.add(text);
     return text;
   };
-  const keys = new RdbKeys();
+  const keys = new RdbKeys(true);
   /** The last collection of each shard, of which more may follow. `from` is set once the value is a copy. */
   const open = new Map<ShardId, BackupEntry>();
   function* add(entry: BackupEntry | undefined): Generator<string, void> {

@@ -1,9 +1,11 @@
 /** Turns the events of the change stream into plain data, without losing a byte. */
+
 import { Buffer, isUtf8 } from "node:buffer";
 import { unreachable } from "../../base/assert.ts";
 import { databaseOf, keyOf } from "../../base/databases.ts";
 import type { Change, ChangeValue, DataChange } from "../../contracts/change-feed.ts";
 import type { ChangeRecord, RedisFormRecord } from "../../shard/changes/change-record.ts";
+import { isExpiringHash } from "../../store/collections/hash.ts";
 import { idText } from "../../store/collections/stream-id.ts";
 import type { StoredValue } from "../../store/value-table.ts";
 import { listKind, sortedSetKind } from "../../store/values/all-values.ts";
@@ -81,8 +83,9 @@ function convert(record: DataRecord, commit: CommitEvent | null, last: boolean, 
   switch (record.type) {
     case "set": {
       // Spreading would take most of the time of the commonest change.
-      const { type, value } = plainValue(record.value, text);
-      return {
+      const plain = plainValue(record.value, text);
+      const { type, value } = plain;
+      const change = {
         op: "set",
         database,
         key,
@@ -96,6 +99,7 @@ function convert(record: DataRecord, commit: CommitEvent | null, last: boolean, 
         transaction,
         last,
       } as DataChange;
+      return "fieldExpiries" in plain ? ({ ...change, ...plain } as DataChange) : change;
     }
     case "command": {
       const commands = record.commands.map((args) => args.map(text));
@@ -146,8 +150,15 @@ function plainValue(value: StoredValue, text: Convert): ChangeValue {
     value.entries.ascend("", ({ key, fields }) => entries.push([idText(key), fields.map(text)]) > 0);
     return { type: "stream", value: entries };
   }
-  const flat = [...value.inPieces()].flat().map(text);
+  const binary = [...value.inPieces()].flat();
+  const flat = binary.map(text);
   if (value.shape.width === 1) return { type: "set", value: flat };
   const pair = (_: unknown, at: number) => [flat[2 * at] as string, flat[2 * at + 1] as string] as const;
-  return { type: "hash", value: Array.from({ length: flat.length / 2 }, pair) };
+  const pairs = Array.from({ length: flat.length / 2 }, pair);
+  if (!isExpiringHash(value)) return { type: "hash", value: pairs };
+  const fieldExpiries = pairs.flatMap(([field], at) => {
+    const momentMs = value.momentOf(binary[2 * at] as string);
+    return momentMs === undefined ? [] : [[field, momentMs] as const];
+  });
+  return { type: "hash", value: pairs, ...(fieldExpiries.length === 0 ? {} : { fieldExpiries }) };
 }

@@ -30,7 +30,9 @@ export class FeedBacklog {
     return this.#waiting.length === 0 && this.#texts === null && this.#text === "";
   }
 
-  add(effects: readonly Effect[]): void {
+  add(all: readonly Effect[]): void {
+    const effects = all.some(isFieldExpiry) ? all.filter((effect) => !isFieldExpiry(effect)) : all;
+    if (effects.length === 0) return;
     this.#waiting.push(effects);
     for (const effect of effects) this.bytes += effectBytes(effect);
   }
@@ -61,7 +63,8 @@ export class FeedBacklog {
         if (effects.length > 1) yield requestText([TOGETHER]);
         for (const effect of effects) {
           const { database, args, dumped } = effect;
-          const whole = dumped === undefined ? args : args.toSpliced(DUMP_AT, 0, yield* dumping(dumped));
+          const whole =
+            dumped === undefined ? args : args.toSpliced(DUMP_AT, 0, yield* dumping(dumped, false));
           this.bytes -= effectBytes(effect);
           yield requestText([String(database)].concat(whole));
         }
@@ -69,6 +72,11 @@ export class FeedBacklog {
       }
     }
   }
+}
+
+/** Redis before 7.4 does not know these commands. A replica is sent HDEL when a field expires. */
+function isFieldExpiry({ args }: Effect): boolean {
+  return args[0] === "HPEXPIREAT" || args[0] === "HPERSIST";
 }
 
 function effectBytes({ args, dumped }: Effect): number {

@@ -32,7 +32,7 @@ export class StreamFeed implements Feed {
   readonly #options: FeedOptions;
   /** The commits that arrive while the file is sent, and later those of one batch. */
   readonly #backlog = new FeedBacklog();
-  readonly #keys = new RdbKeys();
+  readonly #keys: RdbKeys;
   /** By shard whose snapshot has begun: its last key if that is a collection, of which more may follow. */
   readonly #collections = new Map<ShardId, SetRecord | null>();
   #shardCount = 0;
@@ -44,6 +44,7 @@ export class StreamFeed implements Feed {
       onGap: "fail",
       bytesMax: BATCH_BYTES_MAX,
     });
+    this.#keys = new RdbKeys(options.content === "keys");
     this.#clock = clock;
     this.#options = options;
   }

@@ -8,7 +8,7 @@ import { databaseOf } from "../../base/databases.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { Change } from "../../shard/change.ts";
 import type { ChangeNotes, SetSpans } from "../../shard/changes/change-notes.ts";
-import { Aftermath, type Effect } from "../../shard/effects/effect.ts";
+import { Aftermath, type Effect, onKeyWith } from "../../shard/effects/effect.ts";
 import { replicationOf } from "../../shard/effects/effect-recorder.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
@@ -58,6 +58,8 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
   #writer = new ByteWriter(WRITER_BYTES);
   #isInGroup = false;
   #isTooLarge = false;
+  /** The commands that the current command declares do not describe all its changes. */
+  #isByValue = false;
   #libraries: LibraryStore;
 
   constructor(state: ShardState, settings: RecorderSettings) {
@@ -89,6 +91,13 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     this.#note(key, EXPIRY);
   }
 
+  /** This comes before the record of the command that found the fields expired. */
+  fieldsExpired(key: string, fields: readonly string[]): void {
+    // The hash has an earlier change that is not recorded yet, so the removal cannot come first.
+    if (this.#changed.has(key)) this.#isByValue = true;
+    else this.#write(this.#recordOf(key, VALUE, new Map([[key, [onKeyWith("HDEL", key, fields).args]]]), 0));
+  }
+
   overwritten(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void {
     this.#openGroup(null);
     const wallMs = expiresAtMs === null ? 0 : this.#settings.wallMsOf(expiresAtMs);
@@ -113,8 +122,11 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     if (this.#changed.size === 0) return;
     const changed = this.#changed;
     this.#changed = new Map();
+    const isByValue = this.#isByValue;
+    this.#isByValue = false;
     if (this.#isTooLarge) return;
-    const effects = op === null || reply instanceof ErrorReply ? null : replicationOf(op, reply, this.#after);
+    const effects =
+      op === null || isByValue || reply instanceof ErrorReply ? null : replicationOf(op, reply, this.#after);
     if (effects === null) for (const [key, how] of changed) this.#write(this.#recordOf(key, how, null, 0));
     else this.#writeEffects(changed, effects, op as LogOp, reply);
   }

@@ -3,13 +3,13 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../base/float-text.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
-import { onKey } from "../../shard/effects/effect.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { FLOAT_PRECISION } from "../shared/differences.ts";
+import { setEffects } from "./replication.ts";
 
 export const HINCRBY = defineCommand({
   name: "hincrby",
@@ -33,7 +33,7 @@ export const HINCRBY = defineCommand({
     if (old === null) return refusal("ERR hash value is not an integer");
     const sum = addInt64(old, by);
     if (sum === null) return FAULTS["increment-overflow"];
-    hash.value.set(context.arg(2), sum.toString());
+    hash.value.update(context.arg(2), sum.toString());
     hash.save();
     return sum;
   },
@@ -52,7 +52,7 @@ export const HINCRBYFLOAT = defineCommand({
   differences: FLOAT_PRECISION,
   since: SINCE.collections,
   notifies: events("hash", "hincrbyfloat"),
-  replicates: ([, key = "", field = ""], sum) => [onKey("HSET", key, field, String(sum))],
+  replicates: ([, key = "", field = ""], sum, after) => setEffects(after, key, [field, String(sum)]),
   run(context) {
     const by = parseDecimal(context.arg(3));
     if (by === null) return FAULTS["not-a-float"];
@@ -66,7 +66,7 @@ export const HINCRBYFLOAT = defineCommand({
     if (old === null) return refusal("ERR hash value is not a float");
     const sum = old === "infinite" ? null : addDecimals(old, by);
     if (sum === null) return FAULTS["increment-nan"];
-    hash.value.set(context.arg(2), sum);
+    hash.value.update(context.arg(2), sum);
     hash.save();
     return sum;
   },

@@ -5,14 +5,15 @@ import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import { onKeyWith } from "../../shard/effects/effect.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
-import { integerArgument, wrongArguments } from "../../shard/execution/arguments.ts";
+import { wrongArguments } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
-import { ErrorReply, FAULTS, type Reply, refusal, replyBytes } from "../../shard/reply.ts";
+import { ErrorReply, FAULTS, type Reply, replyBytes } from "../../shard/reply.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { forEachMember, lookUpEach } from "../shared/each-member.ts";
+import { FIELDS_AT, fieldListError } from "./field-arguments.ts";
 
 const SETTING = forEachMember({
   kind: hashKind,
@@ -105,9 +106,6 @@ export const HDEL = defineCommand({
   }),
 });
 
-/** The position of the first field of HGETDEL. */
-const FIELDS_AT = 4;
-
 export const HGETDEL = defineCommand({
   name: "hgetdel",
   executes: "shard",
@@ -117,7 +115,7 @@ export const HGETDEL = defineCommand({
   group: "hash",
   syntax: "key FIELDS numfields:integer field [field ...]",
   summary: "Returns the values of fields and deletes them from a hash. Deletes the hash if no fields remain.",
-  differences: "Follows Redis 8.0. Refused if the values exceed 24 MiB together.",
+  differences: "Refused if the values exceed 24 MiB together.",
   since: SINCE.commandsOfVersion3,
   notifies: events("hash", "hdel"),
   replicates: (args) => [onKeyWith("HDEL", args[1] as string, args.slice(FIELDS_AT))],
@@ -218,17 +216,4 @@ function* takeFields(context: ShardContext): Work<Reply> {
   }
   hash.save();
   return values;
-}
-
-/** Checks `FIELDS numfields field [field ...]`. */
-function fieldListError(args: readonly string[]): ErrorReply | null {
-  const [, , keyword = "", numfields = ""] = args;
-  if (keyword.toUpperCase() !== "FIELDS")
-    return refusal("ERR Mandatory argument FIELDS is missing or not at the right position");
-  const count = integerArgument(numfields);
-  if (count instanceof ErrorReply || count < 1)
-    return refusal("ERR Number of fields must be a positive integer");
-  return count === args.length - FIELDS_AT
-    ? null
-    : refusal("ERR The `numfields` parameter must match the number of arguments");
 }

@@ -10,6 +10,7 @@ import {
 import { EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply } from "../../shard/reply.ts";
+import { drawable } from "../../store/collections/hash-view.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
@@ -90,8 +91,9 @@ export const HRANDFIELD = defineCommand({
     const count = args.length === 2 ? null : drawCount(context.arg(2), withValues);
     if (count instanceof ErrorReply) return count;
     if (args.length > 4 || (withValues && context.arg(3).toUpperCase() !== "WITHVALUES")) return SYNTAX_ERROR;
-    const hash = context.find(context.arg(1), hashKind);
-    if (hash instanceof ErrorReply) return hash;
+    const found = context.find(context.arg(1), hashKind);
+    if (found instanceof ErrorReply) return found;
+    const hash = found === undefined ? found : yield* drawable(found);
     if (count === null) return hash?.draw(context.random)[0] ?? null;
     const drawn = hash === undefined ? [] : yield* drawMembers(context, hash, count);
     if (drawn instanceof ErrorReply) return drawn;
@@ -106,23 +108,26 @@ export const HSCAN = defineCommand({
   flags: ["readonly"],
   keys: oneKey("RO access"),
   group: "hash",
-  syntax: "key cursor [MATCH pattern] [COUNT count]",
+  syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
   summary: "Iterates over fields and values of a hash.",
   differences: SCAN_LIMIT,
   since: SINCE.collections,
   run: (context) => scanTable(context, hashKind),
 });
 
+/** With the expired fields that are not removed yet, because reads have to pass them. */
 function sizeOfHash(context: ShardContext): number {
   const hash = context.find(context.arg(1), hashKind);
-  return hash === undefined || hash instanceof ErrorReply ? 0 : hash.size;
+  return hash === undefined || hash instanceof ErrorReply ? 0 : hash.size + hash.hiddenCount;
 }
 
-/** How many fields HRANDFIELD will draw, at most. */
+/** How many fields HRANDFIELD will draw or pass, at most. */
 function drawnCount(context: ShardContext): number {
   const count = context.args.length > 2 ? drawCount(context.arg(2), false) : 1;
   if (count instanceof ErrorReply) return 0;
-  return count < 0 ? -count : Math.min(count, sizeOfHash(context));
+  const hash = context.find(context.arg(1), hashKind);
+  if (hash === undefined || hash instanceof ErrorReply) return Math.max(0, -count);
+  return (count < 0 ? -count : Math.min(count, hash.size)) + hash.hiddenCount;
 }
 
 function telling(what: "names" | "values" | "both"): ReturnType<typeof inSteps> {

@@ -23,7 +23,8 @@ export const DUMP = defineCommand({
   group: "generic",
   syntax: "key",
   summary: "Returns a serialized representation of the value stored at a key.",
-  differences: "Uses the format of Redis 7.0, without compression. A collection may take at most 16 MiB.",
+  differences:
+    "Uses the format of Redis 7.0, without compression; for a hash whose fields expire, that of Redis 7.4. A collection may take at most 16 MiB.",
   since: SINCE.collections,
   ...inSteps(
     (context) => {

@@ -6,11 +6,12 @@ import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
 import { uncounted } from "../../shard/query.ts";
 import { type Restored, restoringFrom } from "../../shard/rdb/dump-payload.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import { isExpiringHash } from "../../store/collections/hash.ts";
 import type { StoredValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { NOT_AN_INTEGER, needsRelease, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { okForm } from "../replies/reply-forms.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
 import { storedMoment } from "./absolute-expiry-write.ts";
@@ -52,6 +53,8 @@ export const RESTORE = defineCommand({
       else if (ttlMs === OVER && options.replaces)
         context.writeKey(key, { type: "delete", keys: [key] }, okForm);
       else if (ttlMs === OVER) lookFirst(context, options, () => context.ok());
+      else if (isExpiringHash(restored.value) && !context.shardApi.allows(SINCE.fieldExpiry))
+        context.refuse(needsRelease("hash fields that expire need", SINCE.fieldExpiry));
       else if (typeof restored.value !== "string" || context.valueFits(restored.value))
         store(context, options, restored.value, ttlMs);
     });

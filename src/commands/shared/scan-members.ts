@@ -17,6 +17,7 @@ const SMALL_MEMBERS = 128;
 interface ScanOptions {
   readonly glob: Glob | null;
   readonly count: number;
+  readonly withValues: boolean;
 }
 
 /** What can be met in steps. */
@@ -35,7 +36,7 @@ export function scanTable<Value extends Collection & Scannable>(
   const table = context.find(context.arg(1), kind);
   if (table === undefined) return ["0", []];
   if (table instanceof ErrorReply) return table;
-  const options = scanOptions(context.args);
+  const options = scanOptions(context, kind.name === "hash");
   if (options instanceof ErrorReply) return options;
   const members: string[] = [];
   const refused = context.spend(
@@ -44,16 +45,24 @@ export function scanTable<Value extends Collection & Scannable>(
   if (refused !== null) return refused;
   const next = table.scan(Number(context.arg(2)), options.count, members);
   const found = matching(context, members, table.shape.width, options.glob);
-  return found instanceof ErrorReply ? found : [String(next), found];
+  if (found instanceof ErrorReply) return found;
+  return [String(next), options.withValues ? found : found.filter((_, at) => at % 2 === 0)];
 }
 
-function scanOptions(args: readonly string[]): ScanOptions | ErrorReply {
+function scanOptions({ args, hasVersion3 }: ShardContext, isHash: boolean): ScanOptions | ErrorReply {
   let glob: Glob | null = null;
   let count = COUNT_DEFAULT;
-  for (let at = 3; at < args.length; at += 2) {
-    const value = args[at + 1];
+  let withValues = true;
+  for (let at = 3; at < args.length; at++) {
+    const option = args[at]?.toUpperCase();
+    if (option === "NOVALUES" && hasVersion3) {
+      if (!isHash) return refusal("ERR NOVALUES option can only be used in HSCAN");
+      withValues = false;
+      continue;
+    }
+    const value = args[++at];
     if (value === undefined) return SYNTAX_ERROR;
-    switch (args[at]?.toUpperCase()) {
+    switch (option) {
       case "MATCH":
         glob = value === "*" ? null : new Glob(value);
         break;
@@ -68,7 +77,7 @@ function scanOptions(args: readonly string[]): ScanOptions | ErrorReply {
         return SYNTAX_ERROR;
     }
   }
-  return { glob, count };
+  return { glob, count, withValues };
 }
 
 function matching(

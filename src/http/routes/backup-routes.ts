@@ -163,6 +163,13 @@ function restoringSome(services: HttpServices): Route["run"] {
       );
     if (!shardApi.allows(SINCE.collections) && entries.some(({ value }) => typeof value !== "string"))
       throw badRequest(`collections need a cluster whose members all run ${firstRelease(SINCE.collections)}`);
+    if (
+      !shardApi.allows(SINCE.fieldExpiry) &&
+      entries.some(({ value }) => typeof value !== "string" && "hasExpiries" in value && value.hasExpiries)
+    )
+      throw badRequest(
+        `hash fields that expire need a cluster whose members all run ${firstRelease(SINCE.fieldExpiry)}`,
+      );
     if (!shardApi.allows(SINCE.databases) && entries.some(({ key }) => databaseOf(key) !== 0))
       throw badRequest(
         `databases other than 0 need a cluster whose members all run ${firstRelease(SINCE.databases)}`,

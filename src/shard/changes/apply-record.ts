@@ -105,6 +105,7 @@ function addMembers(shard: ShardState, record: MoreRecord): void {
   const { value, valueBytes } = entry;
   if (!kind.is(value)) throw misfit(record, "the key holds another type");
   kind.join(value, record.value);
+  shard.rebase(value);
   keyspace.changed(record.key, entry, valueBytes, entry.version);
 }
 

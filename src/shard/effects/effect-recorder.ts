@@ -13,7 +13,7 @@ import { dumpOfLibraries } from "../rdb/libraries-dump.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { LibraryStore } from "../scripts/library-store.ts";
 import type { EffectNotes, ShardState } from "../shard-state.ts";
-import { Aftermath, type Effect, onKey } from "./effect.ts";
+import { Aftermath, type Effect, onKey, onKeyWith } from "./effect.ts";
 
 /** Keys of a shard that are told one by one, for a command that names none. */
 export const KEYS_TOLD_MAX = 10_000;
@@ -65,6 +65,11 @@ export class EffectRecorder implements EffectNotes {
 
   expiryChanged(name: string): void {
     this.#changed.add(name);
+  }
+
+  fieldsExpired(name: string, fields: readonly string[]): void {
+    this.#effects.push(onKeyWith("HDEL", name, fields));
+    this.#removals++;
   }
 
   clearing(database: number | null): void {

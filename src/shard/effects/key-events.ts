@@ -36,5 +36,6 @@ export const COMMON_EVENTS: readonly KeyEvent[] = Object.freeze([
   ...events("new", "new"),
   ...events("generic", "del"),
   ...events("expired", "expired"),
+  ...events("hash", "hexpired"),
   ...events("evicted", "evicted"),
 ]);

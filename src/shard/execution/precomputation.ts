@@ -7,6 +7,7 @@
  */
 
 import type { DeterministicRandom } from "../../store/deterministic-random.ts";
+import { dueHashOf } from "../../store/keyspace.ts";
 import { bytesOf, collectionKindOf, type StoredValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
 import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
@@ -107,6 +108,10 @@ export class Precomputation implements ExecutionStage {
       return undefined;
     if (this.#seeds > 0 && shard.seedsDrawn !== this.#seedsBefore) return undefined;
     for (const { key, version } of this.#looks.values()) {
+      // The call has not seen that fields have expired. `live` would remove some, which other replicas do not.
+      const entry = shard.keyspace.get(key);
+      if (entry !== undefined && dueHashOf(shard.keyspace, entry, shard.machineTimeMs) !== null)
+        return undefined;
       const expected = typeof version === "number" ? version : version.version;
       if ((shard.live(key)?.version ?? 0) !== expected) return undefined;
     }

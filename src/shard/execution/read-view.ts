@@ -3,8 +3,10 @@
  * at once. If it may find further ones, the view hears of each change in advance, like a running snapshot, and keeps
  * what it may still be asked for.
  */
+
 import { assert } from "../../base/assert.ts";
-import type { Entry, Keyspace } from "../../store/keyspace.ts";
+import { visibleAt } from "../../store/collections/hash-view.ts";
+import { type Entry, hasEnded, type Keyspace } from "../../store/keyspace.ts";
 import { kindOf, type StoredValue } from "../../store/value-table.ts";
 import type { PreImageKeeper, ShardState } from "../shard-state.ts";
 import type { ExecutionStage } from "./shard-context.ts";
@@ -54,7 +56,10 @@ export class ReadView implements ExecutionStage, PreImageKeeper {
     const wasThere =
       entry !== undefined &&
       entry.createdRevision <= this.#revision &&
-      this.#keyspace.expiryOf(entry) > this.#timeMs;
-    this.#kept.set(key, wasThere ? kindOf(entry.value).freeze(entry.value) : undefined);
+      !hasEnded(this.#keyspace, entry, this.#timeMs);
+    this.#kept.set(
+      key,
+      wasThere ? visibleAt(kindOf(entry.value).freeze(entry.value), this.#timeMs) : undefined,
+    );
   }
 }

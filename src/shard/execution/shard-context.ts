@@ -3,12 +3,14 @@
 import { assert } from "../../base/assert.ts";
 import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../base/limits.ts";
 import { Random } from "../../base/random.ts";
+import { visibleAt } from "../../store/collections/hash-view.ts";
 import { PACKED_BYTES_MAX } from "../../store/collections/packed-texts.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import type { CollectionKind, ValueKind } from "../../store/value-kind.ts";
 import { bytesOf, type Collection, kindOf, type StoredValue } from "../../store/value-table.ts";
 import type { KeyNote } from "../change.ts";
+import { refusalOfFieldExpiry, removeNamedFields } from "../field-expiry.ts";
 import { isExpired } from "../key-lookup.ts";
 import type { Charges } from "../metering/call-charges.ts";
 import { TOO_MUCH_MEMORY } from "../metering/entry-meter.ts";
@@ -49,6 +51,8 @@ export interface PlannedChange {
   /** What Redis calls it, where the call has no event of its own. */
   readonly event?: string | undefined;
 }
+
+export type ShardClock = Readonly<Pick<ShardState, "machineTimeMs" | "epochMs">>;
 
 /** A copy of this length takes about as much memory as the name of its key. */
 const UNCOUNTED_BYTES_MAX = 64;
@@ -132,7 +136,29 @@ export class ShardContext {
 
   /** Likewise, of whatever kind it is. */
   valueOf(key: string): StoredValue | undefined {
-    return this.#stage === null ? this.#entry(key)?.value : this.#stage.valueOf(key);
+    if (this.#stage !== null) return this.#stage.valueOf(key);
+    const value = this.#entry(key)?.value;
+    const { keyspace, machineTimeMs } = this.#shard;
+    return keyspace.fieldExpiries.nextMs > machineTimeMs ? value : visibleAt(value, machineTimeMs);
+  }
+
+  /**
+   * Whether options that release 0.2.0 does not know may be obeyed: not in a log entry of its cluster version, which it applies too. Not for a
+   * command that pauses, which may run ahead of its entry.
+   */
+  get hasVersion3(): boolean {
+    const { isApplying, limits } = this.#shard.entryMeter;
+    return !isApplying || limits !== null;
+  }
+
+  /** The time by which fields of hashes expire. Not for a command that pauses. */
+  get clock(): ShardClock {
+    return this.#shard;
+  }
+
+  /** Why no field can get an expiry now; null if it can. */
+  refusalOfFieldExpiry(): ErrorReply | null {
+    return refusalOfFieldExpiry(this.#shard);
   }
 
   /** The length of the string of `key`, without reading it; 0 if there is none. */
@@ -159,6 +185,8 @@ export class ShardContext {
     const entry = this.#entry(key);
     if (entry === undefined) return undefined;
     if (!kind.is(entry.value)) return FAULTS["wrong-type"];
+    if (this.#shard.keyspace.fieldExpiries.nextMs <= this.#shard.machineTimeMs)
+      removeNamedFields(this.#shard, key, entry, this.args);
     this.#shard.willChange(key, entry);
     return new LiveCollection(this.#shard, kind, key, entry.value, entry, this.arg(0));
   }
@@ -220,11 +248,11 @@ export class ShardContext {
     const entry = this.#entry(key);
     if (entry === undefined) return;
     if (kind.sizeOf(value) === 0) this.#shard.remove(key, entry, event);
-    else this.#shard.replace(key, entry, value, event);
+    else this.#shard.replace(key, entry, value, event, true);
   }
 
-  /** Gives `key` the value `value`, whatever it had. Its expiry ends, unless `keepsExpiry`. Returns the fault if the shard cannot take it. */
-  put(key: string, value: StoredValue, keepsExpiry = false): ErrorReply | null {
+  /** Gives `key` the value `value`, whatever it had. Its expiry ends, unless `keepsExpiry`. `isLocal` as in `ShardState.insert`. Returns the fault if the shard cannot take it. */
+  put(key: string, value: StoredValue, keepsExpiry = false, isLocal = false): ErrorReply | null {
     if (this.#stage !== null) {
       this.#stage.change({ key, value, isNew: true });
       return null;
@@ -232,7 +260,7 @@ export class ShardContext {
     const old = this.#shard.live(key);
     const refused = refusalOfValue(this.#shard, key, old, bytesOf(value));
     if (refused !== null) return refused;
-    const entry = store(this.#shard, key, old, value, this.arg(0));
+    const entry = store(this.#shard, key, old, value, this.arg(0), isLocal);
     if (!keepsExpiry) this.#shard.setExpiry(key, entry, NEVER_MS);
     return null;
   }
@@ -243,8 +271,8 @@ export class ShardContext {
     const source = this.#shard.live(from);
     if (source === undefined || (!replaces && this.#shard.live(to) !== undefined)) return 0;
     const { value } = source;
-    const refused = this.put(to, kindOf(value).freeze(value));
-    const copied = this.#shard.live(to);
+    const refused = this.put(to, kindOf(value).freeze(value), false, true);
+    const copied = this.#shard.keyspace.get(to);
     if (refused !== null || copied === undefined) return refused ?? 0;
     if (this.#shard.keyspace.isOffHeap(source)) this.#shard.keyspace.markOffHeap(copied);
     this.#shard.setExpiry(

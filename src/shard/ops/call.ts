@@ -92,9 +92,9 @@ export const callOp: LogOpSpec<CallOp> = {
   },
 };
 
-/** Whether it is about members with scores. */
+/** Whether it is about members with scores or expiries. */
 function isOrdered(spec: ShardCommand | undefined): boolean {
-  return spec?.group === "sorted-set" || spec?.group === "geo";
+  return spec?.group === "sorted-set" || spec?.group === "geo" || spec?.name === "hsetex";
 }
 
 /** What a result with all members of `value` takes. */

@@ -1,7 +1,7 @@
 /** Log operations that remove all keys of a shard or of one database. */
 
 import { readDatabase } from "../../base/field-codec.ts";
-import { countLiving } from "../../store/keyspace.ts";
+import { countLiving, endedHashes } from "../../store/keyspace.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
@@ -64,7 +64,8 @@ export const clearAllOp: LogOpSpec<ClearAllOp> = {
   replicates: BY_VALUE,
   apply(shard) {
     const { keyspace, machineTimeMs } = shard;
-    const count = keyspace.size - keyspace.countDue(machineTimeMs);
+    const count =
+      keyspace.size - keyspace.countDue(machineTimeMs) - endedHashes(keyspace, machineTimeMs).length;
     if (keyspace.size > 0) shard.clear();
     return count;
   },

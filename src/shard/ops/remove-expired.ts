@@ -1,13 +1,14 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
-import type { ExpiryItem } from "../../store/keyspace.ts";
+import { dueHashOf, type ExpiryItem } from "../../store/keyspace.ts";
 import { events } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
+import { EXPIRED_FIELDS, removeDueFields } from "../field-expiry.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 
 /**
  * Proposed only by the leader: removes each key that still has exactly this expiry, if that is not after the
- * entry's stamp. Reply: how many were removed.
+ * entry's stamp. An item with {@link EXPIRED_FIELDS} removes expired fields of a hash instead. Reply: how many keys were changed.
  */
 export interface RemoveExpiredOp {
   readonly type: "remove-expired";
@@ -15,6 +16,8 @@ export interface RemoveExpiredOp {
 }
 
 const REMOVE_EXPIRED = 16;
+/** Fields that one operation removes: a few milliseconds. */
+const FIELDS_MAX = 1_000;
 
 export const removeExpiredOp: LogOpSpec<RemoveExpiredOp> = {
   type: "remove-expired",
@@ -42,12 +45,19 @@ export const removeExpiredOp: LogOpSpec<RemoveExpiredOp> = {
   replicates: BY_VALUE,
   apply(shard, { items }) {
     let removed = 0;
+    let fieldsLeft = FIELDS_MAX;
     for (const { key, expiresAtMs } of items) {
       if (shard.isClaimed(key)) continue;
       const entry = shard.keyspace.get(key);
       if (entry === undefined || expiresAtMs > shard.machineTimeMs) continue;
-      if (shard.keyspace.expiryOf(entry) !== expiresAtMs) continue;
-      shard.expire(key, entry);
+      if (expiresAtMs === EXPIRED_FIELDS) {
+        const hash = fieldsLeft > 0 ? dueHashOf(shard.keyspace, entry, shard.machineTimeMs) : null;
+        if (hash === null) continue;
+        fieldsLeft -= removeDueFields(shard, key, entry, hash, fieldsLeft);
+      } else {
+        if (shard.keyspace.expiryOf(entry) !== expiresAtMs) continue;
+        shard.expire(key, entry);
+      }
       removed++;
     }
     return removed;

@@ -53,7 +53,7 @@ export const renameOp: LogOpSpec<RenameOp> = {
     const verb = databaseOf(from) === databaseOf(to) ? "rename" : "move";
     const isOffHeap = shard.keyspace.isOffHeap(source);
     shard.remove(from, source, `${verb}_from`);
-    const stored = store(shard, to, target, value, `${verb}_to`);
+    const stored = store(shard, to, target, value, `${verb}_to`, true);
     if (isOffHeap) shard.keyspace.markOffHeap(stored);
     shard.setExpiry(to, stored, expiresAtMs, momentMs);
     return 1;

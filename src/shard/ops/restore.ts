@@ -1,4 +1,5 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
+import { isExpiringHash } from "../../store/collections/hash.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../../store/value-table.ts";
 import { finish, type Work } from "../../store/work.ts";
@@ -6,6 +7,7 @@ import { UNTOLD } from "../change.ts";
 import { events } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
+import { refusalOfFieldExpiry } from "../field-expiry.ts";
 import { growthOfValue, NO_GROWTH } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
@@ -14,7 +16,7 @@ import { NO_TTL } from "../time-to-live.ts";
 
 /**
  * Stores a collection from a backup. A large one comes in several commands. Reply: the new version, or null when nothing was done.
- * Needs `SINCE.collections`.
+ * Needs `SINCE.collections`, and for a hash whose fields expire `SINCE.fieldExpiry`.
  */
 export interface RestoreOp extends WithMoment {
   readonly type: "restore";
@@ -71,6 +73,8 @@ export const restoreOp: LogOpSpec<RestoreOp> = withMoment<RestoreOp>(RESTORE_WIT
   replicates: BY_VALUE,
   apply(shard, { key, value, from, ttlMs, overwrites, momentMs }) {
     const kind = collectionKindOf(value);
+    const refused = isExpiringHash(value) ? refusalOfFieldExpiry(shard) : null;
+    if (refused !== null) return refused;
     const entry = shard.live(key);
     if (from === 0) {
       if (entry !== undefined && !overwrites) return null;
@@ -85,6 +89,7 @@ export const restoreOp: LogOpSpec<RestoreOp> = withMoment<RestoreOp>(RESTORE_WIT
     const bytesBefore = kind.bytesOf(entry.value);
     shard.willChange(key, entry);
     finish(kind.merge(entry.value, value));
+    shard.rebase(entry.value);
     shard.changed(key, entry, bytesBefore, UNTOLD);
     return entry.version;
   },

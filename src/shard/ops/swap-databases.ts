@@ -44,7 +44,7 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
     takeOut(shard, second, first, moving);
     for (const cursor = moving.cursor(); cursor.next(); ) {
       const { key, entry } = cursor;
-      const moved = shard.insert(key, entry.value, UNTOLD);
+      const moved = shard.insert(key, entry.value, UNTOLD, true);
       if (moving.isOffHeap(entry)) shard.keyspace.markOffHeap(moved);
       shard.setExpiry(key, moved, moving.expiryOf(entry), moving.momentOf(entry));
       moving.remove(key, entry);

@@ -7,6 +7,7 @@ import { ExpiredFirst } from "../expired-first.ts";
 import { lookUpMany } from "../key-lookup.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import { ErrorReply, refusal } from "../reply.ts";
+import { dueFirst } from "./key-listing.ts";
 
 /**
  * One of Redis' commands on collections that only read, with its own arguments, name first. Reply: as it declares, or a
@@ -31,6 +32,13 @@ export const callQuery: QuerySpec<CallQuery> = {
       return refusal(`ERR '${spec.name}' changes data and cannot be asked`);
     const keys = keyPositions(spec, args).map((at) => args[at] as string);
     const found = lookUpMany(shard, keys, nowMs);
-    return found instanceof ExpiredFirst ? found : runCall(shard, spec, query, false);
+    if (found instanceof ExpiredFirst) return found;
+    // Patterns can name any key of the shard.
+    const due = (spec.findPatterns?.(args).length ?? 0) > 0 ? dueFirst(shard, nowMs) : null;
+    if (due !== null) return due;
+    // Nothing in the hash expires until `nowMs`, but its fields have less time left.
+    if (nowMs !== null && shard.keyspace.fieldExpiries.size !== 0 && spec.group === "hash")
+      return shard.readAt(nowMs, () => runCall(shard, spec, query, false));
+    return runCall(shard, spec, query, false);
   },
 };

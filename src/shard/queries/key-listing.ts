@@ -8,7 +8,8 @@ import type { Entry, ExpiryItem } from "../../store/keyspace.ts";
 import { countLiving } from "../../store/keyspace.ts";
 import { kindOf } from "../../store/value-table.ts";
 import { EXPIRED_FIRST_MAX, ExpiredFirst } from "../expired-first.ts";
-import { isExpired } from "../key-lookup.ts";
+import { dueRemovals } from "../field-expiry.ts";
+import { expiryItemOf, isExpired } from "../key-lookup.ts";
 import { MeteredCharges } from "../metering/call-charges.ts";
 import { affordableOnce } from "../metering/prices.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
@@ -29,6 +30,8 @@ const SCAN_OTHERS_MAX = 20_000;
 /** Passing one key, and how many keys a search for a random one passes between two charges. */
 const STEPS_PER_KEY = 6;
 const KEYS_PER_CHARGE = 32;
+/** Decoding a hash to see whether all its fields have expired. */
+const STEPS_PER_DUE_HASH = 200;
 /** Finding a position, which walks through one segment of the store. */
 const SEEK_STEPS = 1_000;
 
@@ -107,7 +110,7 @@ export function answerScan(
     bytes += key.length;
     if (isExpired(shard, entry, null)) continue;
     if (isExpired(shard, entry, nowMs)) {
-      expired.push({ key, expiresAtMs: keyspace.expiryOf(entry) });
+      expired.push(expiryItemOf(shard, key, entry, nowMs));
       if (expired.length >= EXPIRED_FIRST_MAX) break;
     } else if (isOfKind(entry, query.kind)) {
       const told = database === 0 ? key : keyOf(key);
@@ -131,7 +134,8 @@ function payerOf(shard: ShardState): GlobPayer<ErrorReply> {
 
 /** The price of counting keys, which visits those that have expired and are not removed yet. */
 export function countPrice({ keyspace, machineTimeMs }: ShardState): number {
-  return affordableOnce(keyspace.countDue(machineTimeMs) * STEPS_PER_KEY);
+  const hashSteps = keyspace.fieldExpiries.countDue(machineTimeMs) * STEPS_PER_DUE_HASH;
+  return affordableOnce(keyspace.countDue(machineTimeMs) * STEPS_PER_KEY + hashSteps);
 }
 
 function isOfKind(entry: Entry, kind: string | undefined): boolean {
@@ -176,8 +180,8 @@ export function answerRandomKey(
 }
 
 /** What must be committed before keys are counted or left out at `nowMs`; null if nothing has expired since machine time. */
-function dueFirst(shard: ShardState, nowMs: number | null): ExpiredFirst | null {
+export function dueFirst(shard: ShardState, nowMs: number | null): ExpiredFirst | null {
   if (nowMs === null || nowMs <= shard.machineTimeMs) return null;
-  const due = shard.keyspace.dueExpiries(nowMs, EXPIRED_FIRST_MAX);
+  const due = dueRemovals(shard.keyspace, nowMs, EXPIRED_FIRST_MAX);
   return due.length === 0 ? null : new ExpiredFirst(due);
 }

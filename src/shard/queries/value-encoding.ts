@@ -52,7 +52,8 @@ export function encodingOf(value: StoredValue, limits: EncodingLimits): string {
   if (hashKind.is(value)) {
     const texts: string[] = [];
     if (isLookedAt(value, limits.hashMembers)) value.collect(texts, "both");
-    return texts.length > 0 && areShort(texts, limits.hashBytes) ? "listpack" : "hashtable";
+    if (texts.length === 0 || !areShort(texts, limits.hashBytes)) return "hashtable";
+    return value.hasExpiries ? "listpackex" : "listpack";
   }
   if (setKind.is(value)) {
     const names = isLookedAt(value, Math.max(limits.setNumbers, limits.setMembers)) ? namesOf(value) : [];

@@ -3,7 +3,7 @@ import { finish, type Work } from "../../store/work.ts";
 import { crc64InPieces } from "./crc64.ts";
 
 /** What Redis 7.0 writes. It reads what is older, but nothing newer. */
-const VERSION = "\x0a\0";
+const VERSION = 10;
 const VERSION_BYTES = 2;
 const CHECKSUM_BYTES = 8;
 
@@ -11,8 +11,8 @@ export function sealed(text: string): string {
   return finish(sealing(text));
 }
 
-export function* sealing(text: string): Work<string> {
-  const whole = text + VERSION;
+export function* sealing(text: string, version = VERSION): Work<string> {
+  const whole = text + String.fromCharCode(version, 0);
   return whole + (yield* crc64InPieces(whole));
 }
 

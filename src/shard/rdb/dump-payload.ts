@@ -3,6 +3,7 @@
  * encodings of Redis 7.0, and reads every encoding since Redis 2.6.
  */
 
+import { isExpiringHash } from "../../store/collections/hash.ts";
 import { SortedSet } from "../../store/collections/sorted-set.ts";
 import { Stream } from "../../store/collections/stream.ts";
 import { TextList } from "../../store/collections/text-list.ts";
@@ -14,6 +15,7 @@ import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { parseDouble } from "../execution/arguments.ts";
 import { DumpBudget, OversizedDump } from "./dump-budget.ts";
 import { sealing, unsealing } from "./dump-footer.ts";
+import { EXPIRING_HASH, EXPIRING_HASH_VERSION, expiringHashPieces } from "./expiring-hash-dump.ts";
 import { integerTexts, listpackTexts, ziplistTexts } from "./packed-lists.ts";
 import { lengthText, stringText } from "./rdb-encoding.ts";
 import { DamagedDump, RdbReader } from "./rdb-reader.ts";
@@ -62,9 +64,10 @@ export function dumpOf(value: StoredValue): string {
   return finish(dumping(value));
 }
 
-/** A piece at a time. `value` must not change meanwhile. */
-export function* dumping(value: StoredValue): Work<string> {
-  return yield* sealing(yield* bodyOf(value));
+/** A piece at a time. `value` must not change meanwhile. Without `withFieldExpiry` Redis 7.0 can read every dump. */
+export function* dumping(value: StoredValue, withFieldExpiry = true): Work<string> {
+  const body = yield* bodyOf(value, withFieldExpiry);
+  return yield* sealing(body, withFieldExpiry && isExpiringHash(value) ? EXPIRING_HASH_VERSION : undefined);
 }
 
 export type Restored =
@@ -95,9 +98,9 @@ export function* restoringFrom(dump: string, charge?: (steps: number) => void): 
   }
 }
 
-function* bodyOf(value: StoredValue): Work<string> {
-  let body = kindText(value);
-  for (const piece of valuePieces(value)) {
+function* bodyOf(value: StoredValue, withFieldExpiry: boolean): Work<string> {
+  let body = kindText(value, withFieldExpiry);
+  for (const piece of valuePieces(value, withFieldExpiry)) {
     body += piece;
     yield;
   }
@@ -105,7 +108,8 @@ function* bodyOf(value: StoredValue): Work<string> {
 }
 
 /** The byte that tells what kind of value follows. */
-export function kindText(value: StoredValue): string {
+export function kindText(value: StoredValue, withFieldExpiry: boolean): string {
+  if (withFieldExpiry && isExpiringHash(value)) return String.fromCharCode(EXPIRING_HASH);
   if (typeof value === "string") return String.fromCharCode(STRING);
   if (value instanceof Stream) return String.fromCharCode(STREAM);
   if (value instanceof SortedSet) return String.fromCharCode(SORTED_SET);
@@ -113,9 +117,11 @@ export function kindText(value: StoredValue): string {
 }
 
 /** What follows that byte, in pieces that take a millisecond at most. An empty one only marks a pause. `value` must not change meanwhile. */
-export function* valuePieces(value: StoredValue): Generator<string, void> {
+export function* valuePieces(value: StoredValue, withFieldExpiry: boolean): Generator<string, void> {
   if (typeof value === "string") {
     yield stringText(value);
+  } else if (withFieldExpiry && isExpiringHash(value)) {
+    yield* expiringHashPieces(value);
   } else if (value instanceof Stream) {
     const work = streamText(value);
     let step = work.next();

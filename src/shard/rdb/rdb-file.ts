@@ -28,7 +28,7 @@ export interface DumpSetting {
 
 /** What the file has of one shard, in pieces that take little time each and may be empty. `snapshot` tells collections whole. */
 export function* shardPieces(snapshot: ShardSnapshotSource, setting: DumpSetting): Generator<string, void> {
-  const keys = new RdbKeys();
+  const keys = new RdbKeys(false);
   for (let chunk = snapshot.next(PIECE_BYTES); chunk !== null; chunk = snapshot.next(PIECE_BYTES)) {
     for (const record of chunk.records) {
       if (record.type === "library" && setting.tellsLibraries) yield keys.take() + libraryText(record.source);
@@ -44,6 +44,12 @@ export function* shardPieces(snapshot: ShardSnapshotSource, setting: DumpSetting
 export class RdbKeys {
   #database = -1;
   #text = "";
+  readonly #withFieldExpiry: boolean;
+
+  /** `withFieldExpiry`: Redis before 7.4 and Valkey cannot load the file if any field expires. A replica is sent the removals instead. */
+  constructor(withFieldExpiry: boolean) {
+    this.#withFieldExpiry = withFieldExpiry;
+  }
 
   /**
    * Yields the text so far whenever it is long, or a large value has taken some time. A key whose time is over belongs in the file,
@@ -55,8 +61,8 @@ export class RdbKeys {
       this.#text += IN_DATABASE + lengthText(this.#database);
     }
     if (expiresAtMs !== null) this.#text += EXPIRES_AT + bytesOfNumber(expiresAtMs, 8);
-    this.#text += kindText(value) + stringText(keyOf(name));
-    for (const piece of valuePieces(value)) {
+    this.#text += kindText(value, this.#withFieldExpiry) + stringText(keyOf(name));
+    for (const piece of valuePieces(value, this.#withFieldExpiry)) {
       this.#text += piece;
       if (piece === "" || this.#text.length >= PIECE_BYTES) yield this.take();
     }

@@ -12,6 +12,7 @@ import type { RaftGroup } from "../../host/raft-group.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import type { Ready } from "../../raft/ready.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
+import { EXPIRED_FIELDS } from "../../shard/field-expiry.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { type Batch, decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
@@ -87,6 +88,7 @@ export class ExpiryNeverEarly implements Checker {
   ): void {
     const nowMs = this.#context.nowMs();
     for (const { key, expiresAtMs } of items) {
+      if (expiresAtMs === EXPIRED_FIELDS) continue;
       const found = { group: group.id, index: entry.index, key, expiresAtMs };
       const expiry = time.expiryOf(key, expiresAtMs);
       if (expiry === undefined) {

@@ -200,17 +200,30 @@ export class TextTable {
   /** Reads a table, or a part of one, that {@link TextTable.write} wrote. */
   static read(reader: ValueReader, shape: TableShape): TextTable {
     const table = new TextTable(shape, reader.varint());
-    if (!reader.bool()) return table.#with(TablePages.read(reader, shape, table.seed));
-    const page: PackedTexts = readPacked(reader);
-    table.#smallSize = countTexts(page) / shape.width;
-    if (typeof page !== "string" || !Number.isInteger(table.#smallSize))
-      return reader.fail("damaged small collection");
-    table.#members = page;
+    table.readMembers(reader);
     return table;
   }
 
+  /** Gives an empty table the members that are stored behind its seed. */
+  protected readMembers(reader: ValueReader): void {
+    if (!reader.bool()) {
+      this.#members = TablePages.read(reader, this.shape, this.seed);
+      return;
+    }
+    const page: PackedTexts = readPacked(reader);
+    this.#smallSize = countTexts(page) / this.shape.width;
+    if (typeof page !== "string" || !Number.isInteger(this.#smallSize))
+      reader.fail("damaged small collection");
+    this.#members = page as string;
+  }
+
+  /** An empty table of the same class, shape and seed. */
+  protected blank(): TextTable {
+    return new TextTable(this.shape, this.seed);
+  }
+
   #with(members: string | TablePages): TextTable {
-    const table = new TextTable(this.shape, this.seed);
+    const table = this.blank();
     table.#members = members;
     table.#smallSize = this.#smallSize;
     return table;

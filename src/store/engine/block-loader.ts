@@ -7,7 +7,9 @@ import { copyBytes } from "../../base/argument-bytes.ts";
 import { DATABASES } from "../../base/databases.ts";
 import type { ValueReader } from "../../base/field-codec.ts";
 import { readLatin1 } from "../../base/latin1.ts";
+import { isExpiringHash } from "../collections/hash.ts";
 import { mayBeComputed } from "../computed-index.ts";
+import type { FieldExpiryIndex } from "../field-expiry-index.ts";
 import { type KeyBlock, NEVER_MS } from "../keyspace.ts";
 import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../value-table.ts";
 import type { ExpiryHeap } from "./expiry-heap.ts";
@@ -44,6 +46,7 @@ export interface EngineParts {
   readonly hasher: KeyHasher;
   readonly expiries: ExpiryHeap;
   readonly values: RecordValues;
+  readonly fieldExpiries: FieldExpiryIndex;
 }
 
 /** Loads one block. Its public fields are what the keyspace must add to its totals. */
@@ -108,7 +111,10 @@ export class BlockLoader {
 
   #addCollection(reader: KeyBlockReader): void {
     const { keyAt, keyBytes, valueBytes } = reader;
-    const accountedBytes = bytesOf(reader.readValue(readCollection));
+    const value = reader.readValue(readCollection);
+    if (isExpiringHash(value))
+      this.#parts.fieldExpiries.update(readLatin1(reader.bytes, keyAt, keyBytes), value);
+    const accountedBytes = bytesOf(value);
     const packed = packedOfFields(readLatin1(reader.bytes, keyAt + keyBytes, valueBytes), accountedBytes);
     const recordBytes = recordBytesFor(keyBytes, packed.length <= INLINE_BYTES_MAX ? packed.length : 0);
     const segment = this.#addRecord(reader, recordBytes, keyBytes);

@@ -11,6 +11,7 @@ import { DATABASES, databaseOf, NAME_BYTES_MAX } from "../../base/databases.ts";
 import { writeLatin1 } from "../../base/latin1.ts";
 import { NO_MOMENT } from "../clock-marks.ts";
 import { ComputedIndex } from "../computed-index.ts";
+import { FieldExpiryIndex } from "../field-expiry-index.ts";
 import {
   type ExpiryItem,
   type KeyBlock,
@@ -36,6 +37,7 @@ import {
   expiryPositionAt,
   HEADER_BYTES,
   INLINE_BYTES_MAX,
+  isCollectionAt,
   keyBytesAt,
   NOT_EXPIRING,
   recordBytesFor,
@@ -56,6 +58,7 @@ const wanted = new DataView(wantedBytes.buffer);
 
 export class SegmentKeyspace implements Keyspace, Records {
   readonly computed = new ComputedIndex();
+  readonly fieldExpiries: FieldExpiryIndex;
   readonly values: RecordValues;
   readonly byBytes: ByteAccess;
   size = 0;
@@ -79,6 +82,7 @@ export class SegmentKeyspace implements Keyspace, Records {
   constructor(seed: HashSeed) {
     this.#seed = seed;
     this.#hasher = new KeyHasher(seed);
+    this.fieldExpiries = new FieldExpiryIndex(this.#hasher.hash(wanted, 0, 0) >>> 1);
     this.values = new RecordValues(this.#pool, this.#log);
     this.byBytes = new ByteAccess({
       hasher: this.#hasher,
@@ -100,7 +104,7 @@ export class SegmentKeyspace implements Keyspace, Records {
   }
 
   get heapBytes(): number {
-    return this.values.heapBytes;
+    return this.values.heapBytes + this.fieldExpiries.heapBytes;
   }
 
   get offHeapBytes(): number {
@@ -149,6 +153,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.#count(key, database, bytesOf(value), 1);
     const entry = new RecordEntry(this, key, segment, at);
     this.computed.added(key, entry);
+    if (typeof value !== "string") this.fieldExpiries.update(key, value);
     return entry;
   }
 
@@ -156,6 +161,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     if (this.#snapshots.length !== 0) this.#keep(key, entry);
     const segment = entry.locate();
     const { at } = entry;
+    if (typeof value !== "string" || isCollectionAt(segment.view, at)) this.fieldExpiries.update(key, value);
     this.valueBytes += bytesOf(value) - this.values.bytesOf(segment, at);
     this.values.write(segment, at, value);
     setVersion(segment.view, at, version);
@@ -172,6 +178,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.valueBytes += entry.valueBytes - bytesBefore;
     this.values.changed(entry.locate(), entry.at);
     entry.version = version;
+    this.fieldExpiries.update(key, entry.value);
     this.computed.changed(key);
   }
 
@@ -182,6 +189,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     const database = databaseOf(key);
     const position = expiryPositionAt(segment.view, at);
     if (position !== NOT_EXPIRING) this.#expiries.remove(position);
+    if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
     this.#count(key, database, this.values.bytesOf(segment, at), -1);
     this.#index.remove(this.#hashAt(segment, at), segment.addressOf(at));
     this.values.release(segment, at);
@@ -288,6 +296,7 @@ export class SegmentKeyspace implements Keyspace, Records {
       hasher: this.#hasher,
       expiries: this.#expiries,
       values: this.values,
+      fieldExpiries: this.fieldExpiries,
     };
   }
 

@@ -1,14 +1,12 @@
-import { type TableShape, TextTable } from "../collections/text-table.ts";
+import { Hash } from "../collections/hash.ts";
 import type { CollectionKind } from "../value-kind.ts";
 
-const HASH: TableShape = { width: 2, smallMembersMax: 128, smallBytesMax: 64 };
-
-/** Fields with their values. */
-export const hashKind: CollectionKind<TextTable> = {
+/** Fields with their values and expiries. */
+export const hashKind: CollectionKind<Hash> = {
   name: "hash",
   tags: [8, 9],
-  is: (value): value is TextTable => value instanceof TextTable && value.shape === HASH,
-  create: (seed) => new TextTable(HASH, seed),
+  is: (value): value is Hash => value instanceof Hash,
+  create: (seed) => new Hash(seed),
   sizeOf: (fields) => fields.size,
   bytesOf: (fields) => fields.bytes,
   sealedBytesOf: (fields) => fields.sealedBytes,
@@ -18,5 +16,5 @@ export const hashKind: CollectionKind<TextTable> = {
   merge: (fields, other) => fields.merge(other),
   digest: (hash, fields) => fields.digest(hash),
   write: (writer, fields) => fields.write(writer),
-  read: (reader) => TextTable.read(reader, HASH),
+  read: (reader) => Hash.read(reader),
 };

@@ -61,7 +61,7 @@ export function generate(template: Template, values: Values, random: Random): st
     }
   };
   const addOne = ({ name, type, parts = [] }: Argument): void => {
-    if (name === "numkeys" || name === "numfields") {
+    if (name === "numkeys" || name === "numfields" || name === "numids") {
       counted = values.repeats();
       args.push(String(counted));
     } else if (type === "oneof") add(pick(random, parts));

@@ -16,6 +16,7 @@ import type { Query } from "../../../src/shard/query.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
 import { BatchBuilder } from "../../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
+import { encodeClockMarks } from "../../../src/wire/clock-marks-codec.ts";
 import { encodeLimits, encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
 import type { ShardUnderTest } from "../../server/fake-door.ts";
 
@@ -157,6 +158,8 @@ export class ReplicaPair implements ShardUnderTest {
     if (this.#limits === null) return batch.finish(nowMs);
     writer.reset();
     encodeLimits(writer, this.#limits);
+    // The leader's wall clock wavers.
+    encodeClockMarks(writer, { atMs: nowMs, epochMs: this.#index % 3, nodes: [] });
     return batch.finish(nowMs, writer.view());
   }
 }

@@ -158,16 +158,35 @@ export class ExtremeValues extends OrdinaryValues {
 }
 
 /** Commands that fill keys of every type with about `count` members of `bytes` each. */
-export function* fillCommands(random: Random, count: number, bytes: number): Generator<string[]> {
+export function* fillCommands(
+  random: Random,
+  count: number,
+  bytes: number,
+  withFieldExpiry = true,
+): Generator<string[]> {
   const members = (of: (member: string, at: number) => readonly string[]): string[] =>
     Array.from({ length: count }, (_, at) => of(`m${at}`.padStart(bytes, "a"), at)).flat();
+  const expireSome = (key: string): string[] => {
+    const fields = members((member, at) => (at % 3 === 1 ? [] : [member]));
+    return [
+      "HPEXPIRE",
+      key,
+      pick(random, ["1", "30", "1000000"]),
+      "FIELDS",
+      String(fields.length),
+      ...fields,
+    ];
+  };
   const fills: Record<string, (key: string) => string[][]> = {
     string: (key) => [
       ["SET", key, count * bytes < 500 ? String(count) : "1".repeat(Math.min(count * bytes, 2 ** 22))],
     ],
     bitmap: (key) => [["SETBIT", key, String(Math.min(count * bytes * 8, 2 ** 25)), "1"]],
     hyperloglog: (key) => [["PFADD", key, ...members((member) => [member])]],
-    hash: (key) => [["HSET", key, ...members((member, at) => [member, String(at)])]],
+    hash: (key) => [
+      ["HSET", key, ...members((member, at) => [member, String(at)])],
+      ...(withFieldExpiry && random.nextBelow(2) === 0 ? [expireSome(key)] : []),
+    ],
     list: (key) => [["RPUSH", key, ...members((member, at) => [bytes > 8 ? member : String(at % 3)])]],
     set: (key) => [["SADD", key, ...members((member) => [member])]],
     "sorted-set": (key) => [["ZADD", key, ...members((member, at) => [String(at % 7), member])]],

@@ -71,7 +71,7 @@ export const target: Target = {
     try {
       await ask(["FLUSHALL"]);
       const values = new OrdinaryValues(random);
-      for (const command of fillCommands(random, pick(random, [3, 10, 200]), 2)) await ask(command);
+      for (const command of fillCommands(random, pick(random, [3, 10, 200]), 2, false)) await ask(command);
       for (let done = 0; done < REQUESTS; done++) {
         const valid = generate(pick(random, ofData), values, random);
         const args = random.nextBelow(10) === 0 ? mutate(valid, values, random) : valid;

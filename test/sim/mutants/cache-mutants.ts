@@ -81,7 +81,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/shard/key-lookup.ts",
-        find: "  return new ExpiredFirst([{ key, expiresAtMs: shard.keyspace.expiryOf(entry) }]);",
+        find: "  return new ExpiredFirst([expiryItemOf(shard, key, entry, nowMs)]);",
         replace: "  shard.expire(key, entry);\n  return undefined;",
       },
     ],

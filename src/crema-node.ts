@@ -4,7 +4,7 @@
  */
 
 import type { CacheValue } from "./api/cache-values.ts";
-import { ClusterConfiguration, ClusterUsers } from "./api/cluster-administration.ts";
+import { ClusterConfiguration, ClusterUsers, PlacementRules } from "./api/cluster-administration.ts";
 import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { Address } from "./base/address.ts";
 import { CremaError } from "./base/errors.ts";
@@ -20,6 +20,7 @@ import { CremaCache } from "./crema-cache.ts";
 import type { EventualStorage } from "./eventual/storage.ts";
 import { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
 import { Keyspaces } from "./node/keyspaces/keyspaces.ts";
+import { placementApi } from "./node/placement/rule-changes.ts";
 import { Service } from "./node/services/service.ts";
 import type { ServiceHandlers, UnknownHandlers } from "./node/services/service-types.ts";
 import { shardsOf } from "./placement/shard-map.ts";
@@ -159,6 +160,11 @@ export class CremaNode extends CremaCache {
   /** Manages the configuration values that belong to the cluster. */
   get config(): ClusterConfiguration {
     return new ClusterConfiguration(this.#running.settings);
+  }
+
+  /** Manages the rules that keep keys with a common prefix on one shard. */
+  get placement(): PlacementRules {
+    return new PlacementRules(placementApi(() => this.#running.node));
   }
 
   /** Returns the members that this node knows. */

@@ -4,7 +4,7 @@
 
 export type { CacheStats, Codec } from "./api/cache-api.ts";
 export type { CacheValue, Versioned } from "./api/cache-values.ts";
-export type { ClusterConfiguration, ClusterUsers } from "./api/cluster-administration.ts";
+export type { ClusterConfiguration, ClusterUsers, PlacementRules } from "./api/cluster-administration.ts";
 export type { CollectionOptions, TakeOptions } from "./api/collections/collection.ts";
 export type { Hash } from "./api/collections/hash.ts";
 export type { List } from "./api/collections/list.ts";
@@ -72,6 +72,7 @@ export type {
   ShardNotice,
 } from "./contracts/change-feed.ts";
 export type { NodeEvent } from "./contracts/node-events.ts";
+export type { PlacementSuggestion } from "./contracts/placement-api.ts";
 export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
 export type { Promoted, PromoteOptions, ReplicaState, ReplicaStatus } from "./contracts/replica-api.ts";
 export type { ClusterUser, ConfigValue, SettingsChange, UserDeletion } from "./contracts/settings-api.ts";

@@ -27,6 +27,7 @@ import {
 } from "./keyspaces.ts";
 import { joinCommand, leaveCommand } from "./membership.ts";
 import { passwordCommand } from "./password.ts";
+import { placementAddCommand, placementListCommand, placementRemoveCommand } from "./placement.ts";
 import { promoteCommand } from "./promote.ts";
 import { rebalancePauseCommand, rebalanceResumeCommand, rebalanceStatusCommand } from "./rebalance.ts";
 import { recoverCommand } from "./recover.ts";
@@ -63,6 +64,9 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   configGetCommand,
   configSetCommand,
   configUnsetCommand,
+  placementAddCommand,
+  placementRemoveCommand,
+  placementListCommand,
   keyspaceCreateCommand,
   keyspaceListCommand,
   keyspaceDropCommand,
@@ -79,6 +83,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, string>> = Object.freeze({
   rebalance: "show, pause or resume rebalancing",
   user: "set, delete or list the cluster's users",
   config: "show or change the cluster's settings",
+  placement: "add, remove or list rules that keep related keys on one shard",
   keyspace: "create, list, drop or repair eventual keyspaces",
   sim: "simulate whole clusters under faults, in virtual time",
 });

@@ -19,6 +19,7 @@ export function statusLines(status: ClusterStatus, colours: Colours): readonly s
     ...headlines(status, colours),
     ...warnings(troublesIn(status), colours),
     ...differenceLines(status),
+    ...suggestionLines(status),
     "",
     ...memberTable(status, colours),
     // Who belongs to no cluster knows of no shards.
@@ -70,6 +71,13 @@ function differenceLines(status: ClusterStatus): readonly string[] {
       return `${value === "" ? '""' : value} on ${where}`;
     });
     return `note: ${name} differs: ${parts.join("; ")}`;
+  });
+}
+
+function suggestionLines({ suggestedRules = [] }: ClusterStatus): readonly string[] {
+  return suggestedRules.map(({ pattern, operations }) => {
+    const quoted = `'${pattern.replaceAll("'", "'\\''")}'`;
+    return `note: ${operations} recent operations crossed shards; to keep their keys together: crema placement add ${quoted}`;
   });
 }
 

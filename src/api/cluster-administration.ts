@@ -1,4 +1,5 @@
 /** The cluster's users and configuration, as a program that embeds a node manages them. */
+import type { PlacementApi } from "../contracts/placement-api.ts";
 import type {
   ClusterUser,
   ConfigValue,
@@ -65,6 +66,34 @@ export class ClusterConfiguration {
       ([name, value]) => [name, value === null ? null : String(value)] as const,
     );
     return this.#settings.setConfig(new Map(texts), BY_PROGRAM);
+  }
+}
+
+/**
+ * The cluster's placement rules. A rule such as `bull:*:` keeps all keys with the same matching prefix on one shard. Changes reject with
+ * `RangeError` for an invalid pattern, and with CREMA_PLACEMENT_REFUSED while a key exists that would have to change shards.
+ */
+export class PlacementRules {
+  readonly #placement: PlacementApi;
+
+  /** @internal */
+  constructor(placement: PlacementApi) {
+    this.#placement = placement;
+  }
+
+  /** Returns the patterns as this node has them, sorted. */
+  list(): readonly string[] {
+    return this.#placement.list();
+  }
+
+  /** Adds a rule. Does nothing if the cluster has it. */
+  async add(pattern: string): Promise<SettingsChange> {
+    return this.#placement.change("add", binary("pattern", pattern), BY_PROGRAM);
+  }
+
+  /** Removes a rule. Rejects with `RangeError` if the cluster does not have it. */
+  async remove(pattern: string): Promise<SettingsChange> {
+    return this.#placement.change("remove", binary("pattern", pattern), BY_PROGRAM);
   }
 }
 

@@ -164,6 +164,7 @@ export class ClusterClient {
         // Only members hear by gossip who is missing.
         quorumLoss: () => null,
         undecided: () => this.#follower.doubt(),
+        misplaced: () => this.#follower.doubt(),
         beforeSending: (work) => clock.defer(work),
       },
       clock,

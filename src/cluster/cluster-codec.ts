@@ -6,6 +6,7 @@
  * The first byte is a cluster version. Of a map: the one in force. Of a command: the lowest that knows it in this layout, so that a
  * cluster never has anything in its log that one of its members cannot read. Version 1 is what release 0.1.0 reads.
  */
+
 import type { Address } from "../base/address.ts";
 import { unreachable } from "../base/assert.ts";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, firstRelease, SINCE } from "../base/cluster-version.ts";
@@ -22,6 +23,7 @@ import { ByteWriter } from "../wire/byte-writer.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type { ClusterMap, MapMember, MapMemberState, MemberIdentity, ShardPlacement } from "./cluster-map.ts";
 import type { MapCommand, WantedReplicas } from "./map-command.ts";
+import { sharedFields } from "./settings/rule-state.ts";
 import { readChanges, readSettings, writeChanges, writeSettings } from "./settings/shared-settings.ts";
 
 const HOST_BYTES_MAX = 255;
@@ -94,7 +96,7 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
     shards.push({ founding, wanted: sameList(founding, wanted) });
   }
   const flags = reader.remaining > 0 ? within(reader, reader.u8(), CRC16, CRC16 | SHARED) : 0;
-  const shared = (flags & SHARED) === 0 ? {} : { shared: readSettings(reader) };
+  const shared = (flags & SHARED) === 0 ? {} : sharedFields(readSettings(reader));
   reader.expectEnd();
   const settings = { rebalancePaused };
   return {

@@ -69,8 +69,10 @@ export interface ClusterMap {
   /** By shard id. */
   readonly shards: readonly ShardPlacement[];
   readonly settings: ClusterSettings;
-  /** Absent until the first is set, and in the map of a client. Needs `SINCE.sharedSettings`. */
+  /** Absent until the first is set. The map of a client has only the placement rules. Needs `SINCE.sharedSettings`. */
   readonly shared?: SharedSettings;
+  /** The placement rules in force, derived from {@link shared}. Absent until the first is added. */
+  readonly keyRules?: string;
 }
 
 /** Members by id, made when somebody is first looked up: of a thousand, each is asked for on every change of the map. */

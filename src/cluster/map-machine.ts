@@ -2,6 +2,7 @@
  * The state machine of the system group: applies map commands in log order, on every voter alike.
  * It checks what must hold of any map and knows nothing of why a command was proposed.
  */
+
 import { sameAddress } from "../base/address.ts";
 import { unreachable } from "../base/assert.ts";
 import { firstRelease } from "../base/cluster-version.ts";
@@ -36,6 +37,7 @@ import type {
   SetSettings,
   UpdateMember,
 } from "./map-command.ts";
+import { sharedFields } from "./settings/rule-state.ts";
 import { entriesOf, NO_SHARED_SETTINGS, sizeRefusal, withChanges } from "./settings/shared-settings.ts";
 
 export type { MapResult } from "./map-command.ts";
@@ -246,7 +248,9 @@ function changeShared(map: ClusterMap, { basedOn, changes }: ChangeShared): Outc
   if (before.version !== basedOn)
     return refused("map-changed", `the settings have version ${before.version} now, not ${basedOn}`);
   const tooLarge = sizeRefusal(entriesOf(shared));
-  return tooLarge === null ? { ...map, version: map.version + 1, shared } : refused("too-large", tooLarge);
+  return tooLarge === null
+    ? { ...map, version: map.version + 1, ...sharedFields(shared) }
+    : refused("too-large", tooLarge);
 }
 
 function raiseClusterVersion(map: ClusterMap, { clusterVersion, mapVersion }: RaiseClusterVersion): Outcome {

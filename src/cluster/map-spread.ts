@@ -9,6 +9,7 @@
  * something new to every other, and in a fleet that grows gossip carried nothing else (decisions/0016).
  */
 
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
@@ -20,6 +21,7 @@ import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, sameNodes } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
 import { isRestoring, RESTORING } from "./settings/restore-state.ts";
+import { settingsForClients } from "./settings/rule-state.ts";
 
 /** The key under which gossip carries the version of the map. */
 export const MAP_RUMOUR = "map";
@@ -73,8 +75,13 @@ export class MapSpread {
       // Without a map a client sends no requests.
       if (isRestoring(map)) throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
       // A client must not see password hashes, and refuses a map with a cluster version that it does not know.
-      const { shared: _, ...forClients } = map;
-      return encodeMap({ ...forClients, clusterVersion: Math.min(speaks, map.clusterVersion) });
+      const { shared, ...forClients } = map;
+      const hasRules = shared !== undefined && shared.placement.size > 0 && speaks >= SINCE.placementRules;
+      return encodeMap({
+        ...forClients,
+        ...(hasRules ? { shared: settingsForClients(shared) } : {}),
+        clusterVersion: Math.min(speaks, map.clusterVersion),
+      });
     });
   }
 

@@ -12,6 +12,7 @@ import type { BackupApi, BackupSink } from "./backup-api.ts";
 import type { ChangeFeed, ChangeOptions, ReadRights } from "./change-feed.ts";
 import type { Feed, FeedOptions } from "./feed.ts";
 import type { NodeEvent } from "./node-events.ts";
+import type { PlacementApi } from "./placement-api.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
 import type { RecentEvents } from "./recorded-event.ts";
 import type { ReplicaAdmin } from "./replica-api.ts";
@@ -40,6 +41,7 @@ export interface AdminApi {
   /** null until the node belongs to a cluster. */
   readonly clusterId: ClusterId | null;
   readonly settings: SettingsApi;
+  readonly placement: PlacementApi;
   /** Set if this process is a read replica, and no member. */
   readonly replica: ReplicaAdmin | undefined;
   /** @see CremaCache.position */

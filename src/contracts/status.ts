@@ -1,5 +1,6 @@
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RebalanceProgress } from "../cluster/rebalancing/rebalance-progress.ts";
+import type { PlacementSuggestion } from "./placement-api.ts";
 import type { QuarantinedReplica } from "./quarantine.ts";
 import type { ReplicaStatus } from "./replica-api.ts";
 
@@ -102,6 +103,8 @@ export interface ClusterStatus {
   readonly problems?: readonly string[];
   /** Absent if all responding members agree. Members of releases before 0.3.0 are not compared. */
   readonly differences?: readonly SettingDifference[];
+  /** Placement rules that would avoid frequent cross-shard work. Absent if there are none. */
+  readonly suggestedRules?: readonly PlacementSuggestion[];
   /** Only from a read replica, which reports no members and no shards. */
   readonly replica?: ReplicaStatus;
 }

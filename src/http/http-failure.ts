@@ -73,6 +73,8 @@ export const INTERNAL_FAILURE: FailureAnswer = Object.freeze({
 const STATUSES: Readonly<Partial<Record<CremaErrorCode, number>>> = {
   CREMA_ABORTED: 503,
   CREMA_BUSY: 503,
+  CREMA_MISPLACED: 503,
+  CREMA_PLACEMENT_REFUSED: 409,
   CREMA_CAPACITY: 507,
   CREMA_CLOSED: 503,
   CREMA_CLUSTER_MISMATCH: 409,

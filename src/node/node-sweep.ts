@@ -13,6 +13,7 @@ import type { Background } from "../scheduler/background.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { isLiving } from "../swim/member.ts";
 import type { NodeHooks } from "./assembly/base-layer.ts";
+import { RuleSweep } from "./placement/rule-sweep.ts";
 import type { ServingMember } from "./status/member-health.ts";
 import type { OutageWatch } from "./status/outage-watch.ts";
 import { notReadyReason, ReadinessWatch } from "./status/readiness.ts";
@@ -41,6 +42,7 @@ export class NodeSweep {
   readonly #waits: BlockedClientSweep;
   readonly #locks: LockSweep;
   readonly #tags: TagSweep;
+  readonly #rules: RuleSweep;
   #timer: Timer | null = null;
 
   constructor(node: SweepingNode) {
@@ -53,6 +55,7 @@ export class NodeSweep {
     this.#waits = new BlockedClientSweep(node.groups, node.shards);
     this.#locks = new LockSweep(node.groups, node.shards);
     this.#tags = new TagSweep(node.groups, node.router, node.clock);
+    this.#rules = new RuleSweep(node);
     this.#readiness = new ReadinessWatch(node);
   }
 
@@ -88,6 +91,7 @@ export class NodeSweep {
     this.#waits.look();
     this.#locks.look();
     this.#tags.look();
+    this.#rules.look();
     moves.look();
     this.checkReadiness();
     this.#node.outages.look();

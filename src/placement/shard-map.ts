@@ -5,9 +5,11 @@
  * For a given layout the results must never change: they decide where stored data is found.
  */
 import { assert } from "../base/assert.ts";
-import { keyOf } from "../base/databases.ts";
+import { GUARD_PREFIX, guardedKeyOf } from "../base/computed-keys.ts";
+import { keyOf, keyStart } from "../base/databases.ts";
 import { type GroupId, groupOfShard, SHARDS_MAX, type ShardId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
 import { type KeyHashName, SLOTS, slotOf } from "../base/slots.ts";
+import { KeyRules } from "./key-rules.ts";
 
 /** The stored form of a shard map: fields of the cluster map, and of a script's log entry. */
 export interface ShardLayout {
@@ -15,6 +17,8 @@ export interface ShardLayout {
   readonly shardCount: number;
   /** Absent: xxhash64. */
   readonly keyHash?: "crc16" | undefined;
+  /** The placement rules. Absent or empty: none. @see key-rules.ts */
+  readonly keyRules?: string | undefined;
 }
 
 /** The xxhash64 of a key, or of its hash tag, modulo `divisor`. With `start` and `end`, the key is that part of `text`. @see KeyHash.modulo */
@@ -60,25 +64,45 @@ export class ShardMap extends ShardSet {
   /** Where a walk over all shards begins. @see next */
   readonly first: ShardId = shardId(0);
   readonly #hashModulo: HashModulo;
+  readonly #rules: KeyRules | null;
 
-  constructor({ shardCount, keyHash }: ShardLayout, hashModulo: HashModulo) {
+  constructor({ shardCount, keyHash, keyRules }: ShardLayout, hashModulo: HashModulo) {
     const isValid = Number.isInteger(shardCount) && shardCount >= 1 && shardCount <= SHARDS_MAX;
     assert(isValid, "there are 1..4096 shards", { shards: shardCount });
     super(shardCount);
-    this.layout = { shardCount, keyHash };
+    this.layout = { shardCount, keyHash, keyRules };
+    this.#rules = keyRules ? new KeyRules(keyRules) : null;
     this.hashName = keyHash ?? "xxhash64";
     this.#hashModulo = hashModulo;
   }
 
-  /** The shard of `key`, a binary string. Honours `{hash tags}`. A key has the same shard in every database. */
+  /** The shard of `key`, a binary string. Honours `{hash tags}` and placement rules. A key has the same shard in every database. */
   shardOf(key: string): ShardId {
+    if (this.#rules !== null) return this.#shardByRules(this.#rules, key, keyStart(key), key.length);
     if (this.hashName === "crc16") return this.shardOfSlot(slotOf(keyOf(key)));
     return this.ids[this.#hashModulo(key, this.count)] as ShardId;
   }
 
   /** {@link shardOf} for the key of database 0 from `start` to `end` of `text`. */
   shardOfKeyIn(text: string, start: number, end: number): ShardId {
-    if (this.hashName === "crc16") return this.shardOf(text.slice(start, end));
+    return this.#rules === null
+      ? this.#shardByHash(text, start, end)
+      : this.#shardByRules(this.#rules, text, start, end);
+  }
+
+  #shardByRules(rules: KeyRules, text: string, start: number, end: number): ShardId {
+    const prefixEnd = rules.prefixEnd(text, start, end);
+    if (prefixEnd >= 0) return this.#shardByHash(text, start, prefixEnd);
+    // A load guard lives on the shard of its key.
+    const guarded = text.startsWith(GUARD_PREFIX, start) ? guardedKeyOf(text.slice(start, end)) : null;
+    const guardedEnd = guarded === null ? -1 : rules.prefixEnd(guarded, 0, guarded.length);
+    return guarded !== null && guardedEnd >= 0
+      ? this.#shardByHash(guarded, 0, guardedEnd)
+      : this.#shardByHash(text, start, end);
+  }
+
+  #shardByHash(text: string, start: number, end: number): ShardId {
+    if (this.hashName === "crc16") return this.shardOfSlot(slotOf(text.slice(start, end)));
     return this.ids[this.#hashModulo(text, this.count, start, end)] as ShardId;
   }
 
@@ -129,7 +153,12 @@ export class ShardMapCache {
 
   of(layout: ShardLayout): ShardMap {
     const latest = this.#latest;
-    if (latest?.count === layout.shardCount && latest.layout.keyHash === layout.keyHash) return latest;
+    if (
+      latest?.count === layout.shardCount &&
+      latest.layout.keyHash === layout.keyHash &&
+      latest.layout.keyRules === layout.keyRules
+    )
+      return latest;
     this.#latest = new ShardMap(layout, this.#hashModulo);
     return this.#latest;
   }

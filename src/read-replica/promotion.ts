@@ -41,14 +41,22 @@ export function* foundingSnapshot(copy: ReplicaCopy, shard: ShardId, wallMs: num
   const source = copy.shard(shard).beginSnapshot("plain");
   const writer = new ByteWriter();
   let keys = 0;
-  const convert = (record: SnapshotRecord): SnapshotRecord => {
-    if (record.type === "header") return { ...record, revision: revisionFloor(copy), machineTimeMs: wallMs };
+  const { placement } = copy;
+  // Every shard begins with the newest rules. The new cluster's map adopts them from there.
+  const rules: readonly SnapshotRecord[] =
+    placement === null
+      ? []
+      : [{ type: "placement", placement: { ...placement, shard, next: null, epoch: placement.epoch + 1 } }];
+  const convert = (record: SnapshotRecord): SnapshotRecord | readonly SnapshotRecord[] => {
+    if (record.type === "header")
+      return [{ ...record, revision: revisionFloor(copy), machineTimeMs: wallMs }, ...rules];
+    if (record.type === "placement") return [];
     // The copy's own revisions only order its keys.
     return record.type === "entry" ? { ...record, createdRevision: ++keys } : record;
   };
   try {
     for (let chunk = source.next(SLICE_BYTES); chunk !== null; chunk = source.next(SLICE_BYTES)) {
-      encodeSnapshotChunk(writer, { ...chunk, records: chunk.records.map(convert) });
+      encodeSnapshotChunk(writer, { ...chunk, records: chunk.records.flatMap(convert) });
       yield writer.take();
     }
   } finally {

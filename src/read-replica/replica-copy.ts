@@ -4,6 +4,7 @@
  * While a shard is sent again, the stream's positions are not consistent. Reads then stay at the last consistent one: the new shard is
  * built beside the old, and the changes of the other shards wait. All of it takes effect in the turn in which consistency returns.
  */
+
 import type { ClusterId, ShardId } from "../base/ids.ts";
 import { Mirror } from "../changes/stream/mirror.ts";
 import type { Position } from "../changes/stream/position.ts";
@@ -11,6 +12,7 @@ import type { StreamBatch, StreamEvent } from "../changes/stream/stream-batch.ts
 import { type ShardLayout, shardsOf } from "../placement/shard-map.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
 import type { ChangeRecord } from "../shard/changes/change-record.ts";
+import type { ShardPlacement } from "../shard/placement/shard-placement.ts";
 import { plainBytesOf } from "../store/value-table.ts";
 
 /** Memory of a waiting record besides its text. */
@@ -48,6 +50,8 @@ export class ReplicaCopy {
   readonly #createShard: () => CacheMachine;
   #mirror: Mirror;
   #staged: Staged | null = null;
+  /** The newest placement rules, and the position at which they were looked up. */
+  #placement: { readonly at: Position | null; readonly newest: ShardPlacement | null } | null = null;
 
   constructor(createShard: () => CacheMachine) {
     this.#createShard = createShard;
@@ -61,6 +65,17 @@ export class ReplicaCopy {
 
   get shards(): readonly CacheMachine[] {
     return shardsOf(this.source).ids.map((shard) => this.#mirror.shard(shard));
+  }
+
+  /** The placement rules by which the served keys are found. They come with the data, since the source's map may be older or newer. */
+  get placement(): ShardPlacement | null {
+    if (this.served === null || this.#placement?.at !== this.served) {
+      let newest: ShardPlacement | null = null;
+      for (const { fence } of this.shards)
+        if (fence !== null && fence.placement.epoch > (newest?.epoch ?? 0)) newest = fence.placement;
+      this.#placement = { at: this.served, newest };
+    }
+    return this.#placement.newest;
   }
 
   get isStaging(): boolean {

@@ -68,8 +68,9 @@ export class ReplicaRequests implements EmbeddedApi {
   }
 
   get shardMap(): ShardMap {
-    const { source } = this.#deps.copy;
-    if (source !== null) return this.#shardMaps.of(source);
+    const { source, placement } = this.#deps.copy;
+    if (source !== null)
+      return this.#shardMaps.of(placement === null ? source : { ...placement, keyRules: placement.rules });
     throw new CremaError("CREMA_NOT_READY", "the replica has not reached its source yet", {
       retryable: true,
     });

@@ -1,4 +1,5 @@
 /** Serves a batch of requests at the shard's leader: as a unit in the usual case, and otherwise one by one with the same outcomes. */
+
 import type { ShardId } from "../base/ids.ts";
 import type { AttemptSink, BatchSink, EncodedCommands } from "../contracts/attempt.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
@@ -8,6 +9,7 @@ import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import { ByteViews } from "../wire/byte-views.ts";
 import { mayTakeLong } from "../wire/log-op-codec.ts";
+import { isMisplacedQuery } from "./misplaced-query.ts";
 import type { ShardMachine } from "./shard-machine.ts";
 
 /** What a batch needs of the `ShardService`. */
@@ -80,7 +82,8 @@ export class BatchRead implements ReadSink {
     const { cache } = machine;
     for (const query of this.#queries) {
       this.#service.answers(query);
-      const reply = cache.hasToWait(query) ? undefined : cache.query(query, nowMs);
+      const reply =
+        cache.hasToWait(query) || isMisplacedQuery(cache, query) ? undefined : cache.query(query, nowMs);
       if (reply === undefined || reply instanceof ExpiredFirst) this.#readSingly(query, this.#sink.split());
       else this.#sink.answered(reply, cache.appliedIndex);
     }

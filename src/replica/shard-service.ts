@@ -31,6 +31,7 @@ import { BatchRead, hasLongCommand, isGet, proposeSingly } from "./batched-reque
 import type { GrowthGate } from "./capacity/growth-gate.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
 import type { MissedOwner } from "./long-polls.ts";
+import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
 import { ShardMachine } from "./shard-machine.ts";
 
 /** What requests need of the replicas on their way. A client has none. */
@@ -208,6 +209,7 @@ export class ShardService {
     const group = this.group(shard);
     const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
     if (group === undefined || cache === undefined) return false;
+    if (cache.fence?.admits(args.stringAt(1)) === false) return false;
     const nowMs =
       cache.nextExpiryMs() === null
         ? 0
@@ -225,6 +227,7 @@ export class ShardService {
       sink.dropped(refusalBy(group));
       return;
     }
+    if (refusedAsMisplaced(cache, query, sink)) return;
     const nowMs = group.machineClock.nowMs();
     const long = cache.longAnswerAt(query, nowMs, this.#doubtedUntilMs(group, cache));
     if (long !== null) {
@@ -240,7 +243,7 @@ export class ShardService {
   /** Answers by the committed entries alone, as a linearizable read must: a key that only a clock hides could return under the next leader. */
   answerCommitted(shard: ShardId, query: Query, sink: AttemptSink): void {
     const machine = this.machine(shard);
-    if (machine !== undefined && this.answerLong(machine, query, null, sink)) return;
+    if (machine !== undefined && this.answerSpecially(machine, query, null, sink)) return;
     const reply = machine?.cache.query(query, null);
     if (reply === undefined || reply instanceof ExpiredFirst) sink.dropped(refusalBy(this.group(shard)));
     else sink.answered(reply, this.appliedIndex(shard));
@@ -248,6 +251,7 @@ export class ShardService {
 
   /** A local read. Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
   #readNow(shard: ShardId, group: RaftGroup<Reply>, cache: CacheMachine, query: Query): Reply | undefined {
+    if (isMisplacedQuery(cache, query)) return undefined;
     const reply =
       cache.nextExpiryMs() === null
         ? cache.query(query, null)
@@ -263,8 +267,9 @@ export class ShardService {
     return suspectedMs === null || group.isReadyLeader ? null : suspectedMs;
   }
 
-  /** Begins to answer `query` if that takes long; else returns false, and the sink hears nothing. */
-  answerLong(machine: ShardMachine, query: Query, nowMs: number | null, sink: AttemptSink): boolean {
+  /** Refuses a misplaced `query`, or begins to answer one that takes long; else returns false, and the sink hears nothing. */
+  answerSpecially(machine: ShardMachine, query: Query, nowMs: number | null, sink: AttemptSink): boolean {
+    if (refusedAsMisplaced(machine.cache, query, sink)) return true;
     const answer = machine.cache.longAnswer(query, nowMs);
     if (answer !== null) this.#longAnswers.add(answer, sink);
     return answer !== null;
@@ -449,7 +454,7 @@ class LeaderRead implements ReadSink, OutcomeSink<Reply> {
       return;
     }
     const nowMs = group.machineClock.nowMs();
-    if (this.#service.answerLong(machine, this.#query, nowMs, this.#sink)) return;
+    if (this.#service.answerSpecially(machine, this.#query, nowMs, this.#sink)) return;
     const reply = machine.cache.query(this.#query, nowMs);
     if (reply instanceof ExpiredFirst) this.#service.removeExpired(group, reply.items, this);
     else this.#sink.answered(reply, machine.cache.appliedIndex);

@@ -235,3 +235,8 @@ export function overloadError(limit: number): CremaError {
     retryAfterMs: 100,
   });
 }
+
+export function misplacedError(shard: ShardId): CremaError {
+  const message = `shard ${shard} does not own a key of this request, because the placement rules are changing: nothing was changed, retry`;
+  return new CremaError("CREMA_MISPLACED", message, { retryable: true });
+}

@@ -17,7 +17,7 @@ import type { ShardCommands } from "../shard/execution/command-table.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
-import type { Reply } from "../shard/reply.ts";
+import { isMisplaced, type Reply } from "../shard/reply.ts";
 import type {
   Consistency,
   KeysQuestion,
@@ -27,15 +27,18 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "../shard/shard-api.ts";
+import { keysOfSteps } from "../shard/transactions/step.ts";
 import { Batcher } from "./batches/batcher.ts";
 import type { LaneBatches } from "./batches/lane-batches.ts";
 import { ShardWaits } from "./blocking/shard-waits.ts";
+import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import {
   barredError,
   type CommandNumber,
   closedError,
+  misplacedError,
   needsUpgrade,
   notReady,
   overloadError,
@@ -80,6 +83,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   readonly writes: ShardWrites;
   /** The locks that this process holds or waits for. */
   readonly locks: ProcessLocks;
+  readonly prefixes: CrossShardPrefixes;
   readonly #done: CompletedTransactions;
   readonly #promised: PromisedParts;
   /** Requests in all lanes. */
@@ -114,11 +118,13 @@ export class Router implements EmbeddedApi, ByteRequests {
       send: (shard, command, deadlineMs, sink, number) =>
         this.#send(shard, command, deadlineMs, sink, number ?? null),
       reserve: (shard) => this.#lane(shard).reserve(),
+      shardOf: (key) => this.shardOf(key),
       giveBack: (shard, number) => this.#lane(shard).giveBack(number),
       done: (transaction) => this.#done.add(transaction),
       carryOut: (transaction, parts) => this.#promised.carryOut(transaction, parts),
     };
     this.locks = new ProcessLocks(node, this.writes, clock);
+    this.prefixes = new CrossShardPrefixes(clock);
     this.#done = new CompletedTransactions(this.writes, clock);
     this.#promised = new PromisedParts(this.writes, clock, node.commands);
     this.#batcher = new Batcher(
@@ -288,6 +294,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       return;
     }
     this.counters.writes++;
+    this.prefixes.note(keysOfSteps(steps, this.commands) ?? []);
     new TwoPhaseCoordinator(this.writes, steps, parts, deadlineMs, sink).begin();
   }
 
@@ -454,8 +461,9 @@ export class Router implements EmbeddedApi, ByteRequests {
     return waits;
   }
 
-  #finish(request: PendingRequest, reply: Reply, error: CremaError | null): void {
+  #finish(request: PendingRequest, reply: Reply, failure: CremaError | null): void {
     if (request.finished) return;
+    const error = isMisplaced(reply) ? misplacedError(request.shard) : failure;
     this.#outstanding--;
     request.span?.ended(error);
     if (error === null) {
@@ -463,6 +471,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     } else {
       this.counters.failures++;
       if (UNDECIDED.has(error.code)) this.#node.undecided(request.shard);
+      if (error.code === "CREMA_MISPLACED") this.#node.misplaced?.();
       request.abandon(error);
     }
   }

@@ -66,7 +66,9 @@ export function backupApi(current: () => ClusterNode, settings: ClusterSettings)
     async restoreSettings(packed, options, by) {
       const item = decodeItem(packed);
       if (item.type !== "settings") throw new WireError("expected users and settings", 0);
-      return await settings.restore(item.entries, options, by);
+      // Only a new cluster can take over placement rules without checking its keys.
+      const entries = item.entries.filter(({ kind }) => kind !== "placement");
+      return await settings.restore(entries, options, by);
     },
   };
 }

@@ -1,4 +1,5 @@
 /** The interfaces of a node, as a read replica offers them to the Redis and HTTP servers. What only a member can do is refused. */
+
 import { CacheApi } from "../api/cache-api.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { NodeOptions } from "../config/options.ts";
@@ -6,6 +7,7 @@ import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
 import type { ReplicaAdmin } from "../contracts/replica-api.ts";
 import type { ClusterStatus, NodeMetrics } from "../contracts/status.ts";
 import type { CacheSource } from "../crema-cache.ts";
+import { patternsOf } from "../placement/key-rules.ts";
 import type { Clock } from "../ports/clock.ts";
 import { membersOnly, type ReadReplica } from "../read-replica/read-replica.ts";
 import type { ServersDeps } from "./servers.ts";
@@ -45,6 +47,9 @@ export function replicaInterfaces(
       return replica.copy.source?.clusterId ?? null;
     },
     replica: orders,
+    placement: refusing<AdminApi["placement"]>({
+      list: () => patternsOf(replica.copy.placement?.rules ?? ""),
+    }),
     backups: refusing({}),
     settings: refusing<AdminApi["settings"]>({ sharesCommands: false }),
     notReadyReason: () => replica.refusal?.message ?? null,

@@ -30,6 +30,7 @@ import { NodeSupervisor } from "../node/lifecycle/node-supervisor.ts";
 import { drainOther, ShutdownRequests } from "../node/lifecycle/shutdown-requests.ts";
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
 import { bringInOrGiveUp } from "../node/membership/cluster-switch.ts";
+import { placementApi } from "../node/placement/rule-changes.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
 import { shardsOf } from "../placement/shard-map.ts";
 import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
@@ -347,6 +348,7 @@ export class RunningNode {
       },
       settings: this.settings,
       replica: undefined,
+      placement: placementApi(current),
       position: (timeoutMs) => this.node.changes.position({ timeoutMs }),
       backups: backupApi(() => this.#restored(), this.settings),
       notReadyReason: () => this.node.notReadyReason(),

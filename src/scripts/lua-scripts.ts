@@ -51,6 +51,7 @@ interface Tools {
 
 /** One serves all shards of a node. */
 export class LuaScripts implements ScriptRunner<ShardState> {
+  readonly hashModulo: HashModulo;
   readonly #shardMaps: ShardMapCache;
   /** Made for the first script: most nodes never get one. */
   #tools: Tools | null = null;
@@ -63,6 +64,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   readonly #counts = new CallCounts();
 
   constructor(hashModulo: HashModulo) {
+    this.hashModulo = hashModulo;
     this.#shardMaps = new ShardMapCache(hashModulo);
   }
 

@@ -68,9 +68,14 @@ export class ScriptShardApi implements ShardApi {
     this.#lastShard = shardId(command.shard);
   }
 
-  /** Built from the script's log entry, so that every replica uses the same map whatever its node knows. */
+  /** Built from the script's log entry and the shard's rules, so that every replica uses the same map whatever its node knows. */
   get shardMap(): ShardMap {
-    return this.#shardMaps.of(this.#layout);
+    return this.#fence?.map ?? this.#shardMaps.of(this.#layout);
+  }
+
+  /** A read replica passes its rules with the script. */
+  get #fence(): ShardState["fence"] {
+    return this.#onCopy === undefined ? this.shard.fence : null;
   }
 
   /** Takes steps off those that the script has left. */
@@ -85,7 +90,7 @@ export class ScriptShardApi implements ShardApi {
 
   shardOf(key: string): ShardId {
     if (key !== this.#lastKey) {
-      this.#lastShard = this.shardMap.shardOf(key);
+      this.#lastShard = (this.#fence ?? this.shardMap).shardOf(key);
       this.#lastKey = key;
     }
     return this.#lastShard;

@@ -216,6 +216,11 @@ export class CacheMachine {
     return claims.count !== 0 && claims.blocks(keysOf({ type: "ask", query }, this.commands));
   }
 
+  /** @see ShardState.fence */
+  get fence(): ShardState["fence"] {
+    return this.#shard.fence;
+  }
+
   /** Whether transactions over several shards are under way here. Nearly never. */
   get hasTransactions(): boolean {
     return this.#transactions.isBusy;

@@ -18,6 +18,8 @@ import { LockTable } from "./locks/lock-table.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
 import { ScriptCosts } from "./metering/script-costs.ts";
 import type { CacheOptions } from "./options.ts";
+import { KeyFence } from "./placement/key-fence.ts";
+import type { ShardPlacement } from "./placement/shard-placement.ts";
 import type { Reply } from "./reply.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
@@ -81,6 +83,8 @@ export class ShardState {
   recorder: (EffectNotes & ChangeNotes) | null = null;
   /** Machine time until which all replicas record the change stream; 0: they do not. */
   recordsUntilMs = 0;
+  /** null unless the cluster has had a placement rule. */
+  fence: KeyFence | null = null;
   readonly keepers: PreImageKeeper[] = [];
   /** Set by whoever carries out transactions. */
   claimed: LockedKeys = NOTHING_LOCKED;
@@ -106,6 +110,10 @@ export class ShardState {
     this.meter = meter;
     this.sessions = new SessionTable(options.sessionsMax);
     this.history = new ChangeHistory(options.changeHistoryMax, options.changeHistoryBytesMax, 0);
+  }
+
+  place(placement: ShardPlacement | null): void {
+    this.fence = placement && new KeyFence(placement, this.runner.hashModulo);
   }
 
   /** Whether an undecided transaction concerns `key`: then a leader must not remove it by itself. */

@@ -73,6 +73,8 @@ export const FAULT_KINDS = [
   "changes",
   // Read replicas that are killed, paused and cut off.
   "read-replicas",
+  // Placement rules that change while their keys are used.
+  "placement-rules",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -28,6 +28,7 @@ import { LOCK_RULES } from "./faults/lock-books.ts";
 import { LockWorkload } from "./faults/lock-faults.ts";
 import { MESSAGE_FAULTS } from "./faults/message-faults.ts";
 import { PipelineWorkload } from "./faults/pipeline-workload.ts";
+import { PlacementWorkload } from "./faults/placement-workload.ts";
 import { processFaults } from "./faults/process-faults.ts";
 import { programsFault } from "./faults/program-faults.ts";
 import { QueueWorkload } from "./faults/queue-workload.ts";
@@ -123,6 +124,7 @@ class Run {
     new RefusalWorkload(),
     new PipelineWorkload(),
     new ComputedWorkload(),
+    new PlacementWorkload(),
     new ReplicaWorkload(() => this.#fleet),
     new ChangeWorkload(() => this.#fleet.lives),
   ];

@@ -9,6 +9,7 @@ import type { ShardId } from "../base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../base/limits.ts";
 import type { WaitRecord } from "../shard/blocking/wait-line.ts";
 import { readLockRecord, writeLockRecord } from "../shard/locks/lock-records.ts";
+import { readPlacement, writePlacement } from "../shard/placement/shard-placement.ts";
 import type {
   SnapshotChunk,
   SnapshotEntry,
@@ -39,6 +40,7 @@ const CLOCK = 90;
 const MOMENT = 91;
 const BLOCK = 92;
 const RECORDING = 100;
+const PLACEMENT = 150;
 const LOCK = 80;
 const TOKENS = 81;
 const SCRIPT = 120;
@@ -84,6 +86,10 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
     case "clock":
       writer.u8(CLOCK);
       encodeClockMarks(writer, record.marks);
+      return;
+    case "placement":
+      writer.u8(PLACEMENT);
+      writePlacement(writer, record.placement);
       return;
     case "recording":
       writer.u8(RECORDING);
@@ -175,6 +181,8 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       };
     case CLOCK:
       return { type: "clock", marks: decodeClockMarks(reader) };
+    case PLACEMENT:
+      return { type: "placement", placement: readPlacement(reader) };
     case RECORDING:
       return { type: "recording", untilMs: readTime(reader) };
     case MOMENT: {

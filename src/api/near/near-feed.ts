@@ -38,12 +38,14 @@ export class NearFeed implements ChangeSink {
   readonly #shards: NearShard[] = [];
   /** By shard, the highest revision that a leader has named. */
   readonly #revisions: number[] = [];
+  readonly #rules: string | undefined;
   #flow: ChangeFlow | null = null;
   #timer: Timer | null = null;
 
   constructor(source: WatchedSource, prefix: string, onChange: ChangeSink["changed"]) {
     this.#source = source;
     this.#onChange = onChange;
+    this.#rules = source.router.shardMap.layout.keyRules;
     for (const shard of source.router.shardMap.ids) this.#begin(shard, "nowhere");
     this.#flow = source.watches.flowTo(this, prefix);
   }
@@ -104,6 +106,11 @@ export class NearFeed implements ChangeSink {
   }
 
   #lookAfterAll(): void {
+    // What is kept as absent may now belong to another shard than the one that is checked for it.
+    if (this.#source.router.shardMap.layout.keyRules !== this.#rules) {
+      this.close();
+      return;
+    }
     const nowMs = this.#source.clock.nowMs();
     let isNeeded = false;
     for (const shard of this.#shards) {

@@ -137,7 +137,7 @@ export class ChainWriter {
     for (const item of eventualItems(changed.values())) await this.#add(item);
     if (this.#hasNewSettings) {
       this.#settingsVersion = this.#node.control.map?.shared?.version ?? 0;
-      await this.#add(settingsOf(this.#node, ["user", "config"]));
+      await this.#add(settingsOf(this.#node, ["user", "config", "placement"]));
     }
     this.#frames.push(encodeItem({ type: "batch", batch }));
     await this.#put();

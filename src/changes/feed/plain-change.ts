@@ -12,7 +12,7 @@ import { listKind, sortedSetKind } from "../../store/values/all-values.ts";
 import { type RecordFilter, SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import type { CommitEvent, StreamEvent } from "../stream/stream-batch.ts";
 
-type DataRecord = Exclude<ChangeRecord, RedisFormRecord>;
+type DataRecord = Exclude<ChangeRecord, RedisFormRecord | { readonly type: "placement" }>;
 type Convert = (binary: string) => string;
 
 export function plainChanges(events: readonly StreamEvent[], filter: RecordFilter | null): Change[] {
@@ -31,7 +31,8 @@ export function plainChanges(events: readonly StreamEvent[], filter: RecordFilte
 }
 
 function isShown(record: ChangeRecord): record is DataRecord {
-  return record.type !== "redis" && (record.type !== "libraries" || record.shard === SHARD_WITH_LIBRARIES);
+  if (record.type === "redis" || record.type === "placement") return false;
+  return record.type !== "libraries" || record.shard === SHARD_WITH_LIBRARIES;
 }
 
 /** Whether {@link asText} has met bytes that are not UTF-8. */

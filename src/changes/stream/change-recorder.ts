@@ -61,12 +61,14 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
   /** The commands that the current command declares do not describe all its changes. */
   #isByValue = false;
   #libraries: LibraryStore;
+  #fence: ShardState["fence"];
 
   constructor(state: ShardState, settings: RecorderSettings) {
     this.#state = state;
     this.#settings = settings;
     this.#after = new Aftermath(state, settings.wallMsOf);
     this.#libraries = state.libraries;
+    this.#fence = state.fence;
   }
 
   /** Ends an entry and returns its groups, as a view that is valid until the next entry. null: they are too large. */
@@ -118,6 +120,10 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     if (this.#libraries !== this.#state.libraries) {
       this.#libraries = this.#state.libraries;
       this.#write({ type: "libraries", sources: this.#libraries.all().map(({ source }) => source) });
+    }
+    if (this.#fence !== this.#state.fence && this.#state.fence !== null) {
+      this.#fence = this.#state.fence;
+      this.#write({ type: "placement", placement: this.#fence.placement });
     }
     if (this.#changed.size === 0) return;
     const changed = this.#changed;

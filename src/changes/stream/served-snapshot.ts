@@ -63,6 +63,7 @@ export class ServedSnapshot {
 
   #convert(record: SnapshotRecord, to: ChangeRecord[]): void {
     const { shard, sequence } = this.#deps.head;
+    if (record.type === "placement") to.push({ ...record, shard, sequence });
     if (record.type === "library") this.#libraries?.push(record.source);
     if (record.type === "more")
       to.push({ type: "more", shard, sequence, key: this.#lastKey, value: record.value });

@@ -1,13 +1,13 @@
 /**
  * The users and configuration values that belong to the cluster. They are part of the cluster map, so the system group orders their
  * changes, durable nodes store them, and a new node receives them with the map that admits it. This module treats the values as opaque.
- * They include password hashes and must never be sent to a client.
+ * They include password hashes: a client is sent only the placement rules.
  */
 import type { ByteReader } from "../../wire/byte-reader.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 
-/** `user`: ACL rules by user name. `config`: values by parameter name. `restore`: see `restore-state.ts`. */
-export type SettingKind = "user" | "config" | "restore";
+/** `user`: ACL rules by user name. `config`: values by parameter name. `restore`: see `restore-state.ts`. `placement`: see `rule-state.ts`. */
+export type SettingKind = "user" | "config" | "restore" | "placement";
 
 /** All texts are binary strings. */
 export interface SharedSettings extends Readonly<Record<SettingKind, ReadonlyMap<string, string>>> {
@@ -31,9 +31,10 @@ export const NO_SHARED_SETTINGS: SharedSettings = Object.freeze({
   user: new Map<string, string>(),
   config: new Map<string, string>(),
   restore: new Map<string, string>(),
+  placement: new Map<string, string>(),
 });
 
-const KINDS: readonly SettingKind[] = ["user", "config", "restore"];
+const KINDS: readonly SettingKind[] = ["user", "config", "restore", "placement"];
 
 /** Returns `settings` itself if `changes` change nothing. */
 export function withChanges(settings: SharedSettings, changes: readonly SettingChange[]): SharedSettings {
@@ -43,6 +44,7 @@ export function withChanges(settings: SharedSettings, changes: readonly SettingC
     user: new Map(settings.user),
     config: new Map(settings.config),
     restore: new Map(settings.restore),
+    placement: new Map(settings.placement),
   };
   for (const { kind, name, value } of changes) {
     if (value === null) next[kind].delete(name);

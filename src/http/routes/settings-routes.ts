@@ -1,4 +1,4 @@
-/** The cluster's users and configuration. These routes need the rights of the corresponding `ACL` and `CONFIG` commands. */
+/** The cluster's users, configuration and placement rules. The routes of the first two need the rights of the corresponding `ACL` and `CONFIG` commands. */
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import { badRequest } from "../http-failure.ts";
 import type { Route } from "../http-route.ts";
@@ -37,6 +37,17 @@ export function settingsRoutes({ admin }: HttpServices): readonly Route[] {
       const deletion = await admin.settings.deleteUsers([binary("name", name)], by);
       return { ...deletion, deleted: deletion.deleted.map(textFromBinary) };
     }),
+    {
+      method: "GET",
+      path: "/placement",
+      right: "crema|status",
+      run: () => ({ body: admin.placement.list() }),
+    },
+    ...(["add", "remove"] as const).map((action) =>
+      change(`/placement/${action}`, "crema|manage", async ({ pattern }, by) =>
+        admin.placement.change(action, binary("pattern", pattern), by),
+      ),
+    ),
     { method: "GET", path: "/config", right: "config|get", run: () => ({ body: admin.settings.config() }) },
     change("/config", "config|set", async (given, by) => {
       const values = Object.entries(given).map(([name, value]) => {

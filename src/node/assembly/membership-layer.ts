@@ -14,6 +14,8 @@ import { OtherClusters } from "../membership/other-clusters.ts";
 import { ownStart, SeedlessStarts } from "../membership/seedless-starts.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { NodeSweep } from "../node-sweep.ts";
+import { RuleChanges } from "../placement/rule-changes.ts";
+import { RuleSuggestions } from "../placement/rule-suggestions.ts";
 import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
 import { MemberMetrics } from "../status/member-metrics.ts";
@@ -41,6 +43,7 @@ export interface MembershipLayer {
   readonly figures: MemberMetrics;
   readonly cacheCounters: CacheCounters;
   readonly settings: SettingDifferences;
+  readonly placement: RuleChanges;
   readonly moves: ShardMoves;
   readonly outages: OutageWatch;
   readonly view: ClusterView;
@@ -121,6 +124,7 @@ export function createMembershipLayer({
       (problem) => problem !== null,
     );
   const settings = new SettingDifferences(node, calls);
+  const suggestions = new RuleSuggestions(node, calls);
   const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
   const automaticBackups = resources.add(new AutomaticBackups(node, calls, stores));
   const serving = { ...node, otherClusters, membership, automaticBackups };
@@ -139,7 +143,8 @@ export function createMembershipLayer({
     settings,
     moves,
     outages,
-    view: new ClusterView({ ...serving, releases, settings, problems }, calls),
+    view: new ClusterView({ ...serving, releases, settings, suggestions, problems }, calls),
+    placement: new RuleChanges(node),
     rebalancing: new Rebalancing(node, calls),
     sweep: resources.add(new NodeSweep({ ...serving, moves, outages })),
     shutdown: new Shutdown(serving),

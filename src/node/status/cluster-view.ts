@@ -2,6 +2,7 @@
  * The cluster as people see it: the map, overlaid with what gossip says of the members and what the leaders say of
  * their groups. Every shard of the cluster, whichever node is asked.
  */
+
 import { formatAddress } from "../../base/address.ts";
 import type { ClusterVersion } from "../../base/cluster-version.ts";
 import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
@@ -13,6 +14,7 @@ import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../.
 import type { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
 import type { Rpc } from "../../transport/rpc.ts";
+import type { RuleSuggestions } from "../placement/rule-suggestions.ts";
 import { MemberTroubles, type ServingMember } from "./member-health.ts";
 import type { MemberReleases } from "./member-releases.ts";
 import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
@@ -21,6 +23,7 @@ import { differencesIn, type SettingDifferences } from "./setting-differences.ts
 export interface ReportingMember extends ServingMember {
   readonly releases: MemberReleases;
   readonly settings: SettingDifferences;
+  readonly suggestions: RuleSuggestions;
   readonly version: ClusterVersion;
   readonly quarantines: Quarantines;
   readonly shards: ShardService;
@@ -73,10 +76,11 @@ export class ClusterView {
   }
 
   async status(): Promise<ClusterStatus> {
-    const [[reports, quarantined], troubles, settings] = await Promise.all([
+    const [[reports, quarantined], troubles, settings, suggestedRules] = await Promise.all([
       this.#reports(),
       this.#troubles.gather(),
       this.#node.settings.gather(),
+      this.#node.suggestions.gather(),
     ]);
     const differences = differencesIn(settings);
     const { map } = this.#node.control;
@@ -101,6 +105,7 @@ export class ClusterView {
       })),
       ...(problems.length === 0 ? {} : { problems }),
       ...(differences.length === 0 ? {} : { differences }),
+      ...(suggestedRules.length === 0 ? {} : { suggestedRules }),
     };
   }
 

@@ -10,7 +10,7 @@
 import { type NodeId, type ShardId, shardId } from "../../base/ids.ts";
 import type { AttemptFailure, AttemptSink, BatchSink } from "../../contracts/attempt.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
-import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, isMisplaced, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { Channel } from "../../transport/channel.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
@@ -212,6 +212,9 @@ export class RequestBatch implements BatchSink {
 function concernsSession(reply: Reply): boolean {
   return (
     reply instanceof ErrorReply &&
-    (reply.code === "session-expired" || reply.code === "denied" || reply.code === "already-acknowledged")
+    (reply.code === "session-expired" ||
+      reply.code === "denied" ||
+      reply.code === "already-acknowledged" ||
+      isMisplaced(reply))
   );
 }

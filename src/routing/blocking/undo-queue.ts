@@ -36,7 +36,9 @@ export class UndoQueue {
       else done();
     };
     this.#sent++;
-    this.#writes.send(this.#shard, command, Number.POSITIVE_INFINITY, {
+    // A placement rule may have moved the key since its last element was taken.
+    const shard = command.type === "call" ? this.#writes.shardOf(command.args[1] ?? "") : this.#shard;
+    this.#writes.send(shard, command, Number.POSITIVE_INFINITY, {
       reply: (reply) => ended(reply instanceof ErrorReply && isTemporary(reply)),
       fail: ({ ambiguous, code }) => ended(!ambiguous && code !== "CREMA_CLOSED"),
       overdue: () => {},

@@ -11,6 +11,7 @@ import type { ShardPart } from "./shard-parts.ts";
 
 export interface ShardWrites {
   readonly nowMs: number;
+  shardOf(key: string): ShardId;
   /** `deadlineMs` is on the clock of {@link nowMs}. `number`: what {@link reserve} gave; it is sent under no other. */
   send(shard: ShardId, command: LogOp, deadlineMs: number, sink: ReplySink, number?: CommandNumber): void;
   /** null: no session is open. Any command opens one. Each is to be sent, or to be given back. */

@@ -74,6 +74,9 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
         }),
       );
       return;
+    case "placement":
+      shard.place(record.placement);
+      return;
     case "redis":
       return;
     default:

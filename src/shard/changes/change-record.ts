@@ -3,9 +3,11 @@
  * knowing any other key. Keys are binary strings and carry their database prefix.
  * @see docs/reference/change-format.md
  */
+
 import type { ShardId } from "../../base/ids.ts";
 import type { Collection, StoredValue } from "../../store/value-table.ts";
 import type { Effect } from "../effects/effect.ts";
+import type { ShardPlacement } from "../placement/shard-placement.ts";
 
 /** Where a record comes from. */
 export interface RecordOrigin {
@@ -70,6 +72,12 @@ export interface LibrariesRecord extends RecordOrigin {
   readonly sources: readonly string[];
 }
 
+/** The shard's placement rules, by which a copy finds its keys. Other consumers ignore it. */
+export interface PlacementRecord extends RecordOrigin {
+  readonly type: "placement";
+  readonly placement: ShardPlacement;
+}
+
 /** What a Redis replica is sent instead of the next `covers` records. Other consumers ignore it. */
 export interface RedisFormRecord extends RecordOrigin {
   readonly type: "redis";
@@ -85,4 +93,5 @@ export type ChangeRecord =
   | DeleteRecord
   | ClearRecord
   | LibrariesRecord
+  | PlacementRecord
   | RedisFormRecord;

@@ -21,6 +21,7 @@ export { closeSessionOp, openSessionOp } from "./sessions.ts";
 export { setOp } from "./set.ts";
 export { setBitOp } from "./set-bit.ts";
 export { setManyOp } from "./set-many.ts";
+export { setPlacementOp } from "./set-placement.ts";
 export { setRangeOp } from "./set-range.ts";
 export { swapDatabasesOp } from "./swap-databases.ts";
 export { takeTokensOp } from "./take-tokens.ts";

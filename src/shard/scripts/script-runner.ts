@@ -1,6 +1,7 @@
 /** What runs scripts. It is given to the state machine, which knows no language. */
 
 import { InvariantError } from "../../base/assert.ts";
+import type { HashModulo } from "../../placement/shard-map.ts";
 import type { EntryMeter } from "../metering/entry-meter.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
 
@@ -58,6 +59,8 @@ export interface Library {
 
 /** `Shard`: the state that scripts read and change. */
 export interface ScriptRunner<Shard> {
+  /** The hash that places keys. The shard also checks its placement rules with it. */
+  readonly hashModulo: HashModulo;
   /** Why `source` cannot run; null when it can. */
   check(name: string, source: string, isMetered?: boolean): ErrorReply | null;
   /** Runs a script that was checked, in the same way on every replica. `index`: of the log entry. */
@@ -74,6 +77,7 @@ function missing(): never {
 
 /** For a machine that never gets a script. */
 export const NO_RUNNER: ScriptRunner<unknown> = Object.freeze({
+  hashModulo: missing,
   check: missing,
   run: missing,
   readLibrary: missing,

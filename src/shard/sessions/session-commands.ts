@@ -6,7 +6,7 @@ import type { Victims } from "../eviction/victims.ts";
 import type { SessionOp } from "../log-op.ts";
 import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
 import { type EncodedSet, EncodedSets } from "../ops/encoded-set.ts";
-import { FAULTS, type LateReply, type Reply } from "../reply.ts";
+import { FAULTS, type LateReply, MISPLACED, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import type { Session } from "./session.ts";
@@ -66,8 +66,9 @@ export class SessionCommands {
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
     shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
-    const reply =
-      shard.claimed.count === 0 || spec.ignoresKeyLocks === true
+    const reply = shard.fence?.refuses(spec, command, shard.commands)
+      ? MISPLACED
+      : shard.claimed.count === 0 || spec.ignoresKeyLocks === true
         ? applyLogOp(spec, shard, command, index)
         : this.#transactions.take(sent.session, sent.sequence, command, index);
     session.remember(sent.sequence, reply);
@@ -103,7 +104,9 @@ export class SessionCommands {
       const known = this.#knownReply(index, session, sent);
       if (known !== undefined) return known;
     }
-    const reply = this.#transactions.take(id, sequence, command, index);
+    const reply = this.#shard.fence?.refuses(spec, command, this.#shard.commands)
+      ? MISPLACED
+      : this.#transactions.take(id, sequence, command, index);
     session?.remember(sequence, reply);
     this.commandsApplied++;
     return reply;

@@ -1,14 +1,16 @@
 /**
  * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
- * header; clock marks; recording; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
+ * header; clock marks; recording; placement; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
  * revisions, which is the order of the map), singly or in blocks, a large collection followed by the rest of it; end.
  */
+
 import type { BootNonce, NodeId } from "../../base/ids.ts";
 import type { ClockMarks } from "../../store/clock-marks.ts";
 import type { KeyBlock } from "../../store/keyspace.ts";
 import type { Collection, StoredValue } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
+import type { ShardPlacement } from "../placement/shard-placement.ts";
 import type { Reply } from "../reply.ts";
 import type { DecisionRecord, KeyLockRecord } from "../transactions/transaction-records.ts";
 
@@ -30,6 +32,12 @@ export interface SnapshotClock {
 export interface SnapshotRecording {
   readonly type: "recording";
   readonly untilMs: number;
+}
+
+/** Only in a cluster that has had a placement rule, which needs `SINCE.placementRules`. */
+export interface SnapshotPlacement {
+  readonly type: "placement";
+  readonly placement: ShardPlacement;
 }
 
 export interface SnapshotSession {
@@ -98,6 +106,7 @@ export type SnapshotRecord =
   | SnapshotHeader
   | SnapshotClock
   | SnapshotRecording
+  | SnapshotPlacement
   | SnapshotSession
   | SnapshotReply
   | TransactionRecord

@@ -3,6 +3,7 @@
  * complete. The chunks come from another node, so anything out of order is an error of that snapshot and
  * leaves the shard unchanged.
  */
+
 import { unreachable } from "../../base/assert.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ClockMarks } from "../../store/clock-marks.ts";
@@ -12,6 +13,7 @@ import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
 import { LockTable } from "../locks/lock-table.ts";
 import type { CacheOptions } from "../options.ts";
+import type { ShardPlacement } from "../placement/shard-placement.ts";
 import { ErrorReply } from "../reply.ts";
 import { LibraryStore } from "../scripts/library-store.ts";
 import type { Library } from "../scripts/script-runner.ts";
@@ -50,6 +52,7 @@ export class ShardSnapshotSink {
   #header: SnapshotHeader | null = null;
   #marks: ClockMarks | null = null;
   #recordsUntilMs = 0;
+  #placement: ShardPlacement | null = null;
   #session: Session | null = null;
   #lastSequence = 0;
   #lastCreated = 0;
@@ -92,6 +95,7 @@ export class ShardSnapshotSink {
     shard.machineTimeMs = header.machineTimeMs;
     shard.clockMarks = this.#marks;
     shard.recordsUntilMs = this.#recordsUntilMs;
+    shard.place(this.#placement);
     shard.appliedIndex = header.appliedIndex;
     shard.widelyChangedIndex = header.appliedIndex;
     shard.marksCompleteSinceMs = header.machineTimeMs;
@@ -110,6 +114,9 @@ export class ShardSnapshotSink {
         return;
       case "clock":
         this.#marks = record.marks;
+        return;
+      case "placement":
+        this.#placement = record.placement;
         return;
       case "recording":
         this.#recordsUntilMs = record.untilMs;

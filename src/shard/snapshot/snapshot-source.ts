@@ -49,6 +49,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
   readonly #header: SnapshotHeader;
   readonly #marks: ClockMarks | null;
   readonly #recordsUntilMs: number;
+  readonly #fence: ShardState["fence"];
   readonly #transactions: readonly TransactionRecord[];
   readonly #waits: readonly WaitRecord[];
   readonly #locks: readonly LockTableRecord[];
@@ -81,6 +82,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
     this.#waits = shard.waits.records();
     this.#marks = shard.clockMarks;
     this.#recordsUntilMs = shard.recordsUntilMs;
+    this.#fence = shard.fence;
     this.#locks = shard.locks.records();
     this.#entries = shard.keyspace.snapshot();
     this.#scripts = shard.scripts.entries();
@@ -138,6 +140,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
     if (this.#add(this.#header)) yield;
     if (this.#marks !== null && this.#add({ type: "clock", marks: this.#marks })) yield;
     if (this.#recordsUntilMs !== 0 && this.#add({ type: "recording", untilMs: this.#recordsUntilMs })) yield;
+    if (this.#fence !== null && this.#add({ type: "placement", placement: this.#fence.placement })) yield;
     for (const [name, source] of this.#scripts) if (this.#add({ type: "script", name, source })) yield;
     for (const { source } of this.#libraries) if (this.#add({ type: "library", source })) yield;
     const sessions = this.#sessionsLeft.size;

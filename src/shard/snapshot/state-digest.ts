@@ -23,6 +23,8 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
   hash.number(shard.sessions.lastId);
   if (shard.clockMarks !== null) hash.text(JSON.stringify(shard.clockMarks));
   if (shard.recordsUntilMs !== 0) hash.number(shard.recordsUntilMs);
+  if (shard.fence !== null)
+    hash.text(JSON.stringify([shard.fence.placement.epoch, shard.fence.placement.rules]));
   sums.add(hash);
   for (const [at, [name]] of shard.scripts.entries().entries()) {
     hash.number(at);

@@ -13,7 +13,7 @@ import { EntrySteps, SKIPPED } from "../entry-steps.ts";
 import type { WaitingCalls } from "../execution/precomputations.ts";
 import type { LogOp } from "../log-op.ts";
 import { logOpSpec } from "../log-op-table.ts";
-import { FAULTS, type LateReply, type Reply } from "../reply.ts";
+import { FAULTS, type LateReply, MISPLACED, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { KeyLock, KeyLocks } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
@@ -252,9 +252,9 @@ export class TwoPhaseParticipant implements WaitingCalls {
     if (claim.reply.isSettled) {
       this.claims.release(claim);
     } else if (!this.#steps.waiter(this.#shard.revision)) {
-      if (command.type === "prepare") this.#prepared.delete(nameOfTransaction(command.id));
-      this.#settle(claim, SKIPPED);
-      this.claims.release(claim);
+      this.#refuse(claim, SKIPPED);
+    } else if (this.#shard.fence?.refuses(logOpSpec(command), command, this.#shard.commands)) {
+      this.#refuse(claim, MISPLACED);
     } else if (command.type === "prepare") {
       this.#settle(claim, this.#vote(claim, command, index));
     } else {
@@ -265,6 +265,12 @@ export class TwoPhaseParticipant implements WaitingCalls {
       );
       this.claims.release(claim);
     }
+  }
+
+  #refuse(claim: KeyLock, reply: Reply): void {
+    if (claim.command.type === "prepare") this.#prepared.delete(nameOfTransaction(claim.command.id));
+    this.#settle(claim, reply);
+    this.claims.release(claim);
   }
 
   /** Whether the session still waits for the reply: if not, others may have been told that the transaction does not commit. */

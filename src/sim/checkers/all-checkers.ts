@@ -11,6 +11,7 @@ import { ExpiryNeverEarly } from "./expiry-never-early.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import { GroupAlive } from "./group-alive.ts";
 import { JointConfigurationSafety } from "./joint-configuration-safety.ts";
+import { KeysOnTheirShard } from "./keys-on-their-shard.ts";
 import { LeaderCompleteness } from "./leader-completeness.ts";
 import { LogMatching } from "./log-matching.ts";
 import { Monotonic } from "./monotonic.ts";
@@ -73,6 +74,7 @@ export function allCheckers(
     new OneVotePerTerm(of("one-vote-per-term")),
     new JointConfigurationSafety(of("joint-configuration-safety")),
     new OneCluster(of("one-cluster"), { expectOne }),
+    new KeysOnTheirShard(of("keys-on-their-shard")),
     new PresentLives(of("present-lives")),
     new SpokenVersions(of("spoken-versions")),
     ...(midway

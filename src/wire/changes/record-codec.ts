@@ -1,10 +1,12 @@
 /** The encoding of change records. A list of records ends with a zero byte. @see docs/reference/change-format.md */
+
 import { unreachable } from "../../base/assert.ts";
 import { NAME_BYTES_MAX } from "../../base/databases.ts";
 import { readDatabase, readList } from "../../base/field-codec.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { SetSpans } from "../../shard/changes/change-notes.ts";
 import { type ChangeRecord, DELETE_REASONS } from "../../shard/changes/change-record.ts";
+import { readPlacement, writePlacement } from "../../shard/placement/shard-placement.ts";
 import { kindOf, kindOfTag, type StoredValue } from "../../store/value-table.ts";
 import type { ByteReader } from "../byte-reader.ts";
 import type { ByteWriter } from "../byte-writer.ts";
@@ -18,6 +20,7 @@ const DELETE = 5;
 const CLEAR = 6;
 const LIBRARIES = 7;
 const REDIS = 8;
+const PLACEMENT = 20;
 
 const STRING_TAG = kindOf("").tags[0];
 
@@ -60,6 +63,10 @@ export function writeRecord(writer: ByteWriter, record: RecordBody): void {
     case "libraries":
       writer.u8(LIBRARIES);
       writeStrings(writer, record.sources);
+      return;
+    case "placement":
+      writer.u8(PLACEMENT);
+      writePlacement(writer, record.placement);
       return;
     case "redis":
       writer.u8(REDIS);
@@ -132,6 +139,7 @@ function readRecord(reader: ByteReader, tag: number, shard: ShardId, sequence: n
 
 function readKeyless(reader: ByteReader, tag: number, shard: ShardId, sequence: number): ChangeRecord {
   if (tag === LIBRARIES) return { type: "libraries", shard, sequence, sources: readStrings(reader) };
+  if (tag === PLACEMENT) return { type: "placement", shard, sequence, placement: readPlacement(reader) };
   if (tag === CLEAR) {
     const database = reader.bool() ? readDatabase(reader) : null;
     return { type: "clear", shard, sequence, database, keys: reader.bool() ? readStrings(reader) : null };

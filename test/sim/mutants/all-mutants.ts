@@ -17,6 +17,7 @@ import { GUARANTEE_MUTANTS } from "./guarantee-mutants.ts";
 import { HOST_MUTANTS } from "./host-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
+import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
@@ -40,5 +41,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...COMPUTED_MUTANTS,
   ...CHANGE_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...PLACEMENT_MUTANTS,
   ...FOUND_BUGS,
 ]);

@@ -33,6 +33,7 @@ const OTHER_FINDERS = [
   "feeds",
   "changes",
   "read-replicas",
+  "placement-rules",
   "eventual-copies",
   "eventual-once",
   "eventual-refusals",

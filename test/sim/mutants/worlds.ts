@@ -210,6 +210,18 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["read-replicas", "heavy-tail"],
     },
   },
+  /** Placement rules change while clients with old maps write, and the nodes that change them die. */
+  "placement-rules": {
+    patience: 2,
+    options: {
+      ...SMALL,
+      nodes: 3,
+      shards: 4,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["placement-rules", "heavy-tail", "crash"],
+    },
+  },
   /** Programs share locks while nodes evict, clocks are wrong, links break and processes stand still. */
   locks: {
     patience: 3,

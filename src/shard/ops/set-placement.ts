@@ -1,0 +1,38 @@
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
+import { neverGrows } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
+import { readPlacement, type ShardPlacement, writePlacement } from "../placement/shard-placement.ts";
+
+/**
+ * Gives a shard newer placement rules. It names no key, so it waits for every transaction that holds or awaits locks on the shard.
+ * Reply: null. Needs `SINCE.placementRules`.
+ */
+export interface SetPlacementOp {
+  readonly type: "set-placement";
+  readonly placement: ShardPlacement;
+}
+
+const SET_PLACEMENT = 150;
+
+export const setPlacementOp: LogOpSpec<SetPlacementOp> = {
+  type: "set-placement",
+  tags: [SET_PLACEMENT],
+  applied: "once",
+  write(writer, { placement }) {
+    writer.u8(SET_PLACEMENT);
+    writePlacement(writer, placement);
+  },
+  read: (reader) => ({ type: "set-placement", placement: readPlacement(reader) }),
+  carry: () => {},
+  growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
+  apply(shard, { placement }) {
+    if (placement.epoch <= (shard.fence?.placement.epoch ?? 0)) return null;
+    shard.place(placement);
+    // The versions of a key keep rising on its new shard.
+    shard.raiseRevision(placement.movedRevision);
+    return null;
+  },
+};

@@ -1,0 +1,43 @@
+/** Every key of a replica belongs to its shard under the placement rules that the replica has applied. */
+
+import { guardedKeyOf } from "../../base/computed-keys.ts";
+import { shardOfGroup } from "../../base/ids.ts";
+import type { RaftGroup } from "../../host/raft-group.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
+import { UNTOLD } from "../../shard/change.ts";
+import type { Life } from "../life.ts";
+import { contentsOf } from "../shard-contents.ts";
+import type { Checker, CheckerContext } from "./checker.ts";
+import { PerReplica } from "./per-replica.ts";
+
+export class KeysOnTheirShard implements Checker {
+  readonly name = "keys-on-their-shard";
+  readonly #context: CheckerContext;
+  readonly #checked = new PerReplica<{ readonly rules: string; readonly revision: number }>();
+
+  constructor(context: CheckerContext) {
+    this.#context = context;
+  }
+
+  applied(life: Life, { id, machine }: RaftGroup<unknown>): void {
+    if (!(machine instanceof ShardMachine) || machine.cache.fence === null) return;
+    const { cache } = machine;
+    const { map, placement } = machine.cache.fence;
+    const before = this.#checked.get(life, id);
+    this.#checked.set(life, id, { rules: placement.rules, revision: cache.revision });
+    const changes = before?.rules === placement.rules ? cache.changesSince(before.revision) : "compacted";
+    const keys =
+      changes === "compacted"
+        ? [...contentsOf(cache)].flatMap(([key, content]) => (content === "library" ? [] : key))
+        : changes.flatMap(({ type, key, event }) =>
+            type === "put" || (type === "update" && event !== UNTOLD) ? key : [],
+          );
+    const key = keys.find((each) => map.shardOf(guardedKeyOf(each) ?? each) !== shardOfGroup(id));
+    if (key !== undefined)
+      this.#context.report("a shard stores only its own keys", { key, ...placement }, [life]);
+  }
+
+  ended(life: Life): void {
+    this.#checked.dropLife(life);
+  }
+}

@@ -1,4 +1,5 @@
 /** Commands of every kind, for tests of their codec. */
+
 import * as fc from "fast-check";
 import { bootNonce, nodeId } from "../../src/base/ids.ts";
 import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
@@ -8,6 +9,7 @@ import type { Collection } from "../../src/store/value-table.ts";
 import { CallDriver } from "../commands/call-driver.ts";
 import { drained } from "../shard/shard-driver.ts";
 import { binaryString } from "./arbitrary-bytes.ts";
+import { placement } from "./placement-arbitrary.ts";
 
 const key = binaryString(40);
 const value = binaryString(400);
@@ -116,6 +118,7 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
     belowRevision: whole,
     op: fc.constant({ type: "clear-all" as const }),
   }),
+  fc.record({ type: fc.constant("set-placement" as const), placement }),
   fc.record({ type: fc.constant("record-changes" as const), forMs: whole }),
   fc.record({ type: fc.constant("close-session" as const), id: whole }),
   fc.record({

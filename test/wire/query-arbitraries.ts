@@ -1,13 +1,16 @@
 /** Queries of every kind, for tests of their codec. */
+
 import * as fc from "fast-check";
 import { ENCODING_LIMITS } from "../../src/shard/queries/value-encoding.ts";
 import type { Query } from "../../src/shard/query.ts";
 import { binaryString } from "./arbitrary-bytes.ts";
+import { placement } from "./placement-arbitrary.ts";
 
 const key = binaryString(60);
 const integer = fc.maxSafeInteger().map((number) => number + 0 || 0);
 
 export const query: fc.Arbitrary<Query> = fc.oneof(
+  fc.record({ type: fc.constant("foreign-key" as const), placement, after: fc.maxSafeNat() }),
   fc.record({
     type: fc.constantFrom("get", "get-versioned", "length", "tag-age", "ttl", "type-of" as const),
     key,

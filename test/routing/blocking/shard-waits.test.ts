@@ -26,6 +26,7 @@ class AwayShard {
     const { process } = this;
     const writes = {
       nowMs: 0,
+      shardOf: () => SHARD,
       send: (_: unknown, command: LogOp, untilMs: number, sink: ReplySink) => {
         this.sent.push(command);
         const { error } = this;
@@ -76,6 +77,7 @@ it("is not denied to a client whose time is over while nobody knows whether it w
   const sinks = new Map<string, ReplySink>();
   const writes = {
     nowMs: 0,
+    shardOf: () => SHARD,
     send: (_: unknown, { type }: LogOp, _ms: number, sink: ReplySink) => sinks.set(type, sink),
   };
   const nowhere = {
@@ -119,6 +121,7 @@ it("is put back when a fetch brings it after the call itself was overdue", async
   const sent: { readonly command: LogOp; readonly sink: ReplySink }[] = [];
   const writes = {
     nowMs: 0,
+    shardOf: () => SHARD,
     send: (_: unknown, command: LogOp, _ms: number, sink: ReplySink) => sent.push({ command, sink }),
   };
   const waits = new ShardWaits(

@@ -9,7 +9,7 @@ import { CremaError } from "../base/errors.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import { processMemory } from "./process-memory.ts";
 import { attachedReplicas, replicationOffset, sourceOf } from "./replicas/replication-state.ts";
-import { REDIS_VERSION, type RespServices } from "./resp-services.ts";
+import { type RespServices, redisVersionOf } from "./resp-services.ts";
 
 export const INFO_SECTIONS = [
   "server",
@@ -168,7 +168,7 @@ function watchFields({ clients }: RespServices): readonly Field[] {
 function serverFields(services: RespServices): readonly Field[] {
   const uptimeSeconds = Math.floor(process.uptime());
   return [
-    ["redis_version", REDIS_VERSION],
+    ["redis_version", redisVersionOf(services.shardApi)],
     ["redis_mode", "standalone"],
     ["crema_version", services.cremaVersion],
     ["crema_node_id", services.admin.nodeId],

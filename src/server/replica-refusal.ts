@@ -3,7 +3,7 @@ import type { ServerCommand } from "./command-table.ts";
 
 const READ_ONLY = "READONLY You can't write against a read only replica.";
 /** They need events, messages or the members, which a replica does not have. */
-const MEMBERS_ONLY: ReadonlySet<string> = new Set(["cluster", "psync", "sync", "wait"]);
+const MEMBERS_ONLY: ReadonlySet<string> = new Set(["cluster", "psync", "sync", "wait", "waitaof"]);
 const MEMBER_PARAMETERS = /^(?:max-entries|maxmemory-policy|notify-keyspace-events)$/i;
 
 /** The error for `args` on a read replica; null if it may run. */

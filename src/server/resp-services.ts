@@ -1,8 +1,10 @@
 /**
  * Everything a command of the RESP door can reach, besides its own request.
  */
+
 import type { UserStore } from "../access/user-store.ts";
 import type { Users } from "../access/users.ts";
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import type { AbsoluteExpiries } from "../commands/keys/absolute-expiries.ts";
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
@@ -25,8 +27,10 @@ import type { ServerSettings } from "./server-settings.ts";
 import type { SlowLog } from "./slow-log.ts";
 import type { TrackingTable } from "./tracking/tracking-table.ts";
 
-/** What Redis calls itself at the level of behaviour offered here: client libraries choose features by it. */
-export const REDIS_VERSION = "7.0.15";
+/** The newest Redis whose data commands the cluster has. Client libraries choose features by it. */
+export function redisVersionOf(gate: VersionGate): string {
+  return gate.allows(SINCE.fieldExpiry) ? "8.2.0" : "7.0.15";
+}
 
 export interface RespServices {
   readonly shardApi: RequestApi;

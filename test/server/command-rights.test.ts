@@ -15,7 +15,22 @@ const [, ...lines] = readFileSync(new URL("redis-rights.txt", import.meta.url), 
   .trimEnd()
   .split("\n");
 /** Commands that Redis added after the recorded version. */
-const NEWER = ["hgetdel | @write @hash @fast | RW access delete"];
+const NEWER = [
+  "delex | @write @string @fast | RW delete variable_flags",
+  "delifeq | @write @string @fast | RM delete",
+  "digest | @read @string @fast | RO access",
+  "hgetdel | @write @hash @fast | RW access delete",
+  "hgetex | @write @hash @fast | RW access update",
+  ...["hexpire", "hexpireat", "hpersist", "hpexpire", "hpexpireat", "hsetex"].map(
+    (name) => `${name} | @write @hash @fast | RW update`,
+  ),
+  ...["hexpiretime", "hpexpiretime", "hpttl", "httl"].map(
+    (name) => `${name} | @read @hash @fast | RO access`,
+  ),
+  "msetex | @write @string @slow | OW update",
+  "xackdel | @write @stream @fast | RW update delete",
+  "xdelex | @write @stream @fast | RW delete",
+];
 const REDIS: ReadonlyMap<string, Recorded> = new Map(
   [...lines, ...NEWER].map((line) => {
     const [name = "", categories = "", keys = ""] = line.split(" | ");

@@ -31,7 +31,7 @@ describe("the command table", () => {
       expect(spec.flags.includes("write") && spec.flags.includes("readonly")).toBe(false);
       if (spec.firstKey === 0) {
         expect([spec.lastKey, spec.keyStep]).toEqual([0, 0]);
-        expect(spec.order === "keys").toBe(spec.findKeys !== undefined);
+        expect(spec.order === "keys" || spec.order === "shard").toBe(spec.findKeys !== undefined);
       } else {
         // WATCH reads no key for its client, and SORT others than it names.
         const readsMore = spec.name === "watch" || spec.findPatterns !== undefined;

@@ -5,9 +5,10 @@ import { bootNonce, nodeId } from "../../src/base/ids.ts";
 import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
 import { logOpSpec } from "../../src/shard/log-op-table.ts";
 import type { SingleOp, Step } from "../../src/shard/transactions/step.ts";
+import { COMPARISONS } from "../../src/shard/value-test.ts";
 import type { Collection } from "../../src/store/value-table.ts";
 import { CallDriver } from "../commands/call-driver.ts";
-import { drained } from "../shard/shard-driver.ts";
+import { drained, setCommand } from "../shard/shard-driver.ts";
 import { binaryString } from "./arbitrary-bytes.ts";
 import { placement } from "./placement-arbitrary.ts";
 
@@ -19,10 +20,19 @@ const hex64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }).map((id) => id.toStrin
 
 /** One of each kind, small and large. */
 export function collections(): readonly Collection[] {
-  const shard = new CallDriver();
+  const shard = new CallDriver().upgrade();
   for (const count of [2, 300]) {
     const names = Array.from({ length: count }, (_, at) => `member:${at}`);
     shard.callWith(["hset", `hash${count}`, ...names.flatMap((name) => [name, "value"])]);
+    shard.callWith([
+      "hsetex",
+      `expiring${count}`,
+      "ex",
+      "9",
+      "fields",
+      `${count}`,
+      ...names.flatMap((name) => [name, "v"]),
+    ]);
     shard.callWith(["rpush", `list${count}`, ...names]);
     shard.callWith(["sadd", `set${count}`, ...names]);
     shard.callWith(["zadd", `zset${count}`, ...names.flatMap((name, at) => [String(at / 4), name])]);
@@ -61,6 +71,20 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
     type: fc.constant("set-many" as const),
     pairs: fc.array(fc.tuple(key, value), { maxLength: 5 }),
     onlyIfAllAbsent: fc.boolean(),
+  }),
+  fc.record({
+    type: fc.constant("set-many-expiring" as const),
+    pairs: fc.array(fc.tuple(key, value), { maxLength: 5 }),
+    condition: fc.constantFrom("always", "if-absent", "if-present" as const),
+    ttlMs: fc.integer({ min: -1 }),
+    isOver: fc.boolean(),
+  }),
+  fc.record({
+    type: fc.constant("set-if" as const),
+    comparison: fc.constantFrom(...COMPARISONS),
+    operand: value,
+    isOver: fc.boolean(),
+    set: fc.tuple(key, value).map(([name, text]) => setCommand(name, text)),
   }),
   fc.record({ type: fc.constant("delete" as const), keys: fc.array(key, { maxLength: 5 }) }),
   fc.record({ type: fc.constant("delete-if-version" as const), key, expectedVersion: whole }),

@@ -25,6 +25,15 @@ const OPERATIONS: Readonly<Record<string, (result: number, byte: number) => numb
   XOR: (result, byte) => result ^ byte,
 });
 
+/** Operations of Redis 8.2, by the bits of the first source, of any other, and of at least two. */
+const SELECTIONS: Readonly<Record<string, (first: number, others: number, repeated: number) => number>> =
+  Object.freeze({
+    DIFF: (first, others) => first & ~others,
+    DIFF1: (first, others) => others & ~first,
+    ANDOR: (first, others) => first & others,
+    ONE: (first, others, repeated) => (first | others) & ~repeated,
+  });
+
 export const BITOP = defineCommand({
   name: "bitop",
   executes: "shard",
@@ -32,11 +41,13 @@ export const BITOP = defineCommand({
   flags: ["write", "denyoom"],
   keys: { first: 2, last: -1, flags: ["OW update", "RO access"] },
   group: "bitmap",
-  syntax: "(AND|OR|XOR|NOT) destkey key [key ...]",
+  syntax: "(AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE) destkey key [key ...]",
   summary: "Performs bitwise operations on multiple strings, and stores the result.",
+  differences: "DIFF, DIFF1, ANDOR and ONE need cluster version 3.",
   since: SINCE.collections,
+  needsVersion3: selects,
   notifies: events("string", "set"),
-  replicates: VERBATIM,
+  replicates: (args, ...more) => (selects(args) ? null : VERBATIM(args, ...more)),
   makes: (shard, args) => ({
     key: args[2] as string,
     bytes: args.slice(3).reduce((most, key) => Math.max(most, valueBytes(shard, key)), 0),
@@ -52,7 +63,10 @@ export const BITOP = defineCommand({
     function* (context): Work<Reply> {
       const name = context.arg(1).toUpperCase();
       const operation = OPERATIONS[name];
-      if (operation === undefined && name !== "NOT") return SYNTAX_ERROR;
+      const selection = SELECTIONS[name];
+      if ((operation ?? selection) === undefined && name !== "NOT") return SYNTAX_ERROR;
+      if (selection !== undefined && name !== "ONE" && context.args.length === 4)
+        return refusal(`ERR BITOP ${name} must be called with at least two source keys.`);
       if (name === "NOT" && context.args.length !== 4)
         return refusal("ERR BITOP NOT must be called with a single source key.");
       const sources: string[] = [];
@@ -70,12 +84,9 @@ export const BITOP = defineCommand({
       const parts: string[] = [];
       for (let from = 0; from < length; from += PIECE_BYTES) {
         const bytes = Math.min(PIECE_BYTES, length - from);
+        const pieces = sources.map((source) => source.slice(from, from + bytes));
         parts.push(
-          combined(
-            sources.map((source) => source.slice(from, from + bytes)),
-            bytes,
-            operation,
-          ),
+          selection === undefined ? combined(pieces, bytes, operation) : selected(pieces, bytes, selection),
         );
         yield;
       }
@@ -84,6 +95,10 @@ export const BITOP = defineCommand({
     EFFORT_OF_BYTE,
   ),
 });
+
+function selects(args: readonly string[]): boolean {
+  return SELECTIONS[args[1]?.toUpperCase() ?? ""] !== undefined;
+}
 
 /** Of all sources together. */
 function bytesCombined(context: ShardContext): number {
@@ -104,5 +119,25 @@ function combined(
     for (const source of others)
       for (let at = 0; at < length; at++)
         result[at] = operation(result[at] as number, at < source.length ? source.charCodeAt(at) : 0);
+  return textOfBytes(result);
+}
+
+/** As {@link combined}, for one of {@link SELECTIONS}. */
+function selected(
+  [first = "", ...rest]: readonly string[],
+  length: number,
+  select: (typeof SELECTIONS)[string],
+): string {
+  const result = bytesOfText(first.padEnd(length, "\0"));
+  const others = new Uint8Array(length);
+  const repeated = new Uint8Array(length);
+  for (const source of rest)
+    for (let at = 0; at < source.length; at++) {
+      const byte = source.charCodeAt(at);
+      repeated[at] = (repeated[at] as number) | (byte & ((others[at] as number) | (result[at] as number)));
+      others[at] = (others[at] as number) | byte;
+    }
+  for (let at = 0; at < length; at++)
+    result[at] = select(result[at] as number, others[at] as number, repeated[at] as number);
   return textOfBytes(result);
 }

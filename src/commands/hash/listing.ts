@@ -110,7 +110,7 @@ export const HSCAN = defineCommand({
   group: "hash",
   syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
   summary: "Iterates over fields and values of a hash.",
-  differences: SCAN_LIMIT,
+  differences: `${SCAN_LIMIT} NOVALUES needs cluster version 3.`,
   since: SINCE.collections,
   run: (context) => scanTable(context, hashKind),
 });

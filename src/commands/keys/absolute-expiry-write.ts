@@ -40,6 +40,12 @@ export function writeUntil(
   });
 }
 
+/** As {@link storedMoment}, for a `time` in any unit; empty if it is relative. */
+export function chosenMoment(context: CommandContext, unit: ExpiryUnit | null, time: string): WithMoment {
+  if (unit !== "EXAT" && unit !== "PXAT") return {};
+  return storedMoment(context, Number(time) * (unit === "EXAT" ? 1_000 : 1));
+}
+
 /** The field that has a shard store `atMs` as a key's expiry time; empty if it cannot. */
 export function storedMoment({ shardApi }: CommandContext, atMs: number): WithMoment {
   return atMs > 0 && atMs <= TTL_MS_MAX && shardApi.allows(SINCE.wallClockExpiry) ? { momentMs: atMs } : {};

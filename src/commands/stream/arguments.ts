@@ -13,6 +13,7 @@ import {
   type StreamId,
   streamId,
 } from "../../store/collections/stream-id.ts";
+import { policyOf, type ReferencePolicy } from "./references.ts";
 
 const INVALID_ID = refusal("ERR Invalid stream ID specified as stream command argument");
 const SEQUENCE_MAX = 2n ** 64n - 1n;
@@ -66,19 +67,25 @@ function isOpen(text: string): boolean {
 /** What stands before the id of XADD, and is all of XTRIM. */
 export interface TrimOptions {
   readonly trimming: Trimming | null;
+  readonly policy: ReferencePolicy;
   /** NOMKSTREAM: only if there is a stream. */
   readonly isExistingOnly: boolean;
   /** Position of what comes behind. */
   readonly end: number;
 }
 
-/** Reads the options from position 2 on; `adds`: up to an id, as XADD has it. */
-export function trimOptions(args: readonly string[], adds: boolean): TrimOptions | ErrorReply {
+/** Reads the options from position 2 on; `adds`: up to an id, as XADD has it. `hasPolicies`: see `ShardContext.hasVersion3`. */
+export function trimOptions(
+  args: readonly string[],
+  adds: boolean,
+  hasPolicies = true,
+): TrimOptions | ErrorReply {
   let keep: Trimming["keep"] | null = null;
   let isApproximate = false;
   let groupOf: number | undefined;
   let limit: number | null = null;
   let isExistingOnly = false;
+  let named: ReferencePolicy | undefined;
   let at = 2;
   for (; at < args.length; at++) {
     const option = (args[at] as string).toUpperCase();
@@ -101,6 +108,8 @@ export function trimOptions(args: readonly string[], adds: boolean): TrimOptions
       if (given instanceof ErrorReply) return given;
       if (given < 0) return refusal("ERR The LIMIT argument must be >= 0.");
       limit = given;
+    } else if (hasPolicies && named === undefined && policyOf(option) !== undefined) {
+      named = policyOf(option);
     } else if (adds && option === "NOMKSTREAM") {
       isExistingOnly = true;
     } else if (adds) {
@@ -111,16 +120,17 @@ export function trimOptions(args: readonly string[], adds: boolean): TrimOptions
       return SYNTAX_ERROR;
     }
   }
+  const policy = named ?? "KEEPREF";
   if (keep === null) {
     if (limit !== null && limit > 0)
       return refusal("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
-    return adds ? { trimming: null, isExistingOnly, end: at } : SYNTAX_ERROR;
+    return adds ? { trimming: null, policy, isExistingOnly, end: at } : SYNTAX_ERROR;
   }
   if (limit !== null && !isApproximate)
     return refusal("ERR syntax error, LIMIT cannot be used without the special ~ option");
   const usual = isApproximate ? TRIMMED_GROUPS_DEFAULT * (groupOf ?? GROUP_OF_DEFAULT) : 0;
   const trimming = { keep, isApproximate, groupOf, limit: limit ?? usual };
-  return { trimming, isExistingOnly, end: at };
+  return { trimming, policy, isExistingOnly, end: at };
 }
 
 /** The arguments of XADD or XTRIM, if it trims approximately by groups of so many entries. */

@@ -23,8 +23,16 @@ import {
 import { streamKind } from "../../store/values/stream.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { endArgument, idArgument, idArguments, startArgument, trimOptions } from "./arguments.ts";
+import {
+  endArgument,
+  idArgument,
+  idArguments,
+  startArgument,
+  type TrimOptions,
+  trimOptions,
+} from "./arguments.ts";
 import { LAST_ENTRY_STEPS, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
+import { prepareTrim } from "./references.ts";
 import { replicateXadd, replicateXtrim } from "./replication.ts";
 
 const FIELDS_PER_PIECE = 32 * PIECE_MEMBERS;
@@ -41,7 +49,7 @@ export const XADD = defineCommand({
   keys: oneKey("RW update"),
   group: "stream",
   syntax:
-    "key [NOMKSTREAM] [(MAXLEN|MINID) [=|~] threshold [LIMIT count]] (*|id) field value [field value ...]",
+    "key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [(MAXLEN|MINID) [=|~] threshold [LIMIT count]] (*|id) field value [field value ...]",
   summary: "Appends a new message to a stream. Creates the key if it doesn't exist.",
   differences: "`*` uses the clock of the receiving node. See [streams](#streams).",
   since: SINCE.collections,
@@ -49,9 +57,9 @@ export const XADD = defineCommand({
   replicates: replicateXadd,
   isTimed: true,
   run(context) {
-    const options = trimOptions(context.args, true);
+    const options = trimOptions(context.args, true, context.hasVersion3);
     if (options instanceof ErrorReply) return options;
-    const { trimming, isExistingOnly, end } = options;
+    const { isExistingOnly, end } = options;
     const given = context.args[end] ?? "*";
     const idOf = idMaker(given, context.nowMs);
     if (idOf instanceof ErrorReply) return idOf;
@@ -69,10 +77,10 @@ export const XADD = defineCommand({
       return refusal("ERR The stream has exhausted the last possible ID, unable to add more items");
     const id = idOf(value.lastId);
     if (id === null || id <= value.lastId) return NOT_GREATER;
-    const refused = context.spend(trimming === null ? 0 : trimSteps(value, trimming));
-    if (refused !== null) return refused;
+    const trim = chargedTrim(context, value, options, 1);
+    if (trim instanceof ErrorReply) return trim;
     value.add(id, fields);
-    const trimmed = trimming === null ? 0 : value.trim(trimming);
+    const trimmed = trim?.() ?? 0;
     stream.save();
     if (trimmed > 0) context.note(context.arg(1), "xtrim");
     return idText(id);
@@ -86,20 +94,21 @@ export const XTRIM = defineCommand({
   flags: ["write"],
   keys: oneKey("RW delete"),
   group: "stream",
-  syntax: "key (MAXLEN|MINID) [=|~] threshold [LIMIT count]",
+  syntax: "key (MAXLEN|MINID) [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]",
   summary: "Deletes messages from the beginning of a stream.",
+  differences: "See [streams](#streams).",
   since: SINCE.collections,
   notifies: events("stream", "xtrim"),
   replicates: replicateXtrim,
   run(context) {
-    const options = trimOptions(context.args, false);
+    const options = trimOptions(context.args, false, context.hasVersion3);
     if (options instanceof ErrorReply) return options;
     const stream = context.open(context.arg(1), streamKind);
     if (stream === undefined || options.trimming === null) return 0;
     if (stream instanceof ErrorReply) return stream;
-    const refused = context.spend(trimSteps(stream.value, options.trimming));
-    if (refused !== null) return refused;
-    const removed = stream.value.trim(options.trimming);
+    const trim = chargedTrim(context, stream.value, options, 0);
+    if (trim instanceof ErrorReply) return trim;
+    const removed = trim?.() ?? 0;
     if (removed > 0) stream.save();
     return removed;
   },
@@ -223,6 +232,18 @@ function idMaker(text: string, nowMs: number): ((lastId: StreamId) => StreamId |
 /** The number of entries in a range is not known in advance, so XRANGE charges each piece before it reads the next. */
 function chargedByPiece(): number {
   return 0;
+}
+
+/** As {@link prepareTrim} for any policy; null if the command does not trim. */
+function chargedTrim(
+  context: ShardContext,
+  stream: Stream,
+  { trimming, policy }: TrimOptions,
+  added: number,
+): (() => number) | ErrorReply | null {
+  if (trimming === null) return null;
+  if (policy !== "KEEPREF") return prepareTrim(context, stream, trimming, policy, added);
+  return context.spend(trimSteps(stream, trimming)) ?? (() => stream.trim(trimming));
 }
 
 /** The price of trimming. Whole pages are dropped unread, unless entries have to be counted in groups. */

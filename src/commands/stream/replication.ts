@@ -1,4 +1,5 @@
 /** Replicates the stream commands whose result depends on the time or on the layout of pages. */
+
 import { databaseOf, keyOf } from "../../base/databases.ts";
 import { type Aftermath, type Effect, onKey, onKeyWith } from "../../shard/effects/effect.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
@@ -7,6 +8,7 @@ import type { StreamGroup } from "../../store/collections/stream-groups.ts";
 import { idText, type StreamId } from "../../store/collections/stream-id.ts";
 import { idArgument, type TrimOptions, trimOptions } from "./arguments.ts";
 import { type ReadOptions, readOptions } from "./read-options.ts";
+import { effectsOfTrim } from "./references.ts";
 
 /** Where XCLAIM names its first id. */
 const IDS_AT = 5;
@@ -14,16 +16,14 @@ const IDS_AT = 5;
 export function replicateXadd(args: readonly string[], id: Reply, after: Aftermath): readonly Effect[] {
   const name = args[1] as string;
   const { trimming, end } = trimOptions(args, true) as TrimOptions;
-  const kept = trimming === null ? [] : lengthOf(after, name);
-  return [onKeyWith("XADD", name, [...kept, id as string].concat(args.slice(end + 1)))];
+  const removals = effectsOfTrim(args);
+  const kept = trimming === null || removals !== undefined ? [] : lengthOf(after, name);
+  return [onKeyWith("XADD", name, [...kept, id as string].concat(args.slice(end + 1))), ...(removals ?? [])];
 }
 
-export function replicateXtrim(
-  [, name = ""]: readonly string[],
-  _: Reply,
-  after: Aftermath,
-): readonly Effect[] {
-  return [onKeyWith("XTRIM", name, lengthOf(after, name))];
+export function replicateXtrim(args: readonly string[], _: Reply, after: Aftermath): readonly Effect[] {
+  const name = args[1] as string;
+  return effectsOfTrim(args) ?? [onKeyWith("XTRIM", name, lengthOf(after, name))];
 }
 
 /** A read for each stream, of as many entries as it gave here. */

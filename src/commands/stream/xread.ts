@@ -4,12 +4,19 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { OrderedMember } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
-import { FIRST_ID, idAfter, idText, type StreamId } from "../../store/collections/stream-id.ts";
+import {
+  FIRST_ID,
+  idAfter,
+  idBefore,
+  idText,
+  LAST_ID,
+  type StreamId,
+} from "../../store/collections/stream-id.ts";
 import { streamKind } from "../../store/values/stream.ts";
 import { defineCommand } from "../define-command.ts";
 import { idArgument } from "./arguments.ts";
 import { entryReply } from "./entries.ts";
-import { STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
+import { LAST_ENTRY_STEPS, STEPS_PER_FIELD, STEPS_PER_RECORD } from "./prices.ts";
 import { ReadBudget } from "./read-budget.ts";
 import {
   argumentsOfStream,
@@ -30,7 +37,7 @@ export const XREAD = defineCommand({
   syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
   summary: "Returns messages from multiple streams with IDs greater than the ones requested.",
   differences:
-    "With BLOCK all keys must be on [one shard](#keys-values-and-requests). Without it, shards are read one after another.",
+    "With BLOCK all keys must be on [one shard](#keys-values-and-requests). Without it, shards are read one after another. The id `+` needs cluster version 3.",
   since: SINCE.collections,
   form: "streams",
   keysInReply: "every-other",
@@ -44,13 +51,14 @@ export const XREAD = defineCommand({
       if (stream === undefined || stream instanceof ErrorReply || after instanceof ErrorReply) return false;
       return hasEntriesAfter(stream, after);
     },
-    /** `$` is the last entry of the moment at which the call came. */
+    /** `$` and `+` refer to the moment at which the call came. */
     kept(context) {
       const keys = streamPositions(context.args);
       return context.args.map((arg, at) => {
-        if (arg !== "$" || at < (keys[0] ?? 0) + keys.length) return arg;
+        if (!(arg === "$" || (arg === "+" && context.hasVersion3)) || at < (keys[0] ?? 0) + keys.length)
+          return arg;
         const stream = context.find(context.arg(at - keys.length), streamKind);
-        return idText(stream === undefined || stream instanceof ErrorReply ? FIRST_ID : stream.lastId);
+        return idText(positionOf(stream instanceof ErrorReply ? undefined : stream, arg));
       });
     },
   },
@@ -66,7 +74,9 @@ export const XREAD = defineCommand({
         return refusal(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
         );
-      const after = id === "$" ? (stream?.lastId ?? FIRST_ID) : idArgument(id);
+      const wantsLast = id === "+" && context.hasVersion3;
+      const tooMuch = wantsLast ? context.spend(LAST_ENTRY_STEPS) : null;
+      const after = tooMuch ?? (id === "$" || wantsLast ? positionOf(stream, id) : idArgument(id));
       if (after instanceof ErrorReply) return after;
       const entries = stream === undefined ? [] : entriesAfter(stream, after, options.count, allowance);
       // The allowance has limited the search; the reply is not built yet.
@@ -77,6 +87,12 @@ export const XREAD = defineCommand({
     return found.length === 0 ? null : found;
   },
 });
+
+/** The id behind which `$` reads new entries, and `+` also the last one. */
+function positionOf(stream: Stream | undefined, id: string): StreamId {
+  const last = id === "+" ? stream?.entries.lastUpTo(LAST_ID) : undefined;
+  return (last === undefined ? stream?.lastId : idBefore(last.key)) ?? FIRST_ID;
+}
 
 /** Up to `count` entries behind `after`, as far as `allowance` goes. */
 export function entriesAfter(

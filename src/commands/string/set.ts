@@ -1,30 +1,39 @@
 /** SET with all its options. The plain form is the hottest path of the door and takes no detour. */
 
 import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
+import { SINCE } from "../../base/cluster-version.ts";
 import { KEEP_TTL, NO_TTL } from "../../shard/log-op.ts";
 import { encodeSet } from "../../shard/ops/set.ts";
 import { uncounted } from "../../shard/query.ts";
+import type { ValueTest } from "../../shard/value-test.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { writeUntil } from "../keys/absolute-expiry-write.ts";
-import { type ExpiryUnit, expiryUnitOf, isPositive, parseExpiry } from "../keys/expiry-arguments.ts";
-import { invalidExpireTime, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { chosenMoment, writeUntil } from "../keys/absolute-expiry-write.ts";
+import { needsRelease, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { bulkForm, okForm, okOrNullForm, oldValueForm, type ReplyForm } from "../replies/reply-forms.ts";
 import { TTL_LIMIT } from "../shared/differences.ts";
+import { parseSetOptions, type SetOptions, ttlOf } from "./set-options.ts";
 
 export const SET = defineCommand({
   name: "set",
   executes: "node",
   arity: -3,
   flags: ["write", "denyoom"],
-  keys: oneKey((args) => (parseSetOptions(args)?.returnOld === true ? "RW access update" : "OW update")),
+  keys: oneKey((args) => {
+    const options = parseSetOptions(args);
+    return options?.returnOld === true
+      ? "RW access update"
+      : options?.test == null
+        ? "OW update"
+        : "RW update";
+  }),
   family: "write",
   order: "keys",
   group: "string",
   syntax:
-    "key value [NX|XX] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
+    "key value [NX|XX|IFEQ ifeq-value|IFNE ifne-value|IFDEQ ifdeq-digest|IFDNE ifdne-digest] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
   summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
-  differences: TTL_LIMIT,
+  differences: `IFEQ, IFNE, IFDEQ and IFDNE need cluster version 3. ${TTL_LIMIT}`,
   run(context) {
     if (!context.valueFits(context.arg(2))) return;
     if (context.args.length === 3) {
@@ -32,12 +41,15 @@ export const SET = defineCommand({
       return;
     }
     const options = parseSetOptions(context.args);
-    if (options === null) {
-      context.refuse(SYNTAX_ERROR);
+    // Replicas of release 0.2.0 run the same scripts, and must get the same error.
+    if (options === null || (options.test !== null && !context.shardApi.allows(SINCE.commandsOfVersion3))) {
+      const isUnknown = options === null || context.isScripted === true;
+      context.refuse(isUnknown ? SYNTAX_ERROR : needsRelease("this option needs", SINCE.commandsOfVersion3));
       return;
     }
     const ttlMs = ttlOf(context, options);
     if (typeof ttlMs === "string") context.refuse(ttlMs);
+    else if (options.test !== null) sendSetIf(context, ttlMs, options, options.test);
     else if (ttlMs < KEEP_TTL || (ttlMs <= 0 && options.unit !== null)) sendExpiredSet(context, options);
     else sendSet(context, ttlMs, options);
   },
@@ -62,62 +74,14 @@ function encodeUsualSet(args: ArgumentBytes, to: SpanWriter): boolean {
   return true;
 }
 
-interface SetOptions {
-  readonly condition: "always" | "if-absent" | "if-present";
-  readonly returnOld: boolean;
-  readonly keepTtl: boolean;
-  readonly unit: ExpiryUnit | null;
-  readonly time: string;
-}
-
-function parseSetOptions(args: readonly string[]): SetOptions | null {
-  let condition: SetOptions["condition"] = "always";
-  let returnOld = false;
-  let keepTtl = false;
-  let unit: ExpiryUnit | null = null;
-  let time = "";
-  for (let at = 3; at < args.length; at++) {
-    const word = args[at] as string;
-    const option = word.toUpperCase();
-    const next = args[at + 1];
-    if (
-      (option === "NX" || option === "XX") &&
-      (condition === "always" || condition === CONDITIONS[option])
-    ) {
-      condition = CONDITIONS[option];
-    } else if (option === "GET") {
-      returnOld = true;
-    } else if (option === "KEEPTTL" && unit === null) {
-      keepTtl = true;
-    } else {
-      const found = expiryUnitOf(word);
-      if (found === null || (unit ?? found) !== found || keepTtl || next === undefined) return null;
-      unit = found;
-      time = next;
-      at++;
-    }
-  }
-  return { condition, returnOld, keepTtl, unit, time };
-}
-
 const PLAIN: SetOptions = Object.freeze({
   condition: "always",
+  test: null,
   returnOld: false,
   keepTtl: false,
   unit: null,
   time: "",
 });
-
-const CONDITIONS = { NX: "if-absent", XX: "if-present" } as const;
-
-/** Milliseconds, or the error to answer. Zero or less with a unit means that the time has passed. */
-function ttlOf(context: CommandContext, options: SetOptions): number | string {
-  if (options.unit === null) return options.keepTtl ? KEEP_TTL : NO_TTL;
-  const invalid = invalidExpireTime("set");
-  const ttlMs = parseExpiry(options.time, options.unit, context.shardApi.wallMs(), invalid);
-  if (typeof ttlMs === "string") return ttlMs;
-  return isPositive(options.time) ? ttlMs : invalid;
-}
 
 function sendSet(
   context: CommandContext,
@@ -129,6 +93,28 @@ function sendSet(
   const value = context.arg(2);
   const command = { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld } as const;
   writeUntil(context, key, command, form, unit, time);
+}
+
+function sendSetIf(
+  context: CommandContext,
+  ttlMs: number,
+  { returnOld, unit, time }: SetOptions,
+  test: ValueTest,
+): void {
+  if (!context.valueFits(test.operand)) return;
+  const key = context.arg(1);
+  const isOver = ttlMs <= 0 && unit !== null;
+  const expiry = isOver ? { ttlMs: NO_TTL } : { ttlMs, ...chosenMoment(context, unit, time) };
+  const set = {
+    type: "set",
+    key,
+    value: context.arg(2),
+    condition: "always",
+    expectedVersion: 0,
+    returnOld,
+    ...expiry,
+  } as const;
+  context.writeKey(key, { type: "set-if", ...test, isOver, set }, returnOld ? oldValueForm : okOrNullForm);
 }
 
 /** A value that has expired before it is stored: what is left of SET is the removal of the key, under its condition. */

@@ -111,6 +111,7 @@ function optionValues(options: NodeOptions): Pairs {
     ["--auto-recover", `${options.autoRecoverMs} ms`],
     ["--dead-grace", `${options.deadGraceMs} ms`],
     ["--eventual-keys", [...options.eventualKeys].sort().join(",")],
+    ["--fsync", options.dataDir === null ? "no disk" : options.fsync.replace(/:.*/, "")],
     ["--gossip", options.gossip],
     ["--idle-ttl", `${options.idleTtlMs} ms`],
     ["--pipeline-order", options.pipelineOrder],

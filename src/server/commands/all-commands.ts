@@ -35,5 +35,5 @@ export {
   UNSUBSCRIBE,
 } from "./subscribe.ts";
 export { PSYNC, REPLCONF, SYNC } from "./sync.ts";
-export { WAIT } from "./wait.ts";
+export { WAIT, WAITAOF } from "./wait.ts";
 export { UNWATCH, WATCH } from "./watch.ts";

@@ -5,7 +5,7 @@ import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { mapForm } from "../../commands/replies/reply-forms.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { Request } from "../request.ts";
-import { REDIS_VERSION } from "../resp-services.ts";
+import { redisVersionOf } from "../resp-services.ts";
 import { signIn } from "../sign-in.ts";
 import { BAD_CLIENT_NAME, isClientName } from "./client.ts";
 
@@ -55,7 +55,7 @@ function answerWhoIsThere(request: Request, version: number): void {
     "server",
     "redis",
     "version",
-    REDIS_VERSION,
+    redisVersionOf(request.client.services.shardApi),
     "proto",
     version,
     "id",

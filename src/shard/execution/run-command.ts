@@ -3,7 +3,7 @@ import { MeteredCharges } from "../metering/call-charges.ts";
 import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { MEMBERS_AT_ONCE_MAX } from "./arguments.ts";
+import { MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR } from "./arguments.ts";
 import { EFFORT_OF_MEMBER } from "./incremental.ts";
 import type { ShardCommand } from "./shard-command.ts";
 import { type CommandInvocation, ShardContext } from "./shard-context.ts";
@@ -22,6 +22,8 @@ export function runCall(
   given: CommandInvocation,
   writes: boolean,
 ): Reply {
+  if (spec.needsVersion3?.(given.args) === true && !new ShardContext(shard, given, false).hasVersion3)
+    return SYNTAX_ERROR;
   const charges = new MeteredCharges(shard.entryMeter, given.args.length, spec.work !== undefined);
   if (spec.effort !== undefined || spec.price !== undefined) {
     const refused = charges.spend(priceOf(spec, new ShardContext(shard, given, false)), 0);

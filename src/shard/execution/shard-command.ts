@@ -88,6 +88,8 @@ export interface ShardExecution {
   readonly ofKeys?: (args: readonly string[], keys: readonly number[]) => readonly string[];
   /** For those that write a whole string anew, which may be large although the call is short. */
   readonly makes?: (shard: ShardState, args: readonly string[]) => MadeValue;
+  /** For a command that pauses: whether release 0.2.0 answers these arguments with a syntax error. @see ShardContext.hasVersion3 */
+  readonly needsVersion3?: (args: readonly string[]) => boolean;
   /** It may add as much as all values of its keys take. */
   readonly copies?: boolean;
   /** Of a call that writes: the one that reads the same, if it changes nothing with such arguments. */

@@ -4,6 +4,8 @@ import { ErrorReply, type Value } from "../../server/resp-client.ts";
 
 /** They wait, or change data by chance or by the clock. */
 const NOT_SENT = /^(?:b[lrz].*|spop|swapdb|restore)$/;
+/** Redis 7.2 does not have them. */
+const NEWER_OPTION = /^(?:IFD?(?:EQ|NE)|NOVALUES|KEEPREF|DELREF|ACKED|DIFF1?|ANDOR|ONE)$/;
 /** Their replies depend on chance, on the clock, on when expired keys are removed, or on the layout in memory. */
 const ANY_REPLY = /^(?:.*rand.*|.?scan|p?ttl|p?expiretime|dbsize|dump|object|xinfo|xpending)$/;
 const UNORDERED = /^(?:keys|smembers|sinter|sunion|sdiff|hkeys|hvals|hgetall|georadius.*|geosearch)$/;
@@ -12,6 +14,8 @@ export function isComparable(args: readonly string[]): boolean {
   const name = args[0] as string;
   // The redis-server that is compared with may be older than the command.
   if (!REDIS_COMMANDS.has(name)) return false;
+  if (args.some((arg) => NEWER_OPTION.test(arg))) return false;
+  if (name === "xread" && args.includes("+")) return false;
   if (NOT_SENT.test(name) || args.includes("BLOCK")) return false;
   if (name === "object" && args[1] === "idletime") return false;
   // Redis takes negative cursors, and wraps the largest index of a list around.

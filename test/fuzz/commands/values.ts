@@ -39,6 +39,7 @@ export class OrdinaryValues implements Values {
         `${random.nextBelow(40)}`,
         ">",
         "$",
+        "+",
       ]);
     if (name === "group" || name === "consumer") return `${name}${random.nextBelow(2)}`;
     if (name === "encoding") return pick(random, ["u1", "u8", "i8", "i5", "u63", "i64"]);

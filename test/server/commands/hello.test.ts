@@ -10,7 +10,7 @@ describe("HELLO", () => {
       "server",
       "redis",
       "version",
-      "7.0.15",
+      "8.2.0",
       "proto",
       2,
       "id",

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { clusterError } from "../fake-door.ts";
 import { OK } from "../resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
@@ -40,5 +40,32 @@ describe("WAIT on a node that does not know the cluster", () => {
     use.admin.failure = clusterError("CREMA_NOT_READY");
     expect(await use.ask("WAIT 1 0")).toEqual(refusal("CLUSTERDOWN crema_not_ready for a test"));
     use.admin.failure = null;
+  });
+});
+
+describe.each([
+  [{ durable: true }, [1, 1]],
+  [{ durable: true, fsync: "interval" }, [0, 0]],
+  [{ durable: false }, [0, 0]],
+] as const)("WAITAOF on a node with %o", (facts, copies) => {
+  const use = useDoor({ facts });
+
+  test("counts only copies that are surely synced", async () => {
+    expect(await use.ask("WAITAOF 0 5 0")).toEqual(copies);
+    expect(await use.ask("WAITAOF 1 0 0")).toEqual(
+      facts.durable ? copies : refusal(expect.stringContaining("appendonly is disabled")),
+    );
+    expect(await use.ask("WAITAOF 2 0 0")).toEqual(
+      refusal("ERR value is out of range, value must between 0 and 1"),
+    );
+  });
+
+  test("counts none if the members differ", async () => {
+    const status = await use.admin.clusterStatus();
+    vi.spyOn(use.admin, "clusterStatus").mockResolvedValueOnce({
+      ...status,
+      differences: [{ name: "--fsync", values: [] }],
+    });
+    expect(await use.ask("WAITAOF 0 0 0")).toEqual([0, 0]);
   });
 });

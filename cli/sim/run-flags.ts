@@ -69,7 +69,7 @@ export const RUN_FLAGS: readonly CommandFlag[] = [
   },
   {
     name: "limits",
-    meaning: `memory limits of the nodes: none, or small to force eviction [default: ${defaults.limits}]`,
+    meaning: `memory limits of the nodes: none, or small or volatile to force eviction [default: ${defaults.limits}]`,
     placeholder: "kind",
   },
   {
@@ -174,8 +174,8 @@ function parseStorage(text: string): Storage {
 }
 
 function parseLimits(text: string): Limits {
-  if (text === "none" || text === "small") return text;
-  throw new UsageError(`--limits: '${text}' is not none or small`);
+  if (text === "none" || text === "small" || text === "volatile") return text;
+  throw new UsageError(`--limits: '${text}' is not none, small or volatile`);
 }
 
 export function integer(

@@ -6,7 +6,7 @@
  * |---|---|---|
  * | 1 | 0.1.0 | everything that is not named below |
  * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases; feeds for replicas of Redis |
- * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; expiry of hash fields; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; placement rules; automatic recovery |
+ * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; expiry of hash fields; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; placement rules; expiry counts; volatile eviction; lists of named clients; automatic recovery |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -86,6 +86,12 @@ export const SINCE = Object.freeze({
   sharedSettings: 3,
   /** Placement rules in the cluster map, in snapshots and in the change stream; the log operation `set-placement`; the query `foreign-key`. */
   placementRules: 3,
+  /** The query `expiry-counts`. */
+  expiryCounts: 3,
+  /** Evictions that spare keys without an expiry, and requests for them. */
+  volatileEviction: 3,
+  /** The call for a member's named Redis clients. Used per connection, once both ends speak it. */
+  namedClients: 3,
   /** The map command `begin-recovery`, and forcing a replica under its ballot. */
   automaticRecovery: 3,
   /** The call by which a member invites a node without a cluster. Used per connection, once both ends speak it. */

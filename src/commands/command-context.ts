@@ -48,6 +48,8 @@ export interface CommandContext extends ReplySink {
   select(database: number | null): void;
   /** Goes on with `step` when others had their turn; a read only if somebody still waits for it. */
   later(step: () => void): void;
+  /** Selects the keys that SCAN returns to a cluster client. Left out, or null: all. */
+  scanFilter?(isFirstPage: boolean): ((key: string) => boolean) | null;
   /** In a script: pays for work that is about to be done and that the size of the arguments does not bound. May end the script. */
   charge?(steps: number): void;
   /**

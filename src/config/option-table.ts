@@ -403,13 +403,17 @@ export const NODE_OPTIONS = Object.freeze({
   }),
   /**
    * What happens at the memory or key limit. `lru` evicts the least recently used keys, `lfu` the least frequently used.
-   * `none` evicts nothing, and refuses writes that add data with CREMA_CAPACITY.
+   * `none` evicts nothing, and refuses writes that add data with CREMA_CAPACITY. The `volatile-` policies evict only keys with a
+   * time-to-live, and refuse such writes when none is left.
    */
-  evictionPolicy: choice(["lru", "lfu", "none"], {
-    flag: "eviction",
-    group: "holding",
-    meaning: "eviction policy at the limits; none = refuse writes",
-  }),
+  evictionPolicy: choice(
+    ["lru", "lfu", "none", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"],
+    {
+      flag: "eviction",
+      group: "holding",
+      meaning: "eviction policy at the limits; none = refuse writes",
+    },
+  ),
   /** Keys that are not read or written for this long are evicted, in milliseconds; 0 = never. */
   idleTtlMs: duration(0, [IDLE_TTL_MS_MIN, IDLE_TTL_MS_MAX], {
     flag: "idle-ttl",

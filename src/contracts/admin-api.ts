@@ -5,6 +5,7 @@
 
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import type { Address } from "../base/address.ts";
+import type { EvictionPolicy } from "../base/eviction-policy.ts";
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
@@ -26,11 +27,23 @@ export interface RuntimeConfig {
   /** Keys of all replicas that the node may hold; 0: no limit. */
   maxEntries: number;
   /** What is evicted at the limit. */
-  evictionPolicy: "lru" | "lfu" | "none";
+  evictionPolicy: EvictionPolicy;
   /** Settles when the leaders of this node's shards have these settings, or have timed out. */
   readonly limitKnown: Promise<void>;
   /** The limit leaves no room for even the smallest key. */
   readonly isFull: boolean;
+}
+
+/** The checkpoints of all replicas on this node that `BGSAVE` asks for. */
+export interface Saves {
+  /** Begins one, unless one is running. */
+  begin(): void;
+  readonly isRunning: boolean;
+  /** When the last successful one ended, in milliseconds since 1970; null: there was none. */
+  readonly succeededAtMs: number | null;
+  readonly hasFailed: boolean;
+  /** The node's count of changing commands when that one began. */
+  readonly savedChanges: number;
 }
 
 export type { BackupSink };
@@ -61,6 +74,8 @@ export interface AdminApi {
   metrics(): NodeMetrics;
   /** The response of the HTTP server of `member` to a query for its metrics; null if it has none. @see MemberMetrics.ask */
   metricsOf(member: NodeId, question: unknown): Promise<unknown>;
+  /** By member, the `CLIENT LIST` lines of named Redis clients that `user` may see there. Omits this node, and members that are old or do not respond. */
+  namedClients(user: string, type: string | null): Promise<readonly (readonly [NodeId, readonly string[]])[]>;
   /** Calls `listener` for every event from now on; returns how to stop. */
   onEvent(listener: (event: NodeEvent) => void): () => void;
   /** The event history of the whole cluster. */
@@ -100,6 +115,8 @@ export interface AdminApi {
   setExpiring(isOn: boolean): Promise<void>;
   /** Has a node with a disk write its replicas there, so that a restart begins with them; false: it has none. */
   takeCheckpoints(): boolean;
+  /** null on a node without a disk. */
+  readonly saves: Saves | null;
   /** Writes the replicas on this node and reads them again. Resolves with the reason for a failure, or null. @see replica/reload.ts */
   reloadReplicas(): Promise<string | null>;
 }

@@ -329,9 +329,11 @@ export class RaftGroup<Result> {
     this.#checkpoints?.look(this.raft.applied);
   }
 
-  /** Has the machine written to the disk, so that the log behind it is no longer needed. Only where there is one. */
-  takeCheckpoint(): void {
-    this.#checkpoints?.takeSoon(this.raft.applied);
+  /** Has the machine written to the disk, so that the log behind it is no longer needed. Only where there is one. Returns a check for its completion. */
+  takeCheckpoint(): () => boolean {
+    const { applied } = this.raft;
+    this.#checkpoints?.takeSoon(applied);
+    return () => (this.#checkpoints?.index ?? applied) >= applied;
   }
 
   /** Entries of so many bytes were given to the store. */

@@ -50,6 +50,7 @@ export function replicaInterfaces(
     placement: refusing<AdminApi["placement"]>({
       list: () => patternsOf(replica.copy.placement?.rules ?? ""),
     }),
+    saves: null,
     backups: refusing({}),
     settings: refusing<AdminApi["settings"]>({ sharesCommands: false }),
     notReadyReason: () => replica.refusal?.message ?? null,

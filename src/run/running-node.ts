@@ -37,6 +37,7 @@ import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
 import { switchExpiry } from "../replica/expiry-switch.ts";
 import { reloadReplicas } from "../replica/reload.ts";
 import { CurrentRequestApi } from "../routing/current-request-api.ts";
+import { BackgroundSaves } from "./background-saves.ts";
 import { backupApi, openFeed } from "./backup-api.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
 import { EventHistory } from "./event-history.ts";
@@ -251,6 +252,7 @@ export class RunningNode {
       this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
     };
     node.figures.tell = (question) => this.servers.figures(question);
+    node.clients.ofProcess = (user, type) => this.servers.namedClients(user, type);
     node.links.logins = () => (node.control.isListed ? this.servers.logins : null);
     node.settings.ofProcess = () => this.settings.own();
     node.hooks.onMap = () => this.settings.mapChanged();
@@ -359,6 +361,7 @@ export class RunningNode {
       leaders: () => shardsOf(this.node.control.map).groups.map((group) => this.node.leaderOf(group)),
       metrics: () => this.node.metrics(),
       metricsOf: (member, question) => this.node.figures.ask(member, question),
+      namedClients: (user, type) => this.node.clients.gather(user, type),
       onEvent: (listener) => this.#world.events.add(listener),
       recentEvents: () => this.#history.recent(),
       join: (seeds, force, by) => this.join(seeds, JOIN_TIMEOUT_MS, { force }, by),
@@ -375,6 +378,7 @@ export class RunningNode {
       setRebalancePaused: (paused, by) => this.setRebalancePaused(paused, by),
       rebalanceStatus: () => this.node.rebalancing.status(),
       setExpiring: (isOn) => switchExpiry(this.node, isOn),
+      saves: this.node.groups.durable ? new BackgroundSaves(current) : null,
       takeCheckpoints: () => {
         const { groups } = this.node;
         for (const group of groups.groups()) group.takeCheckpoint();

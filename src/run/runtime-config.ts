@@ -1,5 +1,6 @@
 /** What CONFIG SET has changed of a node. It holds for whatever life the node has. */
 
+import { asVolatile } from "../base/eviction-policy.ts";
 import type { RuntimeConfig } from "../contracts/admin-api.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
 
@@ -18,7 +19,7 @@ export class NodeRuntimeConfig implements RuntimeConfig {
     this.#limits = {
       maxMemoryBytes: node.options.maxMemoryBytes,
       maxEntries: node.options.maxEntries,
-      evictionPolicy: isLimited ? policy : "none",
+      evictionPolicy: isLimited ? policy : (asVolatile(policy) ?? "none"),
     };
   }
 

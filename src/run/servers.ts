@@ -167,6 +167,11 @@ export class Servers {
     return this.#http?.figures(question) ?? null;
   }
 
+  /** @see namedClientLines */
+  namedClients(user: string, type: string | null): readonly string[] {
+    return this.#resp?.namedClients(user, type) ?? [];
+  }
+
   /** Takes no new requests; what was read is answered. */
   async closeInOrder(): Promise<void> {
     await this.#resp?.close({ graceful: true });

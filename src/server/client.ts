@@ -66,6 +66,10 @@ export class Client {
   #order: PipelineOrder = "shard";
   replyMode: ReplyMode = "on";
   noEvict = false;
+  /** It has asked for the slot map, as a cluster client does. */
+  knowsSlots = false;
+  /** The slots of this node when the client's latest SCAN began. */
+  scannedSlots: readonly { readonly first: number; readonly last: number }[] = [];
   /** What SELECT has chosen. */
   database = 0;
   /** The last SELECT was refused: what follows is meant for another database, and must not be carried out in this one. */
@@ -156,6 +160,7 @@ export class Client {
 
   /** Back to how it was when it connected: RESET. The id stays. */
   reset(): void {
+    this.knowsSlots = false;
     this.name = "";
     this.user = this.services.users.whoeverComes;
     this.#consistency = "linearizable";

@@ -32,13 +32,18 @@ export const INFO_DEFAULT_SECTIONS: readonly InfoSection[] = INFO_SECTIONS.filte
   (section) => section !== "commandstats",
 );
 
+export interface DatabaseCounts {
+  keys: number;
+  readonly expiring: { keys: number; ttlSumMs: number } | null;
+}
+
 type Field = readonly [name: string, value: string | number];
 
 /** The text of `sections`. `keys` is the number of keys in all shards, by database, or why it is not known; null when not wanted. */
 export function infoText(
   services: RespServices,
   sections: ReadonlySet<InfoSection>,
-  keys: readonly number[] | "unknown" | null,
+  keys: readonly DatabaseCounts[] | "unknown" | null,
 ): string {
   const texts: string[] = [];
   for (const section of INFO_SECTIONS) {
@@ -78,7 +83,7 @@ function roleFields({ admin }: RespServices): readonly Field[] {
 function fieldsOf(
   section: InfoSection,
   services: RespServices,
-  keys: readonly number[] | "unknown" | null,
+  keys: readonly DatabaseCounts[] | "unknown" | null,
 ): readonly Field[] {
   switch (section) {
     case "server":
@@ -97,8 +102,7 @@ function fieldsOf(
     case "persistence":
       return [
         ...loadingFields(services),
-        // Of the replicas on this node since it started: there is no other save.
-        ["rdb_changes_since_last_save", services.admin.metrics().counters.cache_commands_changing_total ?? 0],
+        ...saveFields(services),
         ["aof_enabled", services.settings.get("appendonly") === "yes" ? 1 : 0],
       ];
     case "stats":
@@ -129,11 +133,34 @@ function fieldsOf(
     case "keyspace":
       if (keys === "unknown") return [["crema_keys", "unknown"]];
       return (keys ?? []).flatMap((count, database): Field[] =>
-        count === 0 ? [] : [[`db${database}`, `keys=${count}`]],
+        count.keys === 0 ? [] : [[`db${database}`, databaseText(count)]],
       );
     default:
       return unreachable(section);
   }
+}
+
+/** A save is a BGSAVE on this node. Changes are those of its replicas. */
+function saveFields(services: RespServices): readonly Field[] {
+  const { admin } = services;
+  const changes = admin.metrics().counters.cache_commands_changing_total ?? 0;
+  return [
+    ["rdb_changes_since_last_save", Math.max(0, changes - (admin.saves?.savedChanges ?? 0))],
+    ["rdb_bgsave_in_progress", admin.saves?.isRunning === true ? 1 : 0],
+    ["rdb_last_save_time", lastSaveSeconds(services)],
+    ["rdb_last_bgsave_status", admin.saves?.hasFailed === true ? "err" : "ok"],
+  ];
+}
+
+export function lastSaveSeconds({ admin }: RespServices): number {
+  return Math.floor((admin.saves?.succeededAtMs ?? performance.timeOrigin) / 1_000);
+}
+
+/** Without the expiries before cluster version 3. */
+function databaseText({ keys, expiring }: DatabaseCounts): string {
+  if (expiring === null) return `keys=${keys}`;
+  const averageMs = expiring.keys === 0 ? 0 : Math.round(expiring.ttlSumMs / expiring.keys);
+  return `keys=${keys},expires=${expiring.keys},avg_ttl=${averageMs}`;
 }
 
 /** Clients that read it ask again after a while, and send nothing before. */

@@ -2,6 +2,7 @@
  * One request on its way through the door: from the arguments a client sent to the place in line where its reply is
  * written. It is the reply's sink itself, so that a request costs one object and neither promises nor closures.
  */
+
 import { CremaError } from "../base/errors.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import type { CommandContext } from "../commands/command-context.ts";
@@ -15,6 +16,7 @@ import type { EncodingLimits, Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { CommandInvocation, Consistency, ShardApi } from "../shard/shard-api.ts";
 import type { Client } from "./client.ts";
+import { scanFilter } from "./cluster/served-slots.ts";
 import type { CommandEntry, ServerCommand } from "./command-table.ts";
 
 /** How a request ended, for the metrics: answered, refused for what it asked, or failed for no fault of its own. */
@@ -89,6 +91,10 @@ export class Request implements CommandContext {
 
   get consistency(): Consistency {
     return this.client.consistency;
+  }
+
+  scanFilter(isFirstPage: boolean): ((key: string) => boolean) | null {
+    return scanFilter(this.client, isFirstPage);
   }
 
   get encodingLimits(): EncodingLimits {

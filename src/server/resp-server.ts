@@ -2,6 +2,7 @@
  * The Redis door: listens, keeps the list of clients, and closes in an orderly way. What a connection does is in
  * `resp-connection.ts`, what a command does in `commands/`.
  */
+
 import { createServer, type Server, type Socket } from "node:net";
 import type { UserStore } from "../access/user-store.ts";
 import { Users } from "../access/users.ts";
@@ -19,6 +20,7 @@ import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { AccessLog } from "./access-log.ts";
 import type { Client, PipelineOrder } from "./client.ts";
+import { namedClientLines } from "./cluster/named-clients.ts";
 import { rightsOf } from "./command-rights.ts";
 import { COMMAND_SPECS } from "./command-specs.ts";
 import { CommandTable } from "./command-table.ts";
@@ -88,6 +90,8 @@ export interface RespServer {
   readonly settings: ServerSettings;
   /** The latest slow requests, the oldest first. */
   slowCommands(): readonly SlowCommand[];
+  /** @see namedClientLines */
+  namedClients(user: string, type: string | null): readonly string[];
   /** New connections are encrypted with `certificate`. Throws when it is none; only for a server that was opened with one. */
   renewCertificate(certificate: TlsCertificate): void;
   /**
@@ -219,6 +223,10 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   get settings(): ServerSettings {
     return this.services.settings;
+  }
+
+  namedClients(user: string, type: string | null): readonly string[] {
+    return namedClientLines(this.services, user, type);
   }
 
   slowCommands(): readonly SlowCommand[] {

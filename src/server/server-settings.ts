@@ -4,6 +4,7 @@
  */
 
 import { DATABASES } from "../base/databases.ts";
+import { EVICTION_POLICIES } from "../base/eviction-policy.ts";
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
 import { SLOW_REQUESTS_KEPT_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { REDACTED } from "../commands/command-facts.ts";
@@ -26,7 +27,16 @@ export interface NodeFacts {
 const APPEND_FSYNC = { always: "always", interval: "everysec", never: "no" } as const;
 
 /** As Redis calls them. */
-const POLICY_NAMES = { lru: "allkeys-lru", lfu: "allkeys-lfu", none: "noeviction" } as const;
+const SCAN_SCOPES = ["auto", "node", "cluster"] as const;
+const POLICY_NAMES = {
+  "volatile-lru": "volatile-lru",
+  "volatile-lfu": "volatile-lfu",
+  "volatile-random": "volatile-random",
+  "volatile-ttl": "volatile-ttl",
+  lru: "allkeys-lru",
+  lfu: "allkeys-lfu",
+  none: "noeviction",
+} as const;
 
 /** An integer that may change while the door is open. */
 interface Changeable {
@@ -70,6 +80,8 @@ export const unusedOwners = (): SettingOwners => ({
 export class ServerSettings {
   /** Connections beyond this are refused. */
   maxClients: number;
+  /** Whose SCAN returns only the keys of this node's slots: that of cluster clients (`auto`), of all (`node`), or of none (`cluster`). */
+  scanScope: (typeof SCAN_SCOPES)[number] = "auto";
   readonly encodings = new EncodingSettings();
   readonly replicas = new ReplicaSettings();
   readonly #clientsPossible: number;
@@ -187,6 +199,17 @@ export class ServerSettings {
             this.replicas.unlinks = word === "yes";
           },
           refusal: "argument must be 'yes' or 'no'",
+        },
+      ],
+      [
+        "scan-scope",
+        {
+          get: () => this.scanScope,
+          read: (word) => SCAN_SCOPES.find((scope) => scope === word.toLowerCase()) ?? null,
+          set: (word) => {
+            this.scanScope = SCAN_SCOPES.find((scope) => scope === word) ?? this.scanScope;
+          },
+          refusal: `argument(s) must be one of the following: ${SCAN_SCOPES.join(", ")}`,
         },
       ],
       [
@@ -330,7 +353,7 @@ function memoryBytes(text: string): string | null {
 
 /** The policy that Redis calls `name`; undefined: there is none like it. */
 function policyOf(name: string): RuntimeConfig["evictionPolicy"] | undefined {
-  return (["lru", "lfu", "none"] as const).find((policy) => POLICY_NAMES[policy] === name.toLowerCase());
+  return EVICTION_POLICIES.find((policy) => POLICY_NAMES[policy] === name.toLowerCase());
 }
 
 const MAX_CLIENTS_MAX = 4_294_967_295;

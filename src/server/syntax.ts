@@ -118,7 +118,9 @@ function isPlain(word: string): boolean {
 }
 
 function argument(word: string): Argument {
-  const [name = "", type] = word.replace(/^<|>$/g, "").split(":");
+  const bare = word.replace(/^<|>$/g, "");
+  // Another colon is part of the name, as in `ip:port`.
+  const [, name = bare, type] = /^(.*):(key|string|integer|double|pattern|unix-time)$/.exec(bare) ?? [];
   return { name, type: (type as ArgumentType | undefined) ?? typeOf(name) };
 }
 

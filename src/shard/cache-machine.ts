@@ -6,6 +6,7 @@
  */
 
 import { assert } from "../base/assert.ts";
+import type { VolatilePolicy } from "../base/eviction-policy.ts";
 import type { BootNonce, LogIndex, NodeId } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
@@ -261,12 +262,14 @@ export class CacheMachine {
     return nextRemovalMs(this.#shard.keyspace);
   }
 
-  /**
-   * Keys to evict so that `wanted` becomes free, up to `keysMax`. They stay until a committed `evict` removes
-   * them.
-   */
-  coldest(wanted: Wanted, keysMax: number): EvictItem[] {
-    return this.#victims.coldest(wanted, keysMax);
+  /** The number of keys with an expiry. */
+  get expiring(): number {
+    return this.#shard.keyspace.expiring;
+  }
+
+  /** Keys to evict so that `wanted` becomes free, up to `keysMax`. They stay until a committed `evict` removes them. */
+  coldest(wanted: Wanted, keysMax: number, volatile: VolatilePolicy | null = null): EvictItem[] {
+    return this.#victims.coldest(wanted, keysMax, volatile);
   }
 
   /**

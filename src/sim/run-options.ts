@@ -6,8 +6,8 @@ import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";
 /** What a restarted machine remembers. `memory`: nothing, it comes back under a new id. `either`: drawn from the seed. */
 export type Storage = "memory" | "disk" | "either";
 
-/** What nodes may hold. `small`: limits so small that nodes live at them, and idle keys go; drawn from the seed. */
-export type Limits = "none" | "small";
+/** What nodes may hold. `small`: limits so small that nodes live at them, and idle keys go; drawn from the seed. `volatile`: with such a policy. */
+export type Limits = "none" | "small" | "volatile";
 
 export interface RunOptions {
   /** 0 .. 2^64-1. */

@@ -47,7 +47,7 @@ import type { FleetLife, Machine } from "./machine.ts";
 import { memberProgram } from "./program.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { RunReport } from "./run-report.ts";
-import { drawSmallLimits, type LimitOptions, smallMemory } from "./small-limits.ts";
+import { drawLimits, type LimitOptions, mayStayFull, smallMemory } from "./small-limits.ts";
 import { StrayClusters } from "./stray-clusters.ts";
 import type { TraceListener } from "./trace.ts";
 import { Workload } from "./workload/workload.ts";
@@ -143,7 +143,7 @@ class Run {
     const hasDisks = random.nextBelow(2) === 0;
     this.#durable = options.storage === "disk" || (options.storage === "either" && hasDisks);
     this.#enabled = drawFaults(random, options);
-    this.#limits = options.limits === "small" ? drawSmallLimits(options.seed) : null;
+    this.#limits = drawLimits(options);
     this.#memory = this.#limits === null ? null : smallMemory(this.#limits);
     this.#fleet = new Fleet({
       seed: options.seed,
@@ -276,7 +276,7 @@ class Run {
   async #serve(): Promise<void> {
     const wrong = await servesEverywhere(this.#fleet, {
       evicted: (key) => this.#evicted.has(key),
-      refuses: this.#limits?.evictionPolicy === "none" || this.#memory !== null,
+      refuses: (this.#limits !== null && mayStayFull(this.#limits)) || this.#memory !== null,
     });
     if (wrong !== null)
       this.#judge.fail(
@@ -288,8 +288,8 @@ class Run {
   }
 
   /** With the policy `none` a replica that moves may bring a node beyond its limits, and nothing takes it away. */
-  async #keepLimits({ evictionPolicy }: LimitOptions): Promise<void> {
-    if (evictionPolicy === "none") return;
+  async #keepLimits(limits: LimitOptions): Promise<void> {
+    if (mayStayFull(limits)) return;
     const wrong = await keepsLimits(this.#fleet);
     if (wrong !== null)
       this.#judge.fail("liveness", "a node comes back within its limits", wrong, this.#judge.everybody());
@@ -420,6 +420,7 @@ class Run {
       evictions: {
         expected: this.#limits !== null && (this.#memory === null || this.#limits.idleTtlMs > 0),
         idleTtlMs: this.#limits?.idleTtlMs ?? 0,
+        onlyExpiring: this.#options.limits === "volatile",
         onEviction: (eviction: Eviction) => this.#keyEvicted(eviction),
       },
     };

@@ -2,9 +2,12 @@
  * Limits so small that nodes live at them: what a run with `limits: "small"` gives to all its nodes. Drawn from the
  * seed by a source of its own, so that the same seed without limits has the history that it always had.
  */
+
+import { VOLATILE_POLICIES, type VolatilePolicy } from "../base/eviction-policy.ts";
 import { Random } from "../base/random.ts";
 import { MEMORY_BYTES_MIN, type NodeOptions } from "../config/options.ts";
 import type { DataBounds } from "../ports/machine.ts";
+import type { RunOptions } from "./run-options.ts";
 
 export type LimitOptions = Pick<
   NodeOptions,
@@ -42,4 +45,22 @@ export function drawSmallLimits(seed: bigint): LimitOptions {
     evictionPolicy,
     idleTtlMs: idles ? idleTtlMs : 0,
   };
+}
+
+/** The same with a volatile policy, and without an idle time. */
+function drawVolatileLimits(seed: bigint): LimitOptions {
+  const small = drawSmallLimits(seed);
+  const evictionPolicy = VOLATILE_POLICIES[Number(seed % 4n)] as VolatilePolicy;
+  return { ...small, maxEntries: small.maxEntries || ENTRIES_MAX, evictionPolicy, idleTtlMs: 0 };
+}
+
+/** The limits of a run; null: none. */
+export function drawLimits({ limits, seed }: Pick<RunOptions, "limits" | "seed">): LimitOptions | null {
+  if (limits === "none") return null;
+  return limits === "small" ? drawSmallLimits(seed) : drawVolatileLimits(seed);
+}
+
+/** Whether a node may stay at or above these limits, and refuse writes. */
+export function mayStayFull({ evictionPolicy }: LimitOptions): boolean {
+  return evictionPolicy !== "lru" && evictionPolicy !== "lfu";
 }

@@ -13,7 +13,15 @@ const TICK_MASK = 2 ** 28 - 1;
 const TICK_MS = 100;
 
 /** The highest number of uses that each policy counts. @see docs/decisions/0012-eviction.md */
-export const USES_MAX = Object.freeze({ none: 0, lru: 1, lfu: 7 });
+export const USES_MAX = Object.freeze({
+  none: 0,
+  lru: 1,
+  lfu: 7,
+  "volatile-lru": 1,
+  "volatile-lfu": 7,
+  "volatile-random": 0,
+  "volatile-ttl": 0,
+});
 
 export class HeatMeter {
   /** May change: what was counted beyond it fades as the hand passes. */

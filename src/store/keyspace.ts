@@ -146,6 +146,11 @@ export interface Keyspace {
   /** The same in milliseconds since 1970, or `NO_MOMENT`. It is reported to clients and decides nothing. */
   momentOf(entry: Entry): number;
   setExpiry(key: string, entry: Entry, expiresAtMs: number, momentMs?: number): void;
+  /** Keys with an expiry, including those that are due: in all, and in one database. */
+  readonly expiring: number;
+  expiringIn(database: number): number;
+  /** One of them, for a `position` below {@link Keyspace.expiring}. The order differs between replicas. Early positions tend to expire early, and 0 expires first. */
+  expiringAt(position: number): ExpiryItem;
   /** The earliest expiry, or null. */
   nextExpiryMs(): number | null;
   /** Up to `max` keys that expire at or before `nowMs`, in no particular order. Costs O(result). */

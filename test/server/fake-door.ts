@@ -478,6 +478,12 @@ export class FakeAdmin implements AdminApi {
 
   hasDisk = true;
 
+  readonly saves = null;
+
+  async namedClients() {
+    return [];
+  }
+
   takeCheckpoints(): boolean {
     return this.hasDisk;
   }

@@ -38,7 +38,7 @@ export const SCAN = defineCommand({
   syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]",
   summary: "Iterates over the key names in the database.",
   differences:
-    "A cursor is valid on every node. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan ends regardless of writes, unless its requests go to different nodes after READONLY.",
+    "A cursor is valid on every node. A [cluster client](#cluster-clients) gets the keys of the node's slots. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan ends regardless of writes, unless its requests go to different nodes after READONLY.",
   refusedInMulti: () => NOT_AT_ONE_MOMENT,
   run(context) {
     const cursor = parseCursor(context.arg(1));
@@ -53,7 +53,11 @@ export const SCAN = defineCommand({
     }
     const start = context.shardApi.shardMap.parseCursor(cursor);
     if (start === null) context.refuse("ERR invalid cursor");
-    else new ScanWalk(context, options).ask(start.shard, start.position);
+    else
+      new ScanWalk(context, options, context.scanFilter?.(cursor === 0n) ?? null).ask(
+        start.shard,
+        start.position,
+      );
   },
 });
 
@@ -99,6 +103,7 @@ function parseCursor(text: string): bigint | null {
 class ScanWalk implements ReplySink {
   readonly #context: CommandContext;
   readonly #options: ScanOptions;
+  readonly #filter: ((key: string) => boolean) | null;
   readonly #keys: Reply[] = [];
   #shard: ShardId;
   #shardsLeft = SHARDS_PER_CALL_MAX;
@@ -108,7 +113,8 @@ class ScanWalk implements ReplySink {
   /** Keys looked at in this turn. */
   #looked = 0;
 
-  constructor(context: CommandContext, options: ScanOptions) {
+  constructor(context: CommandContext, options: ScanOptions, filter: ((key: string) => boolean) | null) {
+    this.#filter = filter;
     this.#context = context;
     this.#options = options;
     this.#shard = context.shardApi.shardMap.first;
@@ -161,6 +167,7 @@ class ScanWalk implements ReplySink {
 
   #take(keys: readonly string[]): void {
     for (const key of keys) {
+      if (this.#filter?.(key) === false) continue;
       this.#keys.push(key);
       this.#bytes += key.length;
     }

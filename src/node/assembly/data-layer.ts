@@ -43,6 +43,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     self: node.nodeId,
     clock,
     options,
+    version: node.version,
     memory: ports.memory ?? null,
     processMemory: ports.processMemory ?? null,
     commands: SHARD_COMMANDS,

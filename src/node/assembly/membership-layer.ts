@@ -18,6 +18,7 @@ import { RuleChanges } from "../placement/rule-changes.ts";
 import { RuleSuggestions } from "../placement/rule-suggestions.ts";
 import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
+import { MemberClients } from "../status/member-clients.ts";
 import { MemberMetrics } from "../status/member-metrics.ts";
 import { MemberReleases } from "../status/member-releases.ts";
 import { OutageWatch } from "../status/outage-watch.ts";
@@ -41,6 +42,7 @@ export interface MembershipLayer {
   readonly portWatch: PortWatch;
   readonly releases: MemberReleases;
   readonly figures: MemberMetrics;
+  readonly clients: MemberClients;
   readonly cacheCounters: CacheCounters;
   readonly settings: SettingDifferences;
   readonly placement: RuleChanges;
@@ -139,6 +141,7 @@ export function createMembershipLayer({
     portWatch,
     releases,
     figures: new MemberMetrics(nodeId, calls),
+    clients: new MemberClients(node, calls),
     cacheCounters: new CacheCounters(node.groups),
     settings,
     moves,

@@ -2,6 +2,7 @@
  * What a node may hold, over all replicas on it, and what happens beyond: options made into numbers to act upon.
  */
 
+import { asVolatile, type EvictionPolicy, type VolatilePolicy } from "../../base/eviction-policy.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { Wanted } from "../../shard/eviction/victims.ts";
 import { USES_MAX } from "../../store/heat.ts";
@@ -11,8 +12,6 @@ export interface Holding {
   readonly bytes: number;
   readonly entries: number;
 }
-
-export type EvictionPolicy = NodeOptions["evictionPolicy"];
 
 /** Removals bring a node so far below its limit that the next write does not set them off again. */
 const SLACK_SHARE = 1 / 64;
@@ -28,18 +27,26 @@ const LEFT_SHARE = 0.9;
 
 export class CapacityLimits {
   readonly policy: EvictionPolicy;
+  readonly volatile: VolatilePolicy | null;
+  /** Growth is refused at the limit itself: by the policy `none`, or because a volatile one has nothing to evict. */
+  readonly refuses: boolean;
   /** Infinity: no limit. */
   readonly limit: Holding;
   /** What removals aim at. */
   readonly target: Holding;
-  /** Beyond it growing writes are refused. With the policy `none` that is the limit itself. */
+  /** Beyond it growing writes are refused. Where the node {@link refuses}, that is the limit itself. */
   readonly ceiling: Holding;
   /** 0: keys may be idle for ever. */
   readonly idleTtlMs: number;
 
-  constructor(options: Pick<NodeOptions, "maxMemoryBytes" | "maxEntries" | "evictionPolicy" | "idleTtlMs">) {
+  constructor(
+    options: Pick<NodeOptions, "maxMemoryBytes" | "maxEntries" | "evictionPolicy" | "idleTtlMs">,
+    isExhausted = false,
+  ) {
     const { maxMemoryBytes, maxEntries, evictionPolicy, idleTtlMs } = options;
     this.policy = evictionPolicy;
+    this.volatile = asVolatile(evictionPolicy);
+    this.refuses = evictionPolicy === "none" || isExhausted;
     this.idleTtlMs = idleTtlMs;
     this.limit = {
       bytes: maxMemoryBytes === 0 ? Number.POSITIVE_INFINITY : maxMemoryBytes,
@@ -47,13 +54,12 @@ export class CapacityLimits {
     };
     const { bytes, entries } = this.limit;
     this.target = { bytes: belowLimit(bytes), entries: belowLimit(entries) };
-    this.ceiling =
-      evictionPolicy === "none"
-        ? this.limit
-        : {
-            bytes: bytes + Math.max(CEILING_BYTES_MIN, bytes * CEILING_SHARE),
-            entries: entries + Math.max(CEILING_ENTRIES_MIN, Math.floor(entries * CEILING_SHARE)),
-          };
+    this.ceiling = this.refuses
+      ? this.limit
+      : {
+          bytes: bytes + Math.max(CEILING_BYTES_MIN, bytes * CEILING_SHARE),
+          entries: entries + Math.max(CEILING_ENTRIES_MIN, Math.floor(entries * CEILING_SHARE)),
+        };
   }
 
   /** There is a limit to keep. */

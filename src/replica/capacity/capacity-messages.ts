@@ -2,7 +2,9 @@
  * What nodes ask of a shard's leader about room, as plain values for `transport/rpc`. What arrives comes from
  * another node and is looked through before it is used.
  */
+
 import { CremaError } from "../../base/errors.ts";
+import { asVolatile, type VolatilePolicy } from "../../base/eviction-policy.ts";
 import { type ShardId, shardId } from "../../base/ids.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import type { Holding } from "./capacity-limits.ts";
@@ -23,13 +25,17 @@ export interface RoomRequest {
   readonly hold: readonly ShardId[];
   /** Shards that may grow again, as far as the asker is concerned. A member of release 0.1 does not look at them, and waits. */
   readonly release: readonly ShardId[];
+  /** The asker's policy, if it is a volatile one. With it, `shrink` needs `SINCE.volatileEviction`. */
+  readonly volatile?: VolatilePolicy;
 }
 
 export type UsedKeys = readonly (readonly [shard: ShardId, keys: readonly string[]])[];
 
 export function roomRequestOf(params: unknown): RoomRequest {
-  const { shrink, hold, release = [] } = record(params);
+  const { shrink, hold, release = [], volatile: policy } = record(params);
+  const volatile = asVolatile(policy);
   return {
+    ...(volatile === null ? {} : { volatile }),
     shrink: list(shrink, SHARDS_MAX).map((each) => {
       const [shard, bytes, entries] = list(each, 3);
       return [shardOf(shard), { bytes: amount(bytes), entries: amount(entries) }] as const;
@@ -39,8 +45,8 @@ export function roomRequestOf(params: unknown): RoomRequest {
   };
 }
 
-export function roomParams({ shrink, hold, release }: RoomRequest): unknown {
-  return { shrink: shrink.map(([shard, { bytes, entries }]) => [shard, bytes, entries]), hold, release };
+export function roomParams({ shrink, ...rest }: RoomRequest): unknown {
+  return { shrink: shrink.map(([shard, { bytes, entries }]) => [shard, bytes, entries]), ...rest };
 }
 
 export function usedKeysOf(params: unknown): UsedKeys {

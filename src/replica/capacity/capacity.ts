@@ -7,6 +7,7 @@
  * within a sweep (they mostly have: they hold the same data). Where nothing may be removed, growth is refused instead.
  */
 
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
@@ -31,6 +32,7 @@ import {
   type UsedKeys,
   usedKeysOf,
 } from "./capacity-messages.ts";
+import { ExpiringKeys } from "./expiring-keys.ts";
 import { fairShare } from "./fair-share.ts";
 import { GrowthGate } from "./growth-gate.ts";
 import { IdleRemoval } from "./idle-removal.ts";
@@ -56,6 +58,7 @@ export interface CapacityDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly options: NodeOptions;
+  readonly version: VersionGate;
   /** What its process can take; null: as much as comes. */
   readonly memory: DataBounds | null;
   /** The same, where a memory limit is set instead. */
@@ -72,6 +75,8 @@ export interface CapacityDeps {
 
 export class Capacity {
   #limits: CapacityLimits;
+  #options: NodeOptions;
+  readonly #expiring = new ExpiringKeys();
   readonly held = new ShardHoldings();
   readonly #memory: MemoryHeadroom;
   readonly gate: GrowthGate;
@@ -100,6 +105,7 @@ export class Capacity {
     const { clock, options, shards, calls } = node;
     this.#node = node;
     this.#hints = new UseHints(node.commands);
+    this.#options = options;
     this.#limits = new CapacityLimits(options);
     const { idleTtlMs, usesMax } = this.limits;
     const nowMs = (): number => clock.nowMs();
@@ -136,7 +142,8 @@ export class Capacity {
   async changeLimits(
     changed: Pick<NodeOptions, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">,
   ): Promise<void> {
-    this.#limits = new CapacityLimits({ ...this.#node.options, ...changed });
+    this.#options = { ...this.#node.options, ...changed };
+    this.#limits = new CapacityLimits(this.#options);
     this.meter.usesMax = this.#limits.usesMax;
     this.gate.limits = this.#limits;
     this.#recount();
@@ -163,6 +170,7 @@ export class Capacity {
   changed(shard: ShardId, cache: CacheMachine): void {
     if (!this.counts) return;
     this.#count(shard, cache);
+    if (this.limits.volatile !== null) this.#followExhaustion();
     if (this.#checkScheduled || !this.limits.isOver(this.held)) return;
     this.#checkScheduled = true;
     this.#node.clock.defer(() => {
@@ -220,15 +228,33 @@ export class Capacity {
       this.#count(shard, machine.cache);
     }
     this.held.keepOnly(present);
+    const isOver = this.limits.volatile !== null && this.limits.isOver(this.held);
+    this.#expiring.sweep(present, isOver, this.#node.clock.nowMs());
+    if (this.limits.volatile !== null) this.#followExhaustion();
   }
 
-  #count(shard: ShardId, { accountedBytes, entryCount, heapBytes }: CacheMachine): void {
-    this.held.update(shard, accountedBytes, entryCount, heapBytes);
+  #count(shard: ShardId, cache: CacheMachine): void {
+    this.held.update(shard, cache.accountedBytes, cache.entryCount, cache.heapBytes);
+    if (this.limits.volatile !== null) this.#expiring.update(shard, cache);
+  }
+
+  /** A volatile policy refuses writes at the limit while it cannot evict. */
+  #followExhaustion(): void {
+    const isExhausted = this.#expiring.isExhausted || !this.#evicts;
+    if (isExhausted === this.limits.refuses) return;
+    this.#limits = new CapacityLimits(this.#options, isExhausted);
+    this.gate.limits = this.#limits;
+  }
+
+  /** A leader of an older release would evict any key, so a volatile policy evicts none until the upgrade. */
+  get #evicts(): boolean {
+    const { policy, volatile } = this.limits;
+    return volatile === null ? policy !== "none" : this.#node.version.allows(SINCE.volatileEviction);
   }
 
   /** Before writes are refused. Not where keys are removed instead: such a node lives at its limit. */
   #warn(): void {
-    const share = this.limits.policy === "none" ? this.usedShare : this.#memory.usedShare;
+    const share = this.limits.refuses ? this.usedShare : this.#memory.usedShare;
     if (share < FAR_SHARE) this.#warned = false;
     if (share < NEAR_SHARE || this.#warned) return;
     this.#warned = true;
@@ -250,9 +276,10 @@ export class Capacity {
 
   /** Brings the shards that this node leads down to what they may hold. */
   #shrinkOwn(): void {
-    if (this.limits.policy === "none") return;
+    if (!this.#evicts) return;
     for (const [shard, target] of this.#tooLarge())
-      if (this.#node.shards.group(shard)?.isReadyLeader === true) this.#evictions.shrink(shard, target);
+      if (this.#node.shards.group(shard)?.isReadyLeader === true)
+        this.#evictions.shrink(shard, target, this.limits.volatile);
   }
 
   /** Asks whoever leads the others to make them smaller, or at least not to let them grow. */
@@ -274,7 +301,7 @@ export class Capacity {
       requests.set(leader, request);
       return request;
     };
-    if (tooMuch && this.limits.policy !== "none")
+    if (tooMuch && this.#evicts)
       for (const [shard, target] of this.#tooLarge()) {
         const leader = this.#otherLeader(shard);
         if (leader !== null) requestTo(leader).shrink.push([shard, target]);
@@ -296,7 +323,8 @@ export class Capacity {
   async #ask(leader: NodeId, request: RoomRequest): Promise<void> {
     this.#asked.add(leader);
     this.#counters.asks++;
-    await this.#call(leader, MAKE_ROOM, roomParams(request));
+    const { volatile } = this.limits;
+    await this.#call(leader, MAKE_ROOM, roomParams(volatile === null ? request : { ...request, volatile }));
     this.#asked.delete(leader);
   }
 
@@ -304,6 +332,13 @@ export class Capacity {
   *#tooLarge(): Generator<readonly [ShardId, Holding]> {
     const { held } = this;
     const { limit, target } = this.limits;
+    if (this.limits.volatile !== null) {
+      const excess = (unit: keyof Holding): number =>
+        held[unit] > limit[unit] ? held[unit] - target[unit] : 0;
+      if (this.limits.isOver(held))
+        yield* this.#expiring.targets(held.all(), { bytes: excess("bytes"), entries: excess("entries") });
+      return;
+    }
     // Tag records cannot be evicted, so the shards share what these leave of the limit.
     const all = [...held.all()].map(([shard, size]) => {
       const pinned = this.#node.shards.machine(shard)?.cache.computed.pinned ?? { bytes: 0, entries: 0 };
@@ -323,11 +358,11 @@ export class Capacity {
   }
 
   /** Another node is short of room. A leader that removes nothing at least stops growing. */
-  #makeRoomFor({ shrink, hold, release }: RoomRequest, asker: NodeId): null {
+  #makeRoomFor({ shrink, hold, release, volatile }: RoomRequest, asker: NodeId): null {
     for (const [shard, target] of shrink) {
       if (this.#node.shards.group(shard)?.isReadyLeader !== true) continue;
-      if (this.limits.policy === "none") this.gate.hold(shard, asker, HOLD_MS);
-      else this.#evictions.shrink(shard, target);
+      if (this.#evicts) this.#evictions.shrink(shard, target, this.limits.volatile ?? volatile ?? null);
+      else this.gate.hold(shard, asker, HOLD_MS);
     }
     for (const shard of hold) this.gate.hold(shard, asker, HOLD_MS);
     for (const shard of release) this.gate.release(shard, asker);

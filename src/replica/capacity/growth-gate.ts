@@ -132,7 +132,7 @@ export class GrowthGate {
   }
 
   get #countsPending(): boolean {
-    return (this.limits.policy === "none" && this.limits.isLimited) || this.#memory.isNearlyFull;
+    return (this.limits.refuses && this.limits.isLimited) || this.#memory.isNearlyFull;
   }
 
   #isOnHold(shard: ShardId): boolean {

@@ -5,6 +5,7 @@
  * A target says how much a shard may hold, not how much is to be removed. So asking twice, or three nodes asking at
  * once, removes once; and a removal that was lost on the way is simply proposed again.
  */
+import type { VolatilePolicy } from "../../base/eviction-policy.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { OutcomeSink } from "../../host/state-machine.ts";
 import type { EvictItem, EvictOp } from "../../shard/ops/evict.ts";
@@ -19,6 +20,7 @@ const TARGET_KEPT_MS = 5_000;
 
 interface Target extends Holding {
   readonly untilMs: number;
+  readonly volatile: VolatilePolicy | null;
 }
 
 export class ShardEvictions {
@@ -34,22 +36,23 @@ export class ShardEvictions {
     this.#nowMs = nowMs;
   }
 
-  /** `shard`, which this node leads, is to hold no more than `target`. Of two targets the lower one counts. */
-  shrink(shard: ShardId, target: Holding): void {
+  /** `shard`, which this node leads, is to hold no more than `target`. Of two targets the lower one counts, unless their policies differ. */
+  shrink(shard: ShardId, target: Holding, volatile: VolatilePolicy | null = null): void {
     const nowMs = this.#nowMs();
     const before = this.#targets.get(shard);
-    const known = before !== undefined && before.untilMs > nowMs;
+    const known = before !== undefined && before.untilMs > nowMs && before.volatile === volatile;
     this.#targets.set(shard, {
       bytes: known ? Math.min(before.bytes, target.bytes) : target.bytes,
       entries: known ? Math.min(before.entries, target.entries) : target.entries,
       untilMs: nowMs + TARGET_KEPT_MS,
+      volatile,
     });
     this.#advance(shard);
   }
 
   /** Removes keys of `shard` that nobody uses, unless a removal is under way there. */
   removeIdle(shard: ShardId, choose: () => EvictItem[]): void {
-    if (!this.#proposed.has(shard)) this.#propose(shard, "idle", choose());
+    if (!this.#proposed.has(shard)) this.#propose(shard, { type: "evict", reason: "idle", items: choose() });
   }
 
   #advance(shard: ShardId): void {
@@ -63,11 +66,20 @@ export class ShardEvictions {
       this.#targets.delete(shard);
       return;
     }
-    this.#propose(shard, "memory", cache.coldest({ bytes, entries }, EVICTIONS_PER_ENTRY_MAX));
+    const { volatile } = target;
+    const items = cache.coldest({ bytes, entries }, EVICTIONS_PER_ENTRY_MAX, volatile);
+    // Otherwise keys that get an expiry later would be evicted for a need that has passed.
+    if (volatile !== null && items.length === 0) this.#targets.delete(shard);
+    this.#propose(shard, {
+      type: "evict",
+      reason: "memory",
+      items,
+      ...(volatile === null ? {} : { onlyExpiring: true }),
+    });
   }
 
-  #propose(shard: ShardId, reason: EvictOp["reason"], items: readonly EvictItem[]): void {
-    if (items.length === 0) return;
+  #propose(shard: ShardId, op: EvictOp): void {
+    if (op.items.length === 0) return;
     this.#proposed.add(shard);
     this.counters.proposals++;
     const ended = (): void => {
@@ -81,6 +93,6 @@ export class ShardEvictions {
       // Not at once again: whoever wants the shard smaller asks again, if this node still leads by then.
       dropped: ended,
     };
-    this.#service.evict(shard, { type: "evict", reason, items }, sink);
+    this.#service.evict(shard, op, sink);
   }
 }

@@ -2,6 +2,7 @@
 export { ACL } from "./acl.ts";
 export { AUTH } from "./auth.ts";
 export { BGREWRITEAOF } from "./bgrewriteaof.ts";
+export { BGSAVE, LASTSAVE } from "./bgsave.ts";
 export { CLIENT } from "./client.ts";
 export { CLUSTER } from "./cluster.ts";
 export { COMMAND } from "./command.ts";
@@ -14,6 +15,7 @@ export { INFO } from "./info.ts";
 export { LATENCY } from "./latency.ts";
 export { LOLWUT } from "./lolwut.ts";
 export { MEMORY } from "./memory.ts";
+export { MODULE } from "./module.ts";
 export { MONITOR } from "./monitor.ts";
 export { DISCARD, EXEC, MULTI } from "./multi.ts";
 export { PING } from "./ping.ts";

@@ -6,6 +6,7 @@ import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { bulkForm, integerForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
+import { foreignClientLine } from "../cluster/named-clients.ts";
 import type { Request } from "../request.ts";
 import { KILL } from "./client-kill.ts";
 import { CACHING, GETREDIR, TRACKING, TRACKINGINFO } from "./client-tracking.ts";
@@ -30,7 +31,7 @@ export const CLIENT = defineCommand<Request>({
   syntax: "",
   summary: "A container for client connection commands.",
   differences:
-    "LIST has fewer fields. NO-EVICT and NO-TOUCH have no effect. ORDER is an addition for [pipelines](#pipelines). For TRACKING see [client-side caching](#client-side-caching).",
+    "LIST has fewer fields, and includes the [named clients of other nodes](#tools). NO-EVICT and NO-TOUCH have no effect. ORDER is an addition for [pipelines](#pipelines). For TRACKING see [client-side caching](#client-side-caching).",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
@@ -113,7 +114,8 @@ const SUBCOMMANDS: Subcommands<Request> = {
 };
 
 function listClients(request: Request): void {
-  const { clients } = request.client.services;
+  const { clients, admin } = request.client.services;
+  let wantedType: string | null = null;
   const [, , option, first, ...more] = request.args;
   let listed = [...clients.values()];
   if (option !== undefined && first === undefined) {
@@ -126,7 +128,8 @@ function listClients(request: Request): void {
       request.refuse(`ERR Unknown client type '${first}'`);
       return;
     }
-    listed = listed.filter((client) => client.type === (type === "slave" ? "replica" : type));
+    wantedType = type === "slave" ? "replica" : type;
+    listed = listed.filter((client) => client.type === wantedType);
   } else if (option?.toUpperCase() === "ID" && first !== undefined) {
     const ids = new Set([first, ...more].map(parseInteger));
     if (ids.has(null)) {
@@ -138,7 +141,20 @@ function listClients(request: Request): void {
     request.refuse(SYNTAX_ERROR);
     return;
   }
-  request.answer(verbatimForm, listed.map((client) => `${client.describe()}\n`).join(""));
+  const own = listed.map((client) => `${client.describe()}\n`).join("");
+  if (option?.toUpperCase() === "ID" || admin.members().length <= 1) {
+    request.answer(verbatimForm, own);
+    return;
+  }
+  admin.namedClients(request.client.user.name, wantedType).then(
+    (members) => {
+      const others = members.flatMap(([node, lines]) =>
+        lines.map((line) => `${foreignClientLine(node, line)}\n`),
+      );
+      request.answer(verbatimForm, own + others.join(""));
+    },
+    (error: unknown) => request.threw(error),
+  );
 }
 
 /** Answers 1 if the client waited for somebody to write, once it does not any more: what is written after that is not for it. */

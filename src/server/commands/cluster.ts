@@ -8,8 +8,9 @@ import { bulkForm, integerForm, plainForm, verbatimForm } from "../../commands/r
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { MemberStatus } from "../../contracts/status.ts";
+import { rangesOf } from "../cluster/served-slots.ts";
 import { SlotCount } from "../cluster/slot-count.ts";
-import { rangesOfShards, type SlotRange, spreadSlots } from "../cluster/slots.ts";
+import type { SlotRange } from "../cluster/slots.ts";
 import type { Request } from "../request.ts";
 import type { RespServices } from "../resp-services.ts";
 
@@ -74,27 +75,6 @@ const SUBCOMMANDS: Subcommands<Request> = {
   },
 };
 
-/**
- * Living members with an open Redis port, and the slots for which they are asked. Where shards are ranges of slots it is the leader of each; while nobody
- * knows it, any other.
- */
-function rangesOf({ admin, shardApi }: RespServices): readonly SlotRange<MemberStatus>[] {
-  const living = admin
-    .members()
-    .filter(({ state, respPort }) => respPort !== 0 && (state === "alive" || state === "suspect"))
-    .sort((left, right) => (left.nodeId < right.nodeId ? -1 : 1));
-  // There are no leaders, and no shard map, until the node belongs to a cluster.
-  const leaders = living.length === 0 ? [] : admin.leaders();
-  if (leaders.length === 0 || shardApi.shardMap.hashName === "xxhash64") return spreadSlots(living);
-  const byId = new Map(living.map((member) => [member.nodeId, member]));
-  return rangesOfShards(shardApi.shardMap, (shard) => {
-    const leader = leaders[shard] ?? null;
-    return (
-      (leader === null ? undefined : byId.get(leader)) ?? (living[shard % living.length] as MemberStatus)
-    );
-  });
-}
-
 /** Each node once, with all its ranges. */
 function slotsByNode(services: RespServices): ReadonlyMap<MemberStatus, readonly SlotRange<MemberStatus>[]> {
   const found = new Map<MemberStatus, SlotRange<MemberStatus>[]>();
@@ -111,6 +91,7 @@ function hostOf({ address }: MemberStatus): string {
 }
 
 function answerSlots(request: Request): void {
+  request.client.knowsSlots = true;
   const ranges = rangesOf(request.client.services);
   request.answer(
     plainForm,
@@ -119,6 +100,7 @@ function answerSlots(request: Request): void {
 }
 
 function answerShards(request: Request): void {
+  request.client.knowsSlots = true;
   const nodes = slotsByNode(request.client.services);
   request.answer((writer) => {
     writer.array(nodes.size);

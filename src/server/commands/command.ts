@@ -1,14 +1,15 @@
 /** COMMAND: the command table, told from the specs themselves. */
 
-import { findCategory } from "../../base/categories.ts";
+import { type Category, findCategory } from "../../base/categories.ts";
 import { forEachKey, hasKeys, keyFlagsOf } from "../../commands/command-facts.ts";
 import type { Subcommands } from "../../commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
-import { integerForm, plainForm, type ReplyForm } from "../../commands/replies/reply-forms.ts";
+import { integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
 import type { ReplyWriter } from "../../commands/replies/reply-writer.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import { arityAllows } from "../../shard/execution/command-metadata.ts";
+import { type KeySpec, keySpecsOf, subcommandKeySpecs, writeKeySpecs } from "../cluster/key-specs.ts";
 import { writeCommandDocs } from "../command-docs.ts";
 import { categoriesOf, rightsOf } from "../command-rights.ts";
 import type { CommandTable, ServerCommand } from "../command-table.ts";
@@ -27,7 +28,7 @@ export const COMMAND = defineCommand<Request>({
   categories: ["connection"],
   syntax: "",
   summary: "Returns detailed information about all commands.",
-  differences: "No tips or key specifications. DOCS returns the summary, group, arguments and subcommands.",
+  differences: "No tips. DOCS returns the summary, group, arguments and subcommands.",
   subcommands: () => SUBCOMMANDS,
   run(request) {
     if (request.args.length === 1) describe(request, null);
@@ -78,41 +79,93 @@ function tableOf(request: Request): CommandTable {
   return request.client.services.commands;
 }
 
-/** Answers COMMAND INFO for `names`, null for those unknown; for all commands when `names` is null. */
-function describe(request: Request, names: readonly string[] | null): void {
-  const table = tableOf(request);
-  const specs =
-    names === null ? table.entries.map(({ spec }) => spec) : names.map((name) => table.find(name)?.spec);
-  const form: ReplyForm = (writer) => {
-    writer.array(specs.length);
-    for (const spec of specs) writeInfo(writer, spec);
-  };
-  request.answer(form, null);
+/** What COMMAND INFO reports of a command or subcommand. */
+interface Info {
+  readonly name: string;
+  readonly arity: number;
+  readonly flags: readonly string[];
+  readonly keys: readonly [first: number, last: number, step: number];
+  readonly categories: readonly Category[];
+  readonly keySpecs: readonly KeySpec[];
+  readonly subcommands: readonly Info[];
 }
 
-function writeInfo(writer: ReplyWriter, spec: ServerCommand | undefined): void {
-  if (spec === undefined) {
-    writer.null();
-    return;
+/** Answers COMMAND INFO for `names`, such as `get` or `xgroup|create`, null for those unknown; for all commands when `names` is null. */
+function describe(request: Request, names: readonly string[] | null): void {
+  const table = tableOf(request);
+  const known = new Map<ServerCommand, Info>();
+  const find = (name: string): Info | undefined => {
+    const spec = table.find(name.split("|", 1)[0] as string)?.spec;
+    if (spec === undefined) return undefined;
+    const info = known.get(spec) ?? infoOf(spec);
+    known.set(spec, info);
+    return name.includes("|") ? info.subcommands.find((each) => each.name === name.toLowerCase()) : info;
+  };
+  const infos = names === null ? table.entries.map(({ spec }) => infoOf(spec)) : names.map(find);
+  request.answer((writer) => writeInfos(writer, infos), null);
+}
+
+function infoOf(spec: ServerCommand): Info {
+  const members = spec.subcommands?.();
+  const movesKeys = spec.findPatterns !== undefined || (spec.findKeys !== undefined && members === undefined);
+  const subcommands = rightsOf([spec])
+    .slice(1)
+    .map(({ name, categories }): Info => {
+      const member = name.slice(spec.name.length + 1);
+      const keySpecs = subcommandKeySpecs(spec, member);
+      const flags = [
+        ...FLAGS_OF_CATEGORIES.flatMap(([category, flag]) => (categories.includes(category) ? flag : [])),
+        ...spec.flags.filter((flag) => FLAGS_OF_CATEGORIES.every(([, derived]) => derived !== flag)),
+      ];
+      const keys = keySpecs.length === 0 ? ([0, 0, 0] as const) : ([2, 2, 1] as const);
+      return {
+        name,
+        arity: members?.[member]?.arity ?? 2,
+        flags,
+        keys,
+        categories,
+        keySpecs,
+        subcommands: [],
+      };
+    });
+  return {
+    name: spec.name,
+    arity: spec.arity,
+    flags: movesKeys ? [...spec.flags, "movablekeys"] : spec.flags,
+    keys: [spec.firstKey, spec.lastKey, spec.keyStep],
+    categories: categoriesOf(spec),
+    keySpecs: keySpecsOf(spec),
+    subcommands,
+  };
+}
+
+/** The flags in which a subcommand can differ from its command. */
+const FLAGS_OF_CATEGORIES = [
+  ["write", "write"],
+  ["read", "readonly"],
+  ["admin", "admin"],
+] as const;
+
+function writeInfos(writer: ReplyWriter, infos: readonly (Info | undefined)[]): void {
+  writer.array(infos.length);
+  for (const info of infos) {
+    if (info === undefined) {
+      writer.null();
+      continue;
+    }
+    writer.array(10);
+    writer.bulk(info.name);
+    writer.integer(info.arity);
+    writer.set(info.flags.length);
+    for (const flag of info.flags) writer.simple(flag);
+    for (const position of info.keys) writer.integer(position);
+    writer.set(info.categories.length);
+    for (const category of info.categories) writer.simple(`@${category}`);
+    // No tips: they would make a client send a command to every node, and any one node serves it for the whole cluster.
+    writer.array(0);
+    writeKeySpecs(writer, info.keySpecs);
+    writeInfos(writer, info.subcommands);
   }
-  writer.array(10);
-  writer.bulk(spec.name);
-  writer.integer(spec.arity);
-  const isFamily = spec.subcommands !== undefined;
-  const movesKeys = spec.findPatterns !== undefined || (spec.findKeys !== undefined && !isFamily);
-  const flags = movesKeys ? [...spec.flags, "movablekeys"] : spec.flags;
-  writer.set(flags.length);
-  for (const flag of flags) writer.simple(flag);
-  writer.integer(spec.firstKey);
-  writer.integer(spec.lastKey);
-  writer.integer(spec.keyStep);
-  const categories = categoriesOf(spec);
-  writer.set(categories.length);
-  for (const category of categories) writer.simple(`@${category}`);
-  // Tips, key specifications, subcommands: none are told.
-  writer.array(0);
-  writer.array(0);
-  writer.array(0);
 }
 
 function document(request: Request): void {

@@ -9,6 +9,7 @@ import { allShards } from "../../commands/shared/scatter-gather.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import {
+  type DatabaseCounts,
   INFO_DEFAULT_SECTIONS,
   INFO_SECTIONS,
   type InfoSection,
@@ -33,7 +34,7 @@ export const INFO = defineCommand<Request>({
   syntax: "[section [section ...]]",
   summary: "Returns information and statistics about the server.",
   differences:
-    "Has fewer fields; `db0` and the other databases have only `keys`. Crema's own fields begin with `crema_`. `evicted_keys`, `expired_keys`, hits and misses cover the replicas on this node, and `master_repl_offset` counts the writes that these applied.",
+    "Has fewer fields; `db0` and the other databases count the whole cluster. Crema's own fields begin with `crema_`. `evicted_keys`, `expired_keys`, hits and misses cover the replicas on this node, and `master_repl_offset` counts the writes that these applied.",
   run(request) {
     const sections = wantedSections(request.args.slice(1));
     if (!sections.has("keyspace")) {
@@ -46,8 +47,10 @@ export const INFO = defineCommand<Request>({
       request.answer(verbatimForm, infoText(request.client.services, sections, "unknown"));
       return;
     }
-    const count = new KeyCount(request, sections, shards);
-    const query = { type: shardApi.allows(SINCE.databases) ? "key-counts" : "count" } as const;
+    const withExpiries = shardApi.allows(SINCE.expiryCounts);
+    const count = new KeyCount(request, sections, shards, withExpiries);
+    const older = shardApi.allows(SINCE.databases) ? "key-counts" : "count";
+    const query = { type: withExpiries ? "expiry-counts" : older } as const;
     for (const shard of allShards(shardApi)) shardApi.read(shard, query, "local", COUNT_TIMEOUT_MS, count);
   },
 });
@@ -70,9 +73,13 @@ class KeyCount implements ReplySink {
   readonly #sections: ReadonlySet<InfoSection>;
   #left: number;
   /** By database. */
-  #keys: number[] | null = new Array(DATABASES).fill(0);
+  #keys: DatabaseCounts[] | null;
 
-  constructor(request: Request, sections: ReadonlySet<InfoSection>, shards: number) {
+  constructor(request: Request, sections: ReadonlySet<InfoSection>, shards: number, withExpiries: boolean) {
+    this.#keys = Array.from({ length: DATABASES }, () => ({
+      keys: 0,
+      expiring: withExpiries ? { keys: 0, ttlSumMs: 0 } : null,
+    }));
     this.#request = request;
     this.#sections = sections;
     this.#left = shards;
@@ -81,8 +88,16 @@ class KeyCount implements ReplySink {
   reply(value: Reply): void {
     if (value instanceof ErrorReply) this.#keys = null;
     const counts = typeof value === "number" ? [value] : value;
-    this.#keys =
-      this.#keys?.map((keys, database) => keys + replyNumber(replyArray(counts)[database] ?? 0)) ?? null;
+    for (const [database, total] of this.#keys?.entries() ?? []) {
+      const own = replyArray(counts)[database] ?? 0;
+      const [keys = 0, expiring = 0, ttlMs = 0] = (typeof own === "number" ? [own] : replyArray(own)).map(
+        replyNumber,
+      );
+      total.keys += keys;
+      if (total.expiring === null) continue;
+      total.expiring.keys += expiring;
+      total.expiring.ttlSumMs += expiring * ttlMs;
+    }
     this.#ended();
   }
 

@@ -8,7 +8,9 @@
  * steps on average, and at most 32.
  * @see docs/decisions/0012-eviction.md for the measurements
  */
+
 import { guardedKeyOf, LOADING } from "../../base/computed-keys.ts";
+import type { VolatilePolicy } from "../../base/eviction-policy.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
 import { cooled, type HeatMeter, usesOf } from "../../store/heat.ts";
 import type { Entry } from "../../store/keyspace.ts";
@@ -17,6 +19,7 @@ import { isKeyLease } from "../locks/key-leases.ts";
 import type { EvictItem } from "../ops/evict.ts";
 import type { ShardState } from "../shard-state.ts";
 import { ClockHand } from "./clock-hand.ts";
+import { ExpiringHand } from "./expiring-hand.ts";
 
 /** Keys looked at for one victim. If all were used, the least used one is taken. */
 const STEPS_PER_VICTIM_MAX = 32;
@@ -39,6 +42,7 @@ export class Victims {
   readonly #shard: ShardState;
   readonly #hand: ClockHand;
   readonly #idleHand: ClockHand;
+  readonly #expiringHand: ExpiringHand;
   /** Victims that were chosen here and are not known to be removed yet. */
   #chosenHere = 0;
   #skipsLeft = 0;
@@ -50,23 +54,28 @@ export class Victims {
     this.#shard = shard;
     this.#hand = new ClockHand(shard);
     this.#idleHand = new ClockHand(shard);
+    this.#expiringHand = new ExpiringHand(shard);
   }
 
-  /** Keys whose removal frees what is `wanted`, up to `keysMax` of them. Costs O(answer). */
-  coldest(wanted: Wanted, keysMax: number): EvictItem[] {
+  /** Keys whose removal frees what is `wanted`, up to `keysMax` of them. Costs O(answer). With a `volatile` policy, only keys that expire. */
+  coldest(wanted: Wanted, keysMax: number, volatile: VolatilePolicy | null = null): EvictItem[] {
+    const hand = volatile === null ? this.#hand : this.#expiringHand;
+    const countsUses = volatile !== "volatile-ttl" && volatile !== "volatile-random";
+    this.#expiringHand.begin(volatile === "volatile-ttl");
     const chosen = new Map<string, number>();
     this.#skipsLeft = Math.min(SKIPS_MAX, this.#shard.keyspace.size * STEPS_PER_VICTIM_MAX);
     let bytes = 0;
     let itemBytes = 0;
     while (bytes < wanted.bytes || chosen.size < wanted.entries) {
       if (chosen.size >= keysMax || itemBytes >= ITEM_BYTES_MAX) break;
-      const key = this.#nextVictim(chosen);
+      const key = this.#nextVictim(hand, countsUses, chosen);
       const entry = key === null ? undefined : this.#shard.keyspace.get(key);
       if (key === null || entry === undefined) break;
       chosen.set(key, entry.version);
       bytes += entryBytes(key, entry.valueBytes, entry.hasExpiry);
       itemBytes += key.length;
     }
+    this.#expiringHand.end();
     this.#chosenHere += chosen.size;
     return [...chosen].map(([key, version]) => ({ key, version }));
   }
@@ -112,8 +121,11 @@ export class Victims {
     this.#idleHand.sweep();
   }
 
-  #nextVictim(chosen: ReadonlyMap<string, number>): string | null {
-    const hand = this.#hand;
+  #nextVictim(
+    hand: ClockHand | ExpiringHand,
+    countsUses: boolean,
+    chosen: ReadonlyMap<string, number>,
+  ): string | null {
     let coldest: string | null = null;
     let coldestUses = Number.POSITIVE_INFINITY;
     for (let step = 0; step < STEPS_PER_VICTIM_MAX && hand.next(); step++) {
@@ -124,7 +136,7 @@ export class Victims {
         continue;
       }
       const uses = usesOf(entry.heat);
-      if (uses === 0) return key;
+      if (uses === 0 || !countsUses) return key;
       entry.heat = cooled(entry.heat);
       if (uses >= coldestUses) continue;
       coldest = key;

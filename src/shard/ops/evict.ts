@@ -14,6 +14,8 @@ export interface EvictOp {
   readonly type: "evict";
   readonly reason: EvictionReason;
   readonly items: readonly EvictItem[];
+  /** Spares keys that have no expiry by now, which does not show in their version. Needs `SINCE.volatileEviction`. */
+  readonly onlyExpiring?: true;
 }
 
 export interface EvictItem {
@@ -23,14 +25,16 @@ export interface EvictItem {
 
 const EVICT = 18;
 const REASONS: readonly EvictionReason[] = ["memory", "idle"];
+/** In place of the reason `memory`. */
+const ONLY_EXPIRING = 2;
 
 export const evictOp: LogOpSpec<EvictOp> = {
   type: "evict",
   tags: [EVICT],
   applied: "idempotent",
-  write(writer, { reason, items }) {
+  write(writer, { reason, items, onlyExpiring }) {
     writer.u8(EVICT);
-    writer.u8(REASONS.indexOf(reason));
+    writer.u8(onlyExpiring ? ONLY_EXPIRING : REASONS.indexOf(reason));
     writer.varint(items.length);
     for (const { key, version } of items) {
       writeKey(writer, key);
@@ -38,11 +42,12 @@ export const evictOp: LogOpSpec<EvictOp> = {
     }
   },
   read(reader) {
-    const reason = choiceAt(reader, REASONS, reader.u8());
+    const code = reader.u8();
+    const reason = code === ONLY_EXPIRING ? "memory" : choiceAt(reader, REASONS, code);
     const items: EvictItem[] = [];
     const count = reader.count(2);
     for (let done = 0; done < count; done++) items.push({ key: readKey(reader), version: reader.varint() });
-    return { type: "evict", reason, items };
+    return { type: "evict", reason, items, ...(code === ONLY_EXPIRING ? { onlyExpiring: true } : {}) };
   },
   carry({ items }, payload) {
     for (const { key } of items) payload.key(key);
@@ -54,12 +59,13 @@ export const evictOp: LogOpSpec<EvictOp> = {
    */
   notifies: events("evicted", "evicted"),
   replicates: BY_VALUE,
-  apply(shard, { reason, items }) {
+  apply(shard, { reason, items, onlyExpiring }) {
     let removed = 0;
     for (const { key, version } of items) {
       if (shard.isClaimed(key)) continue;
       const entry = shard.live(key);
       if (entry === undefined || entry.version !== version) continue;
+      if (onlyExpiring && !entry.hasExpiry) continue;
       shard.evict(key, entry, reason);
       removed++;
     }

@@ -1,7 +1,8 @@
 /**
- * Keys that leaders chose to remove. Three things are watched:
+ * Keys that leaders chose to remove. Four things are watched:
  *   - without limits nothing is ever removed by choice;
  *   - a removal takes only keys that its entry names, and only in the version that it names;
+ *   - under a volatile policy a key without an expiry stays;
  *   - a key goes as idle only when its last change is older than the idle time-to-live. (Reads are not seen here.)
  * Whoever judges the histories of clients is told of every removal: a key may vanish by one, and only by one.
  * @see docs/decisions/0012-eviction.md
@@ -15,6 +16,7 @@ import type { Change } from "../../shard/change.ts";
 import type { EvictOp } from "../../shard/ops/evict.ts";
 import { decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
+import { contentsOf } from "../shard-contents.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";
 import { PerGroup, PerReplica } from "./per-replica.ts";
@@ -39,12 +41,16 @@ export interface EvictionsOptions {
   readonly idleTtlMs?: number;
   /** How much faster than real time a node's monotonic clock may run, as a fraction. Default 0. */
   readonly clockDriftMax?: number;
+  /** Whether all nodes have a volatile policy. Default false. */
+  readonly onlyExpiring?: boolean;
   readonly onEviction?: (eviction: Eviction) => void;
 }
 
 /** What is known of one group, over all its replicas. */
 interface GroupHistory {
   appliedIndex: number;
+  /** The keys without an expiry after that entry. Kept only under a volatile policy. */
+  lasting: ReadonlySet<string>;
   /** When each entry was first persisted by anybody: by index, then term. */
   readonly proposals: IndexTail<Map<number, number>>;
   /** By key: the version, and when somebody first had it. */
@@ -55,11 +61,13 @@ export class Evictions implements Checker {
   readonly name = "evictions";
   readonly #context: CheckerContext;
   readonly #expected: boolean;
+  readonly #onlyExpiring: boolean;
   readonly #idleTtlMs: number;
   readonly #rateMax: number;
   readonly #onEviction: (eviction: Eviction) => void;
   readonly #groups = new PerGroup<GroupHistory>(() => ({
     appliedIndex: 0,
+    lasting: new Set(),
     proposals: new IndexTail(),
     written: new Map(),
   }));
@@ -69,6 +77,7 @@ export class Evictions implements Checker {
   constructor(context: CheckerContext, options: EvictionsOptions = {}) {
     this.#context = context;
     this.#expected = options.expected ?? false;
+    this.#onlyExpiring = options.onlyExpiring ?? false;
     this.#idleTtlMs = options.idleTtlMs ?? 0;
     this.#rateMax = 1 + (options.clockDriftMax ?? 0);
     this.#onEviction = options.onEviction ?? (() => {});
@@ -105,12 +114,23 @@ export class Evictions implements Checker {
     const history = this.#groups.of(life, group.id);
     if (entry.index <= history.appliedIndex) return;
     history.appliedIndex = entry.index;
+    const { lasting } = history;
+    if (this.#onlyExpiring) history.lasting = lastingKeysOf(machine);
     if (entry.kind !== "data" || machine.cache.revision === before) return;
     const changes = machine.cache.changesSince(before);
     const commands = decodeBatch(entry.data).commands.map(({ command }) => command);
     const evictions = commands.filter((command): command is EvictOp => command.type === "evict");
     if (changes === "compacted") this.#cannotJudge(history, entry, evictions);
     else this.#judge(life, history, entry, evictions, changes);
+    // Another command of the entry may have given the key an expiry.
+    if (changes === "compacted" || evictions.length < commands.length) return;
+    for (const { type, key } of changes)
+      if (type === "evict" && lasting.has(key))
+        this.#context.report(
+          "a volatile policy evicts only keys with an expiry",
+          { index: entry.index, key },
+          [life],
+        );
   }
 
   ended(life: Life): void {
@@ -177,4 +197,8 @@ export class Evictions implements Checker {
   #noteRevision(life: Life, { id, machine }: RaftGroup<unknown>): void {
     if (machine instanceof ShardMachine) this.#revisions.set(life, id, machine.cache.revision);
   }
+}
+
+function lastingKeysOf({ cache }: ShardMachine): ReadonlySet<string> {
+  return new Set([...contentsOf(cache)].flatMap(([key, content]) => (content.endsWith("never") ? key : [])));
 }

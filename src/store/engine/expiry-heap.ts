@@ -2,7 +2,9 @@
  * Which records expire when: a 4-ary min-heap in typed arrays, 20 bytes for each expiring key. Each record stores its position, so changing or
  * removing an expiry leaves no garbage. The arrays are paged, so the heap grows and shrinks without copying.
  */
+import { DATABASES } from "../../base/databases.ts";
 import { NOT_EXPIRING, setExpiryPosition } from "./record.ts";
+import { databaseAt } from "./record-handles.ts";
 import { offsetOf, type SegmentPool } from "./segment.ts";
 
 const ARITY = 4;
@@ -32,6 +34,8 @@ class Page {
 }
 
 export class ExpiryHeap {
+  /** {@link size} by database. */
+  readonly databaseSizes = new Int32Array(DATABASES);
   readonly #pool: SegmentPool;
   readonly #pages: Page[] = [];
   #capacity = 0;
@@ -69,10 +73,12 @@ export class ExpiryHeap {
   /** Sets the expiry of the record at `address`, whose position so far is `position`. */
   set(address: number, position: number, timeMs: number, momentMs: number): void {
     if (position === NOT_EXPIRING && this.#size === this.#capacity) this.#grow();
+    if (position === NOT_EXPIRING) this.#count(address, 1);
     this.#settle(position === NOT_EXPIRING ? this.#size++ : position, address, timeMs, momentMs);
   }
 
   remove(position: number): void {
+    this.#count(this.addressAt(position), -1);
     this.#updateRecord(this.addressAt(position), NOT_EXPIRING);
     const last = --this.#size;
     if (position !== last)
@@ -96,6 +102,11 @@ export class ExpiryHeap {
         if (this.timeAt(child) <= nowMs) stack.push(child);
     }
     return count;
+  }
+
+  #count(address: number, change: number): void {
+    const database = databaseAt(this.#pool.segmentOf(address), offsetOf(address));
+    this.databaseSizes[database] = (this.databaseSizes[database] as number) + change;
   }
 
   #pageOf(position: number): Page {

@@ -217,17 +217,27 @@ export class SegmentKeyspace implements Keyspace, Records {
     else if (position !== NOT_EXPIRING) this.#expiries.remove(position);
   }
 
+  get expiring(): number {
+    return this.#expiries.size;
+  }
+
+  expiringIn(database: number): number {
+    return this.#expiries.databaseSizes[database] ?? 0;
+  }
+
+  expiringAt(position: number): ExpiryItem {
+    const address = this.#expiries.addressAt(position);
+    const key = keyAt(this.#pool.segmentOf(address), offsetOf(address));
+    return { key, expiresAtMs: this.#expiries.timeAt(position) };
+  }
+
   nextExpiryMs(): number | null {
     return this.#expiries.size === 0 ? null : this.#expiries.timeAt(0);
   }
 
   dueExpiries(nowMs: number, max: number): ExpiryItem[] {
     const items: ExpiryItem[] = [];
-    this.#expiries.visitDue(nowMs, max, (position) => {
-      const address = this.#expiries.addressAt(position);
-      const key = keyAt(this.#pool.segmentOf(address), offsetOf(address));
-      items.push({ key, expiresAtMs: this.#expiries.timeAt(position) });
-    });
+    this.#expiries.visitDue(nowMs, max, (position) => items.push(this.expiringAt(position)));
     return items;
   }
 

@@ -53,9 +53,11 @@ test("SWAPDB exchanges the keys of all shards", async () => {
 test("FLUSHDB, DBSIZE and INFO tell databases apart, and FLUSHALL empties all", async () => {
   for (const request of ["SET a 0", "SELECT 1", "SET a 1", "SET b 1"]) await use.ask(request);
   expect(await use.ask("DBSIZE")).toBe(2);
-  expect(await use.ask("INFO keyspace")).toBe("# Keyspace\r\ndb0:keys=1\r\ndb1:keys=2\r\n");
+  expect(await use.ask("INFO keyspace")).toBe(
+    "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\ndb1:keys=2,expires=0,avg_ttl=0\r\n",
+  );
   expect(await use.ask("FLUSHDB")).toEqual(OK);
-  expect(await use.ask("INFO keyspace")).toBe("# Keyspace\r\ndb0:keys=1\r\n");
+  expect(await use.ask("INFO keyspace")).toBe("# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n");
   await use.ask("SET a 1");
   expect(await use.ask("FLUSHALL")).toEqual(OK);
   expect(await use.ask("INFO keyspace")).toBe("# Keyspace\r\n");

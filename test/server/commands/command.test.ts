@@ -15,11 +15,25 @@ describe("COMMAND", () => {
     expect(((await use.ask("COMMAND")) as Value[]).length).toBe(COMMAND_SPECS.length);
   });
 
+  test("INFO lists subcommands with their own keys, and finds them by name", async () => {
+    const [family, create, unknown] = await use.ask("COMMAND INFO xgroup XGROUP|Create xgroup|nosuch");
+    expect(create.slice(0, 6)).toEqual([
+      "xgroup|create",
+      -5,
+      expect.arrayContaining([new Status("write")]),
+      2,
+      2,
+      1,
+    ]);
+    expect(family[9]).toContainEqual(create);
+    expect(unknown).toBeNull();
+  });
+
   test("INFO tells arity, flags and keys, and null for what is unknown", async () => {
     const flags = [new Status("readonly"), new Status("fast")];
     const categories = (...names: string[]) => names.map((name) => new Status(`@${name}`));
     expect(await use.ask("COMMAND INFO GET nosuch mset")).toEqual([
-      ["get", 2, flags, 1, 1, 1, categories("read", "fast", "string"), [], [], []],
+      ["get", 2, flags, 1, 1, 1, categories("read", "fast", "string"), [], [expect.any(Array)], []],
       null,
       [
         "mset",
@@ -30,7 +44,7 @@ describe("COMMAND", () => {
         2,
         categories("write", "slow", "string"),
         [],
-        [],
+        [expect.any(Array)],
         [],
       ],
     ]);

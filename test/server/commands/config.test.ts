@@ -28,9 +28,9 @@ describe("CONFIG", () => {
       expect(use.fixture.tuning.evictionPolicy).toBe(policy);
       expect(await use.ask("INFO memory")).toContain(`maxmemory_policy:${name.toLowerCase()}\r\n`);
     }
-    expect(await use.ask("CONFIG SET maxmemory-policy volatile-ttl")).toEqual(
+    expect(await use.ask("CONFIG SET maxmemory-policy allkeys-random")).toEqual(
       refusal(
-        "ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - argument(s) must be one of the following: allkeys-lru, allkeys-lfu, noeviction",
+        "ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - argument(s) must be one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, noeviction",
       ),
     );
     expect(use.fixture.tuning.evictionPolicy).toBe("lfu");

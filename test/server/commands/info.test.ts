@@ -88,7 +88,7 @@ describe("INFO", () => {
   test("counts the keys of all shards, and says when it cannot", async () => {
     expect(await field("keyspace", "db0")).toBeUndefined();
     for (let n = 0; n < 9; n++) await use.ask(`SET k${n} v`);
-    expect(await field("keyspace", "db0")).toBe("keys=9");
+    expect(await field("keyspace", "db0")).toBe("keys=9,expires=0,avg_ttl=0");
     use.door.failWith((_, shard) => (shard === 1 ? clusterError("CREMA_NO_LEADER") : null));
     expect(await field("keyspace", "crema_keys")).toBe("unknown");
   });

@@ -127,4 +127,17 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "limits",
     caughtBy: ["evictions"],
   },
+  {
+    name: "volatile-policy-evicts-any-key",
+    what: "A leader forgets that the policy is a volatile one, and evicts keys without a time to live.",
+    edits: [
+      {
+        file: "src/replica/capacity/shard-evictions.ts",
+        find: "const { volatile } = target;",
+        replace: "const volatile = null;",
+      },
+    ],
+    world: "volatile-limits",
+    caughtBy: ["evictions"],
+  },
 ] satisfies readonly Mutant[]);

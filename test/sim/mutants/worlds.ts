@@ -348,6 +348,18 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["partition", "isolation", "stream-stall", "heavy-tail", "pause", "join", "leave"],
     },
   },
+  /** The same under policies that evict only keys with an expiry. */
+  "volatile-limits": {
+    patience: 1,
+    options: {
+      ...SMALL,
+      nodes: 4,
+      shards: 4,
+      clients: 20,
+      limits: "volatile",
+      faults: ["isolation", "heavy-tail"],
+    },
+  },
   /** Machines remember, and lose their power before they have written. */
   disks: {
     patience: 1,

@@ -100,6 +100,8 @@ export const SINCE = Object.freeze({
   userLogins: 3,
   /** The gossip broadcast by which a former leader says that its group has no leader. */
   resignations: 3,
+  /** RESTORE reads the formats of Redis 7.4 to 8.8 and of Valkey. In a script it runs on every replica. */
+  newerDumps: 3,
   /** The queries `uncounted` and `key-sample`. */
   inspectionQueries: 3,
   /** The call for a member's event history. Used per connection, once both ends speak it. */

@@ -35,7 +35,8 @@ export const RESTORE = defineCommand({
   categories: ["keyspace", "dangerous"],
   syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
   summary: "Creates a key from the serialized representation of a value.",
-  differences: "Reads dumps of Redis 2.6 to 7.2, except module values. IDLETIME and FREQ are not kept.",
+  differences:
+    "Reads dumps of Redis 2.6 to 8.8 and Valkey, except arrays and module values. Formats newer than Redis 7.2 need cluster version 3. IDLETIME and FREQ are not kept.",
   since: SINCE.collections,
   run(context) {
     const options = parseOptions(context.args);
@@ -45,7 +46,11 @@ export const RESTORE = defineCommand({
     }
     const key = context.arg(1);
     const ttlMs = ttlOf(context, options.isAbsolute);
-    const restoring = restoringFrom(context.arg(3), (steps) => context.charge?.(steps));
+    const restoring = restoringFrom(
+      context.arg(3),
+      (steps) => context.charge?.(steps),
+      context.shardApi.allows(SINCE.newerDumps),
+    );
     read(context, restoring, (restored) => {
       if (typeof ttlMs === "string") lookFirst(context, options, () => context.refuse(ttlMs));
       else if (restored.type !== "value")

@@ -12,12 +12,13 @@ const DECOMPRESSION_STEPS = 128;
 export class OversizedDump extends Error {}
 
 export class DumpBudget {
-  #bytes = DUMP_EXPANDED_BYTES_MAX;
+  #bytes: number;
   readonly #charge: ((steps: number) => void) | undefined;
 
   /** `charge` receives the steps of the work before it is done, and may throw. */
-  constructor(charge?: (steps: number) => void) {
+  constructor(charge?: (steps: number) => void, bytes = DUMP_EXPANDED_BYTES_MAX) {
     this.#charge = charge;
+    this.#bytes = bytes;
   }
 
   /** `bytes` that the dump does not hold are about to be created. */

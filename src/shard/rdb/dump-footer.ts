@@ -1,11 +1,21 @@
 /** What every dump ends with: the version of the format, and a checksum. */
 import { finish, type Work } from "../../store/work.ts";
 import { crc64InPieces } from "./crc64.ts";
+import type { RdbDialect } from "./rdb-reader.ts";
 
 /** What Redis 7.0 writes. It reads what is older, but nothing newer. */
 const VERSION = 10;
 const VERSION_BYTES = 2;
 const CHECKSUM_BYTES = 8;
+
+/** Valkey 9 continues with this version, far above those of Redis. */
+const FIRST_VALKEY_VERSION = 80;
+
+export function dialectOfDump(dump: string): RdbDialect {
+  return dump.charCodeAt(dump.length - CHECKSUM_BYTES - VERSION_BYTES) < FIRST_VALKEY_VERSION
+    ? "redis"
+    : "valkey";
+}
 
 export function sealed(text: string): string {
   return finish(sealing(text));

@@ -6,11 +6,12 @@
 import { detached } from "../../store/flat-string.ts";
 import type { DumpBudget } from "./dump-budget.ts";
 import { bytesOfNumber, integerOf, wholeOf } from "./little-endian.ts";
-import { DamagedDump } from "./rdb-reader.ts";
+import { DamagedDump, type RdbReader } from "./rdb-reader.ts";
 
 const LISTPACK_HEADER_BYTES = 6;
 const ZIPLIST_HEADER_BYTES = 10;
 const INTEGERS_HEADER_BYTES = 8;
+const LONG_STRING_HEADER_BYTES = 5;
 /** Both lists end with it. */
 const END = 0xff;
 /** Listpacks and ziplists with more members than 16 bits can say do not count them. */
@@ -22,10 +23,11 @@ interface Place {
   readonly end: number;
 }
 
-export function listpackTexts(list: string, budget: DumpBudget): string[] {
+export function listpackTexts(list: string, { budget, dialect }: RdbReader): string[] {
   return textsOf(list, budget, LISTPACK_HEADER_BYTES, wholeOf(list.slice(4, 6)), (at) => {
     const { text, end } = listpackText(list, at);
-    return { text, end: end + trailerBytes(end - at) };
+    const isShort = dialect !== "redis-7.2" && isAmbiguousLength(end - at) && list.charCodeAt(end) !== 0;
+    return { text, end: end + trailerBytes(end - at) - (isShort ? 1 : 0) };
   });
 }
 
@@ -117,6 +119,16 @@ function trailerBytes(length: number): number {
   // The last number of each width is written in one byte more.
   for (let most = 128; length >= most - (bytes > 1 ? 1 : 0); most *= 128) bytes++;
   return bytes;
+}
+
+/** Redis 7 writes these lengths with a leading zero byte, Redis 8.8 and Valkey 9.1 without. Each reads only its own form. */
+function isAmbiguousLength(length: number): boolean {
+  return length === 2 ** 14 - 1 || length === 2 ** 21 - 1;
+}
+
+/** Whether releases of Redis disagree on how a listpack holds `text`. */
+export function isAmbiguousInListpack(text: string): boolean {
+  return isAmbiguousLength(text.length + LONG_STRING_HEADER_BYTES);
 }
 
 function trailerOf(length: number): string {

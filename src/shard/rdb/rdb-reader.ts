@@ -28,14 +28,34 @@ const NEVER = "\xff".repeat(8);
 /** Thrown where a dump is not what it says; caught by who reads it. */
 export class DamagedDump extends Error {}
 
+/** The input ends inside a value. A reader of a file repeats the read with more input. */
+export class TruncatedDump extends DamagedDump {}
+
+/** Redis and Valkey number their types differently from 22 on. `redis-7.2` accepts only what release 0.2.0 did. */
+export type RdbDialect = "redis-7.2" | "redis" | "valkey";
+
 export class RdbReader {
   readonly #text: string;
   readonly budget: DumpBudget;
+  readonly dialect: RdbDialect;
+  readonly #unpackedBytesMax: number;
   #at = 0;
 
-  constructor(text: string, budget = new DumpBudget()) {
+  constructor(
+    text: string,
+    budget = new DumpBudget(),
+    dialect: RdbDialect = "redis-7.2",
+    unpackedBytesMax = VALUE_BYTES_MAX,
+  ) {
     this.budget = budget;
+    this.dialect = dialect;
     this.#text = text;
+    this.#unpackedBytesMax = unpackedBytesMax;
+  }
+
+  /** The number of bytes that were read. */
+  get position(): number {
+    return this.#at;
   }
 
   get isAtEnd(): boolean {
@@ -45,7 +65,7 @@ export class RdbReader {
   /** The next `count` bytes. */
   bytes(count: number): string {
     const from = this.#at;
-    if (from + count > this.#text.length) throw new DamagedDump("it ends too early");
+    if (from + count > this.#text.length) throw new TruncatedDump("it ends too early");
     this.#at = from + count;
     return this.#text.slice(from, this.#at);
   }
@@ -68,7 +88,7 @@ export class RdbReader {
   /** How many things follow, each of a byte at least. */
   count(): number {
     const count = Number(this.whole());
-    if (count > this.#text.length - this.#at) throw new DamagedDump("it counts more than it has");
+    if (count > this.#text.length - this.#at) throw new TruncatedDump("it counts more than it has");
     return count;
   }
 
@@ -107,7 +127,7 @@ export class RdbReader {
     if (kind !== PACKED) throw new DamagedDump("a string of unknown kind");
     const packed = this.count();
     const length = Number(this.whole());
-    if (length > VALUE_BYTES_MAX || length > packed * LZF_RATIO_MAX)
+    if (length > this.#unpackedBytesMax || length > packed * LZF_RATIO_MAX)
       throw new DamagedDump("a packed string is too long");
     this.budget.decompress(length);
     const unpacked = unpackLzf(this.bytes(packed), length);
@@ -115,10 +135,11 @@ export class RdbReader {
     return unpacked;
   }
 
-  /** As many strings as a count says, times `width`. */
-  strings(width = 1): string[] {
-    const texts: string[] = [];
-    for (let left = this.count() * width; left > 0; left--) texts.push(this.string());
-    return texts;
+  /** Reads only the header of a string: its length, and how many bytes follow. Integers count with their stored length. */
+  stringHeader(): { readonly length: number; readonly storedBytes: number } {
+    const isPlain = this.#text.charCodeAt(this.#at) >>> 6 !== SPECIAL;
+    const kind = isPlain ? null : this.byte() & 63;
+    const storedBytes = kind === null || kind === PACKED ? Number(this.whole()) : 2 ** kind;
+    return { length: kind === PACKED ? Number(this.whole()) : storedBytes, storedBytes };
   }
 }

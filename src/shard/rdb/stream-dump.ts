@@ -7,15 +7,19 @@ import type { Work } from "../../store/work.ts";
 import { bytesOfNumber } from "./little-endian.ts";
 import { lengthText, stringText } from "./rdb-encoding.ts";
 import { DamagedDump, type RdbReader } from "./rdb-reader.ts";
-import { bytesOfId, entriesOf, idOfBytes, packedEntries, type StreamEntry } from "./stream-entries.ts";
+import { bytesOfId, idOfBytes, packedEntries, readEntries, type StreamEntry } from "./stream-entries.ts";
 
-/** What a release of Redis has added to the form of the one before. */
-export interface StreamForm {
-  /** Since 7.0: what was deleted, and how much groups have read. */
-  readonly hasCounts: boolean;
-  /** Since 7.2: when a consumer last got something. */
-  readonly hasActivity: boolean;
-}
+/** By RDB type: the form of a stream. Each adds to the one before. */
+export const STREAM_FORMS: Readonly<Record<number, number>> = { 15: 1, 19: 2, 21: 3, 26: 4, 27: 5 };
+/** Redis 7.0: what was deleted, and how much groups have read. */
+const WITH_COUNTS = 2;
+/** Redis 7.2: when a consumer last got something. */
+const WITH_ACTIVITY = 3;
+/** Redis 8.6: the ids by which producers avoid duplicates. They are not kept. */
+const WITH_PRODUCERS = 4;
+/** Redis 8.8: pending entries that XNACK released. They go to {@link RELEASED_CONSUMER}, since each needs an owner here. */
+const WITH_RELEASED = 5;
+export const RELEASED_CONSUMER = "";
 
 /** As Redis has it by default. */
 const LIST_ENTRIES_MAX = 100;
@@ -78,46 +82,65 @@ function* listsOf(stream: Stream): Work<StreamEntry[][]> {
   return lists;
 }
 
-export function readStream(reader: RdbReader, { hasCounts, hasActivity }: StreamForm): Stream {
+export function readStream(reader: RdbReader, form: number): Stream {
   const stream = new Stream();
-  for (let left = reader.count(); left > 0; left--) {
-    for (const [id, fields] of entriesOf(reader.string(), reader.string(), reader.budget)) {
-      if (id <= stream.lastId) throw new DamagedDump("entries are out of order");
-      stream.add(id, fields);
-    }
+  for (let left = reader.count(); left > 0; left--) addEntries(stream, readEntries(reader));
+  readStreamState(reader, stream, form);
+  return stream;
+}
+
+export function addEntries(stream: Stream, entries: readonly StreamEntry[]): void {
+  for (const [id, fields] of entries) {
+    if (id <= stream.lastId) throw new DamagedDump("entries are out of order");
+    stream.add(id, fields);
   }
+}
+
+/** Reads what follows the entries. May be repeated after a `TruncatedDump`. */
+export function readStreamState(reader: RdbReader, stream: Stream, form: number): void {
+  for (const { name } of stream.groups.all()) stream.groups.delete(name);
   const length = Number(reader.whole());
   const lastId = readId(reader);
   if (length !== stream.length || lastId < stream.lastId) throw new DamagedDump("entries are missing");
   stream.lastId = lastId;
-  if (hasCounts) {
+  if (form >= WITH_COUNTS) {
     // The first id follows from the entries.
     readId(reader);
     stream.maxDeletedId = readId(reader);
     stream.entriesAdded = numberOf(reader);
   }
-  for (let left = reader.count(); left > 0; left--) readGroup(reader, stream, { hasCounts, hasActivity });
-  return stream;
+  for (let left = reader.count(); left > 0; left--) readGroup(reader, stream, form);
+  if (form >= WITH_PRODUCERS) skipProducers(reader);
 }
 
-function readGroup(reader: RdbReader, stream: Stream, { hasCounts, hasActivity }: StreamForm): void {
+/** Two settings, each producer with its recent ids, and two counters. */
+function skipProducers(reader: RdbReader): void {
+  reader.whole();
+  reader.whole();
+  for (let producers = reader.count(); producers > 0; producers--) {
+    reader.string();
+    for (let ids = reader.count(); ids > 0; ids--) {
+      reader.string();
+      readId(reader);
+    }
+  }
+  reader.whole();
+  reader.whole();
+}
+
+function readGroup(reader: RdbReader, stream: Stream, form: number): void {
   const { groups } = stream;
   const name = reader.string();
   if (groups.find(name) !== undefined) throw new DamagedDump("a group comes twice");
   const lastId = readId(reader);
-  const read = hasCounts ? reader.whole() : entriesUpTo(stream, lastId);
+  const read = form >= WITH_COUNTS ? reader.whole() : entriesUpTo(stream, lastId);
   groups.save({ name, lastId, entriesRead: typeof read === "bigint" ? null : read });
   const pending = new Map<StreamId, readonly [deliveredMs: number, deliveries: number]>();
   for (let left = reader.count(); left > 0; left--) {
     const id = idOfBytes(reader.bytes(ID_BYTES));
     pending.set(id, [reader.moment(), numberOf(reader)]);
   }
-  for (let left = reader.count(); left > 0; left--) {
-    const consumer = reader.string();
-    const seenMs = reader.moment();
-    const activeMs = hasActivity ? reader.momentOrNull() : seenMs;
-    reader.budget.expand(name.length);
-    groups.saveConsumer(name, { name: consumer, seenMs, activeMs });
+  const readOwned = (consumer: string): void => {
     for (let own = reader.count(); own > 0; own--) {
       const id = idOfBytes(reader.bytes(ID_BYTES));
       const delivery = pending.get(id);
@@ -127,6 +150,19 @@ function readGroup(reader: RdbReader, stream: Stream, { hasCounts, hasActivity }
       groups.savePending(name, { id, consumer, deliveredMs, deliveries });
       pending.delete(id);
     }
+  };
+  for (let left = reader.count(); left > 0; left--) {
+    const consumer = reader.string();
+    const seenMs = reader.moment();
+    const activeMs = form >= WITH_ACTIVITY ? reader.momentOrNull() : seenMs;
+    reader.budget.expand(name.length);
+    groups.saveConsumer(name, { name: consumer, seenMs, activeMs });
+    readOwned(consumer);
+  }
+  if (form >= WITH_RELEASED) {
+    if (pending.size > 0 && groups.findConsumer(name, RELEASED_CONSUMER) === undefined)
+      groups.saveConsumer(name, { name: RELEASED_CONSUMER, seenMs: 0, activeMs: null });
+    readOwned(RELEASED_CONSUMER);
   }
   if (pending.size > 0) throw new DamagedDump("what is pending belongs to nobody");
 }

@@ -5,11 +5,10 @@
 
 import type { Fields } from "../../store/collections/ordered-page.ts";
 import { partsOf, type StreamId, streamId } from "../../store/collections/stream-id.ts";
-import type { DumpBudget } from "./dump-budget.ts";
 import { wholeOf } from "./little-endian.ts";
 import { listpackOf, listpackTexts } from "./packed-lists.ts";
 import { highestFirst } from "./rdb-encoding.ts";
-import { DamagedDump } from "./rdb-reader.ts";
+import { DamagedDump, type RdbReader } from "./rdb-reader.ts";
 
 const DELETED = 1;
 const SAME_NAMES = 2;
@@ -36,11 +35,12 @@ export function packedEntries(entries: readonly StreamEntry[], first: StreamId):
   return listpackOf(members);
 }
 
-/** The entries of a list whose name is `key`: an id in 16 bytes. */
-export function entriesOf(key: string, list: string, budget: DumpBudget): StreamEntry[] {
+/** Reads one listpack of entries, and the id in front of it. */
+export function readEntries(reader: RdbReader): StreamEntry[] {
+  const [key, list] = [reader.string(), reader.string()];
   if (key.length !== 16) throw new DamagedDump("an id is none");
   const [firstMs, firstSequence] = partsOf(idOfBytes(key)).map(BigInt) as [bigint, bigint];
-  const texts = listpackTexts(list, budget);
+  const texts = listpackTexts(list, reader);
   let at = 0;
   const text = (): string => {
     const next = texts[at++];
@@ -70,7 +70,7 @@ export function entriesOf(key: string, list: string, budget: DumpBudget): Stream
     const sequence = BigInt.asUintN(64, firstSequence + integer());
     if (ms < 0n || ms > WORD_MAX) throw new DamagedDump("an id is none");
     const isSame = (flags & SAME_NAMES) !== 0;
-    if (isSame) budget.expand(namesBytes);
+    if (isSame) reader.budget.expand(namesBytes);
     const fields: string[] = [];
     if (isSame) for (const name of names) fields.push(name, text());
     else for (let left = count() * 2; left > 0; left--) fields.push(text());

@@ -5,6 +5,7 @@
 import yargs, { type Argv } from "yargs";
 import { backupCommand } from "../backup/backup-command.ts";
 import { restoreCommand } from "../backup/restore-command.ts";
+import { importCommand } from "../import/import-command.ts";
 import { localCommand } from "../local/local-command.ts";
 import { didYouMean } from "../nearest-name.ts";
 import { packageVersion } from "../package-version.ts";
@@ -73,6 +74,7 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   keyspaceRepairCommand,
   backupCommand,
   restoreCommand,
+  importCommand,
   demoCommand,
   runCommand,
   scenarioCommand,

@@ -12,7 +12,7 @@ import { passwordOfSecret } from "./secret-password.ts";
 /** Where credentials come from. */
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const HOW_TO_GIVE =
+export const HOW_TO_GIVE =
   "Set CREMA_PASSWORD or CREMA_PASSWORD_FILE, or point CREMA_SECRET_FILE to the " +
   "cluster secret. Use --user or CREMA_USER for a user other than 'default'.";
 
@@ -33,6 +33,12 @@ export class Credentials {
     if (this.#user === null && this.#password === null) return null;
     const pair = `${binaryFromText(this.#user ?? "default")}:${this.#password ?? ""}`;
     return `Basic ${Buffer.from(pair, "latin1").toString("base64")}`;
+  }
+
+  /** For AUTH on a Redis port, as binary strings. Throws like {@link authorization}. */
+  get login(): { readonly user: string | null; readonly password: string | null } {
+    this.#password ??= this.#readPassword();
+    return { user: this.#user === null ? null : binaryFromText(this.#user), password: this.#password };
   }
 
   /** What to say when the node at `address` does not know who asks. */

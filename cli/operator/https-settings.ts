@@ -22,7 +22,7 @@ export function serverTrust(flags: Settings, environment: Settings): ServerTrust
   return { ca: caPath === null ? null : readAuthorities(caPath), serverName, seedHosts };
 }
 
-function readAuthorities(path: string): Buffer {
+export function readAuthorities(path: string): Buffer {
   try {
     const pem = readFileSync(path);
     // TLS accepts any text as authorities, and would then trust no node.

@@ -42,7 +42,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `index sim run/followed-files.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts wire/backup/backup-codec.ts
+    `index sim import shard/rdb/rdb-records.ts run/followed-files.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
@@ -72,6 +72,11 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   run: system(
     `export buckets backup http server crema-cache read-replica client node api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
      scheduler ports access commands/command-table.ts wire placement base`,
+  ),
+  // A client of Redis and of Crema's Redis port.
+  import: system(
+    "net/server-trust.ts wire/resp/request-text.ts shard/rdb/collection-layouts.ts shard/rdb/dump-payload.ts shard/rdb/rdb-records.ts shard/rdb/stream-commands.ts store/collections/register-text.ts base",
+    "node:* xxhash-wasm",
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
   http: system(

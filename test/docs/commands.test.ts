@@ -33,6 +33,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npx crema-node .*--print-config/, "test/cli/config-formats.test.ts prints and loads each format"],
   [/^npx crema promote/, "test/integration/read-replica.test.ts runs it"],
   [/^npx crema(-node)? .*--(backup-to|from) s3:/, "needs an S3 server; npm run test:s3 runs it"],
+  [/^npx crema import/, "needs a Redis or its file; the tests in test/import run each mode"],
   [/^npx crema local/, "test/integration/local-command.test.ts runs it"],
   [/^npx crema sim/, "test/cli/sim-*.test.ts run it, with fewer seeds"],
   [/^npm run example/, "test/examples/examples.test.ts runs each"],

@@ -5,6 +5,8 @@
 
 import { DUMP_AT, type Effect } from "../../shard/effects/effect.ts";
 import { dumping } from "../../shard/rdb/dump-payload.ts";
+import { lacksPortableDump, streamCommands } from "../../shard/rdb/stream-commands.ts";
+import { Stream } from "../../store/collections/stream.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 
@@ -60,18 +62,37 @@ export class FeedBacklog {
       const groups = this.#waiting.reverse();
       this.#waiting = [];
       for (let effects = groups.pop(); effects !== undefined; effects = groups.pop()) {
-        if (effects.length > 1) yield requestText([TOGETHER]);
+        let isTogether = effects.length > 1;
+        if (isTogether) yield requestText([TOGETHER]);
         for (const effect of effects) {
           const { database, args, dumped } = effect;
+          if (dumped instanceof Stream && (yield* lacksPortableDump(dumped))) {
+            if (!isTogether) yield requestText([TOGETHER]);
+            isTogether = true;
+            for (const command of rebuilding(args, dumped))
+              yield requestText([String(database)].concat(command));
+            this.bytes -= effectBytes(effect);
+            continue;
+          }
           const whole =
             dumped === undefined ? args : args.toSpliced(DUMP_AT, 0, yield* dumping(dumped, false));
           this.bytes -= effectBytes(effect);
           yield requestText([String(database)].concat(whole));
         }
-        if (effects.length > 1) yield requestText([TOGETHER_END]);
+        if (isTogether) yield requestText([TOGETHER_END]);
       }
     }
   }
+}
+
+/** Replaces the RESTORE of `stream`, whose expiry is absolute. */
+function* rebuilding(
+  [, key = "", expiresAtMs = "0"]: readonly string[],
+  stream: Stream,
+): Generator<string[], void> {
+  yield ["DEL", key];
+  yield* streamCommands(key, stream);
+  if (expiresAtMs !== "0") yield ["PEXPIREAT", key, expiresAtMs];
 }
 
 /** Redis before 7.4 does not know these commands. A replica is sent HDEL when a field expires. */

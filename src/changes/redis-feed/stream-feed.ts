@@ -10,6 +10,8 @@ import type { ChangeRecord, SetRecord } from "../../shard/changes/change-record.
 import { Crc64 } from "../../shard/rdb/crc64.ts";
 import { libraryText } from "../../shard/rdb/libraries-dump.ts";
 import { RDB_EOF, RDB_HEADER, RdbKeys } from "../../shard/rdb/rdb-file.ts";
+import { lacksPortableDump } from "../../shard/rdb/stream-commands.ts";
+import { Stream } from "../../store/collections/stream.ts";
 import { type Collection, collectionKindOf } from "../../store/value-table.ts";
 import { bytesFromBinary } from "../../wire/binary-text.ts";
 import type { ChangeStream } from "../stream/change-stream.ts";
@@ -23,6 +25,9 @@ import { BACKLOG_BYTES_MAX } from "./served-feed.ts";
 const READ_BYTES_MAX = 512 * 1024;
 /** Converting a batch takes a few milliseconds. */
 const BATCH_BYTES_MAX = 128 * 1024;
+const DEFERRED_BYTES_MAX = 256 * 1024 * 1024;
+/** Pages of a stream that are searched in about a millisecond. */
+const PAGES_PER_PIECE = 32;
 
 export class StreamFeed implements Feed {
   readonly isResumable = true;
@@ -37,6 +42,8 @@ export class StreamFeed implements Feed {
   readonly #collections = new Map<ShardId, SetRecord | null>();
   #shardCount = 0;
   #loadedShards = 0;
+  /** Of the streams in the backlog that were left out of the file. */
+  #deferredBytes = 0;
 
   constructor(changes: Changes, clock: Clock, options: FeedOptions) {
     this.#stream = changes.open({
@@ -66,7 +73,7 @@ export class StreamFeed implements Feed {
             text = "";
             await this.#nextTurn();
           }
-        if (this.#backlog.bytes > BACKLOG_BYTES_MAX)
+        if (this.#backlog.bytes - this.#deferredBytes > BACKLOG_BYTES_MAX)
           throw lagged(`the change backlog exceeded ${BACKLOG_BYTES_MAX} bytes`);
       }
       text += RDB_EOF;
@@ -138,8 +145,24 @@ export class StreamFeed implements Feed {
     yield* this.#addKey(record);
   }
 
-  #addKey({ key, value, expiresAtMs }: SetRecord): Generator<string, void> {
-    return this.#keys.add(key, value, expiresAtMs === 0 ? null : expiresAtMs);
+  *#addKey(record: SetRecord): Generator<string, void> {
+    const { key, value, expiresAtMs } = record;
+    if (value instanceof Stream && (yield* this.#defers(value))) {
+      this.#deferredBytes += value.bytes;
+      this.#queue([record]);
+    } else yield* this.#keys.add(key, value, expiresAtMs === 0 ? null : expiresAtMs);
+  }
+
+  /** Whether `stream` follows the file as commands. A replica does not say which form of listpacks it reads. */
+  *#defers(stream: Stream): Generator<string, boolean> {
+    if (this.#options.content !== "both" || this.#deferredBytes + stream.bytes > DEFERRED_BYTES_MAX)
+      return false;
+    const search = lacksPortableDump(stream);
+    for (let pages = 1; ; pages++) {
+      const { done, value } = search.next();
+      if (done === true) return value;
+      if (pages % PAGES_PER_PIECE === 0) yield "";
+    }
   }
 
   #queue(records: readonly ChangeRecord[]): void {

@@ -2,8 +2,19 @@
 import { type Fields, membersOf } from "../../store/collections/ordered-page.ts";
 import type { Stream } from "../../store/collections/stream.ts";
 import { FIRST_ID, idText, type StreamId } from "../../store/collections/stream-id.ts";
+import type { Work } from "../../store/work.ts";
+import { isAmbiguousInListpack } from "./packed-lists.ts";
 
 const PLACEHOLDER: Fields = ["", ""];
+
+/** Whether `stream` has no dump that all releases of Redis can read. */
+export function* lacksPortableDump(stream: Stream): Work<boolean> {
+  for (const page of stream.entries.pages) {
+    if (membersOf(page).some(({ fields }) => fields.some(isAmbiguousInListpack))) return true;
+    yield;
+  }
+  return false;
+}
 
 /** The commands need Redis 7.0, and `key` must not exist. */
 export function* streamCommands(key: string, stream: Stream): Generator<string[], void> {

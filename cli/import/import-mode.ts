@@ -1,0 +1,45 @@
+/** What a command line of `crema import` asks for, and which flags go together. */
+import type { CommandArguments } from "../operator/command.ts";
+import { UsageError } from "../usage-error.ts";
+
+export type ImportMode = "once" | "dry-run" | "follow" | "finish" | "verify";
+
+/** The modes that a flag applies to, if not to all. */
+const MODES_OF_FLAG: Readonly<Record<string, readonly ImportMode[]>> = {
+  "dry-run": ["dry-run"],
+  follow: ["follow"],
+  finish: ["finish"],
+  verify: ["verify", "finish"],
+  merge: ["once", "dry-run"],
+  existing: ["once", "dry-run"],
+  resync: ["follow", "finish"],
+  "skip-unsupported": ["once", "dry-run", "follow", "finish"],
+};
+
+export function isUrl(source: string): boolean {
+  return source.includes("://");
+}
+
+/** Throws `UsageError`. */
+export function modeOf({ flags, positional: { source } }: CommandArguments): ImportMode {
+  const mode = (["dry-run", "follow", "finish", "verify"] as const).find((name) => name in flags) ?? "once";
+  for (const [name, modes] of Object.entries(MODES_OF_FLAG))
+    if (name in flags && !modes.includes(mode))
+      throw new UsageError(
+        mode === "once" ? `--${name} needs --follow` : `--${name} cannot be combined with --${mode}`,
+      );
+  if (source === undefined && mode !== "finish")
+    throw new UsageError("import needs an RDB file or a redis:// URL");
+  const needsUrl = Object.keys(flags).find((name) => /^(follow|verify|resync|source-.*)$/.test(name));
+  if (
+    source === undefined
+      ? needsUrl !== undefined
+      : !isUrl(source) && (needsUrl !== undefined || mode === "finish")
+  )
+    throw new UsageError(`--${needsUrl ?? mode} needs a redis:// URL as the source`);
+  const { existing, merge } = flags;
+  if (existing !== undefined && merge === undefined) throw new UsageError("--existing needs --merge");
+  if (existing !== undefined && existing !== "skip" && existing !== "overwrite")
+    throw new UsageError(`--existing: '${existing}' is neither skip nor overwrite`);
+  return mode;
+}

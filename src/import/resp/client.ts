@@ -1,0 +1,144 @@
+/** A client that repeats work on a new connection, trying each address of a server in turn. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { ImportFailed, Unavailable } from "../failures.ts";
+import { type Command, Connection } from "./connection.ts";
+import type { Endpoint } from "./endpoint.ts";
+import type { Reply } from "./reply-parser.ts";
+
+/** What all parts of one run share. */
+export interface Session {
+  /** Aborting it closes every connection. */
+  readonly signal: AbortSignal;
+  /** Receives a line for the operator. */
+  notify(text: string): void;
+}
+
+const OUTAGE_MS_MAX = 300_000;
+const PAUSE_MS_MIN = 50;
+const PAUSE_MS_MAX = 2_000;
+const SCAN_COUNT = "1000";
+
+/** The pauses between the attempts during one outage. */
+export class Backoff {
+  readonly #startedAtMs = performance.now();
+  #pauseMs = PAUSE_MS_MIN;
+
+  /** Rethrows `error` unless it is worth another attempt. */
+  async after(error: unknown, { signal }: Session): Promise<void> {
+    signal.throwIfAborted();
+    if (!(error instanceof Unavailable)) throw error;
+    if (performance.now() - this.#startedAtMs > OUTAGE_MS_MAX)
+      throw new ImportFailed(`gave up after ${OUTAGE_MS_MAX / 60_000} minutes: ${error.message}`, {
+        cause: error,
+      });
+    await sleep(this.#pauseMs, undefined, { signal });
+    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+  }
+}
+
+export class Client {
+  readonly endpoints: readonly Endpoint[];
+  readonly session: Session;
+  readonly database: number;
+  #connection: Promise<Connection> | null = null;
+  #attempts = 0;
+  #isFailing = false;
+
+  /** Connects on first use. */
+  constructor(endpoints: readonly Endpoint[], session: Session, database = 0) {
+    this.endpoints = endpoints;
+    this.session = session;
+    this.database = database;
+  }
+
+  /** Another client of the same server, with a connection of its own. */
+  fork(database = 0, session = this.session): Client {
+    return new Client(this.endpoints, session, database);
+  }
+
+  /** Runs `work` until it does not throw `Unavailable`. It must be safe to repeat. */
+  async attempt<Result>(work: (connection: Connection) => Promise<Result>): Promise<Result> {
+    for (let backoff: Backoff | undefined; ; ) {
+      this.#connection ??= this.#open();
+      const connecting = this.#connection;
+      try {
+        const result = await work(await connecting);
+        this.#isFailing = false;
+        return result;
+      } catch (error) {
+        if (error instanceof Unavailable && this.#connection === connecting) {
+          if (!this.#isFailing && !this.session.signal.aborted)
+            this.session.notify(`${error.message}; retrying`);
+          this.#isFailing = true;
+          this.close();
+        }
+        backoff ??= new Backoff();
+        await backoff.after(error, this.session);
+      }
+    }
+  }
+
+  async call(...command: Command): Promise<Reply> {
+    return (await this.callAll([command]))[0] ?? null;
+  }
+
+  /** Throws `ImportFailed` for the first error among the replies. */
+  callAll(commands: readonly Command[]): Promise<Reply[]> {
+    return this.attempt((connection) => connection.callAll(commands));
+  }
+
+  /** The pages of SCAN, or with a `prefix` such as `["HSCAN", key]` those of a collection. */
+  async *scan(prefix: Command = ["SCAN"], ...options: Command): AsyncGenerator<readonly string[], void> {
+    let cursor = "0";
+    do {
+      const page = (await this.call(...prefix, cursor, "COUNT", SCAN_COUNT, ...options)) as [
+        string,
+        string[],
+      ];
+      cursor = page[0];
+      if (page[1].length > 0) yield page[1];
+    } while (cursor !== "0");
+  }
+
+  /** A later request connects again. */
+  close(): void {
+    // A failed connection attempt was reported to the request that made it.
+    this.#connection?.then(
+      (connection) => connection.close(),
+      () => undefined,
+    );
+    this.#connection = null;
+  }
+
+  #open(): Promise<Connection> {
+    const endpoint = this.endpoints[this.#attempts++ % this.endpoints.length] as Endpoint;
+    return Connection.open(endpoint, this.database, this.session.signal);
+  }
+}
+
+/** Runs `work` on the first of `endpoints` that accepts a connection, without waiting for any. */
+export async function withFirstAvailable<Result>(
+  endpoints: readonly Endpoint[],
+  { signal }: Session,
+  work: (connection: Connection) => Promise<Result>,
+): Promise<Result> {
+  const failures: string[] = [];
+  for (const endpoint of endpoints) {
+    let connection: Connection | undefined;
+    try {
+      connection = await Connection.open(endpoint, 0, signal);
+      return await work(connection);
+    } catch (error) {
+      if (!(error instanceof Unavailable)) throw error;
+      failures.push(error.message);
+    } finally {
+      connection?.close();
+    }
+  }
+  throw new Unavailable(failures.join("; "));
+}
+
+/** One field of a reply to INFO. */
+export function infoField(info: Reply | undefined, name: string): string | undefined {
+  return new RegExp(`^${name}:(.*?)\\r?$`, "m").exec(String(info))?.[1];
+}

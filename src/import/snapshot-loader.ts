@@ -1,0 +1,144 @@
+/** Writes the keys and libraries of an RDB file to Crema. It parses the next batch while one is committed. */
+import { type KeyRecord, type RdbKey, readRdb } from "../shard/rdb/rdb-records.ts";
+import { Batch, type Write, withSelects } from "./batch.ts";
+import type { Census } from "./census.ts";
+import type { CheckpointWriter, Transaction } from "./checkpoint.ts";
+import { ImportFailed, keyLabel } from "./failures.ts";
+import { held } from "./held-expiry.ts";
+import { keyCommands } from "./key-commands.ts";
+import type { Connection } from "./resp/connection.ts";
+
+export interface LoadOptions {
+  /** What happens to keys and libraries that Crema already has. */
+  readonly existing: "skip" | "overwrite";
+  readonly skipsUnsupported: boolean;
+  /** See `held-expiry.ts`. */
+  readonly holdsExpiry: boolean;
+}
+
+interface KeyWrite extends Write {
+  /** null: a library. */
+  readonly key: RdbKey | null;
+}
+
+/** A connection watches at most 10,000 keys. */
+const WRITES_MAX = 5_000;
+
+export class SnapshotLoader {
+  /** Keys that existed and were kept. */
+  skipped = 0;
+  /** The database that is selected where the replication stream continues. */
+  streamDatabase = 0;
+  readonly #writer: CheckpointWriter;
+  readonly #options: LoadOptions;
+  readonly #census: Census;
+  #batch = new Batch<KeyWrite>();
+  #committing: Promise<void> = Promise.resolve();
+  /** The key that the last committed batch left incomplete, whether it was written or skipped. */
+  #continued: RdbKey | null = null;
+
+  constructor(writer: CheckpointWriter, options: LoadOptions, census: Census) {
+    this.#writer = writer;
+    this.#options = options;
+    this.#census = census;
+  }
+
+  /** Throws `UnreadableRdb`, `ImportFailed`, and what `chunks` throws. No commit is in flight afterwards. */
+  async load(chunks: AsyncIterable<string>): Promise<void> {
+    const storedTime = this.#options.holdsExpiry ? held : (atMs: number) => atMs;
+    try {
+      for await (const record of readRdb(this.#census.counting(chunks))) {
+        this.#census.add(record);
+        if (record.type === "property" && record.name === "repl-stream-db")
+          this.streamDatabase = Math.max(0, Number(record.value));
+        else if (record.type === "library") await this.#addLibrary(record.source);
+        else if (record.type === "key" && this.#isWanted(record)) {
+          const { key, isFirst, isLast } = record;
+          let isBegun = !isFirst;
+          for (const args of keyCommands(record, storedTime)) {
+            const write = { database: key.database, args, key };
+            if (!this.#batch.add(write)) {
+              await this.#send(isBegun ? key : null);
+              this.#batch.add(write);
+            }
+            isBegun = true;
+          }
+          if (this.#batch.isFull || this.#batch.writes.length >= WRITES_MAX)
+            await this.#send(isLast ? null : key);
+        }
+      }
+      await this.#send(null);
+    } finally {
+      await this.#committing;
+    }
+  }
+
+  #isWanted(record: KeyRecord): boolean {
+    const { key, part } = record;
+    if (this.#census.isExpired(record)) return false;
+    if (part.type === "unsupported" && !this.#options.skipsUnsupported)
+      throw new ImportFailed(
+        `${keyLabel(key.database, key.name)} cannot be imported: Crema does not support ${part.reason}. Add --skip-unsupported to leave such keys out`,
+      );
+    return true;
+  }
+
+  async #addLibrary(source: string): Promise<void> {
+    await this.#send(null);
+    this.#batch.add({ database: 0, args: ["FUNCTION", "LOAD", "REPLACE", source], key: null });
+    await this.#send(null);
+  }
+
+  /** Starts the commit of the batch. `incomplete`: its last key, if more of that follows. */
+  async #send(incomplete: RdbKey | null): Promise<void> {
+    const { writes } = this.#batch;
+    if (writes.length === 0) return;
+    this.#batch = new Batch();
+    await this.#committing;
+    this.#committing = this.#commit(writes, incomplete);
+    // The failure is thrown where the promise is awaited next.
+    this.#committing.catch(() => undefined);
+  }
+
+  async #commit(writes: readonly KeyWrite[], incomplete: RdbKey | null): Promise<void> {
+    const continued = this.#continued;
+    const skipsContinued = this.#writer.checkpoint.partialKey === null;
+    let existing = new Set<RdbKey | null>();
+    await this.#writer.commitPrepared(async (connection): Promise<Transaction> => {
+      if (this.#options.existing === "skip") existing = await findExisting(connection, writes, continued);
+      const isWritten = (key: RdbKey | null): boolean =>
+        key !== null && key === continued ? !skipsContinued : !existing.has(key);
+      const partialKey =
+        incomplete !== null && isWritten(incomplete)
+          ? ([incomplete.database, incomplete.name] as const)
+          : null;
+      return { writes: writes.filter(({ key }) => isWritten(key)), change: { partialKey } };
+    });
+    existing.delete(null);
+    this.skipped += existing.size;
+    this.#continued = incomplete;
+  }
+}
+
+/** The keys of `writes` that exist, and null if the library does. All are watched, so that a key created meanwhile is not overwritten. */
+async function findExisting(
+  connection: Connection,
+  writes: readonly KeyWrite[],
+  continued: RdbKey | null,
+): Promise<Set<RdbKey | null>> {
+  const [first] = writes;
+  if (first?.key === null) {
+    const name = /\bname=["']?(\w+)/.exec(first.args.at(-1) ?? "")?.[1] ?? "";
+    const [found] = await connection.callAll([["FUNCTION", "LIST", "LIBRARYNAME", name]]);
+    return new Set((found as unknown[]).length > 0 ? [null] : []);
+  }
+  const keys = [...new Set(writes.map(({ key }) => key as RdbKey))].filter((key) => key !== continued);
+  const commands = withSelects(
+    keys.flatMap(({ database, name }) => [
+      { database, args: ["WATCH", name] },
+      { database, args: ["EXISTS", name] },
+    ]),
+  );
+  const counts = (await connection.callAll(commands)).filter((_, at) => commands[at]?.[0] === "EXISTS");
+  return new Set(keys.filter((_, at) => counts[at] !== 0));
+}

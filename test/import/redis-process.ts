@@ -1,0 +1,63 @@
+/** Real servers as sources of an import. They end with their test. */
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { delimiter } from "node:path";
+import { Redis } from "ioredis";
+import { onTestFinished } from "vitest";
+import { testFolder } from "../integration/durability/backup-process.ts";
+import { freePorts } from "../support/free-ports.ts";
+
+/** The programs in CREMA_SOURCE_SERVERS, which `npm run test:import` installs, or else `redis-server` if it is on the PATH. */
+export const SERVERS: readonly string[] =
+  process.env.CREMA_SOURCE_SERVERS?.split(delimiter) ??
+  (spawnSync("redis-server", ["--version"]).status === 0 ? ["redis-server"] : []);
+
+export interface RedisProcess {
+  readonly port: number;
+  readonly url: string;
+  readonly folder: string;
+  kill(): Promise<void>;
+}
+
+/** `settings` may be a function of the port. */
+export async function startRedis(
+  program: string,
+  settings: Record<string, string> | ((port: number) => Record<string, string>) = {},
+): Promise<RedisProcess> {
+  const [[port = 0], folder] = await Promise.all([freePorts(1), testFolder()]);
+  const all = {
+    port: `${port}`,
+    bind: "127.0.0.1",
+    dir: folder,
+    save: "",
+    "repl-diskless-sync-delay": "0",
+    "repl-backlog-size": "64mb",
+    ...(typeof settings === "function" ? settings(port) : settings),
+  };
+  const child = spawn(
+    program,
+    Object.entries(all).flatMap(([name, value]) => [`--${name}`, value]),
+  );
+  const exited = once(child, "exit");
+  const kill = async (): Promise<void> => {
+    child.kill("SIGKILL");
+    await exited;
+  };
+  onTestFinished(kill);
+  let log = "";
+  await new Promise((ready, failed) => {
+    child.stdout.on("data", (text) => {
+      log += text;
+      if (log.includes("Ready to accept")) ready(null);
+    });
+    void exited.then(() => failed(new Error(`${program} ended: ${log}`)));
+  });
+  return { port, url: `redis://127.0.0.1:${port}`, folder, kill };
+}
+
+export function clientAt(port: number, options = {}): Redis {
+  const redis = new Redis({ port, host: "127.0.0.1", enableReadyCheck: false, ...options });
+  redis.on("error", () => undefined);
+  onTestFinished(() => redis.disconnect());
+  return redis;
+}

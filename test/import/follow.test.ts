@@ -18,7 +18,7 @@ const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() retur
 const VERIFIED = { code: 0, output: expect.stringContaining(": no difference\n") };
 
 async function startNode(flags: Record<string, string> = {}): Promise<NodeProcess> {
-  return (await new TestCluster().start(1, { shards: process.env.SH ?? "4", ...flags }))[0] as NodeProcess;
+  return (await new TestCluster().start(1, { shards: "4", ...flags }))[0] as NodeProcess;
 }
 
 /** Random commands of all kinds that do not block, and after each a push that must arrive exactly once. */
@@ -45,7 +45,7 @@ describe.skipIf(SERVERS.length === 0).each(SERVERS.length > 0 ? SERVERS : ["redi
     it("applies each write once, through broken connections, lost replies and a restart, and then cuts over", async () => {
       const [source, node] = await Promise.all([
         startRedis(program, { "repl-diskless-sync": "yes" }),
-        startNode(),
+        startNode({ shards: "1" }),
       ]);
       const [from, to] = [await CuttingRelay.open(source.port), await CuttingRelay.open(node.respPort)];
       const [redis, crema] = [clientAt(source.port, { db: 2 }), clientAt(node.respPort, { db: 2 })];

@@ -3,7 +3,7 @@
  * `docs/reference/errors.md` (a test fails when one is missing there).
  */
 
-/** All error codes, sorted. `CREMA_CROSS_SHARD` is never thrown and remains for programs written against 0.1.0. */
+/** All error codes, sorted. Only Redis clients get `CREMA_CROSS_SHARD`, as CROSSSLOT. */
 export const CREMA_ERROR_CODES = [
   "CREMA_ABORTED",
   "CREMA_ADDRESS_IN_USE",

@@ -3,6 +3,7 @@
  * so does a command of a script, so each command is written once.
  */
 
+import type { ShardId } from "../base/ids.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
@@ -39,11 +40,14 @@ export interface CommandContext extends ReplySink {
   readKey(key: string, query: Query, form: ReplyForm): void;
   /** Sends a command for `key` and answers in `form`. */
   writeKey(key: string, command: LogOp, form: ReplyForm): void;
+  /** The same for a shard that is known, which may be `ANY_SHARD`. */
+  readOn(shard: ShardId, query: Query, form: ReplyForm): void;
+  writeOn(shard: ShardId, command: LogOp, form: ReplyForm): void;
   /**
-   * Executes `invocation`, whose keys are on the shard of `key`, and answers in `form`. If it finds nothing it waits for up to `forMs`; 0: as long as it takes.
+   * Executes `invocation`, whose keys are on `shard`, and answers in `form`. If it finds nothing it waits for up to `forMs`; 0: as long as it takes.
    * Requires `shardApi.wait`.
    */
-  waitForKey(key: string, invocation: CommandInvocation, forMs: number, form: ReplyForm): void;
+  waitOn(shard: ShardId, invocation: CommandInvocation, forMs: number, form: ReplyForm): void;
   /** What comes after it concerns `database`; null: a database that there is not, and must not be carried out anywhere. */
   select(database: number | null): void;
   /** Goes on with `step` when others had their turn; a read only if somebody still waits for it. */

@@ -10,9 +10,10 @@ export type CommandFamily = "read" | "write" | "keyspace" | "connection" | "serv
  * When a command may start while earlier requests of its connection are still running.
  * `free`: at once. `keys`: at once for a read; for a write, once no earlier request still reads one of its keys. `alone`: once
  * everything before it is answered, and nothing after it starts until it is. `shard`: as `keys`, but if its keys are on several shards it takes
- * several steps, and what names one of them starts when it is answered.
+ * several steps, and what names one of them starts when it is answered. `cross-shard`: as `keys`, but if its keys are on several shards it runs
+ * beside no other requests than those that cross-shard execution keeps in order with it.
  */
-export type CommandOrder = "free" | "keys" | "shard" | "alone";
+export type CommandOrder = "free" | "keys" | "shard" | "cross-shard" | "alone";
 
 /** Stands for a password where requests are shown. */
 export const REDACTED = "(redacted)";
@@ -26,8 +27,6 @@ export interface RequestHandling {
   readonly order: CommandOrder;
   /** Whether it may block with these arguments, and therefore runs alone. Absent: it never blocks. */
   readonly mayWait?: (args: readonly string[]) => boolean;
-  /** Whether it may be redirected to another shard, so that later requests must not overtake it. */
-  readonly mayMove?: (args: readonly string[]) => boolean;
   /** The arguments from the first up to `last` (negative: from the end) are channels, or patterns of channels. */
   readonly channels?: { readonly last: number; readonly arePatterns: boolean };
   /** Returns the error if MULTI cannot queue it with these arguments. Absent: it can always be queued. */
@@ -47,7 +46,7 @@ export function hasKeys(spec: CommandFacts): boolean {
 }
 
 /** Whether its first argument is its only key. */
-export function hasOneKey({ lastKey, findKeys }: CommandFacts): boolean {
+export function hasOneKey({ lastKey, findKeys }: CommandMetadata): boolean {
   return lastKey === 1 && findKeys === undefined;
 }
 

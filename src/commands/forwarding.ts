@@ -11,6 +11,7 @@ import { callQuery } from "../shard/queries/call.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { ShardApi } from "../shard/shard-api.ts";
 import type { CommandContext } from "./command-context.ts";
+import { hasOneKey } from "./command-facts.ts";
 import type { ByteCommand, CommandSpec, Subcommand, Subcommands } from "./command-spec.ts";
 import { withKeys } from "./database-arguments.ts";
 import { CROSS_SLOT, PATTERN_ELSEWHERE } from "./replies/error-text.ts";
@@ -32,7 +33,7 @@ import {
   statusForm,
   streamsForm,
 } from "./replies/reply-forms.ts";
-import { commonShard, gather } from "./shared/scatter-gather.ts";
+import { anyShard, commonShard, gather } from "./shared/scatter-gather.ts";
 import { withGroupsOf } from "./stream/arguments.ts";
 import { runSubcommand } from "./subcommands.ts";
 
@@ -63,7 +64,7 @@ export function forwardedToShard(spec: ShardCommand): CommandSpec {
     ...(subcommands === null ? {} : { subcommands: () => subcommands }),
     family: spec.flags.includes("write") ? "write" : "read",
     // The keys that a pattern matches are not known in advance, so later writes of the same client must wait.
-    order: spec.findPatterns === undefined ? "keys" : "alone",
+    order: spec.findPatterns !== undefined ? "alone" : hasOneKey(spec) ? "keys" : "cross-shard",
     ...(waits === undefined ? {} : { mayWait: (args) => waits.forMs(args) !== null }),
     run: subcommands === null ? run : (context) => runSubcommand(context, subcommands),
     bytes: byteCommandOf(spec),
@@ -110,25 +111,25 @@ function forward(context: CommandContext, spec: ShardCommand): void {
   const [first = ""] = keys;
   const form = formOf(context, spec);
   const waitsMs = spec.waits?.forMs(args) ?? null;
-  if (keys.length > 1 && commonShard(shardApi, keys) === null) {
-    if (spec.ofKeys === undefined || waitsMs !== null) context.refuse(CROSS_SLOT);
+  const areApart = keys.length > 1 && commonShard(shardApi, keys) === null;
+  const isSpread = areApart || patterns.some((pattern) => !staysOn(shardApi, first, pattern));
+  const shard = isSpread ? anyShard(shardApi, keys) : shardApi.shardOf(first);
+  if (shard === null) {
+    if (!areApart) context.refuse(PATTERN_ELSEWHERE);
+    else if (spec.ofKeys === undefined || waitsMs !== null) context.refuse(CROSS_SLOT);
     else readApart(context, spec.ofKeys, positions, form);
-    return;
-  }
-  if (patterns.some((pattern) => !staysOn(shardApi, first, pattern))) {
-    context.refuse(PATTERN_ELSEWHERE);
     return;
   }
   const atMs = spec.isTimed ? Math.floor(shardApi.wallMs()) : null;
   if (waitsMs !== null && shardApi.wait !== null && shardApi.allows(SINCE.blocking)) {
-    context.waitForKey(first, atMs === null ? { args } : { args, atMs }, waitsMs, form);
+    context.waitOn(shard, atMs === null ? { args } : { args, atMs }, waitsMs, form);
     return;
   }
   const asked = spec.flags.includes("write") ? (spec.asQuery?.(args) ?? null) : args;
-  if (asked === null) context.writeKey(first, withCompression(callOp(args, atMs), context, spec), form);
+  if (asked === null) context.writeOn(shard, withCompression(callOp(args, atMs), context, spec), form);
   else if (context.isScripted === true && spec.findPatterns !== undefined)
-    context.readKey(first, { ...callOp(asked, atMs), isScripted: true }, form);
-  else context.readKey(first, callOp(asked, atMs), form);
+    context.readOn(shard, { ...callOp(asked, atMs), isScripted: true }, form);
+  else context.readOn(shard, callOp(asked, atMs), form);
 }
 
 function callOp(args: readonly string[], atMs: number | null): CallOp {

@@ -110,6 +110,7 @@ function assemble(
   const requests = createRequestLayer({
     ...shared,
     node: member,
+    scripts: data.scripts,
     random: random.router,
     above: slots.requests,
   });

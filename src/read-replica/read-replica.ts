@@ -117,6 +117,7 @@ export class ReadReplica {
     this.#store = files && new ReplicaStore({ files, clock, copy, prefixes, checkpointLogBytes, log });
     this.#conditions = new Conditions(clock);
     this.requests = new ReplicaRequests({
+      scripts,
       clock,
       random: random.fork(),
       hashModulo: keyHash.modulo,

@@ -4,17 +4,19 @@
  */
 import { CLUSTER_VERSION_MAX } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import type { ShardId } from "../base/ids.ts";
-import type { Random } from "../base/random.ts";
+import { ANY_SHARD, type ShardId } from "../base/ids.ts";
+import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { EmbeddedApi } from "../contracts/request-api.ts";
 import { type HashModulo, type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
 import type { Clock } from "../ports/clock.ts";
 import { IncrementalQueries } from "../replica/incremental-queries.ts";
 import { queryLimitError } from "../replica/request-limits.ts";
 import { NO_TURN_NOTES } from "../scheduler/turn-watch.ts";
+import { waitForStreams } from "../shard/cross-shard/stream-waits.ts";
+import type { ShardCommand } from "../shard/execution/shard-command.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
-import { type Reply, refusal } from "../shard/reply.ts";
+import { needsOtherShards, type Reply, refusal } from "../shard/reply.ts";
 import type { CopyRules } from "../shard/scripts/script-runner.ts";
 import {
   type CommandInvocation,
@@ -28,14 +30,12 @@ import {
 } from "../shard/shard-api.ts";
 import type { SingleOp } from "../shard/transactions/step.ts";
 import type { Conditions } from "./conditions.ts";
+import { type CrossShardReadDeps, readAcrossCopy } from "./cross-shard-reads.ts";
 import { refusalOfKeys } from "./held-keys.ts";
-import type { ReplicaCopy } from "./replica-copy.ts";
 
-export interface RequestDeps {
+export interface RequestDeps extends CrossShardReadDeps {
   readonly clock: Clock;
-  readonly random: Random;
   readonly hashModulo: HashModulo;
-  readonly copy: ReplicaCopy;
   readonly prefixes: readonly string[] | null;
   readonly conditions: Conditions;
   /** What every read fails with now, or null. */
@@ -93,6 +93,10 @@ export class ReplicaRequests implements EmbeddedApi {
   }
 
   read(shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
+    if (shard === ANY_SHARD) {
+      this.#runAlone({ shard, command: null, query }, sink);
+      return;
+    }
     const refused = this.#admit([query]);
     if (refused !== null) {
       sink.fail(refused);
@@ -123,8 +127,12 @@ export class ReplicaRequests implements EmbeddedApi {
   }
 
   /** Scripts arrive here, whether they write or not. */
-  write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
-    this.transact([{ shard, command: command as SingleOp, query: null }], [], timeoutMs, {
+  write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
+    this.#runAlone({ shard, command: command as SingleOp, query: null }, sink);
+  }
+
+  #runAlone(step: TransactionStep, sink: ReplySink): void {
+    this.transact([step], [], 0, {
       reply: (replies) => sink.reply((replies as readonly Reply[])[0] ?? null),
       fail: (error) => sink.fail(error),
     });
@@ -151,7 +159,23 @@ export class ReplicaRequests implements EmbeddedApi {
       const found = this.#answer(shard, checks[at] as Query, nowMs) as readonly Reply[];
       return found[0] === version && (expiresAtMs === undefined || found[1] === expiresAtMs);
     });
-    sink.reply(holds ? steps.map((step) => this.#deps.copy.shard(step.shard).runOnCopy(step, nowMs)) : null);
+    let replies: Reply = null;
+    try {
+      if (holds) replies = this.#run(steps, nowMs);
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      sink.fail(this.#count(error));
+      return;
+    }
+    sink.reply(replies);
+  }
+
+  #run(steps: readonly TransactionStep[], nowMs: number): Reply {
+    if (steps.every(({ shard }) => shard !== ANY_SHARD)) {
+      const replies = steps.map((step) => this.#deps.copy.shard(step.shard).runOnCopy(step, nowMs));
+      if (!replies.some(needsOtherShards)) return replies;
+    }
+    return readAcrossCopy(this.#deps, this.shardMap, steps, nowMs);
   }
 
   /** `XREAD BLOCK`, the one blocking command that does not write. */
@@ -159,7 +183,7 @@ export class ReplicaRequests implements EmbeddedApi {
     shard: ShardId,
     { args }: CommandInvocation,
     forMs: number,
-    _timeoutMs: number,
+    timeoutMs: number,
     sink: ReplySink,
   ): WaitingCall {
     const { clock, copy, conditions } = this.#deps;
@@ -169,6 +193,15 @@ export class ReplicaRequests implements EmbeddedApi {
       sink.fail(refused);
       return NOT_WAITING;
     }
+    if (shard === ANY_SHARD)
+      return waitForStreams(
+        this,
+        SHARD_COMMANDS.find("xread") as ShardCommand,
+        { args },
+        forMs,
+        timeoutMs,
+        sink,
+      );
     const query: Query = { type: "call", args: this.#withLastIds(shard, args) };
     let reply: Reply = null;
     let revision = -1;

@@ -16,6 +16,7 @@ import type { Clock } from "../ports/clock.ts";
 import { FORCED_TERM_STEP } from "../raft/forced.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { type CacheMachine, ExpiredFirst } from "../shard/cache-machine.ts";
+import type { KeyCopy } from "../shard/cross-shard/key-copy.ts";
 import type { SweepLocksOp } from "../shard/locks/lock-ops.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { EvictOp } from "../shard/ops/evict.ts";
@@ -202,6 +203,14 @@ export class ShardService {
     const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
     if (group === undefined || cache === undefined || cache.takesLong(query)) return undefined;
     return this.#readNow(shard, group, cache, query);
+  }
+
+  /** As {@link readIfHere} for the state of a key, which nobody is shown before it has been checked. */
+  copyHere(shard: ShardId, key: string, floor: number): KeyCopy | undefined {
+    const group = this.group(shard);
+    const cache = group && machineAt(group, floor)?.cache;
+    if (group === undefined || cache?.fence?.admits(key) === false) return undefined;
+    return cache?.copyOfKey(key, group.machineClock.nowMs());
   }
 
   /** As {@link readIfHere} for a GET of the key in argument 1. False, with no effect, unless the key is absent or a string that has not expired. */

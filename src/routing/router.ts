@@ -6,7 +6,7 @@
 import type { ArgumentBytes, ArgumentEncoder } from "../base/argument-bytes.ts";
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
-import { type GroupId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
+import { ANY_SHARD, type GroupId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
@@ -27,7 +27,7 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "../shard/shard-api.ts";
-import { keysOfSteps } from "../shard/transactions/step.ts";
+import type { SingleOp } from "../shard/transactions/step.ts";
 import { Batcher } from "./batches/batcher.ts";
 import type { LaneBatches } from "./batches/lane-batches.ts";
 import { ShardWaits } from "./blocking/shard-waits.ts";
@@ -39,7 +39,6 @@ import {
   type CommandNumber,
   closedError,
   misplacedError,
-  needsUpgrade,
   notReady,
   overloadError,
   PendingRequest,
@@ -48,11 +47,11 @@ import {
 import type { RouterDeps } from "./router-deps.ts";
 import { ShardLane } from "./shard-lane.ts";
 import { CompletedTransactions } from "./transactions/completed-transactions.ts";
+import type { CrossShardApi } from "./transactions/cross-shard-api.ts";
 import { CrossShardRead, type KnownEntries } from "./transactions/cross-shard-read.ts";
 import { PromisedParts } from "./transactions/promised-parts.ts";
-import { partsOf, type ShardPart, wholeOf } from "./transactions/shard-parts.ts";
 import type { ShardWrites } from "./transactions/shard-writes.ts";
-import { TwoPhaseCoordinator } from "./transactions/two-phase-coordinator.ts";
+import { startSpreadStep, startTransaction } from "./transactions/transaction-routes.ts";
 
 /** How often deadlines are checked and stalled lanes tried again. */
 const SWEEP_MS = 25;
@@ -84,6 +83,8 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** The locks that this process holds or waits for. */
   readonly locks: ProcessLocks;
   readonly prefixes: CrossShardPrefixes;
+  /** Set on members. */
+  crossShard: CrossShardApi | null = null;
   readonly #done: CompletedTransactions;
   readonly #promised: PromisedParts;
   /** Requests in all lanes. */
@@ -121,7 +122,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       shardOf: (key) => this.shardOf(key),
       giveBack: (shard, number) => this.#lane(shard).giveBack(number),
       done: (transaction) => this.#done.add(transaction),
-      carryOut: (transaction, parts) => this.#promised.carryOut(transaction, parts),
+      carryOut: (transaction, parts, applied) => this.#promised.carryOut(transaction, parts, applied),
     };
     this.locks = new ProcessLocks(node, this.writes, clock);
     this.prefixes = new CrossShardPrefixes(clock);
@@ -191,11 +192,17 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     this.counters.writes++;
-    const refused = this.#refusal() ?? limitError(command, this.commands);
-    if (refused !== null) {
-      this.#refuse(refused, sink);
-      return;
-    }
+    let refused = this.#refusal() ?? limitError(command, this.commands);
+    if (shard === ANY_SHARD)
+      refused ??= startSpreadStep(
+        this,
+        { command: command as SingleOp, query: null },
+        false,
+        timeoutMs,
+        sink,
+      );
+    if (refused !== null) this.#refuse(refused, sink);
+    if (refused !== null || shard === ANY_SHARD) return;
     const batches = this.#batchesOf(shard);
     if (batches !== null && this.#batcher.write(batches, command, timeoutMs, sink)) this.#countOutstanding();
     else this.#send(shard, command, this.#clock.nowMs() + timeoutMs, sink, null);
@@ -246,12 +253,12 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
     this.counters.reads++;
-    const refused = this.#refusal() ?? queryLimitError(query);
-    if (refused !== null) {
-      this.#refuse(refused, sink);
-      return;
-    }
+    let refused = this.#refusal() ?? queryLimitError(query);
     const isLocal = consistency === "local" && !this.#promised.concerns(query);
+    if (shard === ANY_SHARD)
+      refused ??= startSpreadStep(this, { command: null, query }, isLocal, timeoutMs, sink);
+    if (refused !== null) this.#refuse(refused, sink);
+    if (refused !== null || shard === ANY_SHARD) return;
     if (isLocal) {
       const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
       if (reply !== undefined) {
@@ -272,30 +279,8 @@ export class Router implements EmbeddedApi, ByteRequests {
     timeoutMs: number,
     sink: ReplySink,
   ): void {
-    const refused = this.#refusal() ?? (this.allows(SINCE.transactions) ? null : needsUpgrade());
-    const parts = partsOf(steps, conditions);
-    const [first, second] = parts;
+    const refused = this.#refusal() ?? startTransaction(this, { steps, conditions }, timeoutMs, sink);
     if (refused !== null) this.#refuse(refused, sink);
-    else if (first === undefined) sink.reply([]);
-    else if (second === undefined) this.write(first.shard, wholeOf(first), timeoutMs, sink);
-    else this.#transactAcrossShards(steps, parts, this.#clock.nowMs() + timeoutMs, sink);
-  }
-
-  #transactAcrossShards(
-    steps: readonly TransactionStep[],
-    parts: readonly ShardPart[],
-    deadlineMs: number,
-    sink: ReplySink,
-  ): void {
-    for (const part of parts) {
-      const refused = limitError(wholeOf(part), this.commands);
-      if (refused === null) continue;
-      this.#refuse(refused, sink);
-      return;
-    }
-    this.counters.writes++;
-    this.prefixes.note(keysOfSteps(steps, this.commands) ?? []);
-    new TwoPhaseCoordinator(this.writes, steps, parts, deadlineMs, sink).begin();
   }
 
   readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
@@ -311,9 +296,17 @@ export class Router implements EmbeddedApi, ByteRequests {
   ): WaitingCall {
     this.counters.writes++;
     const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands);
-    if (refused === null) return this.#waitsOf(shard).wait(call, forMs, timeoutMs, sink);
+    if (refused === null) {
+      const waits = shard === ANY_SHARD ? (this.crossShard as CrossShardApi) : this.#waitsOf(shard);
+      return waits.wait(call, forMs, timeoutMs, sink);
+    }
     this.#refuse(refused, sink);
     return NOT_WAITING;
+  }
+
+  /** Returns to `shard` what the blocking command `args` took for a client that has gone. */
+  putBack(shard: ShardId, args: readonly string[], answer: Reply): void {
+    this.#waitsOf(shard).putBack(args, answer);
   }
 
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {

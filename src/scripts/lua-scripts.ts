@@ -10,8 +10,9 @@ import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { type HashModulo, ShardMapCache } from "../placement/shard-map.ts";
 import type { EntryMeter } from "../shard/metering/entry-meter.ts";
 import { compileSteps } from "../shard/metering/prices.ts";
-import { ErrorReply, type Reply, refusal } from "../shard/reply.ts";
+import { ErrorReply, NEEDS_OTHER_SHARDS, type Reply, refusal } from "../shard/reply.ts";
 import type { Library, ScriptOrder, ScriptRunner } from "../shard/scripts/script-runner.ts";
+import { UndoJournal } from "../shard/scripts/undo-journal.ts";
 import type { ShardState } from "../shard/shard-state.ts";
 import { CallCounts } from "./call-report.ts";
 import { CompiledCache } from "./compiled-cache.ts";
@@ -21,7 +22,7 @@ import { failureTextOf, returnedErrorOf } from "./script-error.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
 import { ScriptRun, WrongShard } from "./script-run.ts";
-import { ScriptShardApi } from "./script-shard-api.ts";
+import { OtherShardsNeeded, ScriptShardApi } from "./script-shard-api.ts";
 import { ScriptSizes } from "./script-size.ts";
 import { headerOf, readHeader, type ScriptHeader } from "./shebang.ts";
 
@@ -134,6 +135,10 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     this.#run = run;
     const result = new ScriptResult(run);
     const { interpreter } = tools.engine;
+    const mayLeave = order.shardCount > 1 && meter.limits !== null && order.execute === undefined;
+    // A transaction has a journal of its own, and cannot move to another shard.
+    const isInTransaction = shard.journal !== null;
+    let journal = mayLeave && !isInTransaction && !limits.isReadOnly ? new UndoJournal(shard) : null;
     meter.beginScript(interpreter, lengthOf(order.keys) + lengthOf(order.args), order.keys.length);
     try {
       const value = body(tools, meter.limits === null ? LIMITS : METERED_LIMITS);
@@ -142,7 +147,12 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       if (result.bytes > COMMAND_BYTES_MAX) return RESULT_TOO_LARGE;
       return result.parts;
     } catch (error) {
-      if (error instanceof WrongShard) return error.parts;
+      if (error instanceof WrongShard && !isInTransaction) return error.parts;
+      if (error instanceof WrongShard || error instanceof OtherShardsNeeded) {
+        journal?.rollBack();
+        journal = null;
+        return NEEDS_OTHER_SHARDS;
+      }
       const text = failureTextOf(error, name);
       const isSilent = run.messages.length === 0 && run.sleepMs === 0 && run.report?.isEmpty !== false;
       if (isSilent) return refusal(text);
@@ -151,6 +161,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       return result.parts;
     } finally {
       this.#run = null;
+      journal?.commit();
       const steps = SCRIPT_STEPS_MAX - Math.max(0, interpreter.steps) + result.parts.length;
       meter.endScript(steps);
       shard.scriptCosts.note(name, steps);

@@ -1,5 +1,6 @@
 /** One command of a script. It is answered before its `run` returns. */
 import type { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import type { CommandContext } from "../commands/command-context.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
@@ -57,18 +58,26 @@ export class ScriptCall implements CommandContext {
   }
 
   readKey(key: string, query: Query, form: ReplyForm): void {
+    this.readOn(this.shardApi.shardOf(key), query, form);
+  }
+
+  readOn(shard: ShardId, query: Query, form: ReplyForm): void {
     this.form = form;
-    this.shardApi.read(this.shardApi.shardOf(key), query, this.consistency, this.timeoutMs, this);
+    this.shardApi.read(shard, query, this.consistency, this.timeoutMs, this);
   }
 
   writeKey(key: string, command: LogOp, form: ReplyForm): void {
+    this.writeOn(this.shardApi.shardOf(key), command, form);
+  }
+
+  writeOn(shard: ShardId, command: LogOp, form: ReplyForm): void {
     this.form = form;
-    this.shardApi.write(this.shardApi.shardOf(key), command, this.timeoutMs, this);
+    this.shardApi.write(shard, command, this.timeoutMs, this);
   }
 
   /** Asked once: whoever could write something waits for the end of the script. */
-  waitForKey(key: string, call: CommandInvocation, _forMs: number, form: ReplyForm): void {
-    this.writeKey(key, { type: "call", ...call }, form);
+  waitOn(shard: ShardId, call: CommandInvocation, _forMs: number, form: ReplyForm): void {
+    this.writeOn(shard, { type: "call", ...call }, form);
   }
 
   select(database: number | null): void {

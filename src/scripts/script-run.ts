@@ -1,5 +1,6 @@
 /** One run of a script: what its commands may do, and how they are carried out. */
 
+import { SINCE } from "../base/cluster-version.ts";
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
@@ -32,7 +33,7 @@ import {
   type ScriptCommand,
 } from "./script-commands.ts";
 import type { ScriptRights } from "./script-rights.ts";
-import type { ScriptShardApi } from "./script-shard-api.ts";
+import { OtherShardsNeeded, type ScriptShardApi } from "./script-shard-api.ts";
 
 /** Steps of the script that a command takes, beside those for what it is told and answers. */
 const COMMAND_STEPS = 200;
@@ -252,7 +253,9 @@ export class ScriptRun {
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
     if (!this.#limits.mayGrow && command.needsMemory) return SHORT_OF_MEMORY;
+    if (this.#command.execute !== undefined) return this.#denialOf(spec, args);
     if (spec.family === "keyspace" && this.#shardApi.shardMap.count > 1) {
+      if (this.#shardApi.allows(SINCE.crossShardExecution)) throw new OtherShardsNeeded();
       return `ERR ${spec.name} concerns all shards, and a script works on one`;
     }
     let refusal: string | null = null;
@@ -269,6 +272,7 @@ export class ScriptRun {
     // Whoever was asked has found the shard by the keys that are declared.
     if (key !== this.#command.keys[0] && this.#shardApi.shardOf(key) !== this.#command.shard) {
       if (this.#isUnbound) throw new WrongShard(this.#shardApi.shardOf(key));
+      if (this.#shardApi.allows(SINCE.crossShardExecution)) throw new OtherShardsNeeded();
       return ELSEWHERE;
     }
     this.#isUnbound = false;

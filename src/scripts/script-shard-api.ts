@@ -1,12 +1,12 @@
 /** The door that the commands of a script find: to the shard that it runs on, which answers at once. */
 
 import { SINCE } from "../base/cluster-version.ts";
-import { type ShardId, shardId } from "../base/ids.ts";
-import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, SCRIPT_MEMBERS_MAX } from "../base/limits.ts";
+import { ANY_SHARD, type ShardId, shardId } from "../base/ids.ts";
+import { ARGUMENTS_MAX, COMMAND_BYTES_MAX } from "../base/limits.ts";
 import { Random } from "../base/random.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
 import type { ShardLayout, ShardMap, ShardMapCache } from "../placement/shard-map.ts";
-import { effortOf } from "../shard/execution/effort.ts";
+import { isTooLongForScript, TOO_LONG_FOR_SCRIPT } from "../shard/execution/effort.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import { logOpSpec } from "../shard/log-op-table.ts";
 import { amplifies } from "../shard/metering/amplifiers.ts";
@@ -24,9 +24,8 @@ const REWRITTEN_PER_STEP_SHIFT = 6;
 /** With this much left, a command is not checked: its arguments would take at most about as much. */
 const CARRIED_GROWTH_BYTES_MAX = 3 * COMMAND_BYTES_MAX;
 
-const TOO_LONG = refusal(
-  `ERR one command of a script tells up to ${SCRIPT_MEMBERS_MAX} members, and looks for or changes a quarter of that: use ranges, or call it outside of the script`,
-);
+/** Ends a script that cannot stay on its shard. The script cannot catch this. */
+export class OtherShardsNeeded {}
 
 export class ScriptShardApi implements ShardApi {
   readonly shard: ShardState;
@@ -47,6 +46,7 @@ export class ScriptShardApi implements ShardApi {
   #lastShard: ShardId;
   readonly #atMs: number;
   readonly #onCopy: CopyRules | undefined;
+  readonly #execute: ScriptOrder["execute"];
 
   constructor(
     shard: ShardState,
@@ -63,8 +63,9 @@ export class ScriptShardApi implements ShardApi {
     this.#seed = command.seed;
     this.#atMs = command.atMs;
     this.#onCopy = command.onCopy;
+    this.#execute = command.execute;
     // Whoever was asked has found the shard by the keys that are declared.
-    this.#lastKey = command.keys[0];
+    this.#lastKey = command.execute === undefined ? command.keys[0] : undefined;
     this.#lastShard = shardId(command.shard);
   }
 
@@ -101,9 +102,14 @@ export class ScriptShardApi implements ShardApi {
     return needed <= (this.shard.entryMeter.limits === null ? SINCE.scripts : SINCE.meteredEntries);
   }
 
-  write(_shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
+  write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
+    if (this.#execute !== undefined && this.#onCopy === undefined) {
+      sink.reply(this.#execute(shard, { command, query: null }));
+      return;
+    }
+    if (shard === ANY_SHARD && this.#onCopy === undefined) throw new OtherShardsNeeded();
     if (this.#onCopy !== undefined || this.#isTooLong(command)) {
-      sink.reply(this.#onCopy === undefined ? TOO_LONG : refusal(this.#onCopy.writeRefusal));
+      sink.reply(this.#onCopy === undefined ? TOO_LONG_FOR_SCRIPT : refusal(this.#onCopy.writeRefusal));
       return;
     }
     const rewritten = logOpSpec(command).rewrites?.(this.shard, command) ?? 0;
@@ -123,14 +129,17 @@ export class ScriptShardApi implements ShardApi {
     return entryMeter.refusalOfGrowth(bytes, entries);
   }
 
-  read(_shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
-    if (this.#isTooLong(query)) sink.reply(TOO_LONG);
+  read(shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
+    if (this.#execute !== undefined)
+      sink.reply(this.#onCopy?.refusalOf(query) ?? this.#execute(shard, { command: null, query }));
+    else if (shard === ANY_SHARD) throw new OtherShardsNeeded();
+    else if (this.#isTooLong(query)) sink.reply(TOO_LONG_FOR_SCRIPT);
     else sink.reply(this.#onCopy?.refusalOf(query) ?? runStep(this, { command: null, query }, this.#index));
   }
 
   /** A script cannot pause, so what would take long has to come from elsewhere. */
   #isTooLong(asked: LogOp | Query): boolean {
-    return asked.type === "call" && effortOf(this.shard, asked) > SCRIPT_MEMBERS_MAX;
+    return asked.type === "call" && isTooLongForScript(this.shard, asked);
   }
 
   get cursors(): ScanCursors {

@@ -7,6 +7,7 @@
  * several shards waits for its answer, for it is decided in several steps; and a request about the whole key space waits for everything before it. So a connection sees of itself what it would see if each request had waited for the one before.
  * Others may see writes to different shards in another order, unless the connection asked for more. @see start-rule.ts
  */
+import { familyOf } from "../base/key-family.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { forEachKey, hasOneKey } from "../commands/command-facts.ts";
 import type { Request, RequestOwner } from "./request.ts";
@@ -68,6 +69,9 @@ export class RequestQueue implements RequestOwner {
   #alone: Request | null = null;
   /** Unanswered writes to several shards. */
   #wide = 0;
+  /** Unanswered requests of cross-shard execution, and the family of their first keys. */
+  #crossShard = 0;
+  #family = "";
   /**
    * By key, the youngest unanswered request that others have to wait for: a read, or a write to several shards. Older reads of the same key are in
    * front of it in the line. null: no write has come while there were any, so nobody had to know. Most clients that read in a pipeline do nothing
@@ -196,6 +200,7 @@ export class RequestQueue implements RequestOwner {
       if (request.entry.writes) this.#writing--;
       if (request === this.#alone) this.#alone = null;
       if (this.#wide > 0 && request.order === "wide") this.#wide--;
+      if (this.#crossShard > 0 && request.order === "cross-shard") this.#crossShard--;
       this.#release(request, this.#holders);
       this.#handler.deliver(request);
     }
@@ -214,7 +219,12 @@ export class RequestQueue implements RequestOwner {
       // It may change how answers are written.
       if (!isFirst || this.#handler.writesInPart) return false;
       this.#alone = request;
-    } else if ((order === "keys" || order === "wide") && this.#mustWait(request)) {
+    } else if (order === "cross-shard") {
+      const family = firstFamilyOf(request);
+      if (!isFirst && (this.#crossShard !== this.#running || family !== this.#family)) return false;
+      this.#crossShard++;
+      this.#family = family;
+    } else if (order !== "free" && (this.#crossShard > 0 || this.#mustWait(request))) {
       return false;
     }
     this.#cursor = request.next;
@@ -290,6 +300,15 @@ export class RequestQueue implements RequestOwner {
       if (holders.get(key) === request) holders.delete(key);
     });
   }
+}
+
+/** Cross-shard execution keeps the order of requests for which this is equal. */
+function firstFamilyOf({ entry: { spec }, sent }: Request): string {
+  let first: string | null = null;
+  forEachKey(spec, sent, (key) => {
+    first ??= key;
+  });
+  return familyOf(first ?? "");
 }
 
 /** Whether others that name its keys may have to wait for `request`, which has started. */

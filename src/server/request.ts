@@ -2,8 +2,9 @@
  * One request on its way through the door: from the arguments a client sent to the place in line where its reply is
  * written. It is the reply's sink itself, so that a request costs one object and neither promises nor closures.
  */
-
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import type { CommandContext } from "../commands/command-context.ts";
 import { type CommandOrder, KEYS_AT_ONCE_MAX } from "../commands/command-facts.ts";
@@ -18,9 +19,16 @@ import type { CommandInvocation, Consistency, ShardApi } from "../shard/shard-ap
 import type { Client } from "./client.ts";
 import { scanFilter } from "./cluster/served-slots.ts";
 import type { CommandEntry, ServerCommand } from "./command-table.ts";
+import { routeOfScript, type ScriptRoute } from "./scripts/script-routes.ts";
 
 /** How a request ended, for the metrics: answered, refused for what it asked, or failed for no fault of its own. */
 export type Outcome = "ok" | "refused" | "failed";
+
+const SCRIPT_ORDERS = Object.freeze({
+  "one-shard": "keys",
+  unknown: "alone",
+  "cross-shard": "cross-shard",
+} as const);
 
 /** Where a settled request reports. */
 export interface RequestOwner {
@@ -43,6 +51,9 @@ export class Request implements CommandContext {
   #arrayBytes = -1;
   /** Whether its keys are on several shards; null: nobody has looked. */
   #keysApart: boolean | null = null;
+  #scriptRoute: ScriptRoute | null = null;
+  /** Whether the cluster had cross-shard execution when that first mattered. */
+  #isUpgraded: boolean | null = null;
   /** The next younger request of the connection; the queue's own business. */
   next: Request | null = null;
   /** CLIENT REPLY OFF or SKIP: the answer is not written. */
@@ -115,12 +126,21 @@ export class Request implements CommandContext {
 
   /** That of its command; but what is taken in steps runs beside nothing else. `wide`: it changes several shards at one moment. */
   get order(): Exclude<CommandOrder, "shard"> | "wide" {
-    const { order, mayWait, mayMove } = this.entry.spec;
-    if (mayMove?.(this.args) === true && this.client.services.shardApi.shardMap.count > 1) return "alone";
+    const { order, mayWait, group } = this.entry.spec;
     if (mayWait !== undefined && this.client.transaction === null && mayWait(this.args)) return "alone";
-    if (order !== "keys" && order !== "shard") return order;
+    if (order === "free" || order === "alone") return order;
     if (this.args.length > KEYS_AT_ONCE_MAX) return "alone";
-    return order === "shard" && this.#isWide() ? "wide" : "keys";
+    if (order === "keys") return order;
+    if (group === "scripting") return SCRIPT_ORDERS[this.scriptRoute];
+    if (!this.#isWide()) return "keys";
+    this.#isUpgraded ??= this.shardApi.allows(SINCE.crossShardExecution);
+    return order === "cross-shard" && this.#isUpgraded ? order : "wide";
+  }
+
+  /** Of EVAL, FCALL and their variants. It is chosen once, so that it runs as it was scheduled. */
+  get scriptRoute(): ScriptRoute {
+    this.#scriptRoute ??= routeOfScript(this);
+    return this.#scriptRoute;
   }
 
   #isWide(): boolean {
@@ -152,19 +172,25 @@ export class Request implements CommandContext {
 
   /** Sends a query for `key` and answers in `form`. */
   readKey(key: string, query: Query, form: ReplyForm): void {
-    const { shardApi } = this;
+    this.readOn(this.shardApi.shardOf(key), query, form);
+  }
+
+  readOn(shard: ShardId, query: Query, form: ReplyForm): void {
     this.form = form;
-    shardApi.read(shardApi.shardOf(key), query, this.consistency, this.timeoutMs, this);
+    this.shardApi.read(shard, query, this.consistency, this.timeoutMs, this);
   }
 
   /** Sends a command for `key` and answers in `form`. */
   writeKey(key: string, command: LogOp, form: ReplyForm): void {
-    const { shardApi } = this;
-    this.form = form;
-    shardApi.write(shardApi.shardOf(key), command, this.timeoutMs, this);
+    this.writeOn(this.shardApi.shardOf(key), command, form);
   }
 
-  waitForKey(key: string, call: CommandInvocation, forMs: number, form: ReplyForm): void {
+  writeOn(shard: ShardId, command: LogOp, form: ReplyForm): void {
+    this.form = form;
+    this.shardApi.write(shard, command, this.timeoutMs, this);
+  }
+
+  waitOn(shard: ShardId, call: CommandInvocation, forMs: number, form: ReplyForm): void {
     const { client, timeoutMs } = this;
     const { shardApi } = client.services;
     const beganMs = performance.now();
@@ -174,7 +200,7 @@ export class Request implements CommandContext {
       client.waitEnded(answer);
     };
     this.form = form;
-    const waiting = shardApi.wait(shardApi.shardOf(key), call, forMs, timeoutMs, {
+    const waiting = shardApi.wait(shard, call, forMs, timeoutMs, {
       reply: (value) => {
         const { unblockedWith } = client;
         ended(() =>

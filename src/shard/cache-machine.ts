@@ -18,6 +18,7 @@ import type { Change, KeyNote } from "./change.ts";
 import { applyRecord } from "./changes/apply-record.ts";
 import type { ChangeNotes } from "./changes/change-notes.ts";
 import type { ChangeRecord } from "./changes/change-record.ts";
+import { copyOfKey, type KeyCopy } from "./cross-shard/key-copy.ts";
 import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
 import { EntrySteps } from "./entry-steps.ts";
 import { Victims, type Wanted } from "./eviction/victims.ts";
@@ -214,7 +215,13 @@ export class CacheMachine {
   /** Whether `query` concerns keys that an undecided transaction claims: then its answer has to wait, behind an `ask`. */
   hasToWait(query: Query): boolean {
     const { claims } = this.#transactions;
-    return claims.count !== 0 && claims.blocks(keysOf({ type: "ask", query }, this.commands));
+    if (claims.count === 0 || querySpec(query).ignoresKeyLocks === true) return false;
+    return claims.blocks(keysOf({ type: "ask", query }, this.commands));
+  }
+
+  /** @see copyOfKey */
+  copyOfKey(key: string, clockMs: number): KeyCopy {
+    return copyOfKey(this.#shard, key, clockMs);
   }
 
   /** @see ShardState.fence */

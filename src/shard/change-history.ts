@@ -65,6 +65,14 @@ export class ChangeHistory {
     );
   }
 
+  /** Replaces the change of the same revision, if that is still kept. */
+  overwrite({ revision, type, key, value, event }: Change): void {
+    if (revision <= this.#last - this.#count) return;
+    const at = this.#placeOf(revision);
+    this.#bytes -= this.#ring[at + SIZE] as number;
+    this.#ring.splice(at, FIELDS, type, key, value, event, 0);
+  }
+
   #add(
     type: Change["type"],
     key: string | Uint8Array,

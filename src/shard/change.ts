@@ -2,6 +2,8 @@
  * What a shard tells its watchers: every change, in order, by revision.
  */
 
+import { DATABASES, nameIn } from "../base/databases.ts";
+
 export interface Change {
   /** 1, 2, 3, ... per shard: every change has its own. A key's version is the revision of its last change. */
   readonly revision: number;
@@ -19,6 +21,11 @@ export const UNTOLD = "";
 
 /** The event of the removal of expired hash fields. */
 export const FIELDS_EXPIRED = "hexpired";
+
+/** Stands for a revision at which no key has changed. Followers of all changes wait for it; watches of programs skip other databases. */
+export function blankChange(revision: number): Change {
+  return { revision, type: "update", key: nameIn(DATABASES - 1, ""), value: null, event: UNTOLD };
+}
 
 /** What Redis tells of a key although it is no change, such as a new expiry. */
 export type KeyNote = "new" | "expire" | "persist" | "xtrim" | "hexpire";

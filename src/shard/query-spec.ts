@@ -24,6 +24,8 @@ export interface QuerySpec<Query extends { readonly type: string }> {
   readonly tag: number;
   /** Whether the query counts as a use of its keys, for choosing what to evict. */
   readonly uses: boolean;
+  /** It never waits behind a transaction. */
+  readonly ignoresKeyLocks?: true;
   /** Writes the fields behind the tag. */
   readonly write: (writer: FieldWriter, query: Query) => void;
   readonly read: (reader: FieldReader) => Query;

@@ -73,6 +73,15 @@ export function isMisplaced(reply: unknown): boolean {
   return reply instanceof ErrorReply && reply.text === MISPLACED.text;
 }
 
+/** The reply of a script or transaction that needs another shard. It has changed nothing. */
+export const NEEDS_OTHER_SHARDS = refusal(
+  "CROSSSLOT Script attempted to access a key on another shard: nothing was changed",
+);
+
+export function needsOtherShards(reply: Reply): boolean {
+  return reply instanceof ErrorReply && reply.text === NEEDS_OTHER_SHARDS.text;
+}
+
 export type Reply = null | number | bigint | string | ErrorReply | readonly Reply[];
 
 /** Of a command that waits in the state machine: a later entry brings its reply. */

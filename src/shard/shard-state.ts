@@ -1,5 +1,5 @@
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
-import { DATABASES, databaseOf, nameIn } from "../base/databases.ts";
+import { databaseOf, nameIn } from "../base/databases.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
 import { Hash } from "../store/collections/hash.ts";
 import { DeterministicRandom } from "../store/deterministic-random.ts";
@@ -8,7 +8,7 @@ import type { HeatMeter } from "../store/heat.ts";
 import type { Entry, Keyspace } from "../store/keyspace.ts";
 import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
-import { type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
+import { blankChange, type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
 import type { ChangeNotes } from "./changes/change-notes.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
@@ -38,6 +38,15 @@ const LOST_REVISIONS_MAX = 2 ** 32;
 export interface PreImageKeeper {
   keepEntry?(keyspace: Keyspace, key: string, entry: Entry): void;
   keepSession?(session: Session): void;
+}
+
+/** Records changes so that they can be undone. @see scripts/undo-journal.ts */
+export interface KeyJournal {
+  willInsert(key: string): void;
+  willChange(keyspace: Keyspace, key: string, entry: Entry): void;
+  /** Removes the key from `keyspace`, after {@link KeyJournal.willChange}. */
+  remove(keyspace: Keyspace, key: string, entry: Entry): void;
+  announceLater(news: Change | readonly [key: string, note: KeyNote]): void;
 }
 
 export class ShardState {
@@ -86,6 +95,8 @@ export class ShardState {
   /** null unless the cluster has had a placement rule. */
   fence: KeyFence | null = null;
   readonly keepers: PreImageKeeper[] = [];
+  /** null: changes are final. */
+  journal: KeyJournal | null = null;
   /** Set by whoever carries out transactions. */
   claimed: LockedKeys = NOTHING_LOCKED;
   /** Likewise: a caller has been told that the keys are added. */
@@ -95,6 +106,7 @@ export class ShardState {
   /** Set by whoever goes through long calls before their entry is applied. */
   precomputed: PrecomputedResults = NOTHING_PRECOMPUTED;
   readonly #chance = new DeterministicRandom();
+  #fixedChance: { readonly seed: number; readonly chance: DeterministicRandom } | null = null;
   readonly #droppedGuards: string[] = [];
 
   constructor(
@@ -187,6 +199,7 @@ export class ShardState {
    */
   insert(key: string, value: StoredValue, event?: string, isLocal = false): Entry {
     if (!isLocal) this.rebase(value);
+    this.journal?.willInsert(key);
     if (event !== UNTOLD) this.note(key, "new");
     const revision = this.#recordValue(key, value, event);
     const heat = this.meter === null ? 0 : this.meter.fresh();
@@ -196,7 +209,7 @@ export class ShardState {
   /** Overwrites a present key; its expiry stays. */
   replace(key: string, entry: Entry, value: StoredValue, event?: string, isLocal = false): void {
     if (!isLocal) this.rebase(value);
-    if (this.keepers.length !== 0) this.#keep(key, entry);
+    this.#keep(key, entry);
     // Who follows strings alone must learn that this one is gone.
     if (typeof value !== "string" && entry.isString) this.#record("delete", key, null, UNTOLD);
     this.keyspace.replace(key, entry, value, this.#recordValue(key, value, event));
@@ -214,12 +227,18 @@ export class ShardState {
 
   /** A number that looks random, 31 bits. In an entry that is being applied it is equal on all replicas. */
   nextSeed(): number {
+    if (this.#fixedChance !== null) return this.#fixedChance.chance.next(0, this.#fixedChance.seed);
     return this.#chance.next(this.appliedIndex, this.machineTimeMs);
   }
 
-  /** How many of these the entry that is being applied has drawn. */
+  /** Makes these numbers follow from `seed` alone, so that a command has the same result wherever it runs; null ends that. */
+  fixSeed(seed: number | null): void {
+    this.#fixedChance = seed === null ? null : { seed, chance: new DeterministicRandom() };
+  }
+
+  /** How many of these the entry that is being applied has drawn; -1 while the seed is fixed. */
   get seedsDrawn(): number {
-    return this.#chance.drawnFor(this.appliedIndex);
+    return this.#fixedChance === null ? this.#chance.drawnFor(this.appliedIndex) : -1;
   }
 
   /** Passes over `count` of them, which were drawn in advance. */
@@ -230,7 +249,7 @@ export class ShardState {
   /** To be called before the collection of a present key is changed in place. */
   willChange(key: string, entry: Entry): void {
     this.keyspace.willChange(key, entry);
-    if (this.keepers.length !== 0) this.#keep(key, entry);
+    this.#keep(key, entry);
   }
 
   /** The collection of a present key was changed in place. It took `bytesBefore`. */
@@ -240,7 +259,9 @@ export class ShardState {
 
   /** Tells who listens what is no change. */
   note(key: string, note: KeyNote): void {
-    if (this.onNote !== null) this.onNote(key, note);
+    if (this.onNote === null) return;
+    if (this.journal === null) this.onNote(key, note);
+    else this.journal.announceLater([key, note]);
   }
 
   /** Machine time `machineMs` in milliseconds since 1970; {@link NO_MOMENT} without clock marks. */
@@ -254,7 +275,7 @@ export class ShardState {
    * it is reported and compared.
    */
   setExpiry(key: string, entry: Entry, expiresAtMs: number, momentMs = this.momentAt(expiresAtMs)): void {
-    if (this.keepers.length !== 0) this.#keep(key, entry);
+    this.#keep(key, entry);
     const { keyspace, effects } = this;
     if (
       effects !== null &&
@@ -337,7 +358,7 @@ export class ShardState {
     for (const cursor = keyspace.cursor(0, database); cursor.next(); ) {
       const { key, entry } = cursor;
       if (databaseOf(key) !== database) continue;
-      if (this.keepers.length !== 0) this.#keep(key, entry);
+      this.#keep(key, entry);
       keyspace.remove(key, entry);
     }
   }
@@ -362,10 +383,9 @@ export class ShardState {
     if (revision <= this.revision) return;
     const { changeHistoryMax, changeHistoryBytesMax } = this.options;
     this.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, revision);
-    // Followers of all changes wait to hear the newest revision. Watches of programs skip other databases.
-    const change = { type: "update", key: nameIn(DATABASES - 1, ""), value: null, event: UNTOLD } as const;
-    const raised = this.history.record(change.type, change.key, change.value, change.event);
-    this.onChange?.({ ...change, revision: raised });
+    const change = blankChange(revision + 1);
+    this.history.record(change.type, change.key, change.value, change.event);
+    this.onChange?.(change);
   }
 
   /** To be called before a session is changed. */
@@ -374,9 +394,10 @@ export class ShardState {
   }
 
   #remove(key: string, entry: Entry, type: "delete" | "expire" | "evict", event?: string): void {
-    if (this.keepers.length !== 0) this.#keep(key, entry);
+    this.#keep(key, entry);
     this.#record(type, key, null, event);
-    this.keyspace.remove(key, entry);
+    if (this.journal === null) this.keyspace.remove(key, entry);
+    else this.journal.remove(this.keyspace, key, entry);
   }
 
   /** Likewise, but it has no members left: the key disappears. */
@@ -397,11 +418,16 @@ export class ShardState {
     if (this.waits.count !== 0) this.waits.changed(type === "clear" ? null : key);
     if (this.effects !== null && (event !== FIELDS_EXPIRED || type !== "update"))
       this.effects.changed(key, type);
-    if (this.onChange !== null) this.onChange({ revision, type, key, value, event });
+    if (this.onChange === null) return revision;
+    const change = { revision, type, key, value, event };
+    if (this.journal === null) this.onChange(change);
+    else this.journal.announceLater(change);
     return revision;
   }
 
   #keep(key: string, entry: Entry): void {
+    this.journal?.willChange(this.keyspace, key, entry);
+    if (this.keepers.length === 0) return;
     for (const keeper of this.keepers) keeper.keepEntry?.(this.keyspace, key, entry);
   }
 }
@@ -419,4 +445,6 @@ export interface EffectNotes {
   applied(command: { readonly type: string } | null, reply: Reply): void;
   /** What was applied since the last call happened at one moment. */
   ended(): void;
+  /** Returns a function that forgets all notes from now on. It is valid until the next {@link EffectNotes.ended}. */
+  savepoint(): () => void;
 }

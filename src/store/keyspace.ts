@@ -33,6 +33,13 @@ export interface Entry {
   heat: number;
 }
 
+/** Exactly one of the methods must be called. */
+export interface DetachedKey {
+  /** Adds the key again, which must be absent. Its value and expiry must then be set anew. */
+  reattach(): void;
+  release(): void;
+}
+
 export interface ExpiryItem {
   readonly key: string;
   /** Machine time in milliseconds. */
@@ -140,6 +147,8 @@ export interface Keyspace {
   /** Must be called after that. `bytesBefore` is the former {@link Entry.valueBytes}. */
   changed(key: string, entry: Entry, bytesBefore: number, version: number): void;
   remove(key: string, entry: Entry): void;
+  /** Removes a key and its expiry, and keeps its place in the order of creation. No cursor or snapshot may be read until that is settled. */
+  detach(key: string, entry: Entry): DetachedKey;
 
   /** When the key expires, or {@link NEVER_MS}. */
   expiryOf(entry: Entry): number;

@@ -60,10 +60,6 @@ function rowsOf(spec: ServerCommand): string[] {
 
 function differencesOf({ inShard, differences }: ServerCommand): string {
   const notes = [];
-  if (inShard !== null && inShard.subcommands === undefined && inShard.ofKeys === undefined) {
-    const hasSeveralKeys = inShard.findKeys !== undefined || inShard.firstKey !== inShard.lastKey;
-    if (hasSeveralKeys) notes.push("All keys must be on [one shard](#keys-values-and-requests).");
-  }
   if (differences !== undefined) notes.push(differences);
   if (inShard?.waits !== undefined) notes.push("See [blocking commands](#blocking-commands).");
   return notes.join(" ");

@@ -52,13 +52,19 @@ function sentByRun(spec, args: readonly string[]) {
     args,
     spec,
     database: 0,
-    shardApi: { wallMs: () => 1_800_000_000_000, allows: () => true },
+    shardApi: { wallMs: () => 1_800_000_000_000, allows: () => true, shardOf: () => 0 },
     arg: (index) => args[index],
     valueFits: () => true,
     refuse: () => {},
     writeKey(_key, command, form) {
       logOpSpec(command).write(writer, command);
       sent = { isWrite: true, form };
+    },
+    writeOn(_shard, command, form) {
+      this.writeKey("", command, form);
+    },
+    readOn(_shard, query, form) {
+      this.readKey("", query, form);
     },
     readKey(_key, query, form) {
       encodeQuery(writer, query);

@@ -31,11 +31,11 @@ describe("the command table", () => {
       expect(spec.flags.includes("write") && spec.flags.includes("readonly")).toBe(false);
       if (spec.firstKey === 0) {
         expect([spec.lastKey, spec.keyStep]).toEqual([0, 0]);
-        expect(spec.order === "keys" || spec.order === "shard").toBe(spec.findKeys !== undefined);
+        expect(["keys", "shard", "cross-shard"].includes(spec.order)).toBe(spec.findKeys !== undefined);
       } else {
         // WATCH reads no key for its client, and SORT others than it names.
         const readsMore = spec.name === "watch" || spec.findPatterns !== undefined;
-        expect(readsMore ? ["alone"] : ["keys", "shard"]).toContain(spec.order);
+        expect(readsMore ? ["alone"] : ["keys", "shard", "cross-shard"]).toContain(spec.order);
         expect(spec.keyStep).toBeGreaterThan(0);
         const members = Object.values(spec.subcommands?.() ?? {});
         const arities = (members.length === 0 ? [spec] : members).map(({ arity }) => Math.abs(arity));

@@ -6,10 +6,11 @@
 
 import type { AbortSignalLike } from "../../src/base/abort-signal.ts";
 import type { Address } from "../../src/base/address.ts";
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX, SINCE } from "../../src/base/cluster-version.ts";
 import { keyOf } from "../../src/base/databases.ts";
 import { CremaError, type CremaErrorCode, type CremaErrorOptions } from "../../src/base/errors.ts";
 import {
+  ANY_SHARD,
   bootNonce,
   type ClusterId,
   logIndex,
@@ -36,6 +37,8 @@ import type {
 import { ShardMap } from "../../src/placement/shard-map.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine, ExpiredFirst } from "../../src/shard/cache-machine.ts";
+import { Trial } from "../../src/shard/cross-shard/trial.ts";
+import { isSupported } from "../../src/shard/cross-shard/workspace.ts";
 import type { CommandInvocation } from "../../src/shard/execution/shard-context.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
 import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
@@ -49,6 +52,7 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "../../src/shard/shard-api.ts";
+import { isScript } from "../../src/shard/transactions/step.ts";
 
 const SELF = nodeId("00000000000000aa");
 
@@ -147,6 +151,7 @@ export class FakeDoor implements RequestApi, ChangeApi {
   skewMs = 0;
   readonly #shards: ShardUnderTest[];
   readonly #random: Random;
+  readonly #interpreters;
   #failures: ((what: LogOp | Query, shard: ShardId) => CremaError | null) | null = null;
   #waiting: (() => void)[] = [];
   /** Who is told of every change. */
@@ -157,6 +162,7 @@ export class FakeDoor implements RequestApi, ChangeApi {
     this.answers = options.answers ?? "at-once";
     this.#random = new Random(0, options.seed ?? 1);
     const scripts = new LuaScripts((key) => this.shardOf(key));
+    this.#interpreters = { commands: SHARD_COMMANDS, runner: scripts };
     this.#shards = Array.from(
       { length: this.shardMap.count },
       () => options.createShard?.() ?? new FakeShard(this.wallMs(), scripts),
@@ -207,7 +213,10 @@ export class FakeDoor implements RequestApi, ChangeApi {
     const failure = this.#failures?.(command, shard);
     if (failure) this.#answer(() => sink.fail(failure));
     else {
-      const reply = this.#shard(shard).write(command, this.wallMs());
+      const reply =
+        shard === ANY_SHARD
+          ? this.#execute([{ shard, command, query: null }], [])[0]
+          : this.#shard(shard).write(command, this.wallMs());
       this.#answer(() => sink.reply(reply));
     }
   }
@@ -220,6 +229,15 @@ export class FakeDoor implements RequestApi, ChangeApi {
     sink: ReplySink,
   ): void {
     const shards = [...new Set([...steps, ...conditions].map(({ shard }) => shard))];
+    const mayLeave =
+      steps.some(isScript) &&
+      this.shardMap.count > 1 &&
+      steps.every((step) => isSupported(step, this.#interpreters));
+    if (shards.includes(ANY_SHARD) || (mayLeave && this.allows(SINCE.crossShardExecution))) {
+      const replies = this.#execute(steps, conditions);
+      this.#answer(() => sink.reply(replies));
+      return;
+    }
     const parts = shards.map((shard) => {
       const own = (part: { readonly shard: ShardId }): boolean => part.shard === shard;
       const what: LogOp = {
@@ -258,6 +276,30 @@ export class FakeDoor implements RequestApi, ChangeApi {
     this.#answer(() => sink.reply(replies));
   }
 
+  /** Cross-shard execution, with nothing in between its trial and its commit. */
+  #execute(steps: readonly TransactionStep[], conditions: readonly TransactionCondition[]) {
+    const wallMs = this.wallMs();
+    const source = {
+      shardMap: this.shardMap,
+      hasReplica: () => true,
+      copyHere: (shard, key) => this.#shard(shard).machine.copyOfKey(key, wallMs),
+    };
+    const trial = new Trial({
+      ...this.#interpreters,
+      source,
+      random: this.#random,
+      wallMs,
+      holdsAllShards: true,
+    });
+    const task = trial.run({ steps, conditions });
+    let next = task.next([]);
+    while (!next.done)
+      next = task.next(next.value.map(({ shard, query }) => this.#shard(shard).read(query, wallMs)));
+    for (const { shard, steps } of trial.parts())
+      this.#decide(shard, { type: "transaction", steps, conditions: [] });
+    return next.value;
+  }
+
   #decide(shard: ShardId, command: LogOp): Reply {
     return this.#shard(shard).write(command, this.wallMs());
   }
@@ -283,7 +325,10 @@ export class FakeDoor implements RequestApi, ChangeApi {
     const failure = this.#failures?.(query, shard);
     if (failure) this.#answer(() => sink.fail(failure));
     else {
-      const reply = this.#shard(shard).read(query, this.wallMs());
+      const reply =
+        shard === ANY_SHARD
+          ? this.#execute([{ shard, command: null, query }], [])[0]
+          : this.#shard(shard).read(query, this.wallMs());
       this.#answer(() => sink.reply(reply));
     }
   }

@@ -65,7 +65,10 @@ function turn(): void {
 }
 
 /** The queue looks at nothing else of a client: keys with other first letters are on other shards. */
-const CLIENT = { shardApi: { shardOf: (key: string) => key.charCodeAt(0) } } as unknown as Client;
+const CLIENT = {
+  shardApi: { shardOf: (key: string) => key.charCodeAt(0), allows: () => true, shardMap: { count: 256 } },
+  services: { scripts: { routes: { routeOf: () => "one-shard" } } },
+} as unknown as Client;
 
 function push(text: string): Request {
   const args = text.split(" ");
@@ -211,6 +214,20 @@ describe("requests", () => {
     push("EVAL x 1 z");
     push("GET z");
     expect(names(handler.started).at(-1)).toBe("DEL d e");
+  });
+
+  test("across shards run beside those of their key family, and beside no others", () => {
+    const before = push("SET a 1");
+    const together = [push("SMOVE a:1 b m"), push("EVAL x 2 a:2 c")];
+    const otherFamily = push("SMOVE b:1 c m");
+    push("GET z");
+    expect(names(handler.started)).toEqual(["SET a 1"]);
+    before.reply(null);
+    expect(handler.started).toHaveLength(3);
+    for (const request of together) request.reply(null);
+    expect(handler.started).toHaveLength(4);
+    otherFamily.reply(null);
+    expect(handler.started).toHaveLength(5);
   });
 
   test("about the whole key space wait for all before, and all after wait for them", () => {

@@ -1,6 +1,8 @@
 /** Scripts of Redis clients: the recorded answers of Redis, and what is different where there are several shards. */
+
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from "vitest";
 import { SINCE } from "../../src/base/cluster-version.ts";
+import { ANY_SHARD } from "../../src/base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../src/base/limits.ts";
 import { sha1 } from "../../src/base/sha1.ts";
 import { BoundKeys } from "../../src/node/keyspaces/bound-keys.ts";
@@ -69,19 +71,29 @@ describe("over several shards", () => {
     return ["a", other ?? ""];
   }
 
-  it("keys on different shards are refused with the remedy", async () => {
-    expect(await fixture.ask("EVAL", "return 1", "2", ...strangers())).toMatchObject({
-      text: expect.stringMatching(/^CROSSSLOT .*hash tag/),
-    });
+  it("keys on different shards are refused with the remedy until the cluster is upgraded", async () => {
+    fixture.door.clusterVersion = 2;
+    const refused = await fixture.ask("EVAL", "return 1", "2", ...strangers());
+    fixture.door.clusterVersion = 3;
+    expect(refused).toMatchObject({ text: expect.stringMatching(/^CROSSSLOT .*hash tag/) });
+    expect(await fixture.ask("EVAL", "return 1", "2", ...strangers())).toBe(1);
   });
 
-  it("a key that was not declared works on the same shard, and on another one it is an error of the script", async () => {
+  it("a script that meets a key of another shard is applied once, and is not overtaken", async () => {
     const [key, other] = strangers();
-    const script = "return redis.call('set', ARGV[1], 'x')";
-    expect(await fixture.ask("EVAL", script, "1", "{t}a", "{t}b")).toMatchObject({ text: "OK" });
-    expect(await fixture.ask("EVAL", script, "1", key, other)).toMatchObject({
-      text: expect.stringMatching(/^CROSSSLOT Script attempted to access .* on @user_script:1\.$/),
-    });
+    const script = "redis.call('incr', KEYS[1]) return redis.call('incr', ARGV[1])";
+    const client = await fixture.connect();
+    await fixture.ask("DEL", key, other);
+    fixture.door.answers = "later";
+    for (const sum of [1, 2]) {
+      client.write(encodeRequest("EVAL", script, "1", key, other) + encodeRequest("MGET", key, other));
+      expect([await client.reply(), await client.reply()]).toEqual([sum, [`${sum}`, `${sum}`]]);
+    }
+    const shards = fixture.door.asked
+      .filter(({ what }) => what.type === "run-script")
+      .map(({ shard }) => shard);
+    expect(shards.slice(-3)).toEqual([fixture.door.shardOf(key), ANY_SHARD, ANY_SHARD]);
+    await fixture.ask("DEL", key, other);
   });
 
   it("a script that declares no key runs once, where its first key lies, and is not overtaken", async () => {
@@ -94,25 +106,25 @@ describe("over several shards", () => {
     }
   });
 
-  it("a script that declares no key stays where it has used one, and cannot leave a transaction", async () => {
+  it("a script that declares no key uses several shards, also in a transaction", async () => {
     const [key, other] = strangers();
+    await fixture.ask("DEL", key, other);
     const both = "redis.call('incr', ARGV[1]) return redis.call('incr', ARGV[2])";
-    expect(await fixture.ask("EVAL", both, "0", key, other)).toMatchObject({
-      text: expect.stringMatching(/^CROSSSLOT /),
-    });
-    expect(await fixture.ask("MGET", key, other)).toEqual(["1", null]);
+    expect(await fixture.ask("EVAL", both, "0", key, other)).toBe(1);
     await fixture.ask("MULTI");
     for (const each of [key, other])
       await fixture.ask("EVAL", "return redis.call('get', ARGV[1])", "0", each);
-    expect(await fixture.ask("EXEC")).toContainEqual({ text: expect.stringMatching(/^CROSSSLOT /) });
+    expect(await fixture.ask("EXEC")).toEqual(["1", "1"]);
   });
 
-  it("what concerns all shards is refused inside", async () => {
-    for (const command of ["flushall", "dbsize", "randomkey"]) {
-      expect(await fixture.ask("EVAL", `return redis.call('${command}')`, "0")).toMatchObject({
-        text: expect.stringMatching(/concerns all shards/),
-      });
-    }
+  it("commands on all keys see the writes of their script", async () => {
+    await fixture.ask("MSET", "old:1", "x", "old:2", "x");
+    const script = `redis.call('del', 'old:1') redis.call('rpush', 'old:3', 'x')
+      local keys = redis.call('keys', 'old:*') table.sort(keys)
+      redis.call('flushall') redis.call('set', 'new', 'x')
+      return {keys, redis.call('dbsize'), redis.call('randomkey'), redis.call('exists', 'old:2')}`;
+    expect(await fixture.ask("EVAL", script, "0")).toEqual([["old:2", "old:3"], 1, "new", 0]);
+    expect(await fixture.ask("KEYS", "*")).toEqual(["new"]);
   });
 
   it("a script that is loaded runs on every shard, through any node", async () => {

@@ -279,6 +279,9 @@ describe("nothing stale stays with a client", () => {
   });
 
   test("that always has another script under way", async () => {
+    // Only scripts that have kept to their shard run side by side.
+    for (let run = 0; run < 16; run++)
+      for (const result of [1, 2]) await client.ask("EVAL", `return ${result}`, "1", "b");
     await client.ask("GET", "a");
     fixture.door.answers = "held";
     client.write('EVAL "return 1" 1 b\r\n');

@@ -143,6 +143,17 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     this.#isInGroup = false;
   }
 
+  savepoint(): () => void {
+    const changed = this.#changed.size === 0 ? null : new Map(this.#changed);
+    const [length, isInGroup, isTooLarge] = [this.#writer.length, this.#isInGroup, this.#isTooLarge];
+    return () => {
+      this.#changed = changed ?? new Map();
+      this.#writer.reset(length);
+      this.#isInGroup = isInGroup;
+      this.#isTooLarge = isTooLarge;
+    };
+  }
+
   prepared(id: TransactionId): void {
     this.#beginTagged({ role: "prepare", id, participants: [] });
     this.ended();

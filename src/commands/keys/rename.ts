@@ -1,4 +1,4 @@
-/** RENAME and RENAMENX: move a value with its expiry to another key. To another shard only a string moves. */
+/** RENAME and RENAMENX: move a value with its expiry to another key. */
 
 import { NO_TTL } from "../../shard/log-op.ts";
 import { uncounted } from "../../shard/query.ts";
@@ -9,7 +9,7 @@ import { defineCommand } from "../define-command.ts";
 import { CROSS_SLOT, NO_SUCH_KEY } from "../replies/error-text.ts";
 import { integerForm, okForm, type ReplyForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf } from "../shared/cross-shard.ts";
-import { commonShard, mergeUnlessRefused } from "../shared/scatter-gather.ts";
+import { mergeUnlessRefused, targetShard } from "../shared/scatter-gather.ts";
 
 export const RENAME = renameSpec("rename", false, okForm, "Renames a key and overwrites the destination.");
 export const RENAMENX = renameSpec(
@@ -27,18 +27,17 @@ function renameSpec(name: string, onlyIfAbsent: boolean, form: ReplyForm, summar
     flags: onlyIfAbsent ? ["write", "fast"] : ["write"],
     keys: { first: 1, last: 2, flags: ["RW access delete", onlyIfAbsent ? "OW insert" : "OW update"] },
     family: "write",
-    order: "shard",
+    order: "cross-shard",
     group: "generic",
     syntax: "key newkey",
     summary,
-    differences:
-      "Strings can move to any shard. For other types, and inside `MULTI`, both keys must be on [one shard](#keys-values-and-requests).",
+    differences: "A value that moves to [another shard](#keys-on-several-shards) may have up to 16 MiB.",
     run(context) {
       const from = context.arg(1);
       const to = context.arg(2);
-      if (commonShard(context.shardApi, [from, to]) === null)
-        moveFar(context, { from, to, onlyIfAbsent, form });
-      else context.writeKey(from, { type: "rename", from, to, onlyIfAbsent }, form);
+      const shard = targetShard(context.shardApi, [from, to]);
+      if (shard === null) moveFar(context, { from, to, onlyIfAbsent, form });
+      else context.writeOn(shard, { type: "rename", from, to, onlyIfAbsent }, form);
     },
   });
 }
@@ -50,7 +49,7 @@ interface Move {
   readonly form: ReplyForm;
 }
 
-/** Reads the value, and moves it if both keys are still the same then; else it begins again. */
+/** Before `SINCE.crossShardExecution`, and only for a string: reads the value, and moves it if both keys are still the same then; else it begins again. */
 function moveFar(context: CommandContext, { from, to, onlyIfAbsent, form }: Move): void {
   const { shardApi, timeoutMs } = context;
   const transact = transactOf(context);

@@ -1,6 +1,6 @@
 /**
  * SORT and SORT_RO. Patterns name further keys: `weight_*` is the string at weight_ and the element, `data_*->field` a
- * field of the hash there, `#` the element itself. Only keys of the same shard are found.
+ * field of the hash there, `#` the element itself.
  */
 
 import { SINCE } from "../../base/cluster-version.ts";

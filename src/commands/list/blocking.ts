@@ -12,7 +12,8 @@ import { listKind } from "../../store/values/list.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
 import { asCountedPop, asSinglePop } from "../shared/pop-replication.ts";
-import { endArgument, move, moveBack, popOfFirst, popOfSome } from "./moves.ts";
+import { splitCountedPop, splitTimedPop } from "../shared/split-pop.ts";
+import { endArgument, move, moveBack, popOfFirst, popOfSome, splitMove } from "./moves.ts";
 
 export const BLPOP = popping("blpop", "left", "first");
 export const BRPOP = popping("brpop", "right", "last");
@@ -31,6 +32,7 @@ export const BLMPOP = defineCommand({
   since: SINCE.collections,
   notifies: events("list", "lpop", "rpop"),
   replicates: asCountedPop(2),
+  split: splitCountedPop(2),
   form: "list",
   keysInReply: "first",
   waits: {
@@ -73,6 +75,7 @@ function popping(name: string, end: ListEnd, which: string): CommandSpec {
     since: SINCE.collections,
     notifies: events("list", end === "left" ? "lpop" : "rpop"),
     replicates: asSinglePop(end === "left" ? "LPOP" : "RPOP"),
+    split: splitTimedPop,
     form: "list",
     keysInReply: "first",
     waits: {
@@ -113,6 +116,10 @@ function moving(
     replicates: ([, from = "", to = "", ...rest]) => [
       onKey(name.slice(1).toUpperCase(), from, keyOf(to), ...rest.slice(0, -1)),
     ],
+    *split(args) {
+      const timeout = secondsArgument(args.at(-1) ?? "");
+      return timeout instanceof ErrorReply ? timeout : yield* splitMove(args, ...ends(args));
+    },
     form: "list",
     waits: {
       forMs: (args) => waitedMs(args.at(-1)),

@@ -4,13 +4,15 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { countedKeys, popArguments, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
+import type { SplitCommand } from "../../shard/execution/shard-command.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
-import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, FAULTS, type Reply } from "../../shard/reply.ts";
 import type { ListEnd } from "../../store/collections/text-list.ts";
 import { listKind } from "../../store/values/list.ts";
 import { finish } from "../../store/work.ts";
 import { defineCommand } from "../define-command.ts";
 import { asCountedPop } from "../shared/pop-replication.ts";
+import { splitCountedPop } from "../shared/split-pop.ts";
 import { popMany } from "./push-pop.ts";
 
 export const LMOVE = defineCommand({
@@ -26,6 +28,7 @@ export const LMOVE = defineCommand({
   since: SINCE.collections,
   notifies: events("list", "lpop", "rpop", "lpush", "rpush"),
   replicates: VERBATIM,
+  split: (args) => splitMove(args, endArgument(args[3] ?? ""), endArgument(args[4] ?? "")),
   run: moveBetweenEnds,
 });
 
@@ -42,6 +45,7 @@ export const RPOPLPUSH = defineCommand({
   since: SINCE.collections,
   notifies: events("list", "rpop", "lpush"),
   replicates: VERBATIM,
+  split: (args) => splitMove(args, "right", "left"),
   run: (context) => move(context, "right", "left"),
 });
 
@@ -58,6 +62,7 @@ export const LMPOP = defineCommand({
   since: SINCE.collections,
   notifies: events("list", "lpop", "rpop"),
   replicates: asCountedPop(1),
+  split: splitCountedPop(1),
   form: "list",
   keysInReply: "first",
   run: (context) => popOfSome(context, 1),
@@ -107,6 +112,22 @@ export function move(context: ShardContext, from: ListEnd, to: ListEnd): Reply {
   target.value.push(text, to, context.packedBytesMax);
   if (!isSame) target.save(pushedTo(to));
   source.save(poppedFrom(from));
+  return text;
+}
+
+/** {@link move} between two shards. An end that is null was misspelt. */
+export function* splitMove(
+  [, source = "", target = ""]: readonly string[],
+  from: ListEnd | null,
+  to: ListEnd | null,
+): SplitCommand {
+  if (from === null || to === null) return SYNTAX_ERROR;
+  const sourceType = yield { typeOf: source };
+  if (sourceType === "none") return null;
+  const targetType = yield { typeOf: target };
+  if (sourceType !== "list" || (targetType !== "list" && targetType !== "none")) return FAULTS["wrong-type"];
+  const text = yield [poppedFrom(from), source];
+  if (typeof text === "string") yield [pushedTo(to), target, text];
   return text;
 }
 

@@ -76,6 +76,15 @@ export const SMOVE = defineCommand({
   since: SINCE.collections,
   notifies: events("set", "srem", "sadd"),
   replicates: VERBATIM,
+  *split([, source = "", target = "", member = ""]) {
+    const sourceType = yield { typeOf: source };
+    if (sourceType === "none") return 0;
+    const targetType = yield { typeOf: target };
+    if (sourceType !== "set" || (targetType !== "set" && targetType !== "none")) return FAULTS["wrong-type"];
+    const removed = yield ["srem", source, member];
+    if (removed === 1) yield ["sadd", target, member];
+    return removed;
+  },
   run(context) {
     const member = context.arg(3);
     const source = context.open(context.arg(1), setKind);

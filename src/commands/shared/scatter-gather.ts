@@ -2,8 +2,10 @@
  * One request over several shards, whose answers are merged. What it does to keys happens at one moment on all of them, unless the cluster has
  * members that know no transactions; a write that only some shards took is then reported as ambiguous.
  */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { ShardId } from "../../base/ids.ts";
+import { ANY_SHARD, NO_SHARD, type ShardId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, ShardApi } from "../../shard/shard-api.ts";
@@ -58,6 +60,17 @@ export function commonShard(shardApi: ShardApi, keys: readonly string[]): ShardI
   if (first === undefined) return null;
   const shard = shardApi.shardOf(first);
   return rest.every((key) => shardApi.shardOf(key) === shard) ? shard : null;
+}
+
+/** Where to send an operation on `keys`: their common shard, or {@link ANY_SHARD}. null: they have none, and the cluster is not upgraded yet. */
+export function targetShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
+  return commonShard(shardApi, keys) ?? anyShard(shardApi, keys);
+}
+
+/** As {@link targetShard}, for an operation that has keys on several shards or may find some there. */
+export function anyShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
+  if (!shardApi.allows(SINCE.crossShardExecution)) return null;
+  return keys.some((key) => shardApi.shardOf(key) === NO_SHARD) ? NO_SHARD : ANY_SHARD;
 }
 
 /** The shard that all of `keys` share; null when they do not, or nobody knows it yet. */

@@ -1,7 +1,8 @@
 /** What XREAD and XREADGROUP are asked: options, then the streams and an id for each. */
 
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
-import { ErrorReply, refusal } from "../../shard/reply.ts";
+import type { SplitCommand } from "../../shard/execution/shard-command.ts";
+import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 
 export interface ReadOptions {
   /** Entries of each stream, at most. */
@@ -96,6 +97,17 @@ export function argumentsOfStreams(args: readonly string[], keys: readonly numbe
   const all = streamPositions(args);
   const ids = keys.map((at) => at + all.length);
   return [...args.slice(0, all[0]), ...[...keys, ...ids].map((at) => args[at] as string)];
+}
+
+/** Reads one stream after the other, and joins the replies. */
+export function* readEachStream(args: readonly string[]): SplitCommand {
+  const found: Reply[] = [];
+  for (const at of streamPositions(args)) {
+    const reply = yield argumentsOfStreams(args, [at]);
+    if (reply instanceof ErrorReply) return reply;
+    if (Array.isArray(reply)) found.push(...reply);
+  }
+  return found.length === 0 ? null : found;
 }
 
 /** For how long such a call waits; null: it does not. */

@@ -22,6 +22,7 @@ import {
   argumentsOfStream,
   argumentsOfStreams,
   blockedMs,
+  readEachStream,
   readOptions,
   streamPositions,
 } from "./read-options.ts";
@@ -36,12 +37,12 @@ export const XREAD = defineCommand({
   categories: ["stream", "blocking"],
   syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
   summary: "Returns messages from multiple streams with IDs greater than the ones requested.",
-  differences:
-    "With BLOCK all keys must be on [one shard](#keys-values-and-requests). Without it, shards are read one after another. The id `+` needs cluster version 3.",
+  differences: "The id `+` needs cluster version 3.",
   since: SINCE.collections,
   form: "streams",
   keysInReply: "every-other",
   ofKeys: argumentsOfStreams,
+  split: readEachStream,
   waits: {
     forMs: blockedMs,
     ofKey: argumentsOfStream,

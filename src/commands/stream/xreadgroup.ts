@@ -22,8 +22,10 @@ import { chargeDeliveries, pendingSteps } from "./prices.ts";
 import { ENTRIES_MAX, ReadBudget } from "./read-budget.ts";
 import {
   argumentsOfStream,
+  argumentsOfStreams,
   blockedMs,
   type ReadOptions,
+  readEachStream,
   readOptions,
   streamPositions,
 } from "./read-options.ts";
@@ -49,6 +51,19 @@ export const XREADGROUP = defineCommand({
   form: "streams",
   keysInReply: "every-other",
   isTimed: true,
+  *split(args) {
+    const options = readOptions(args);
+    if (options instanceof ErrorReply) return options;
+    const positions = streamPositions(args);
+    for (const [at, { key, id }] of options.streams.entries()) {
+      const pending = yield ["xpending", key, options.group, "-", "+", "0"];
+      const isValid =
+        !(pending instanceof ErrorReply) && (id === NEW || !(idArgument(id) instanceof ErrorReply));
+      // The command words the error itself.
+      if (!isValid) return yield argumentsOfStreams(args, [positions[at] as number]);
+    }
+    return yield* readEachStream(args);
+  },
   waits: {
     forMs: blockedMs,
     ofKey: argumentsOfStream,

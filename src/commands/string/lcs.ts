@@ -1,12 +1,14 @@
 /** LCS: what two values have in common. The node that is asked compares them, some rows in each turn, wherever the keys are. */
 
+import { ANY_SHARD } from "../../base/ids.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand } from "../define-command.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
-import { bulkForm, integerForm, mapForm } from "../replies/reply-forms.ts";
+import { bulkForm, integerForm, mapForm, replyArray } from "../replies/reply-forms.ts";
+import { transactOf } from "../shared/cross-shard.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
-import { gather } from "../shared/scatter-gather.ts";
+import { gather, targetShard } from "../shared/scatter-gather.ts";
 import { CELLS_MAX, LongestCommon } from "./longest-common-subsequence.ts";
 
 /** Cells of the table that are filled in one turn of the event loop: a millisecond or two. */
@@ -23,16 +25,32 @@ export const LCS = defineCommand({
   flags: ["readonly"],
   keys: { first: 1, last: 2, flags: "RO access" },
   family: "read",
-  order: "keys",
+  order: "cross-shard",
   group: "string",
   syntax: "key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
   summary: "Finds the longest common substring.",
   differences: "The product of the two lengths is at most 16,777,216.",
   run(context) {
     const { shardApi, consistency, timeoutMs } = context;
+    const keys = [context.arg(1), context.arg(2)];
+    const transact = transactOf(context);
+    if (transact !== null && consistency === "linearizable" && targetShard(shardApi, keys) === ANY_SHARD) {
+      const steps = keys.map(
+        (key) => ({ shard: ANY_SHARD, command: null, query: { type: "get", key } }) as const,
+      );
+      transact(steps, [], timeoutMs, {
+        reply(replies) {
+          const [left, right] = replyArray(replies);
+          if (left instanceof ErrorReply || right instanceof ErrorReply) context.reply(NO_STRINGS);
+          else compare(context, String(left ?? ""), String(right ?? ""));
+        },
+        fail: (error) => context.fail(error),
+      });
+      return;
+    }
     gather(
       context,
-      [context.arg(1), context.arg(2)],
+      keys,
       (key, sink) =>
         shardApi.read(shardApi.shardOf(key), { type: "get", key }, consistency, timeoutMs, {
           reply: (value) => sink.reply(value instanceof ErrorReply ? NO_STRINGS : value),

@@ -7,7 +7,7 @@ import { CROSS_SLOT } from "../replies/error-text.ts";
 import { integerForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf, writing } from "../shared/cross-shard.ts";
 import { MULTI_KEY_WRITE } from "../shared/differences.ts";
-import { commonShard, gatherByKey, mergeUnlessRefused } from "../shared/scatter-gather.ts";
+import { gatherByKey, mergeUnlessRefused, targetShard } from "../shared/scatter-gather.ts";
 
 type Pair = readonly [key: string, value: string];
 
@@ -49,8 +49,8 @@ export const MSETNX = defineCommand({
   keys: { first: 1, last: -1, step: 2, flags: "OW insert" },
   syntax: "key value [key value ...]",
   summary: "Atomically modifies the string values of one or more keys only when all keys don't exist.",
-  differences:
-    "Atomic across shards, but inside `MULTI` all keys must be on [one shard](#keys-values-and-requests). Takes at most 10,000 pairs.",
+  order: "cross-shard",
+  differences: "Takes at most 10,000 pairs.",
   run(context) {
     if (!pairsFit(context)) return;
     const { count } = keysOf(context.spec, context.args);
@@ -60,12 +60,13 @@ export const MSETNX = defineCommand({
     }
     const pairs = Array.from({ length: count }, (_, position) => pairAt(context, position));
     const keys = pairs.map(([key]) => key);
-    if (commonShard(context.shardApi, keys) === null) storeOnMany(context, pairs);
-    else context.writeKey(context.arg(1), { type: "set-many", pairs, onlyIfAllAbsent: true }, integerForm);
+    const shard = targetShard(context.shardApi, keys);
+    if (shard === null) storeOnMany(context, pairs);
+    else context.writeOn(shard, { type: "set-many", pairs, onlyIfAllAbsent: true }, integerForm);
   },
 });
 
-/** All or nothing over several shards: the condition is that every key is absent. */
+/** Before `SINCE.crossShardExecution`. All or nothing over several shards: the condition is that every key is absent. */
 function storeOnMany(context: CommandContext, pairs: readonly Pair[]): void {
   const transact = transactOf(context);
   if (transact === null) {

@@ -9,6 +9,7 @@ import { sortedSetKind } from "../../store/values/sorted-set.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand } from "../define-command.ts";
 import { asCountedPop, asSinglePop } from "../shared/pop-replication.ts";
+import { splitCountedPop, splitTimedPop } from "../shared/split-pop.ts";
 import { popOfFirst, popOfSome } from "./removals.ts";
 import type { Member } from "./scored-members.ts";
 
@@ -29,6 +30,7 @@ export const BZMPOP = defineCommand({
   since: SINCE.collections,
   notifies: events("zset", "zpopmin", "zpopmax"),
   replicates: asCountedPop(2),
+  split: splitCountedPop(2),
   form: "scored-list",
   keysInReply: "first",
   waits: {
@@ -57,6 +59,7 @@ function popping(name: string, isLast: boolean, which: string): CommandSpec {
     since: SINCE.collections,
     notifies: events("zset", isLast ? "zpopmax" : "zpopmin"),
     replicates: asSinglePop(isLast ? "ZPOPMAX" : "ZPOPMIN"),
+    split: splitTimedPop,
     form: "scored-list",
     keysInReply: "first",
     waits: {

@@ -23,6 +23,7 @@ import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { LEX_ORDER } from "../shared/differences.ts";
 import { asCountedPop } from "../shared/pop-replication.ts";
+import { splitCountedPop } from "../shared/split-pop.ts";
 import { type RangeKind, type RankRange, rangeFinder } from "./score-arguments.ts";
 import { type Member, membersOf, toldMany, toldMembers } from "./scored-members.ts";
 
@@ -45,6 +46,7 @@ export const ZMPOP = defineCommand({
   since: SINCE.collections,
   notifies: events("zset", "zpopmin", "zpopmax"),
   replicates: asCountedPop(1),
+  split: splitCountedPop(1),
   form: "scored-list",
   keysInReply: "first",
   run: (context) => popOfSome(context, 1),

@@ -18,6 +18,7 @@ import { otherMembers } from "../../contracts/member.ts";
 import type { ShardMap } from "../../placement/shard-map.ts";
 import { PubSub } from "../../pubsub/pubsub.ts";
 import { Backups } from "../../replica/backups.ts";
+import { CrossShardExecutor } from "../../routing/cross-shard/executor.ts";
 import { Forwarding } from "../../routing/forwarding.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { Router } from "../../routing/router.ts";
@@ -27,11 +28,13 @@ import { ServiceRegistry } from "../services/service-registry.ts";
 import { answerUser } from "../user-clients/change-rights.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
+import type { DataLayer } from "./data-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
 
 export interface RequestLayer {
   readonly forwarding: Forwarding;
   readonly router: Router;
+  readonly crossShard: CrossShardExecutor;
   readonly cache: CacheApi;
   readonly watches: Watches;
   readonly changeServer: ChangeServer;
@@ -53,6 +56,7 @@ export interface RequestLayerDeps {
     Pick<BaseLayer, "version" | "calls" | "bulk" | "background"> &
     Pick<ConsensusLayer, "shards" | "knownLeaders">;
   readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "services">;
+  readonly scripts: DataLayer["scripts"];
   readonly random: Random;
   readonly resources: CloseStack;
   readonly above: ListenerSlot<RequestListener>;
@@ -62,6 +66,7 @@ export interface RequestLayerDeps {
 export function createRequestLayer({
   node,
   ports,
+  scripts,
   random,
   resources,
   above,
@@ -128,6 +133,15 @@ export function createRequestLayer({
       random,
     ),
   );
+  const crossShard = new CrossShardExecutor({
+    router,
+    shards,
+    clock,
+    random,
+    commands: SHARD_COMMANDS,
+    runner: scripts,
+  });
+  router.crossShard = crossShard;
   const backups = new Backups({
     self,
     clock,
@@ -149,6 +163,7 @@ export function createRequestLayer({
   return {
     forwarding,
     router,
+    crossShard,
     cache,
     watches,
     changeServer,

@@ -147,7 +147,8 @@ function denialOfPart(user: UserRights, { steps, conditions }: Part): Denial {
     const denial = needsKey(user, "get", key, "read");
     if (denial !== null) return denial;
   }
-  for (const { command, query } of steps) {
+  for (const { command, query, seed } of steps) {
+    if (seed !== undefined) return notAvailable("a replayed step");
     const denial =
       command !== null ? denialBy(KEY_OPS, user, command) : query && denialBy(KEY_QUERIES, user, query);
     if (denial !== null) return denial;

@@ -47,14 +47,19 @@ export class PromisedParts {
   }
 
   /** `transaction` has committed: its other shards do their `parts`, however long it takes to reach them. */
-  carryOut(transaction: TransactionId, parts: readonly ShardPart[]): void {
+  carryOut(transaction: TransactionId, parts: readonly ShardPart[], applied?: () => void): void {
     let left = parts.length;
+    const done = (): void => {
+      this.#writes.done(transaction);
+      applied?.();
+    };
+    if (left === 0) done();
     for (const { shard, steps } of parts) {
       const keys = keysOfSteps(steps, this.#commands) ?? [];
       this.#count(keys, 1);
       this.#end(shard, transaction, () => {
         this.#count(keys, -1);
-        if (--left === 0) this.#writes.done(transaction);
+        if (--left === 0) done();
       });
     }
   }

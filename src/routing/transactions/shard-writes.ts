@@ -21,5 +21,5 @@ export interface ShardWrites {
   /** All shards have done their parts of `transaction`. */
   done(transaction: TransactionId): void;
   /** The caller of `transaction` is about to be answered, and its other shards have yet to do their `parts`. */
-  carryOut(transaction: TransactionId, parts: readonly ShardPart[]): void;
+  carryOut(transaction: TransactionId, parts: readonly ShardPart[], applied?: () => void): void;
 }

@@ -27,6 +27,21 @@ const FREEING_MS = 5_000;
 /** What one shard said when it was asked to prepare. */
 type Vote = number | CremaError;
 
+/** Any command opens a session. */
+export const OPEN_SESSION: LogOp = Object.freeze({ type: "forget", session: 0, sequences: [] });
+
+/**
+ * A transaction of cross-shard execution. Its caller knows the replies already and is answered at the decision. It is answered null instead of
+ * waiting for a participant's locks, because their holder will probably break its conditions.
+ */
+export interface TriedTransaction {
+  /** Set if it holds keys already, on the shards `held`. */
+  readonly id: TransactionId | null;
+  readonly held: readonly ShardId[];
+  /** All shards have applied their parts. */
+  applied(): void;
+}
+
 export class TwoPhaseCoordinator {
   readonly #writes: ShardWrites;
   readonly #steps: readonly TransactionStep[];
@@ -41,14 +56,16 @@ export class TwoPhaseCoordinator {
   /** What shards that are prepared will answer, where they know it. */
   readonly #predicted = new Map<ShardId, readonly Reply[]>();
   readonly #predicts: boolean;
+  readonly #tried: TriedTransaction | null;
 
-  /** `parts`: two at least, by ascending shards. */
+  /** `parts`: two at least, by ascending shards. If keys are held already: the deciding part, and then any others. */
   constructor(
     writes: ShardWrites,
     steps: readonly TransactionStep[],
     parts: readonly ShardPart[],
     deadlineMs: number,
     sink: ReplySink,
+    tried: TriedTransaction | null = null,
   ) {
     const [deciding, ...others] = parts;
     if (deciding === undefined) throw new CremaError("CREMA_INTERNAL", "a transaction has a shard");
@@ -58,23 +75,24 @@ export class TwoPhaseCoordinator {
     this.#others = others;
     this.#deadlineMs = deadlineMs;
     this.#sink = sink;
-    this.#predicts = steps.every(
-      ({ command, ignoresVersion }) => command?.type !== "set" || ignoresVersion === true,
-    );
+    this.#tried = tried;
+    for (const shard of tried?.held ?? []) this.#prepared.add(shard);
+    this.#predicts =
+      tried === null &&
+      steps.every(({ command, ignoresVersion }) => command?.type !== "set" || ignoresVersion === true);
   }
 
   begin(): void {
     const { shard } = this.#deciding;
-    const number = this.#writes.reserve(shard);
+    const number = this.#tried?.id ?? this.#writes.reserve(shard);
     if (number !== null) {
       this.#id = { shard, ...number };
-      if (this.#others.length === 1) this.#prepareFrom(0);
+      if (this.#others.length === 0) this.#commit();
+      else if (this.#others.length === 1 && this.#tried === null) this.#prepareFrom(0);
       else this.#prepareAll();
       return;
     }
-    // Any command opens a session.
-    const opening: LogOp = { type: "forget", session: 0, sequences: [] };
-    this.#send(shard, opening, {
+    this.#send(shard, OPEN_SESSION, {
       reply: () => this.begin(),
       fail: (error) => this.#sink.fail(unchanged(error)),
     });
@@ -94,6 +112,7 @@ export class TwoPhaseCoordinator {
     if (failure !== undefined) this.#giveUp(failure);
     else if (votes.includes(VOTE.no)) this.#refuse();
     else if (!votes.includes(VOTE.claimed)) this.#commit();
+    else if (this.#tried !== null) this.#refuse();
     else this.#beginAgain();
   }
 
@@ -172,7 +191,8 @@ export class TwoPhaseCoordinator {
           // Somebody found it old and decided against it, or its session is forgotten.
           if (reply instanceof ErrorReply) this.#fail(inUse());
           else if (reply === null) this.#answerNothing();
-          else if (this.#predicted.size === this.#others.length) this.#promise(reply as readonly Reply[]);
+          else if (this.#tried !== null || this.#predicted.size === this.#others.length)
+            this.#promise(reply as readonly Reply[]);
           else this.#end(reply as readonly Reply[]);
         },
         fail: (error) => {
@@ -187,7 +207,7 @@ export class TwoPhaseCoordinator {
   /** It has committed, and what the others will answer is known. Whoever asks for their keys from now on comes behind their parts. */
   #promise(own: readonly Reply[]): void {
     this.#predicted.set(this.#deciding.shard, own);
-    this.#writes.carryOut(this.#name, this.#others);
+    this.#writes.carryOut(this.#name, this.#others, this.#tried?.applied);
     this.#sink.reply(inOrderOf(this.#steps, this.#predicted));
   }
 
@@ -257,13 +277,7 @@ export class TwoPhaseCoordinator {
 
   /** It does not commit: whoever holds keys lets them go. */
   #free(): void {
-    for (const shard of this.#prepared)
-      this.#writes.send(
-        shard,
-        { type: "end", id: this.#name, commits: false },
-        this.#freeingDeadlineMs,
-        NOBODY,
-      );
+    releaseLocks(this.#writes, this.#name, this.#prepared);
     this.#prepared.clear();
   }
 
@@ -283,15 +297,21 @@ export class TwoPhaseCoordinator {
 
 const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
 
+/** Ends a transaction that does not commit. */
+export function releaseLocks(writes: ShardWrites, id: TransactionId, shards: Iterable<ShardId>): void {
+  for (const shard of shards)
+    writes.send(shard, { type: "end", id, commits: false }, writes.nowMs + FREEING_MS, NOBODY);
+}
+
 /** Whatever became of a part that was to be prepared: nothing has committed, so nothing has changed. */
-function unchanged(error: CremaError): CremaError {
+export function unchanged(error: CremaError): CremaError {
   if (!error.ambiguous) return error;
   return new CremaError(error.code, "the transaction timed out before it was decided; nothing was changed", {
     retryable: true,
   });
 }
 
-function inUse(): CremaError {
+export function inUse(): CremaError {
   return new CremaError(
     "CREMA_BUSY",
     "the transaction timed out waiting for key locks; nothing was changed",

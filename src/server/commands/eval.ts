@@ -7,7 +7,7 @@ import type { CommandSpec } from "../../commands/command-spec.ts";
 import { CROSS_SLOT, NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import type { Request } from "../request.ts";
-import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../script-orders.ts";
+import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../scripts/script-orders.ts";
 
 export const EVAL = evalSpec("eval", false, "Executes a server-side Lua script.");
 export const EVAL_RO = evalSpec("eval_ro", true, "Executes a read-only server-side Lua script.");
@@ -46,9 +46,9 @@ function evaluate(request: Request, isNamed: boolean, isReadOnly: boolean): void
   }
   sendScript(request, {
     order,
-    commandOf: (placed) => ({
+    commandOf: (placed, shard) => ({
       type: "run-script",
-      source: isNamed ? scripts.textFor(name, placed.shard) : text,
+      source: isNamed ? scripts.textFor(name, shard) : text,
       order: placed,
     }),
     heard: (shard, value) =>

@@ -3,7 +3,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { CommandSpec } from "../../commands/command-spec.ts";
 import { CROSS_SLOT } from "../../commands/replies/error-text.ts";
 import type { Request } from "../request.ts";
-import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../script-orders.ts";
+import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../scripts/script-orders.ts";
 
 export const FCALL = callingSpec("fcall", false, "Invokes a function.");
 export const FCALL_RO = callingSpec("fcall_ro", true, "Invokes a read-only function.");

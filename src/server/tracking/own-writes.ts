@@ -3,7 +3,7 @@
  * client goes to its shard in one transaction with the question for the revision before it and after it: what lies between is its own.
  */
 import { assert } from "../../base/assert.ts";
-import type { ShardId } from "../../base/ids.ts";
+import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
 import { CurrentRequestApi } from "../../routing/current-request-api.ts";
@@ -66,6 +66,14 @@ export class OwnWrites extends CurrentRequestApi {
     sink: ReplySink,
   ): void {
     const shards = [...new Set(steps.map(({ shard }) => shard))];
+    // Cross-shard execution learns no revisions, so the client is told of these changes. A script in MULTI may need it.
+    if (
+      shards.includes(ANY_SHARD) ||
+      (steps.length > 1 && steps.some(({ command }) => command !== null && "order" in command))
+    ) {
+      super.transact(steps, conditions, timeoutMs, sink);
+      return;
+    }
     const questions = shards.map((shard) => ({ shard, command: null, query: { type: "stats" } }) as const);
     for (const shard of shards) this.#unanswered.set(shard, (this.#unanswered.get(shard) ?? 0) + 1);
     super.transact([...questions, ...steps, ...questions], conditions, timeoutMs, {

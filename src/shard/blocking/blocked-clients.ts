@@ -156,8 +156,10 @@ export class BlockedClients implements WaitLine {
 
   /** False when an undecided transaction claims what would be changed: then they are served after it. */
   #serveKey(key: string): boolean {
+    // A prepared transaction relies on its keys staying as they are, even past their expiry.
+    const mayExpire = this.#shard.entryMeter.limits === null || !this.#shard.isClaimed(key);
     for (const waiter of this.#byKey.get(key) ?? []) {
-      const call = this.#callOf(waiter, key, true);
+      const call = this.#callOf(waiter, key, mayExpire);
       if (!waiter.waiting.isServed(call, key)) continue;
       const { args } = call;
       if (

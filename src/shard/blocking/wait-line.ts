@@ -2,6 +2,9 @@
 import type { BootNonce } from "../../base/ids.ts";
 import type { Reply } from "../reply.ts";
 
+/** The internal command that waits for a key without taking from it. @see commands/shared/await-ready.ts */
+export const AWAIT_READY = "await-ready";
+
 /** A call that found nothing. Told by a snapshot in the order of arrival, and those that have their answer in the order in which they got it. */
 export interface WaitRecord {
   readonly type: "wait";

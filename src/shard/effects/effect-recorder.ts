@@ -109,6 +109,16 @@ export class EffectRecorder implements EffectNotes {
     for (const listener of this.listeners) for (const group of groups) listener.take(group);
   }
 
+  savepoint(): () => void {
+    const [changed, count, removals] = [[...this.#changed], this.#effects.length, this.#removals];
+    return () => {
+      this.#changed.clear();
+      for (const name of changed) this.#changed.add(name);
+      this.#effects.length = count;
+      this.#removals = removals;
+    };
+  }
+
   #tellLibraries(): void {
     this.#libraries = this.#after.shard.libraries;
     if (!this.#setting.tellsLibraries) return;

@@ -1,5 +1,6 @@
 /** How long a call will take on a shard as it is now. */
-import { ErrorReply } from "../reply.ts";
+import { SCRIPT_MEMBERS_MAX } from "../../base/limits.ts";
+import { ErrorReply, refusal } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { checkedCommand } from "./command-table.ts";
 import { EFFORT_AT_ONCE_MAX } from "./incremental.ts";
@@ -10,6 +11,14 @@ export function effortOf(shard: ShardState, call: CommandInvocation): number {
   const spec = checkedCommand(shard.commands, call.args);
   if (spec instanceof ErrorReply || spec.effort === undefined) return 0;
   return spec.effort(new ShardContext(shard, call, false));
+}
+
+export const TOO_LONG_FOR_SCRIPT = refusal(
+  `ERR one command of a script tells up to ${SCRIPT_MEMBERS_MAX} members, and looks for or changes a quarter of that: use ranges, or call it outside of the script`,
+);
+
+export function isTooLongForScript(shard: ShardState, call: CommandInvocation): boolean {
+  return effortOf(shard, call) > SCRIPT_MEMBERS_MAX;
 }
 
 /** Whether `call` is worth pauses. */

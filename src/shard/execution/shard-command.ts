@@ -55,6 +55,9 @@ export interface Waiting {
   readonly moveBack?: (context: ShardContext, text: string) => void;
 }
 
+/** Yields commands on one key, or asks for the type of a key, and is given each reply. It must find its errors before its first write. */
+export type SplitCommand = Generator<readonly string[] | { readonly typeOf: string }, Reply, Reply>;
+
 /** What every write declares about its changes. */
 export interface WriteEffects {
   /**
@@ -86,6 +89,11 @@ export interface ShardExecution {
    * order asked for, and of what belongs to them; or null.
    */
   readonly ofKeys?: (args: readonly string[], keys: readonly number[]) => readonly string[];
+  /**
+   * How to run it when its keys are on several shards, without copying whole collections. Left out: all values are copied to one node, where it
+   * runs as usual. @see cross-shard/workspace.ts
+   */
+  readonly split?: (args: readonly string[]) => SplitCommand;
   /** For those that write a whole string anew, which may be large although the call is short. */
   readonly makes?: (shard: ShardState, args: readonly string[]) => MadeValue;
   /** For a command that pauses: whether release 0.2.0 answers these arguments with a syntax error. @see ShardContext.hasVersion3 */

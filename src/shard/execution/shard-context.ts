@@ -92,6 +92,11 @@ export class ShardContext {
     this.#compressDepth = compressDepth;
   }
 
+  /** The context of another command at the same moment. */
+  withArguments(args: readonly string[]): ShardContext {
+    return new ShardContext(this.#shard, { args, atMs: this.nowMs }, this.#writes, this.#charges);
+  }
+
   /** From now on it may pause: what it reads and changes goes through `stage`. */
   enter(stage: ExecutionStage): void {
     this.#stage = stage;

@@ -19,7 +19,7 @@ export interface CallFunctionOp {
 
 const CALL_FUNCTION = 48;
 
-const NO_FUNCTION = refusal("ERR Function not found");
+export const NO_FUNCTION = refusal("ERR Function not found");
 
 export const callFunctionOp: LogOpSpec<CallFunctionOp> = {
   type: "call-function",

@@ -2,6 +2,7 @@
 export { callQuery } from "./call.ts";
 export { expiryCountsQuery } from "./expiry-counts.ts";
 export { foreignKeyQuery } from "./foreign-key.ts";
+export { copyKeysQuery, heldListingQuery, tryCallsQuery } from "./key-copies.ts";
 export { existsQuery, expiryQuery, ttlQuery, typeOfQuery } from "./key-info.ts";
 export { keySampleQuery } from "./key-sample.ts";
 export { countQuery, keyCountsQuery, keysQuery, randomKeyQuery, scanQuery, statsQuery } from "./keyspace.ts";
@@ -9,7 +10,7 @@ export { lockNewsQuery, waitNewsQuery } from "./long-polls.ts";
 export { markedExistsQuery, markedGetManyQuery } from "./marked.ts";
 export { objectQuery } from "./object.ts";
 export { ofDatabaseQuery } from "./of-database.ts";
-export { knownScriptsQuery, librariesQuery } from "./scripts.ts";
+export { knownScriptsQuery, librariesQuery, scriptSourceQuery } from "./scripts.ts";
 export { sessionOwnerQuery } from "./session-owner.ts";
 export { getManyQuery, getQuery, getRangeQuery, getVersionedQuery, lengthQuery } from "./strings.ts";
 export { tagAgeQuery } from "./tag-age.ts";

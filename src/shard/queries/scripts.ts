@@ -26,6 +26,29 @@ export const knownScriptsQuery: QuerySpec<KnownScriptsQuery> = {
   answer: ({ shard }, { names }) => names.map((name) => (shard.scripts.has(name) ? 1 : 0)),
 };
 
+/** Reply: the source of a script, or of the library with a function; null if there is none. Needs `SINCE.crossShardExecution`. */
+export interface ScriptSourceQuery {
+  readonly type: "script-source";
+  readonly name: string;
+  readonly isFunction: boolean;
+}
+
+export const scriptSourceQuery: QuerySpec<ScriptSourceQuery> = {
+  type: "script-source",
+  tag: 115,
+  uses: false,
+  // The asking transaction may hold keys of this shard.
+  ignoresKeyLocks: true,
+  write(writer, { name, isFunction }) {
+    writer.latin1(name);
+    writer.bool(isFunction);
+  },
+  read: (reader) => ({ type: "script-source", name: reader.latin1(), isFunction: reader.bool() }),
+  carry: () => {},
+  answer: ({ shard }, { name, isFunction }) =>
+    (isFunction ? shard.libraries.withFunction(name)?.source : shard.scripts.peek(name)) ?? null,
+};
+
 /**
  * Reply: the libraries of functions, each as its name, its source and its functions; each of these as its name, its description or null, and its flags.
  * Needs `SINCE.functions`.

@@ -1,6 +1,7 @@
 /** What runs scripts. It is given to the state machine, which knows no language. */
 
 import { InvariantError } from "../../base/assert.ts";
+import type { ShardId } from "../../base/ids.ts";
 import type { HashModulo } from "../../placement/shard-map.ts";
 import type { EntryMeter } from "../metering/entry-meter.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
@@ -33,6 +34,14 @@ export interface ScriptOrder {
   readonly tells?: "counts" | "calls" | undefined;
   /** Set by a read replica, and never encoded. */
   readonly onCopy?: CopyRules;
+  /** Set by cross-shard execution, and never encoded: runs each operation of the script. What it throws ends the script and is thrown again. */
+  readonly execute?: (shard: ShardId, step: ScriptStep) => Reply;
+}
+
+/** A step of a transaction. Its type cannot be named here, because steps include scripts. */
+export interface ScriptStep {
+  readonly command: { readonly type: string } | null;
+  readonly query: { readonly type: string } | null;
 }
 
 /** The limits of a script that runs on a read replica's copy of a shard. */

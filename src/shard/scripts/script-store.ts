@@ -21,6 +21,11 @@ export class ScriptStore {
     return source;
   }
 
+  /** As {@link use}, without changing the order of use. */
+  peek(name: string): string | undefined {
+    return this.#sources.get(name);
+  }
+
   has(name: string): boolean {
     return this.#sources.has(name);
   }

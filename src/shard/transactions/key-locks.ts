@@ -15,9 +15,10 @@ export class KeyLock {
   /** Whose reply it brings; 0 without a session. */
   readonly session: number;
   readonly sequence: number;
-  readonly command: LogOp;
+  /** Only {@link KeyLocks.upgrade} changes it, and what follows from it. */
+  command: LogOp;
   /** null: all keys of the shard. */
-  readonly keys: readonly string[] | null;
+  keys: readonly string[] | null;
   /** Settled before its turn comes, it does nothing then. */
   readonly reply = new LateResult<Reply>();
   /** Of a transaction that is prepared: the machine time since when it holds its keys. null: it waits for them. */
@@ -30,8 +31,8 @@ export class KeyLock {
   blockers = 0;
   readonly followers: KeyLock[] = [];
   /** What its command carries. */
-  readonly bytes: number;
-  readonly hasCalls: boolean;
+  bytes: number;
+  hasCalls: boolean;
 
   constructor(session: number, sequence: number, command: LogOp, keys: readonly string[] | null) {
     this.session = session;
@@ -98,6 +99,31 @@ export class KeyLocks {
     this.count++;
     this.bytes += claim.bytes;
     if (claim.hasCalls) this.withCalls++;
+  }
+
+  /**
+   * Gives a claim that holds its keys another command, whose `keys` must include them. Returns false, and changes nothing, if it would have to
+   * wait for further keys.
+   */
+  upgrade(claim: KeyLock, command: LogOp, keys: readonly string[] | null): boolean {
+    if (!this.canUpgrade(claim, keys)) return false;
+    for (const key of keys ?? []) if (!this.#last.has(key)) this.#last.set(key, claim);
+    this.bytes -= claim.bytes;
+    claim.command = command;
+    claim.keys = keys;
+    claim.bytes = payloadBytes(command);
+    claim.hasCalls = callsIn(command).length > 0;
+    this.bytes += claim.bytes;
+    if (claim.hasCalls) this.withCalls++;
+    return true;
+  }
+
+  /** Whether `keys` include all that `claim` holds, and nobody else claims the further ones. */
+  canUpgrade({ keys: held }: KeyLock, keys: readonly string[] | null): boolean {
+    if (held === null || keys === null) return held === keys;
+    const further = new Set(keys);
+    for (const key of new Set(held)) if (!further.delete(key)) return false;
+    return ![...further].some((key) => this.#last.has(key));
   }
 
   /** Whoever waited for nobody else is free from now on. */

@@ -27,7 +27,17 @@ export type SingleOp = LogOpOf<(typeof all)[keyof typeof all]>;
 export interface Step {
   readonly command: SingleOp | null;
   readonly query: Query | null;
+  /**
+   * Set for a command that cross-shard execution has already run on copies. It is replayed with the same random numbers, cannot be refused
+   * for lack of memory, and replies null. Needs `SINCE.crossShardExecution`.
+   */
+  readonly seed?: number;
 }
+
+/** The first byte of an encoded step. */
+const QUERY = 0;
+const COMMAND = 1;
+const REPLAYED_COMMAND = 2;
 
 const specs: readonly unknown[] = Object.values(all);
 const ops = new LogOpIndex(specs as readonly LogOpSpec<SingleOp>[]);
@@ -47,8 +57,9 @@ export function isPredictable({ command, query }: Step): boolean {
   return query !== null && querySpec(query).isPredictable === true;
 }
 
-export function writeStep(writer: FieldWriter, { command, query }: Step): void {
-  writer.bool(command !== null);
+export function writeStep(writer: FieldWriter, { command, query, seed }: Step): void {
+  writer.u8(command === null ? QUERY : seed === undefined ? COMMAND : REPLAYED_COMMAND);
+  if (command !== null && seed !== undefined) writer.varint(seed);
   if (command !== null) {
     ops.of(command).write(writer, command);
   } else if (query !== null) {
@@ -59,15 +70,18 @@ export function writeStep(writer: FieldWriter, { command, query }: Step): void {
 }
 
 export function readStep(reader: FieldReader): Step {
-  const isCommand = reader.bool();
+  const form = reader.u8();
+  if (form > REPLAYED_COMMAND) reader.fail(`step of unknown form ${form}`);
+  const seed = form === REPLAYED_COMMAND ? reader.varint() : null;
   const tag = reader.u8();
-  if (!isCommand) {
+  if (form === QUERY) {
     const spec = querySpecOfTag(tag) ?? reader.fail(`query with unknown tag ${tag}`);
     return { command: null, query: spec.read(reader) };
   }
   const spec = ops.ofTag(tag) ?? reader.fail(`command with unknown tag ${tag}`);
   if (spec.applied !== "once") reader.fail(`a transaction cannot hold the command with tag ${tag}`);
-  return { command: spec.read(reader, tag), query: null };
+  const command = spec.read(reader, tag);
+  return seed === null ? { command, query: null } : { command, query: null, seed };
 }
 
 /** Names the keys and values of the step. */
@@ -118,7 +132,7 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
   let firstDropped = steps.length;
   for (let at = 0; at < steps.length; at++) {
     const step = steps[at] as Step;
-    const reply = runStep(asked, step, index);
+    const reply = step.seed === undefined ? runStep(asked, step, index) : replay(asked, step, index);
     // The loop below would drop this reply anyway.
     const isDropped = step.query !== null && bytes > COMMAND_BYTES_MAX;
     replies[at] = isDropped ? FAULTS["value-too-large"] : reply;
@@ -137,6 +151,19 @@ export function runSteps(shard: ShardState, steps: readonly Step[], index: numbe
     replies[at] = FAULTS["value-too-large"];
   }
   return replies;
+}
+
+/** The leader has admitted the growth of all steps together, and other shards apply theirs in any case. */
+function replay(asked: Asked, step: Step, index: number): null {
+  const { shard } = asked;
+  const { mayOverfill } = shard;
+  shard.entryMeter.reserve(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
+  shard.mayOverfill = true;
+  shard.fixSeed(step.seed ?? null);
+  runStep(asked, step, index);
+  shard.fixSeed(null);
+  shard.mayOverfill = mayOverfill;
+  return null;
 }
 
 /** Does one step. What it asks is answered at machine time. */
@@ -164,10 +191,14 @@ export function keysOfSteps(steps: readonly Step[], commands: ShardCommands): st
   return keys;
 }
 
+export function isScript({ command }: Step): boolean {
+  return command?.type === "run-script" || command?.type === "call-function";
+}
+
 /** A script finds further keys of its shard while it runs, and so do patterns. */
-function mayTouchOthers({ command, query }: Step, commands: ShardCommands): boolean {
-  if (command?.type === "run-script" || command?.type === "call-function") return true;
-  const called = command ?? query;
+function mayTouchOthers(step: Step, commands: ShardCommands): boolean {
+  if (isScript(step)) return true;
+  const called = step.command ?? step.query;
   return (
     called?.type === "call" &&
     (commands.find(called.args[0] ?? "")?.findPatterns?.(called.args).length ?? 0) > 0

@@ -7,11 +7,14 @@ import { type Growth, NO_GROWTH } from "../growth.ts";
 import { watchedExpiryOf } from "../key-lookup.ts";
 import type { LogOpSpec, Payload } from "../log-op-spec.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
-import type { Reply } from "../reply.ts";
+import { NEEDS_OTHER_SHARDS, needsOtherShards, type Reply } from "../reply.ts";
+import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
 import {
   carryStep,
   growthOfStep,
+  isScript,
+  keysOfSteps,
   mayStepGrow,
   readStep,
   rewrittenByStep,
@@ -68,9 +71,33 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
     if (meter.busy !== null) return meter.busy;
     // A transaction that is known not to fit is refused as a whole, instead of step by step.
     const { bytes, entries } = meter.limits === null ? NO_GROWTH : certainGrowthOf(shard, part.steps);
-    return meter.refusalOfGrowth(bytes, entries) ?? runSteps(shard, part.steps, index);
+    const refused = meter.refusalOfGrowth(bytes, entries);
+    if (refused !== null) return refused;
+    return canUndoScripts(shard, part) ? runOrUndo(shard, part, index) : runSteps(shard, part.steps, index);
   },
 };
+
+/** Whether the part has a script, and no write that the journal cannot undo. */
+function canUndoScripts({ entryMeter, commands }: ShardState, { steps }: Part): boolean {
+  const mayLeave = ({ command }: Step): boolean =>
+    command !== null && "order" in command && command.order.shardCount > 1;
+  if (entryMeter.limits === null || !steps.some(mayLeave)) return false;
+  return steps.every(
+    (step) => step.command === null || isScript(step) || keysOfSteps([step], commands) !== null,
+  );
+}
+
+/** Undoes all steps if a script among them needs another shard. */
+function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
+  const journal = new UndoJournal(shard);
+  const replies = runSteps(shard, steps, index);
+  if (replies.some(needsOtherShards)) {
+    journal.rollBack();
+    return NEEDS_OTHER_SHARDS;
+  }
+  journal.commit();
+  return replies;
+}
 
 /** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated. */
 export function runCommittedPart(shard: ShardState, part: Part, index: number): Reply[] {

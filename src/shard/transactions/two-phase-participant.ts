@@ -13,6 +13,7 @@ import { EntrySteps, SKIPPED } from "../entry-steps.ts";
 import type { WaitingCalls } from "../execution/precomputations.ts";
 import type { LogOp } from "../log-op.ts";
 import { logOpSpec } from "../log-op-table.ts";
+import type { HoldOp } from "../ops/hold.ts";
 import { FAULTS, type LateReply, MISPLACED, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { KeyLock, KeyLocks } from "./key-locks.ts";
@@ -53,6 +54,8 @@ export class TwoPhaseParticipant implements WaitingCalls {
         return this.#prepare(session, sequence, command, index);
       case "end":
         return this.#end(command, index);
+      case "commit":
+        return this.#takeCommit(session, sequence, command, index);
       case "decide":
         return this.#decide(command);
       case "forget":
@@ -165,7 +168,9 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #prepare(session: number, sequence: number, command: PrepareOp, index: number): Reply | LateReply {
     const keys = keysOf(command, this.#shard.commands);
     const name = nameOfTransaction(command.id);
-    if (this.#prepared.has(name) || (!command.waits && this.claims.blocks(keys))) return VOTE.claimed;
+    const held = this.#prepared.get(name);
+    if (held !== undefined && holdOf(held) !== null) return this.#upgrade(held, command, keys, index);
+    if (held !== undefined || (!command.waits && this.claims.blocks(keys))) return VOTE.claimed;
     const claim = new KeyLock(session, sequence, command, keys);
     this.claims.add(claim);
     this.#prepared.set(name, claim);
@@ -173,6 +178,32 @@ export class TwoPhaseParticipant implements WaitingCalls {
     const vote = this.#vote(claim, command, index);
     claim.reply.settle(vote);
     return vote;
+  }
+
+  /** Replaces a `hold` by the part that has followed from it, without waiting. Unless the vote is "yes", the keys are released. */
+  #upgrade(held: KeyLock, command: PrepareOp, keys: readonly string[] | null, index: number): Reply {
+    if (!this.claims.upgrade(held, command, keys)) {
+      this.#end({ type: "end", id: command.id, commits: false }, index);
+      return VOTE.claimed;
+    }
+    const vote = this.#vote(held, command, index);
+    this.#advance(index);
+    return vote;
+  }
+
+  /** A transaction that holds keys here has locked shards below this one too, so it must not wait. */
+  #takeCommit(session: number, sequence: number, command: CommitOp, index: number): Reply | LateReply {
+    const [first] = command.steps;
+    if (first?.command?.type !== "hold") return this.#takeInLine(session, sequence, command, index);
+    for (const held of this.#prepared.values()) {
+      const { id } = held.command as PrepareOp;
+      if (holdOf(held)?.isDeciding !== true || id.session !== session || id.sequence !== sequence) continue;
+      const isFree = this.claims.canUpgrade(held, keysOf(command, this.#shard.commands));
+      const reply = isFree ? this.#commit(session, sequence, command, index) : null;
+      this.#end({ type: "end", id, commits: false }, index);
+      return reply;
+    }
+    return FAULTS["transaction-ended"];
   }
 
   /** It is the turn of `claim`: its keys are held from now on, unless a condition does not hold. */
@@ -209,7 +240,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     // Others may have filled the shard since.
     this.#shard.mayOverfill = claim.isPredicted;
     if (commits) this.#shard.recorder?.beginPart(id);
-    const replies = commits ? this.#doPart(claim.command, index) : [];
+    const replies = commits ? this.#doPreparedPart(claim.command, claim.heldSinceMs, index) : [];
     this.#shard.mayOverfill = false;
     this.claims.release(claim);
     this.#advance(index);
@@ -303,6 +334,16 @@ export class TwoPhaseParticipant implements WaitingCalls {
     return this.#doPart(command, index);
   }
 
+  /** Replayed steps rely on the keys that their conditions saw, so they run at that machine time: none of these keys expires in between. */
+  #doPreparedPart(part: Part, heldSinceMs: number, index: number): Reply[] {
+    const shard = this.#shard;
+    const { machineTimeMs } = shard;
+    if (part.steps.some(({ seed }) => seed !== undefined)) shard.machineTimeMs = heldSinceMs;
+    const replies = this.#doPart(part, index);
+    shard.machineTimeMs = machineTimeMs;
+    return replies;
+  }
+
   #doPart(part: Part, index: number): Reply[] {
     this.#shard.widelyChangedIndex = index;
     const replies = runCommittedPart(this.#shard, part, index);
@@ -322,6 +363,13 @@ export class TwoPhaseParticipant implements WaitingCalls {
     if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
     session.remember(sequence, reply);
   }
+}
+
+/** The `hold` by which `claim` has locked its keys; null if it waits, or is any other claim. */
+function holdOf({ command, heldSinceMs }: KeyLock): HoldOp | null {
+  if (heldSinceMs === null || command.type !== "prepare" || command.steps.length !== 1) return null;
+  const step = command.steps[0]?.command;
+  return step?.type === "hold" && command.conditions.length === 0 ? step : null;
 }
 
 function decisionName({

@@ -13,6 +13,7 @@ import { NO_MOMENT } from "../clock-marks.ts";
 import { ComputedIndex } from "../computed-index.ts";
 import { FieldExpiryIndex } from "../field-expiry-index.ts";
 import {
+  type DetachedKey,
   type ExpiryItem,
   type KeyBlock,
   type KeyCursor,
@@ -78,6 +79,7 @@ export class SegmentKeyspace implements Keyspace, Records {
   readonly #databaseKeys: number[] = new Array(DATABASES).fill(0);
   #otherKeys = 0;
   #lastCreated = 0;
+  #detachedKeys = 0;
 
   constructor(seed: HashSeed) {
     this.#seed = seed;
@@ -183,19 +185,26 @@ export class SegmentKeyspace implements Keyspace, Records {
   }
 
   remove(key: string, entry: RecordEntry): void {
-    if (this.#snapshots.length !== 0) this.#keep(key, entry);
-    const segment = entry.locate();
+    const segment = this.#unlink(key, entry);
+    this.#free(key, segment, entry.at);
+  }
+
+  detach(key: string, entry: RecordEntry): DetachedKey {
+    const segment = this.#unlink(key, entry);
     const { at } = entry;
-    const database = databaseOf(key);
-    const position = expiryPositionAt(segment.view, at);
-    if (position !== NOT_EXPIRING) this.#expiries.remove(position);
-    if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
-    this.#count(key, database, this.values.bytesOf(segment, at), -1);
-    this.#index.remove(this.#hashAt(segment, at), segment.addressOf(at));
-    this.values.release(segment, at);
-    this.#log.remove(segment, at, database);
-    this.computed.removed(key);
-    this.#compact();
+    this.#detachedKeys++;
+    return {
+      reattach: () => {
+        this.#detachedKeys--;
+        this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
+        this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), 1);
+        this.computed.added(key, new RecordEntry(this, key, segment, at));
+      },
+      release: () => {
+        this.#detachedKeys--;
+        this.#free(key, segment, at);
+      },
+    };
   }
 
   expiryOf(entry: RecordEntry): number {
@@ -334,7 +343,29 @@ export class SegmentKeyspace implements Keyspace, Records {
     for (const snapshot of this.#snapshots) snapshot.keep(key, entry);
   }
 
+  /** Takes a key out of all indexes and totals, and returns the segment of its record. */
+  #unlink(key: string, entry: RecordEntry): Segment {
+    if (this.#snapshots.length !== 0) this.#keep(key, entry);
+    const segment = entry.locate();
+    const { at } = entry;
+    const position = expiryPositionAt(segment.view, at);
+    if (position !== NOT_EXPIRING) this.#expiries.remove(position);
+    if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
+    this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), -1);
+    this.#index.remove(this.#hashAt(segment, at), segment.addressOf(at));
+    this.computed.removed(key);
+    return segment;
+  }
+
+  #free(key: string, segment: Segment, at: number): void {
+    this.values.release(segment, at);
+    this.#log.remove(segment, at, databaseOf(key));
+    this.#compact();
+  }
+
   #compact(): void {
+    // The index could not follow a detached record that moves.
+    if (this.#detachedKeys !== 0) return;
     this.#log.compact();
     this.values.compact();
   }

@@ -39,7 +39,8 @@ test("a string moves to another shard with its expiry", async () => {
   expect(await use.ask(`RENAME ${a} ${b}`)).toEqual(refusal("ERR no such key"));
 });
 
-test("a key that changes while it is moved is read again", async () => {
+test("before the upgrade, a key that changes while it is moved is read again", async () => {
+  use.door.clusterVersion = 2;
   const [a = "", b = ""] = use.spread("k", 2);
   await use.ask(`SET ${a} old`);
   const other = await use.connect();
@@ -52,9 +53,17 @@ test("a key that changes while it is moved is read again", async () => {
   expect(await use.ask(`GET ${b}`)).toBe("new");
 });
 
-test("a collection stays on its shard", async () => {
+test("a collection moves to another shard once the cluster is upgraded", async () => {
   const [a = "", b = ""] = use.spread("k", 2);
-  await use.ask(`HSET ${a} f 1`);
+  await use.ask(`HSET ${b} f 1`);
+  await use.ask(`EXPIRE ${b} 100`);
+  expect(await use.ask(`RENAME ${b} ${a}`)).toEqual(OK);
+  expect([await use.ask(`HGET ${a} f`), await use.ask(`TTL ${a}`), await use.ask(`EXISTS ${b}`)]).toEqual([
+    "1",
+    100,
+    0,
+  ]);
+  use.door.clusterVersion = 2;
   expect(await use.ask(`RENAME ${a} ${b}`)).toEqual(
     refusal(
       "CROSSSLOT Keys in request don't hash to the same slot: use a {hash tag} to keep them on one shard",

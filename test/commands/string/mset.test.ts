@@ -26,6 +26,7 @@ describe("MSET", () => {
     "%s that one full shard refuses is ambiguous, and plain if all refuse",
     async (name) => {
       const [a = "", b = ""] = use.spread("k", 2);
+      use.door.clusterVersion = 2;
       const full = FAULTS["shard-full"];
       const transact = vi.spyOn(use.door, "transact");
       transact.mockImplementationOnce((_steps, _conditions, _ms, sink) => sink.reply([1, full]));
@@ -71,7 +72,7 @@ describe("MSETNX", () => {
     expect(await use.ask(`MGET ${a} ${b} ${c}`)).toEqual(["3", "2", null]);
   });
 
-  test("refuses keys of several shards inside a transaction, and while a member runs an older release", async () => {
+  test("takes keys of several shards inside a transaction, unless a member runs an older release", async () => {
     const [a = "", b = ""] = use.spread("k", 2);
     const refused = refusal(
       "CROSSSLOT Keys in request don't hash to the same slot: use a {hash tag} to keep them on one shard",
@@ -79,7 +80,8 @@ describe("MSETNX", () => {
     const client = await use.connect();
     await client.ask("MULTI");
     await client.ask("MSETNX", a, "1", b, "2");
-    expect(await client.ask("EXEC")).toEqual([refused]);
+    expect(await client.ask("EXEC")).toEqual([1]);
+    use.door.asked.length = 0;
     use.door.clusterVersion = 1;
     expect(await use.ask(`MSETNX ${a} 1 ${b} 2`)).toEqual(refused);
     expect(use.door.asked).toEqual([]);

@@ -1,8 +1,8 @@
 /** Encodes what a user may do in a script, for the log entry that runs it. */
-import type { User } from "../access/user.ts";
-import { SINCE, type VersionGate } from "../base/cluster-version.ts";
-import { scriptCommand, scriptCommandNames } from "../scripts/script-commands.ts";
-import { describeRights } from "../scripts/script-rights.ts";
+import type { User } from "../../access/user.ts";
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
+import { scriptCommand, scriptCommandNames } from "../../scripts/script-commands.ts";
+import { describeRights } from "../../scripts/script-rights.ts";
 
 /** The last encoding for each user, and the rules and cluster version that it was made from. */
 const encoded = new WeakMap<User, { readonly source: string; readonly text: string }>();

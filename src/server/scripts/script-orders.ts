@@ -1,17 +1,17 @@
 /** What EVAL and FCALL have in common: how a script is ordered, and what becomes of its answer. */
 
-import { type ShardId, shardId } from "../base/ids.ts";
-import type { CommandSpec } from "../commands/command-spec.ts";
-import { defineCommand } from "../commands/define-command.ts";
-import { newsOf, type ScriptNews, scriptForm } from "../commands/replies/script-reply.ts";
-import { parseInteger } from "../commands/shared/number-arguments.ts";
-import { commonShard } from "../commands/shared/scatter-gather.ts";
-import { withDebug } from "../scripts/script-rights.ts";
-import type { LogOp } from "../shard/log-op.ts";
-import type { Reply } from "../shard/reply.ts";
-import type { Request } from "./request.ts";
+import { ANY_SHARD, NO_SHARD, type ShardId, shardId } from "../../base/ids.ts";
+import type { CommandSpec } from "../../commands/command-spec.ts";
+import { defineCommand } from "../../commands/define-command.ts";
+import { newsOf, type ScriptNews, scriptForm } from "../../commands/replies/script-reply.ts";
+import { parseInteger } from "../../commands/shared/number-arguments.ts";
+import { commonShard, targetShard } from "../../commands/shared/scatter-gather.ts";
+import { withDebug } from "../../scripts/script-rights.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { ErrorReply, needsOtherShards, type Reply } from "../../shard/reply.ts";
+import type { Request } from "../request.ts";
+import { keysReadBy } from "../tracking/script-reads.ts";
 import { rightsInScripts } from "./script-rights.ts";
-import { keysReadBy } from "./tracking/script-reads.ts";
 
 type Order = Extract<LogOp, { readonly type: "call-function" }>["order"];
 type PlacedOrder = Order & { readonly shard: ShardId };
@@ -38,14 +38,18 @@ export function refusalOfKeyCount({ args }: Request, notANumber: string): string
   return count < 0 ? "ERR Number of keys can't be negative" : null;
 }
 
-/** An order to run what is called `name`, on the shard of its keys; without keys on that of the name. null: they are on several. */
+/**
+ * An order to run what is called `name`, on the shard of its first key; without keys on that of the name. null: its keys are on several shards,
+ * and the cluster cannot run it.
+ */
 export function orderOf(request: Request, name: string, isReadOnly: boolean): PlacedOrder | null {
   const { args, database, shardApi, client } = request;
   const keys = args.slice(KEYS_AT, KEYS_AT + Number(args[2]));
   // A name is no key: whatever the shardApi says of keys that begin like it does not concern it.
-  const shard =
-    keys.length === 0 ? shardApi.shardMap.shardOfKeylessScript(name) : commonShard(shardApi, keys);
-  if (shard === null) return null;
+  const target =
+    keys.length === 0 ? shardApi.shardMap.shardOfKeylessScript(name) : targetShard(shardApi, keys);
+  if (target === null) return null;
+  const shard = target === ANY_SHARD ? shardApi.shardOf(keys[0] as string) : target;
   const rights = rightsInScripts(client.user, shardApi);
   return {
     name,
@@ -65,27 +69,43 @@ export function orderOf(request: Request, name: string, isReadOnly: boolean): Pl
 
 export interface ScriptSending {
   readonly order: PlacedOrder;
-  /** What is sent to the shard of an order. */
-  readonly commandOf: (order: PlacedOrder) => LogOp;
+  /** What is sent to `shard`, which is that of the order or `ANY_SHARD`. */
+  readonly commandOf: (order: PlacedOrder, shard: ShardId) => LogOp;
   /** Hears what each shard has answered. */
   readonly heard?: (shard: ShardId, value: Reply) => void;
 }
 
-/** Has the script run, and answers. One that declares no key follows the first that it uses to its shard, once; it has done nothing until then. */
-export function sendScript(request: Request, sending: ScriptSending, mayMove = true): void {
+/**
+ * Has the script run, and answers. One that declares no key follows the first that it uses to its shard, once. One that needs a further shard is
+ * undone there and runs again across shards.
+ */
+export function sendScript(request: Request, sending: ScriptSending): void {
+  const { order } = sending;
+  // The cluster may have been upgraded since the route was chosen.
+  const areApart = order.keys.length > 1 && commonShard(request.shardApi, order.keys) === null;
+  const isSpread = order.shard !== NO_SHARD && (areApart || request.scriptRoute === "cross-shard");
+  send(request, sending, isSpread ? ANY_SHARD : order.shard, true);
+}
+
+function send(request: Request, sending: ScriptSending, shard: ShardId, mayMove: boolean): void {
   const { order, commandOf, heard } = sending;
   const { shardApi } = request;
-  shardApi.write(order.shard, commandOf(order), request.timeoutMs, {
+  shardApi.write(shard, commandOf(order, shard), request.timeoutMs, {
     reply(value) {
-      heard?.(order.shard, value);
       const news = newsOf(value);
-      // A transaction is over when its steps are answered.
-      if (news.movesTo === null || !mayMove || shardApi.transact === null) {
-        answerScript(request, value, news);
-        return;
-      }
+      const hasLeft = needsOtherShards(value);
+      // A transaction is over when its steps are answered, and may have run elsewhere.
+      const isOver = shardApi.transact === null || shard === ANY_SHARD;
+      if (shard !== ANY_SHARD) heard?.(shard, value);
+      if (!isOver && !(value instanceof ErrorReply && !hasLeft))
+        request.client.services.scripts.routes.note(request.args, hasLeft);
       try {
-        sendScript(request, { ...sending, order: { ...order, shard: shardId(news.movesTo) } }, false);
+        if (!isOver && hasLeft) send(request, sending, ANY_SHARD, false);
+        else if (isOver || news.movesTo === null || !mayMove) answerScript(request, value, news);
+        else {
+          const moved = shardId(news.movesTo);
+          send(request, { ...sending, order: { ...order, shard: moved } }, moved, false);
+        }
       } catch (error) {
         request.threw(error);
       }
@@ -143,10 +163,9 @@ export function scriptSpec({
     executes: "node",
     flags: isReadOnly ? ["noscript", "readonly"] : ["noscript"],
     keys: { find: scriptKeyPositions, flags: isReadOnly ? "RO access" : "RW access update" },
-    mayMove: (args) => args[2] === "0",
     family: "write",
     differences: facts.name.startsWith("fcall") ? "See [functions](#functions)." : "See [scripts](#scripts).",
-    order: "keys",
+    order: "cross-shard",
     group: "scripting",
   });
 }

@@ -3,10 +3,11 @@
  * is not told to send it again.
  */
 
-import type { ShardId } from "../base/ids.ts";
-import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../base/limits.ts";
-import { sha1 } from "../base/sha1.ts";
-import { type CommandCount, countsOf } from "../commands/replies/script-reply.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../../base/limits.ts";
+import { sha1 } from "../../base/sha1.ts";
+import { type CommandCount, countsOf } from "../../commands/replies/script-reply.ts";
+import { ScriptRoutes } from "./script-routes.ts";
 
 interface KnownScript {
   readonly name: string;
@@ -18,6 +19,7 @@ interface KnownScript {
 export class KnownScripts {
   /** Whether they may use what scripts can use of DEBUG. */
   mayDebug = false;
+  readonly routes = new ScriptRoutes();
   readonly #byName = new Map<string, KnownScript>();
   /** Clients send the same text again and again: finding it is quicker than its sum. */
   readonly #bySource = new Map<string, KnownScript>();

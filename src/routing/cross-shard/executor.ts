@@ -1,0 +1,206 @@
+/**
+ * Runs the commands, scripts and transactions of this node whose keys are on several shards. Jobs of one key family run in order of arrival, and
+ * those that queue up are committed together. A batch is first tried without locks, and with locks after a conflict.
+ * @see docs/decisions/0060-cross-shard-execution.md
+ */
+import { CremaError } from "../../base/errors.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { familyOf } from "../../base/key-family.ts";
+import { Restart } from "../../shard/cross-shard/task.ts";
+import { declaredKeys, type Job } from "../../shard/cross-shard/trial.ts";
+import { isSupported } from "../../shard/cross-shard/workspace.ts";
+import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { ReplySink, TransactionStep, WaitingCall } from "../../shard/shard-api.ts";
+import { overloadError } from "../pending-request.ts";
+import type { CrossShardApi } from "../transactions/cross-shard-api.ts";
+import type { ShardPart } from "../transactions/shard-parts.ts";
+import { Attempt, type AttemptDeps, timedOut } from "./attempt.ts";
+import { Holds, type WantedLocks } from "./holds.ts";
+import { CrossShardWaits } from "./waits.ts";
+
+const QUEUED_JOBS_MAX = 100_000;
+const BATCH_JOBS_MAX = 128;
+/** After a conflict, a family takes locks first for this long. */
+const CONTENDED_MS = 1_000;
+/** How long the next batch waits for the shards to apply the last one, which spares it a conflict. */
+const APPLY_WAIT_MS = 100;
+
+interface QueuedJob extends Job {
+  readonly keys: readonly string[];
+  /** A local read, whose copies need no check. */
+  readonly mayBeStale: boolean;
+  readonly deadlineMs: number;
+  readonly sink: ReplySink;
+}
+
+export class CrossShardExecutor implements CrossShardApi {
+  readonly counters = { jobs: 0, commits: 0, conflicts: 0 };
+  readonly #deps: AttemptDeps;
+  readonly #waits: CrossShardWaits;
+  readonly #queues = new Map<string, QueuedJob[]>();
+  /** Until when, by family, in ascending order. */
+  readonly #contended = new Map<string, number>();
+  #queued = 0;
+
+  constructor(deps: AttemptDeps) {
+    this.#deps = deps;
+    this.#waits = new CrossShardWaits(deps.router, deps.clock);
+  }
+
+  canRun(steps: readonly TransactionStep[]): boolean {
+    return steps.every((step) => isSupported(step, this.#deps));
+  }
+
+  run(job: Job, mayBeStale: boolean, timeoutMs: number, sink: ReplySink): void {
+    if (this.#queued >= QUEUED_JOBS_MAX) {
+      sink.fail(overloadError(QUEUED_JOBS_MAX));
+      return;
+    }
+    const { clock } = this.#deps;
+    const keys = declaredKeys(job, this.#deps);
+    const queued = { ...job, keys, mayBeStale, deadlineMs: clock.nowMs() + timeoutMs, sink };
+    const family = familyOf(keys[0] ?? "");
+    this.#queued++;
+    const queue = this.#queues.get(family);
+    if (queue !== undefined) {
+      queue.push(queued);
+      return;
+    }
+    this.#queues.set(family, [queued]);
+    // At the end of the turn, so that a pipeline becomes one batch.
+    clock.defer(() => void this.#drain(family));
+  }
+
+  wait(call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+    return this.#waits.wait(call, forMs, timeoutMs, sink);
+  }
+
+  async #drain(family: string): Promise<void> {
+    const queue = this.#queues.get(family) as QueuedJob[];
+    // After a batch has failed, its jobs run one by one, so that only those fail that have a reason to.
+    let singles = 0;
+    while (queue.length > 0) {
+      const batch = nextBatch(queue, singles > 0 ? 1 : BATCH_JOBS_MAX);
+      singles = Math.max(0, singles - 1);
+      let outcome: Outcome;
+      try {
+        outcome = await this.#runBatch(family, batch);
+      } catch (cause) {
+        const error =
+          cause instanceof CremaError ? cause : new CremaError("CREMA_INTERNAL", String(cause), { cause });
+        if (batch.length > 1 && !error.ambiguous) singles = batch.length;
+        else for (const { sink } of this.#take(queue, batch.length)) sink.fail(error);
+        continue;
+      }
+      const { replies, applied } = outcome;
+      for (const [at, { sink }] of this.#take(queue, replies.length).entries())
+        sink.reply(replies[at] ?? null);
+      if (applied !== null) await this.#atMost(APPLY_WAIT_MS, applied);
+    }
+    this.#queues.delete(family);
+  }
+
+  /** Commits the first jobs of `batch`, at least one, and shortens it to those that it tries. */
+  async #runBatch(family: string, batch: QueuedJob[]): Promise<Outcome> {
+    const { router, clock } = this.#deps;
+    const deadlineMs = Math.min(...batch.map((job) => job.deadlineMs));
+    const keys = new Set(batch.flatMap((job) => job.keys));
+    let locks: "none" | "keys" | "all-shards" = this.#isContended(family) ? "keys" : "none";
+    for (;;) {
+      if (clock.nowMs() >= deadlineMs) throw timedOut();
+      const wanted = this.#wantedLocks(locks === "none" ? [] : keys, locks === "all-shards");
+      const holds = wanted.size === 0 ? null : await Holds.acquire(router.writes, wanted, deadlineMs);
+      const attempt = new Attempt(this.#deps, deadlineMs, holds, locks === "all-shards");
+      try {
+        const replies = await this.#try(attempt, batch, [...keys]);
+        const parts = attempt.trial.parts();
+        const needsNoCheck = batch.every((job) => job.mayBeStale);
+        if (needsNoCheck || (await attempt.commit(parts))) {
+          this.#count(replies.length, parts);
+          return { replies, applied: attempt.applied };
+        }
+      } catch (error) {
+        if (!(error instanceof Restart)) throw error;
+        if (error.reason === "all-shards") {
+          locks = "all-shards";
+          continue;
+        }
+      } finally {
+        attempt.abandon();
+      }
+      this.counters.conflicts++;
+      this.#contended.delete(family);
+      this.#contended.set(family, clock.nowMs() + CONTENDED_MS);
+      for (const { conditions } of attempt.trial.parts()) for (const { key } of conditions) keys.add(key);
+      if (locks === "none") locks = "keys";
+    }
+  }
+
+  async #try(attempt: Attempt, batch: QueuedJob[], keys: readonly string[]): Promise<Reply[]> {
+    const { trial } = attempt;
+    await attempt.drive(trial.prefetch(keys));
+    const replies: Reply[] = [];
+    for (const job of batch) {
+      replies.push(await attempt.drive(trial.run(job)));
+      if (trial.isFull) break;
+    }
+    batch.length = replies.length;
+    return replies;
+  }
+
+  #wantedLocks(keys: Iterable<string>, allShards: boolean): WantedLocks {
+    const { shardMap } = this.#deps.router;
+    if (allShards) return new Map(shardMap.ids.map((shard) => [shard, []]));
+    const wanted = new Map<ShardId, string[]>();
+    for (const key of keys) {
+      const shard = shardMap.shardOf(key);
+      const own = wanted.get(shard);
+      if (own === undefined) wanted.set(shard, [key]);
+      else own.push(key);
+    }
+    return wanted;
+  }
+
+  #isContended(family: string): boolean {
+    for (const [oldest, untilMs] of this.#contended) {
+      if (untilMs > this.#deps.clock.nowMs()) break;
+      this.#contended.delete(oldest);
+    }
+    return this.#contended.has(family);
+  }
+
+  #count(jobs: number, parts: readonly ShardPart[]): void {
+    this.counters.jobs += jobs;
+    this.counters.commits++;
+    if (parts.length > 1)
+      this.#deps.router.prefixes.note(parts.flatMap(({ conditions }) => conditions.map(({ key }) => key)));
+  }
+
+  #take(queue: QueuedJob[], count: number): QueuedJob[] {
+    this.#queued -= count;
+    return queue.splice(0, count);
+  }
+
+  #atMost(ms: number, awaited: Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#deps.clock.setTimer(ms, resolve);
+      void awaited.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+}
+
+interface Outcome {
+  readonly replies: readonly Reply[];
+  readonly applied: Promise<void> | null;
+}
+
+/** A job with conditions must be the first of its batch. */
+function nextBatch(queue: readonly QueuedJob[], jobsMax: number): QueuedJob[] {
+  const jobs = queue.slice(0, jobsMax);
+  const end = jobs.findIndex(({ conditions }, at) => at > 0 && conditions.length > 0);
+  return end < 0 ? jobs : jobs.slice(0, end);
+}

@@ -1,0 +1,104 @@
+/** Locks the keys of a cross-shard attempt before it runs, so that it cannot lose to other writers again and again. */
+import { CremaError } from "../../base/errors.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { promisedReply } from "../../contracts/promised-reply.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import type { HoldOp } from "../../shard/ops/hold.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
+import { VOTE } from "../../shard/transactions/two-phase-ops.ts";
+import type { ShardPart } from "../transactions/shard-parts.ts";
+import type { ShardWrites } from "../transactions/shard-writes.ts";
+import { inUse, OPEN_SESSION, releaseLocks, unchanged } from "../transactions/two-phase-coordinator.ts";
+
+/** Keys by shard. An empty list stands for the whole shard. */
+export type WantedLocks = ReadonlyMap<ShardId, readonly string[]>;
+
+export class Holds {
+  /** The lowest shard decides. */
+  readonly id: TransactionId;
+  readonly #writes: ShardWrites;
+  readonly #wanted: WantedLocks;
+
+  private constructor(writes: ShardWrites, id: TransactionId, wanted: WantedLocks) {
+    this.#writes = writes;
+    this.id = id;
+    this.#wanted = wanted;
+  }
+
+  /**
+   * Waits for the highest shard, where competing attempts usually queue, and then asks all others at once. If one of these is in use, it takes
+   * them from the highest down instead. So it never waits while it holds a lower shard, as in two-phase commit. `wanted` is not empty.
+   */
+  static async acquire(writes: ShardWrites, wanted: WantedLocks, deadlineMs: number): Promise<Holds> {
+    const [highest, ...lower] = [...wanted.keys()].sort((one, other) => other - one) as [
+      ShardId,
+      ...ShardId[],
+    ];
+    const deciding = lower.at(-1) ?? highest;
+    const send = (shard: ShardId, command: LogOp): Promise<Reply> =>
+      promisedReply((sink) => writes.send(shard, command, deadlineMs, sink));
+    let holds: Holds | null = null;
+    try {
+      let number = writes.reserve(deciding);
+      for (; number === null; number = writes.reserve(deciding)) await send(deciding, OPEN_SESSION);
+      const id = { shard: deciding, ...number };
+      const created = new Holds(writes, id, wanted);
+      holds = created;
+      const lock = async (shard: ShardId, waits: boolean): Promise<boolean> => {
+        const steps = [{ command: created.#holdOn(shard), query: null }];
+        const vote = await send(shard, {
+          type: "prepare",
+          id,
+          waits,
+          predicts: false,
+          steps,
+          conditions: [],
+        });
+        if (waits && vote !== VOTE.yes) throw inUse();
+        return vote === VOTE.yes;
+      };
+      await lock(highest, true);
+      const votes = await Promise.all(lower.map((shard) => lock(shard, false)));
+      const refusedAt = votes.indexOf(false);
+      if (refusedAt < 0) return created;
+      const remaining = lower.slice(refusedAt);
+      const tooEarly = remaining.filter((_, at) => votes[refusedAt + at]);
+      await Promise.all(tooEarly.map((shard) => send(shard, { type: "end", id, commits: false })));
+      for (const shard of remaining) await lock(shard, true);
+      return created;
+    } catch (error) {
+      holds?.release();
+      throw error instanceof CremaError ? unchanged(error) : error;
+    }
+  }
+
+  get shards(): ShardId[] {
+    return [...this.#wanted.keys()];
+  }
+
+  /** `planned` with the steps that take the locks over, the deciding shard first. */
+  takeOver(planned: readonly ShardPart[]): ShardPart[] {
+    const parts = new Map(planned.map((part) => [part.shard, part]));
+    for (const shard of this.#wanted.keys()) {
+      const { steps = [], conditions = [] } = parts.get(shard) ?? {};
+      parts.set(shard, {
+        shard,
+        steps: [{ command: this.#holdOn(shard), query: null }, ...steps],
+        conditions,
+      });
+    }
+    const deciding = parts.get(this.id.shard) as ShardPart;
+    return [deciding, ...[...parts.values()].filter((part) => part !== deciding)];
+  }
+
+  /** Ends the transaction without a commit. */
+  release(): void {
+    this.#writes.giveBack(this.id.shard, this.id);
+    releaseLocks(this.#writes, this.id, this.#wanted.keys());
+  }
+
+  #holdOn(shard: ShardId): HoldOp {
+    return { type: "hold", keys: this.#wanted.get(shard) ?? [], isDeciding: shard === this.id.shard };
+  }
+}

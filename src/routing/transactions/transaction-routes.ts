@@ -1,0 +1,93 @@
+/** Chooses how a transaction is committed: as one log entry, by two-phase commit, or by cross-shard execution. */
+import { SINCE } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
+import { ANY_SHARD } from "../../base/ids.ts";
+import type { RequestApi } from "../../contracts/request-api.ts";
+import { limitError } from "../../replica/request-limits.ts";
+import type { Job } from "../../shard/cross-shard/trial.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
+import { needsOtherShards, type Reply } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
+import { isScript, keysOfSteps, type Step } from "../../shard/transactions/step.ts";
+import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
+import { needsUpgrade } from "../pending-request.ts";
+import type { CrossShardApi } from "./cross-shard-api.ts";
+import { partsOf, wholeOf } from "./shard-parts.ts";
+import type { ShardWrites } from "./shard-writes.ts";
+import { TwoPhaseCoordinator } from "./two-phase-coordinator.ts";
+
+export interface RouteDeps extends Pick<RequestApi, "allows" | "write"> {
+  readonly commands: ShardCommands;
+  readonly writes: ShardWrites;
+  readonly crossShard: CrossShardApi | null;
+  readonly prefixes: CrossShardPrefixes;
+  readonly counters: { writes: number };
+}
+
+/** Starts `job`, or returns why it cannot. */
+export function startTransaction(
+  router: RouteDeps,
+  job: Job,
+  timeoutMs: number,
+  sink: ReplySink,
+): CremaError | null {
+  if (!router.allows(SINCE.transactions)) return needsUpgrade();
+  const { steps, conditions } = job;
+  if (steps.some(({ shard }) => shard === ANY_SHARD)) return execute(router, job, false, timeoutMs, sink);
+  const parts = partsOf(steps, conditions);
+  const [first, second] = parts;
+  // A script may use keys of any shard. A single shard can undo the transaction then, and a prepared part cannot.
+  const mayLeave =
+    steps.some(isScript) &&
+    router.allows(SINCE.crossShardExecution) &&
+    router.crossShard?.canRun(steps) === true;
+  if (first === undefined) {
+    sink.reply([]);
+  } else if (second === undefined) {
+    const deadlineMs = router.writes.nowMs + timeoutMs;
+    const again = (): void => router.crossShard?.run(job, false, deadlineMs - router.writes.nowMs, sink);
+    const checking: ReplySink = {
+      reply: (reply) => (needsOtherShards(reply) ? again() : sink.reply(reply)),
+      fail: (error) => sink.fail(error),
+    };
+    router.write(first.shard, wholeOf(first), timeoutMs, mayLeave ? checking : sink);
+  } else if (mayLeave) {
+    return execute(router, job, false, timeoutMs, sink);
+  } else {
+    for (const part of parts) {
+      const refused = limitError(wholeOf(part), router.commands);
+      if (refused !== null) return refused;
+    }
+    router.counters.writes++;
+    router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
+    new TwoPhaseCoordinator(router.writes, steps, parts, router.writes.nowMs + timeoutMs, sink).begin();
+  }
+  return null;
+}
+
+/** Starts one command or query for `ANY_SHARD`, or returns why it cannot. */
+export function startSpreadStep(
+  router: RouteDeps,
+  step: Step,
+  mayBeStale: boolean,
+  timeoutMs: number,
+  sink: ReplySink,
+): CremaError | null {
+  const job = { steps: [{ ...step, shard: ANY_SHARD }], conditions: [] };
+  return execute(router, job, mayBeStale, timeoutMs, {
+    reply: (replies) => sink.reply((replies as readonly Reply[])[0] ?? null),
+    fail: (error) => sink.fail(error),
+  });
+}
+
+function execute(
+  { crossShard }: RouteDeps,
+  job: Job,
+  mayBeStale: boolean,
+  timeoutMs: number,
+  sink: ReplySink,
+): CremaError | null {
+  if (crossShard === null) return new CremaError("CREMA_INTERNAL", "only a member runs cross-shard commands");
+  crossShard.run(job, mayBeStale, timeoutMs, sink);
+  return null;
+}

@@ -1,0 +1,86 @@
+/** The state of one key, as cross-shard execution copies it from a replica. */
+import { packCollection, unpackCollection } from "../../store/engine/packed-collection.ts";
+import type { Entry } from "../../store/keyspace.ts";
+import type { CollectionKind } from "../../store/value-kind.ts";
+import {
+  type Collection,
+  collectionKindOf,
+  kindOf,
+  kindOfTag,
+  plainBytesOf,
+  type StoredValue,
+} from "../../store/value-table.ts";
+import { askedAtMs, isExpired, remainingMs, watchedExpiryOf } from "../key-lookup.ts";
+import type { Reply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+
+export interface KeyCopy {
+  /** With `expiresAtMs`, the condition that the key has not changed. 0: it is absent. */
+  readonly version: number;
+  /** Machine time of its shard; 0: never. */
+  readonly expiresAtMs: number;
+  /** -1 without expiry. */
+  readonly remainingMs: number;
+  readonly momentMs: number;
+  /** When it was copied, in milliseconds since 1970 by the clock of its shard. */
+  readonly copiedAtMs: number;
+  /** May be changed by its receiver. null: the key is absent. */
+  readonly value: StoredValue | null;
+  /** Above 0: the collection takes this many bytes and was not copied. `value` is an empty one of its kind. */
+  readonly omittedBytes: number;
+}
+
+const ABSENT: KeyCopy = Object.freeze({
+  version: 0,
+  expiresAtMs: 0,
+  remainingMs: -1,
+  momentMs: 0,
+  copiedAtMs: 0,
+  value: null,
+  omittedBytes: 0,
+});
+
+/** The entry of `key` unless it has expired by `nowMs`. Locks are ignored: the transaction checks its copies when it commits. */
+function liveEntry(shard: ShardState, key: string, nowMs: number | null): Entry | undefined {
+  const entry = shard.keyspace.get(key);
+  return entry === undefined || isExpired(shard, entry, nowMs) ? undefined : entry;
+}
+
+/** A collection shares its pages with the copy, so its size hardly matters. */
+export function copyOfKey(shard: ShardState, key: string, nowMs: number | null): KeyCopy {
+  const entry = liveEntry(shard, key, nowMs);
+  if (entry === undefined) return ABSENT;
+  const { version, value } = entry;
+  return {
+    version,
+    expiresAtMs: watchedExpiryOf(shard.keyspace, entry),
+    remainingMs: remainingMs(shard, entry, nowMs),
+    momentMs: shard.keyspace.momentOf(entry),
+    copiedAtMs: shard.epochMs + Math.floor(askedAtMs(shard, nowMs)),
+    value: kindOf(value).freeze(value),
+    omittedBytes: 0,
+  };
+}
+
+const STRING = 0;
+
+/** Omits a collection of more than `bytesMax`. */
+export function packCopy(copy: KeyCopy, bytesMax: number): Reply {
+  const { value } = copy;
+  if (value === null) return [];
+  const state = [copy.version, copy.expiresAtMs, copy.remainingMs, copy.momentMs, copy.copiedAtMs];
+  if (typeof value === "string") return [...state, STRING, value];
+  const bytes = plainBytesOf(value);
+  return [...state, collectionKindOf(value).tags[0], bytes > bytesMax ? bytes : packCollection(value)];
+}
+
+export function unpackCopy(packed: readonly Reply[]): KeyCopy {
+  if (packed.length === 0) return ABSENT;
+  const [version, expiresAtMs, remainingMs, momentMs, copiedAtMs, tag, content] = packed as PackedCopy;
+  const state = { version, expiresAtMs, remainingMs, momentMs, copiedAtMs };
+  if (typeof content === "string")
+    return { ...state, value: tag === STRING ? content : unpackCollection(content), omittedBytes: 0 };
+  return { ...state, value: (kindOfTag(tag) as CollectionKind<Collection>).create(0), omittedBytes: content };
+}
+
+type PackedCopy = readonly [number, number, number, number, number, tag: number, content: string | number];

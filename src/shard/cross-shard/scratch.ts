@@ -1,0 +1,37 @@
+/** A private shard state in which commands run on copies of keys. Its machine time stands still, in milliseconds since 1970. */
+import { Hash } from "../../store/collections/hash.ts";
+import { UNTOLD } from "../change.ts";
+import type { ShardCommands } from "../execution/command-table.ts";
+import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
+import { DEFAULT_CACHE_OPTIONS } from "../options.ts";
+import type { ScriptRunner } from "../scripts/script-runner.ts";
+import { ShardState } from "../shard-state.ts";
+import type { KeyCopy } from "./key-copy.ts";
+
+const OPTIONS = Object.freeze({ ...DEFAULT_CACHE_OPTIONS, changeHistoryMax: 1, changeHistoryBytesMax: 1 });
+
+export interface Interpreters {
+  readonly commands: ShardCommands;
+  readonly runner: ScriptRunner<ShardState>;
+}
+
+/** All that runs in it shares the steps of one command. */
+export function createScratch({ commands, runner }: Interpreters, wallMs: number): ShardState {
+  const scratch = new ShardState(OPTIONS, null, runner, commands);
+  scratch.machineTimeMs = wallMs;
+  scratch.clockMarks = { atMs: wallMs, epochMs: 0, nodes: [] };
+  scratch.entryMeter.beginEntry(NO_GROWTH_LIMIT);
+  scratch.entryMeter.beginCommand();
+  return scratch;
+}
+
+/** `key` must be absent from `scratch`. */
+export function loadCopy(scratch: ShardState, key: string, copy: KeyCopy): void {
+  const { value, remainingMs, momentMs, copiedAtMs } = copy;
+  if (value === null) return;
+  // Fields keep the time that they have left on their shard, whatever the clock of this node says.
+  if (value instanceof Hash) value.rebase(copiedAtMs - scratch.machineTimeMs);
+  const entry = scratch.insert(key, value, UNTOLD, true);
+  if (remainingMs >= 0)
+    scratch.setExpiry(key, entry, scratch.machineTimeMs + Math.max(1, Math.ceil(remainingMs)), momentMs);
+}

@@ -1,0 +1,66 @@
+/** One attempt to run commands, scripts and transactions one after the other, on copies of their keys. It changes no shard. */
+import type { Reply } from "../reply.ts";
+import type { TransactionCondition, TransactionStep } from "../shard-api.ts";
+import { ScriptTrials } from "./script-trial.ts";
+import type { Task } from "./task.ts";
+import { namedKeys, type PlannedPart, Workspace, type WorkspaceDeps } from "./workspace.ts";
+
+/** A trial takes no further job after about 40 ms of work, or this much to write. */
+const STEPS_MAX = 2_000_000;
+const WRITTEN_BYTES_MAX = 1024 * 1024;
+
+export interface Job {
+  readonly steps: readonly TransactionStep[];
+  readonly conditions: readonly TransactionCondition[];
+}
+
+export class Trial {
+  readonly #workspace: Workspace;
+  #scripts: ScriptTrials | null = null;
+
+  constructor(deps: WorkspaceDeps) {
+    this.#workspace = new Workspace(deps);
+  }
+
+  get isFull(): boolean {
+    const { steps, writtenBytes } = this.#workspace;
+    return steps + (this.#scripts?.steps ?? 0) > STEPS_MAX || writtenBytes > WRITTEN_BYTES_MAX;
+  }
+
+  prefetch(keys: readonly string[]): Task<void> {
+    return this.#workspace.copies.prefetch(keys);
+  }
+
+  /**
+   * Returns the replies of the steps, or null if a condition does not hold. Conditions are about the stored keys, so only the first job may have
+   * any. After an exception the trial must be discarded.
+   */
+  *run({ steps, conditions }: Job): Task<readonly Reply[] | null> {
+    const workspace = this.#workspace;
+    yield* workspace.copies.use(conditions.map(({ key }) => key));
+    for (const { key, version, expiresAtMs } of conditions) {
+      const copied = workspace.copies.keys.get(key);
+      if (copied?.version !== version || (expiresAtMs ?? copied.expiresAtMs) !== copied.expiresAtMs)
+        return null;
+    }
+    const replies: Reply[] = [];
+    for (const step of steps) {
+      const { shard, command } = step;
+      if (command?.type === "run-script" || command?.type === "call-function") {
+        this.#scripts ??= new ScriptTrials(workspace);
+        replies.push(yield* this.#scripts.run(command));
+      } else replies.push(yield* workspace.run(shard, step, false));
+    }
+    return replies;
+  }
+
+  /** What the shards must check and do so that all jobs so far take effect. */
+  parts(): PlannedPart[] {
+    return this.#workspace.parts();
+  }
+}
+
+/** The keys that `job` declares. It may use others too. */
+export function declaredKeys({ steps, conditions }: Job, deps: Pick<WorkspaceDeps, "commands">): string[] {
+  return [...conditions.map(({ key }) => key), ...steps.flatMap((step) => namedKeys(step, deps))];
+}

@@ -1,0 +1,206 @@
+/**
+ * The keys that one attempt of cross-shard execution has copied into its scratch state. A large collection on another node stays there: the scratch
+ * state has an empty placeholder with its type and expiry, and calls on it are tried at its replica.
+ */
+import { databaseOf } from "../../base/databases.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import type { Entry } from "../../store/keyspace.ts";
+import { kindOf } from "../../store/value-table.ts";
+import { callOp } from "../ops/call.ts";
+import type { SeededCall } from "../queries/key-copies.ts";
+import { ErrorReply, type Reply, replyBytes } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { type KeyCopy, unpackCopy } from "./key-copy.ts";
+import { loadCopy } from "./scratch.ts";
+import { type KeySource, Restart, type ShardRequest, type Task } from "./task.ts";
+
+/** A collection of this size costs about as much to copy as one further query. */
+const SMALL_BYTES_MAX = 16 * 1024;
+const KEYS_PER_QUERY = 2_000;
+
+export interface CopiedKey {
+  readonly shard: ShardId;
+  readonly version: number;
+  readonly expiresAtMs: number;
+  /** What TYPE said when it was copied; null: it was absent. */
+  readonly kind: string | null;
+  /** The result depends on this key, so the transaction must check that it has not changed. */
+  isUsed: boolean;
+  /** Set while the scratch state has a placeholder. */
+  remote: { readonly bytes: number; readonly writes: SeededCall[]; queries: number } | null;
+}
+
+export class WorkingSet {
+  readonly keys = new Map<string, CopiedKey>();
+  readonly #scratch: ShardState;
+  readonly #source: KeySource;
+  /** The databases that this attempt has flushed, by shard; null stands for all. */
+  readonly #flushed = new Map<ShardId, Set<number | null>>();
+  /** Shards whose local replica has been waited for. */
+  readonly #awaited = new Set<ShardId>();
+  #receivedBytes = 0;
+
+  constructor(scratch: ShardState, source: KeySource) {
+    this.#scratch = scratch;
+    this.#source = source;
+  }
+
+  /** Copies `keys` and marks them as used. */
+  *use(keys: readonly string[]): Task<void> {
+    yield* this.prefetch(keys);
+    for (let left = this.#copyLocal(keys); left.length > 0; left = this.#copyLocal(left))
+      yield* this.#fetch(left);
+    for (const key of keys) (this.keys.get(key) as CopiedKey).isUsed = true;
+  }
+
+  /** Copies keys that will probably be used, as far as one round of queries brings them. */
+  *prefetch(keys: readonly string[]): Task<void> {
+    if (this.#copyLocal(keys).length === 0) return;
+    // The pause lets a script name further keys, which are then fetched in the same round.
+    yield [];
+    const missing = this.#copyLocal(keys);
+    if (missing.length > 0 && this.#receivedBytes < COMMAND_MEMORY_BYTES_MAX / 2) yield* this.#fetch(missing);
+  }
+
+  isRemote(key: string): boolean {
+    return this.keys.get(key)?.remote != null;
+  }
+
+  /** The scratch state has overwritten or removed `key`. */
+  replaced(key: string): void {
+    const copied = this.keys.get(key);
+    if (copied !== undefined) copied.remote = null;
+  }
+
+  /** Whether further queries about the remote `key` would cost more than to copy it. */
+  isWorthCopying(key: string): boolean {
+    const remote = this.keys.get(key)?.remote;
+    return remote != null && remote.bytes <= Math.min(VALUE_BYTES_MAX, remote.queries * SMALL_BYTES_MAX);
+  }
+
+  /** Tries `call` on the remote `key`, after the earlier writes of this attempt. */
+  *tryCall(key: string, call: SeededCall, writes: boolean): Task<Reply> {
+    const copied = this.keys.get(key) as CopiedKey;
+    const remote = copied.remote as NonNullable<CopiedKey["remote"]>;
+    remote.queries++;
+    const query = { type: "try-calls", key, calls: [...remote.writes, call] } as const;
+    const [answer] = yield [{ shard: copied.shard, query }];
+    const [version, reply, steps, exists] = this.#received(answer) as readonly [
+      number,
+      Reply,
+      number,
+      number,
+    ];
+    if (version !== copied.version) throw new Restart("changed");
+    const refused = this.#scratch.entryMeter.charge(steps, true);
+    if (refused !== null) return refused;
+    if (writes && !(reply instanceof ErrorReply)) remote.writes.push(call);
+    if (exists === 0) this.#scratch.remove(key, this.#scratch.keyspace.get(key) as Entry);
+    return reply;
+  }
+
+  /** Replaces the placeholder of `key`, if it has one, by the whole collection. */
+  *copyWhole(key: string): Task<void> {
+    const copied = this.keys.get(key) as CopiedKey;
+    const { shard, remote } = copied;
+    if (remote === null) return;
+    if (remote.bytes > VALUE_BYTES_MAX) throw tooLargeToCopy(remote.bytes);
+    const [answer] = yield [{ shard, query: { type: "copy-keys", keys: [key], bytesMax: VALUE_BYTES_MAX } }];
+    const { version, value, omittedBytes } = unpackCopy(this.#received(answer)[0] as readonly Reply[]);
+    if (version !== copied.version || value === null || omittedBytes > 0) throw new Restart("changed");
+    const scratch = this.#scratch;
+    scratch.replace(key, scratch.keyspace.get(key) as Entry, value);
+    for (const { call, seed } of remote.writes) {
+      scratch.fixSeed(seed);
+      callOp.apply(scratch, { ...call, type: "call" }, 0);
+    }
+    scratch.fixSeed(null);
+  }
+
+  /** Removes all keys of `database` on `shard`, copied or not; null: of all databases. */
+  flush(shard: ShardId, database: number | null): void {
+    this.#flushed.set(shard, (this.#flushed.get(shard) ?? new Set()).add(database));
+    for (const [key, copied] of this.keys) {
+      const entry = this.#scratch.keyspace.get(key);
+      if (entry !== undefined && copied.shard === shard && (database ?? databaseOf(key)) === databaseOf(key))
+        this.#scratch.remove(key, entry);
+    }
+  }
+
+  isFlushed(shard: ShardId, database: number): boolean {
+    const flushed = this.#flushed.get(shard);
+    return flushed !== undefined && (flushed.has(null) || flushed.has(database));
+  }
+
+  /** Copies what this process has, and returns the keys that are still missing. */
+  #copyLocal(keys: readonly string[]): string[] {
+    const missing = new Set<string>();
+    for (const key of keys) {
+      if (this.keys.has(key)) continue;
+      const shard = this.#source.shardMap.shardOf(key);
+      const copy = this.#source.copyHere(shard, key);
+      if (copy === undefined) missing.add(key);
+      else this.#add(shard, key, copy);
+    }
+    return [...missing];
+  }
+
+  *#fetch(keys: readonly string[]): Task<void> {
+    const byShard = new Map<ShardId, string[]>();
+    for (const key of keys) {
+      const shard = this.#source.shardMap.shardOf(key);
+      const own = byShard.get(shard) ?? [];
+      if (own.length < KEYS_PER_QUERY) own.push(key);
+      byShard.set(shard, own);
+    }
+    const asked = [...byShard].map(([shard, own]) => {
+      // A local replica that is behind answers once it has caught up, and then needs to encode nothing.
+      const waits = this.#source.hasReplica(shard) && !this.#awaited.has(shard);
+      this.#awaited.add(shard);
+      return {
+        shard,
+        query: { type: "copy-keys", keys: waits ? [] : own, bytesMax: SMALL_BYTES_MAX } as const,
+      };
+    }) satisfies ShardRequest[];
+    const answers = yield asked;
+    for (const [at, { shard, query }] of asked.entries())
+      for (const [place, packed] of this.#received(answers[at]).entries())
+        this.#add(shard, query.keys[place] as string, unpackCopy(packed as readonly Reply[]));
+  }
+
+  #add(shard: ShardId, key: string, copy: KeyCopy): void {
+    // A paused script fetches keys while an earlier query for them is still to be sent.
+    if (this.keys.has(key)) return;
+    const { version, expiresAtMs, value, omittedBytes } = copy;
+    const isGone = this.isFlushed(shard, databaseOf(key));
+    if (!isGone) loadCopy(this.#scratch, key, copy);
+    this.keys.set(key, {
+      shard,
+      version,
+      expiresAtMs,
+      kind: value === null ? null : kindOf(value).name,
+      isUsed: false,
+      remote: omittedBytes === 0 || isGone ? null : { bytes: omittedBytes, writes: [], queries: 0 },
+    });
+  }
+
+  #received(answer: Reply | undefined): readonly Reply[] {
+    if (!Array.isArray(answer)) throw new CremaError("CREMA_PROTOCOL", "a shard sent no copies of its keys");
+    this.#receivedBytes += replyBytes(answer);
+    if (this.#receivedBytes <= COMMAND_MEMORY_BYTES_MAX) return answer;
+    throw new CremaError(
+      "CREMA_VALUE_TOO_LARGE",
+      `a cross-shard command or script may read at most ${COMMAND_MEMORY_BYTES_MAX} bytes from other nodes; nothing was changed`,
+    );
+  }
+}
+
+export function tooLargeToCopy(bytes: number): CremaError {
+  return new CremaError(
+    "CREMA_VALUE_TOO_LARGE",
+    `a value of ${bytes} bytes would have to be copied between shards, and at most ${VALUE_BYTES_MAX} can be; ` +
+      "keep these keys on one shard with a {hash tag} or a placement rule. Nothing was changed",
+  );
+}

@@ -1,0 +1,315 @@
+/**
+ * Runs operations on copies of keys from any shards, and collects what each shard must do to make that real: the versions that were read as
+ * conditions, and the writes as steps. An operation on one shard is replayed there. One that combines keys of several shards is split into
+ * calls on single keys if it declares how, and otherwise computed here and stored by value.
+ * @see docs/decisions/0060-cross-shard-execution.md
+ */
+import { fitsKeyLimit } from "../../base/databases.ts";
+import { CremaError } from "../../base/errors.ts";
+import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
+import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import type { Random } from "../../base/random.ts";
+import { NO_MOMENT } from "../../store/clock-marks.ts";
+import { NEVER_MS } from "../../store/keyspace.ts";
+import { kindOf, plainBytesOf } from "../../store/value-table.ts";
+import type { Change } from "../change.ts";
+import { keyPositions } from "../execution/command-metadata.ts";
+import { checkedCommand } from "../execution/command-table.ts";
+import { isLong, isTooLongForScript, TOO_LONG_FOR_SCRIPT } from "../execution/effort.ts";
+import { Precomputations } from "../execution/precomputations.ts";
+import type { ShardCommand } from "../execution/shard-command.ts";
+import { ShardContext } from "../execution/shard-context.ts";
+import { DeferredCharges } from "../metering/call-charges.ts";
+import type { CallOp } from "../ops/call.ts";
+import { leaseTakenBy } from "../ops/set.ts";
+import { ScanCursors } from "../queries/scan-cursors.ts";
+import { ErrorReply, type Reply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
+import { payloadBytes } from "../transactions/keys-of.ts";
+import { carryStep, isScript, runStep, type SingleOp, type Step } from "../transactions/step.ts";
+import type { Condition } from "../transactions/transaction.ts";
+import { asListing, list } from "./listings.ts";
+import { createScratch, type Interpreters } from "./scratch.ts";
+import { type KeySource, Restart, type Task } from "./task.ts";
+import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
+
+/** What a step or a condition takes in a log entry besides its keys and values, at most. */
+const FIELD_BYTES = 32;
+/** Pieces of a long command between two pauses. Each takes about a millisecond. */
+const PIECES_PER_TURN = 4;
+const NOTHING_WAITS = Object.freeze({ haveCalls: false, waitingCommands: () => [] });
+
+export interface WorkspaceDeps extends Interpreters {
+  readonly source: KeySource;
+  readonly random: Random;
+  readonly wallMs: number;
+  /** Nothing else can change any shard until the attempt ends. */
+  readonly holdsAllShards: boolean;
+}
+
+export interface PlannedPart {
+  readonly shard: ShardId;
+  readonly steps: Step[];
+  readonly conditions: Condition[];
+}
+
+export class Workspace {
+  readonly copies: WorkingSet;
+  readonly deps: WorkspaceDeps;
+  /** Bytes of all planned steps. */
+  writtenBytes = 0;
+  readonly #scratch: ShardState;
+  readonly #precomputations: Precomputations;
+  readonly #asked: { readonly shard: ShardState; readonly cursors: ScanCursors };
+  readonly #writes = new Map<ShardId, { readonly steps: Step[]; bytes: number }>();
+  /** Set while the changes of an operation are collected. */
+  #changes: Map<string, Change> | null = null;
+
+  constructor(deps: WorkspaceDeps) {
+    this.deps = deps;
+    const scratch = createScratch(deps, deps.wallMs);
+    this.#scratch = scratch;
+    this.#asked = { shard: scratch, cursors: new ScanCursors() };
+    this.copies = new WorkingSet(scratch, deps.source);
+    this.#precomputations = new Precomputations(scratch);
+    scratch.precomputed = this.#precomputations;
+    scratch.onChange = (change) => {
+      this.copies.replaced(change.key);
+      this.#changes?.set(change.key, change);
+    };
+  }
+
+  /** Weighted steps of all operations so far. */
+  get steps(): number {
+    return this.#scratch.entryMeter.steps;
+  }
+
+  /** By ascending shards. */
+  parts(): PlannedPart[] {
+    const parts = new Map<ShardId, PlannedPart>();
+    for (const [shard, { steps }] of this.#writes) parts.set(shard, { shard, steps, conditions: [] });
+    for (const [key, { shard, version, expiresAtMs, isUsed }] of this.copies.keys) {
+      if (!isUsed) continue;
+      const part = parts.get(shard) ?? { shard, steps: [], conditions: [] };
+      part.conditions.push({ key, version, expiresAtMs });
+      parts.set(shard, part);
+    }
+    return [...parts.values()].sort((one, other) => one.shard - other.shard);
+  }
+
+  /** Runs a step that is no script. `shard` matters only if it names no key. */
+  *run(shard: ShardId, step: Step, isScripted: boolean): Task<Reply> {
+    const { command, query } = step;
+    const op = command ?? query;
+    if (op?.type === "call") return yield* this.#call(op, command !== null, isScripted);
+    const keys = namedKeys(step, this.deps);
+    if (keys.length === 0) return yield* this.#runOnShard(shard, step);
+    if (command?.type === "set" && leaseTakenBy(command) !== null)
+      throw unsupported("taking a lock of Crema");
+    yield* this.copies.use(keys);
+    if (command?.type === "rename" || query?.type === "object")
+      yield* this.copies.copyWhole(keys[0] as string);
+    return this.#runOnCopies(step, this.#commonShard(keys));
+  }
+
+  *#call(call: CallOp, writes: boolean, isScripted: boolean): Task<Reply> {
+    const spec = checkedCommand(this.deps.commands, call.args);
+    if (spec instanceof ErrorReply) return spec;
+    const step = writes ? { command: call, query: null } : { command: null, query: call };
+    const named = keyPositions(spec, call.args).map((at) => call.args[at] as string);
+    const keys = [...new Set(named)];
+    const hasPatterns = (spec.findPatterns?.(call.args).length ?? 0) > 0;
+    const shard = hasPatterns ? null : this.#commonShard(keys);
+    if (keys.length > 1 && spec.split !== undefined) {
+      yield* this.copies.prefetch(keys);
+      if (shard === null || keys.some((key) => !this.copies.keys.has(key) || this.copies.isRemote(key)))
+        return yield* this.#split(call, spec.split, isScripted);
+    }
+    yield* this.copies.use(keys);
+    const [only = ""] = keys;
+    if (
+      keys.length === 1 &&
+      shard !== null &&
+      this.copies.isRemote(only) &&
+      !this.copies.isWorthCopying(only)
+    ) {
+      const seed = this.deps.random.nextU32();
+      const reply = yield* this.copies.tryCall(only, { call, seed }, writes);
+      if (writes && !(reply instanceof ErrorReply)) this.#plan(shard, call, seed);
+      return reply;
+    }
+    for (const [at, key] of named.entries()) if (!isOverwritten(spec, at)) yield* this.copies.copyWhole(key);
+    if (isScripted && isTooLongForScript(this.#scratch, call)) return TOO_LONG_FOR_SCRIPT;
+    if (hasPatterns) yield* this.#copyPatternKeys(call, spec);
+    if ((shard === null || !writes) && isLong(this.#scratch, call)) yield* this.#precompute(call);
+    const reply = this.#runOnCopies(step, shard);
+    this.#precomputations.forget();
+    return reply;
+  }
+
+  *#split(call: CallOp, split: NonNullable<ShardCommand["split"]>, isScripted: boolean): Task<Reply> {
+    const calls = split(call.args);
+    const { writtenBytes } = this;
+    let next = calls.next(null);
+    while (next.done !== true) {
+      const wanted = next.value;
+      if ("typeOf" in wanted) {
+        const query = { type: "type-of", key: wanted.typeOf } as const;
+        next = calls.next(yield* this.run(ANY_SHARD, { command: null, query }, isScripted));
+        continue;
+      }
+      const writes = this.deps.commands.find(wanted[0] ?? "")?.flags.includes("write") === true;
+      const reply = yield* this.#call({ ...call, args: wanted }, writes, isScripted);
+      // Only a limit can stop the command halfway, and then none of it may be applied.
+      if (reply instanceof ErrorReply && this.writtenBytes !== writtenBytes)
+        throw new CremaError("CREMA_VALUE_TOO_LARGE", `${reply.text || reply.code}; nothing was changed`);
+      next = calls.next(reply);
+    }
+    return next.value;
+  }
+
+  /** Runs the command without effect until it asks for no key that is missing. */
+  *#copyPatternKeys(call: CallOp, spec: ShardCommand): Task<void> {
+    const scratch = this.#scratch;
+    for (;;) {
+      const missing = new Set<string>();
+      const context = new ShardContext(scratch, call, false, new DeferredCharges(scratch.entryMeter));
+      context.enter({
+        valueOf: (key) => {
+          if (this.copies.keys.get(key)?.isUsed === true && !this.copies.isRemote(key))
+            return scratch.keyspace.get(key)?.value;
+          if (fitsKeyLimit(key) && key !== "") missing.add(key);
+          return undefined;
+        },
+        nextSeed: () => 0,
+        change: () => {},
+      });
+      const work = (spec.work as NonNullable<ShardCommand["work"]>)(context);
+      for (let pieces = 1; work.next().done !== true; pieces++) if (pieces % PIECES_PER_TURN === 0) yield [];
+      if (missing.size === 0) return;
+      yield* this.copies.use([...missing]);
+      for (const key of missing) yield* this.copies.copyWhole(key);
+    }
+  }
+
+  /** Goes through a long call with pauses, so that running it afterwards takes little time. */
+  *#precompute(command: CallOp): Task<void> {
+    const scratch = this.#scratch;
+    const commands = [{ session: 0, sequence: 0, lowWater: 0, command }];
+    const index = ++scratch.appliedIndex;
+    let pieces = 0;
+    const isTimeUp = (): boolean => ++pieces % PIECES_PER_TURN === 0;
+    while (!this.#precomputations.prepare(index, scratch.machineTimeMs, commands, NOTHING_WAITS, isTimeUp))
+      yield [];
+  }
+
+  /** `shard`: that of all its keys; null if there are several. */
+  #runOnCopies(step: Step, shard: ShardId | null): Reply {
+    const { command } = step;
+    if (command === null) return runStep(this.#asked, step, 0);
+    if (shard === null) return this.#runByValue(step);
+    const scratch = this.#scratch;
+    const { revision } = scratch;
+    const seed = this.deps.random.nextU32();
+    scratch.fixSeed(seed);
+    const reply = runStep(this.#asked, step, 0);
+    scratch.fixSeed(null);
+    // Other operations may change an expiry or end a load guard, which takes no revision.
+    const hasEffect =
+      scratch.revision !== revision || (command.type !== "call" && !(reply instanceof ErrorReply));
+    if (hasEffect) this.#plan(shard, command, seed);
+    return reply;
+  }
+
+  #runByValue(step: Step): Reply {
+    const { keyspace, machineTimeMs } = this.#scratch;
+    const expiryOf = (key: string): number => {
+      const entry = keyspace.get(key);
+      return entry === undefined ? NEVER_MS : keyspace.expiryOf(entry);
+    };
+    const expiriesBefore = new Map(namedKeys(step, this.deps).map((key) => [key, expiryOf(key)]));
+    const changes = new Map<string, Change>();
+    this.#changes = changes;
+    const reply = runStep(this.#asked, step, 0);
+    this.#changes = null;
+    for (const [key, { event }] of changes) {
+      const entry = keyspace.get(key);
+      const value = entry === undefined ? null : kindOf(entry.value).freeze(entry.value);
+      const bytes = value === null ? 0 : plainBytesOf(value);
+      if (bytes > VALUE_BYTES_MAX) throw tooLargeToCopy(bytes);
+      const expiresAtMs = expiryOf(key);
+      const isKept = expiresAtMs !== NEVER_MS && expiresAtMs === expiriesBefore.get(key);
+      const ttlMs = expiresAtMs === NEVER_MS ? NO_TTL : isKept ? KEEP_TTL : expiresAtMs - machineTimeMs;
+      const momentMs = entry !== undefined && ttlMs > NO_TTL ? keyspace.momentOf(entry) : NO_MOMENT;
+      const put = { type: "put-value", key, value, ttlMs, event } as const;
+      this.#plan(
+        this.deps.source.shardMap.shardOf(key),
+        momentMs === NO_MOMENT ? put : { ...put, momentMs },
+        0,
+        bytes,
+      );
+    }
+    return reply;
+  }
+
+  *#runOnShard(shard: ShardId, { command, query }: Step): Task<Reply> {
+    const listing = query === null ? null : asListing(query);
+    if (listing === null && !isFlush(command)) throw unsupported(`'${(command ?? query)?.type}'`);
+    if (!this.deps.holdsAllShards) throw new Restart("all-shards");
+    if (listing !== null) return yield* list(this.#scratch, this.copies, shard, listing);
+    this.copies.flush(shard, command?.type === "clear-database" ? command.database : null);
+    this.#plan(shard, command as SingleOp, 0);
+    return 0;
+  }
+
+  #plan(shard: ShardId, command: SingleOp, seed: number, valueBytes = 0): void {
+    const writes = this.#writes.get(shard) ?? { steps: [], bytes: 0 };
+    this.#writes.set(shard, writes);
+    const bytes = Math.max(valueBytes, payloadBytes(command)) + FIELD_BYTES;
+    writes.steps.push({ command, query: null, seed });
+    writes.bytes += bytes;
+    this.writtenBytes += bytes;
+    if (writes.bytes > COMMAND_BYTES_MAX)
+      throw new CremaError(
+        "CREMA_VALUE_TOO_LARGE",
+        `a cross-shard script or transaction may write at most ${COMMAND_BYTES_MAX} bytes to one shard; nothing was changed`,
+      );
+  }
+
+  #commonShard(keys: readonly string[]): ShardId | null {
+    const { shardMap } = this.deps.source;
+    const shard = shardMap.shardOf(keys[0] ?? "");
+    return keys.every((key, at) => at === 0 || shardMap.shardOf(key) === shard) ? shard : null;
+  }
+}
+
+/** The keys that `step` declares. */
+export function namedKeys(step: Step, { commands }: Pick<Interpreters, "commands">): string[] {
+  const keys: string[] = [];
+  carryStep(step, { key: (key) => keys.push(key), value: () => {} }, commands);
+  return keys;
+}
+
+/** Whether a workspace can run `step`. */
+export function isSupported(step: Step, deps: Pick<Interpreters, "commands">): boolean {
+  const { command, query } = step;
+  if (isScript(step) || isFlush(command) || (query !== null && asListing(query) !== null)) return true;
+  return namedKeys(step, deps).length > 0;
+}
+
+function isFlush(command: SingleOp | null): boolean {
+  return command?.type === "clear-all" || command?.type === "clear-database";
+}
+
+/** Whether the command ignores the value that its key number `ordinal` has. */
+function isOverwritten({ keyFlags }: ShardCommand, ordinal: number): boolean {
+  return typeof keyFlags === "object" && keyFlags?.[ordinal === 0 ? 0 : 1].startsWith("OW") === true;
+}
+
+function unsupported(what: string): CremaError {
+  return new CremaError(
+    "CREMA_CROSS_SHARD",
+    `${what} cannot be part of a script or transaction that combines keys of several shards; nothing was changed`,
+  );
+}

@@ -1,0 +1,120 @@
+/** Queries by which cross-shard execution reads a shard that has no replica on its node. They do not wait for key locks. */
+import { readKey, readKeys, readList, writeKey, writeKeys } from "../../base/field-codec.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { copyOfKey, packCopy } from "../cross-shard/key-copy.ts";
+import { createScratch, loadCopy } from "../cross-shard/scratch.ts";
+import { carryInvocation, readCall, writeArguments } from "../execution/command-codec.ts";
+import { checkedCommand } from "../execution/command-table.ts";
+import { runCall } from "../execution/run-command.ts";
+import type { CommandInvocation } from "../execution/shard-context.ts";
+import type { QuerySpec } from "../query-spec.ts";
+import { ErrorReply, type Reply, replyBytes } from "../reply.ts";
+import { type OfDatabaseQuery, ofDatabaseQuery } from "./of-database.ts";
+
+/** A reply ends with the first copy beyond this size. */
+const COPIES_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Reply: a packed `KeyCopy` for each of the first keys, at least one. Needs `SINCE.crossShardExecution`. */
+export interface CopyKeysQuery {
+  readonly type: "copy-keys";
+  readonly keys: readonly string[];
+  /** Larger collections are omitted. */
+  readonly bytesMax: number;
+}
+
+export const copyKeysQuery: QuerySpec<CopyKeysQuery> = {
+  type: "copy-keys",
+  tag: 112,
+  uses: false,
+  ignoresKeyLocks: true,
+  write(writer, { keys, bytesMax }) {
+    writeKeys(writer, keys);
+    writer.varint(bytesMax);
+  },
+  read: (reader) => ({ type: "copy-keys", keys: readKeys(reader), bytesMax: reader.varint() }),
+  carry({ keys }, payload) {
+    for (const key of keys) payload.key(key);
+  },
+  answer({ shard }, { keys, bytesMax }, nowMs) {
+    const copies: Reply[] = [];
+    let bytes = 0;
+    for (const key of keys) {
+      if (bytes > COPIES_BYTES_MAX) break;
+      const copy = packCopy(copyOfKey(shard, key, nowMs), Math.min(bytesMax, VALUE_BYTES_MAX));
+      copies.push(copy);
+      bytes += replyBytes(copy);
+    }
+    return copies;
+  },
+};
+
+export interface SeededCall {
+  readonly call: CommandInvocation;
+  readonly seed: number;
+}
+
+/**
+ * Runs `calls` on a copy of `key`, and changes nothing. Reply: [version of the key, reply of the last call, its steps, 1 if the key would
+ * still exist]. Needs `SINCE.crossShardExecution`.
+ */
+export interface TryCallsQuery {
+  readonly type: "try-calls";
+  readonly key: string;
+  readonly calls: readonly SeededCall[];
+}
+
+export const tryCallsQuery: QuerySpec<TryCallsQuery> = {
+  type: "try-calls",
+  tag: 113,
+  uses: true,
+  ignoresKeyLocks: true,
+  write(writer, { key, calls }) {
+    writeKey(writer, key);
+    writer.varint(calls.length);
+    for (const { call, seed } of calls) {
+      writeArguments(writer, call);
+      writer.varint(seed);
+    }
+  },
+  read: (reader) => ({
+    type: "try-calls",
+    key: readKey(reader),
+    calls: readList(reader, 3, () => ({ call: readCall(reader), seed: reader.varint() })),
+  }),
+  carry({ key, calls }, payload, commands) {
+    payload.key(key);
+    for (const { call } of calls) carryInvocation(call.args, payload, commands);
+  },
+  answer({ shard }, { key, calls }, nowMs) {
+    const copy = copyOfKey(shard, key, nowMs);
+    const scratch = createScratch(shard, copy.copiedAtMs);
+    loadCopy(scratch, key, copy);
+    let reply: Reply = null;
+    let stepsBefore = 0;
+    for (const { call, seed } of calls) {
+      const spec = checkedCommand(shard.commands, call.args);
+      stepsBefore = scratch.entryMeter.steps;
+      scratch.fixSeed(seed);
+      reply = spec instanceof ErrorReply ? spec : runCall(scratch, spec, call, true);
+    }
+    return [copy.version, reply, scratch.entryMeter.steps - stepsBefore, scratch.keyspace.has(key) ? 1 : 0];
+  },
+};
+
+/** `query` for the transaction that holds the whole shard. Needs `SINCE.crossShardExecution`. */
+export interface HeldListingQuery {
+  readonly type: "held-listing";
+  readonly query: OfDatabaseQuery;
+}
+
+export const heldListingQuery: QuerySpec<HeldListingQuery> = {
+  type: "held-listing",
+  tag: 114,
+  uses: false,
+  ignoresKeyLocks: true,
+  write: (writer, { query }) => ofDatabaseQuery.write(writer, query),
+  read: (reader) => ({ type: "held-listing", query: ofDatabaseQuery.read(reader) }),
+  carry: () => {},
+  // No expiry can be committed while the shard is held, so it is answered at machine time.
+  answer: (asked, { query }) => ofDatabaseQuery.answer(asked, query, null),
+};

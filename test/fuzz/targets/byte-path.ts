@@ -2,7 +2,7 @@
  * The byte path against the general path, on real nodes. The same bytes, valid or corrupt, go to a node that forwards them on the byte path
  * and to one whose default user is restricted, which rules that path out. Replies and stored data must be equal.
  */
-import { deepStrictEqual, ok } from "node:assert";
+import { deepStrictEqual, match, ok } from "node:assert";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { CremaNode } from "../../../src/index.ts";
@@ -41,6 +41,13 @@ const WORDS = ["*", "$", "\r\n", "*0\r\n", "$-1\r\n", "$0\r\n\r\n"];
 const WARM_UP = bytesOf("PING\r\n".repeat(400));
 const WARM_UP_REPLY_BYTES = "+PONG\r\n".length * 400;
 const RESET = "connection reset";
+const DIGEST = `EVAL "${[
+  "local keys = redis.call('KEYS', '*') table.sort(keys)",
+  "for at, key in ipairs(keys) do local isHash = redis.call('TYPE', key).ok == 'hash'",
+  "local value = isHash and redis.call('HGETALL', key) or {redis.call('DUMP', key)} table.sort(value)",
+  "keys[at] = key .. tostring(redis.call('TTL', key) > 0) .. table.concat(value, ' ') end",
+  "return redis.sha1hex(table.concat(keys, ' '))",
+].join(" ")}" 0`;
 
 let runs = 0;
 let opening: Promise<{ nodes: CremaNode[]; bytes: number; general: number }> | null = null;
@@ -119,7 +126,8 @@ export const target: Target = {
       const replies = await exchange(bytes, chunks, awaitedBytes);
       if (input !== valid && [expected, replies].includes(RESET)) return;
       deepStrictEqual(replies, expected, `the replies differ for ${shown(input)}`);
-      const digests = [await ask(bytes, "DEBUG DIGEST"), await ask(general, "DEBUG DIGEST")];
+      const digests = [await ask(bytes, DIGEST), await ask(general, DIGEST)];
+      match(digests[0], /^\$40\r\n/);
       deepStrictEqual(digests[0], digests[1], `the data differs after ${shown(input)}`);
     }
     const taken = Number(/crema_byte_path_commands:(\d+)/.exec(await ask(bytes, "INFO stats"))?.[1]);

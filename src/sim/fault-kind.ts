@@ -75,6 +75,8 @@ export const FAULT_KINDS = [
   "read-replicas",
   // Placement rules that change while their keys are used.
   "placement-rules",
+  // Commands and scripts whose keys are on several shards.
+  "cross-shard",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -17,6 +17,7 @@ import type { CheckedWorkload } from "./faults/checked-workload.ts";
 import { CLOCK_DRIFT_MAX, CLOCK_FAULTS } from "./faults/clock-faults.ts";
 import { CollectionBooks, collectionFaults } from "./faults/collection-faults.ts";
 import { ComputedWorkload } from "./faults/computed-workload.ts";
+import { CrossShardWorkload } from "./faults/cross-shard-workload.ts";
 import { diskFaults } from "./faults/disk-faults.ts";
 import type { Fault } from "./faults/fault.ts";
 import { FeedBooks, feedFaults } from "./faults/feed-faults.ts";
@@ -86,6 +87,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "amplifying-writes",
   "changes",
   "read-replicas",
+  "cross-shard",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
@@ -127,6 +129,7 @@ class Run {
     new PlacementWorkload(),
     new ReplicaWorkload(() => this.#fleet),
     new ChangeWorkload(() => this.#fleet.lives),
+    new CrossShardWorkload(() => this.#fleet.nowMs),
   ];
   /** null: nodes hold whatever comes. */
   readonly #limits: LimitOptions | null;

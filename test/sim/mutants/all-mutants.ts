@@ -8,6 +8,7 @@ import { CHANGE_MUTANTS } from "./change-mutants.ts";
 import { CLUSTER_MUTANTS } from "./cluster-mutants.ts";
 import { COLLECTION_MUTANTS } from "./collection-mutants.ts";
 import { COMPUTED_MUTANTS } from "./computed-mutants.ts";
+import { CROSS_SHARD_MUTANTS } from "./cross-shard-mutants.ts";
 import { DATA_MUTANTS } from "./data-mutants.ts";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.ts";
 import { EVENTUAL_MUTANTS } from "./eventual-mutants.ts";
@@ -32,6 +33,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...BACKUP_MUTANTS,
   ...CACHE_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...CROSS_SHARD_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...GUARANTEE_MUTANTS,
   ...EXPIRY_MUTANTS,

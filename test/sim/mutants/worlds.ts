@@ -150,6 +150,18 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["scripts", "partition", "isolation", "crash", "pause", "heavy-tail"],
     },
   },
+  /** Commands and scripts combine keys of several shards, of which each node holds only some. */
+  "cross-shard": {
+    patience: 2,
+    options: {
+      ...SMALL,
+      nodes: 5,
+      shards: 4,
+      clients: 1,
+      chaosMs: 20_000,
+      faults: ["cross-shard", "partition", "crash", "pause", "heavy-tail"],
+    },
+  },
   /** Programs make every kind of call while some shards have no leader. */
   "impatient-calls": {
     patience: 2,

@@ -7,6 +7,7 @@ export class FieldExpiryIndex {
   /** The machine time at which the first field of any hash expires; infinite if none does. */
   nextMs = Number.POSITIVE_INFINITY;
   readonly #keys: SortedSet;
+  readonly #changing = new WeakSet<object>();
 
   /** `seed` may differ between replicas. */
   constructor(seed: number) {
@@ -21,7 +22,23 @@ export class FieldExpiryIndex {
     return this.size === 0 ? 0 : this.#keys.bytes - this.#keys.sealedBytes;
   }
 
-  /** `key` has this value now. */
+  /** `key` was added with this value. */
+  added(key: string, value: StoredValue): void {
+    if (isExpiringHash(value)) this.#set(key, value.nextExpiryMs);
+  }
+
+  /** `value` is about to be changed in place. */
+  willChange(value: StoredValue): void {
+    if (isExpiringHash(value)) this.#changing.add(value);
+  }
+
+  /** It was changed. A collection that has never had expiries costs no look-up. */
+  changed(key: string, value: StoredValue): void {
+    if (isExpiringHash(value) || (this.size !== 0 && this.#changing.delete(value as object)))
+      this.update(key, value);
+  }
+
+  /** `key` has another value. */
   update(key: string, value: StoredValue): void {
     if (isExpiringHash(value)) this.#set(key, value.nextExpiryMs);
     else this.remove(key);

@@ -1,4 +1,4 @@
-/** Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and their variants. @see docs/decisions/0058-field-expiry.md */
+/** Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and their variants. @see docs/decisions/0061-field-expiry.md */
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { events } from "../../shard/effects/key-events.ts";
@@ -144,7 +144,7 @@ function timeCommand(name: string, unit: ExpiryUnit, what: string): CommandSpec 
       const timeOf = (field: string): number => {
         const atMs = unit.endsWith("AT") ? hash?.momentOf(field) : hash?.deadlineOf(field);
         if (atMs === undefined) return hash?.has(field) === true ? NO_EXPIRY : NO_FIELD;
-        return Math.ceil((atMs - fromMs) / (unit.startsWith("EX") ? 1_000 : 1));
+        return Math.ceil(Math.max(0, atMs - fromMs) / (unit.startsWith("EX") ? 1_000 : 1));
       };
       return fieldListError(context.args) ?? context.args.slice(FIELDS_AT).map(timeOf);
     },

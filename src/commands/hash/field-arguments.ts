@@ -95,7 +95,8 @@ export function accessArguments(args: readonly string[], nowMs: number): AccessA
       if (fields !== null) return FIELDS_TWICE;
       if (at + 1 === args.length) return wrongArguments(name);
       const count = integerArgument(args[at + 1] as string);
-      if (count instanceof ErrorReply || count < 1) return refusal("ERR invalid number of fields");
+      if (count instanceof ErrorReply || count < 1 || count >= 2 ** 31)
+        return refusal("ERR invalid number of fields");
       const length = isSet ? 2 * count : count;
       fields = args.slice(at + 2, at + 2 + length);
       if (fields.length < length) return TOO_FEW_FIELDS;

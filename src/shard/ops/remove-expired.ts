@@ -16,7 +16,7 @@ export interface RemoveExpiredOp {
 }
 
 const REMOVE_EXPIRED = 16;
-/** Fields that one operation removes: a few milliseconds. */
+/** Fields that one operation removes: up to 10 ms. */
 const FIELDS_MAX = 1_000;
 
 export const removeExpiredOp: LogOpSpec<RemoveExpiredOp> = {

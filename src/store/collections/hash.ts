@@ -60,13 +60,16 @@ export class Hash extends TextTable {
   }
 
   /**
-   * Lets an existing field expire at `momentMs` since 1970, which may have passed. `epochMs`: that of the shard which holds the hash. Leave it
+   * Lets an existing field expire at `momentMs` since 1970, which may have passed. `shardEpochMs`: of the shard which holds the hash. Leave it
    * out for a hash that is not stored yet.
    */
-  expireAt(field: string, momentMs: number, epochMs = this.#expiries?.epochMs ?? 0): void {
+  expireAt(field: string, momentMs: number, shardEpochMs?: number): void {
+    const epochMs = shardEpochMs ?? this.#expiries?.epochMs ?? 0;
     const limitedMs = Math.max(1, Math.min(momentMs, FIELD_MOMENT_MS_MAX));
     this.#expiries ??= new FieldExpiries(this.seed, epochMs);
     this.#expiries.set(field, limitedMs - epochMs, limitedMs);
+    // A client uses the hash, so a restore that was interrupted must not suspend its expiries any longer.
+    if (shardEpochMs !== undefined) this.#expiries.isPartial = false;
   }
 
   /** Removes the expiry of a field. Returns whether it had one. */

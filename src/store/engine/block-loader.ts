@@ -113,7 +113,7 @@ export class BlockLoader {
     const { keyAt, keyBytes, valueBytes } = reader;
     const value = reader.readValue(readCollection);
     if (isExpiringHash(value))
-      this.#parts.fieldExpiries.update(readLatin1(reader.bytes, keyAt, keyBytes), value);
+      this.#parts.fieldExpiries.added(readLatin1(reader.bytes, keyAt, keyBytes), value);
     const accountedBytes = bytesOf(value);
     const packed = packedOfFields(readLatin1(reader.bytes, keyAt + keyBytes, valueBytes), accountedBytes);
     const recordBytes = recordBytesFor(keyBytes, packed.length <= INLINE_BYTES_MAX ? packed.length : 0);

@@ -155,7 +155,7 @@ export class SegmentKeyspace implements Keyspace, Records {
     this.#count(key, database, bytesOf(value), 1);
     const entry = new RecordEntry(this, key, segment, at);
     this.computed.added(key, entry);
-    if (typeof value !== "string") this.fieldExpiries.update(key, value);
+    if (typeof value !== "string") this.fieldExpiries.added(key, value);
     return entry;
   }
 
@@ -174,13 +174,14 @@ export class SegmentKeyspace implements Keyspace, Records {
   willChange(key: string, entry: RecordEntry): void {
     if (this.#snapshots.length !== 0) this.#keep(key, entry);
     this.values.unpack(entry.locate(), entry.at);
+    if (this.fieldExpiries.size !== 0) this.fieldExpiries.willChange(entry.value);
   }
 
   changed(key: string, entry: RecordEntry, bytesBefore: number, version: number): void {
     this.valueBytes += entry.valueBytes - bytesBefore;
     this.values.changed(entry.locate(), entry.at);
     entry.version = version;
-    this.fieldExpiries.update(key, entry.value);
+    this.fieldExpiries.changed(key, entry.value);
     this.computed.changed(key);
   }
 

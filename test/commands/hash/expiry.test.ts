@@ -221,6 +221,19 @@ test("a hash that is restored in parts loses no field to those that have expired
   expect(shard.call("HPTTL h FIELDS 3 f0 f1 f2")).toEqual([-1, 4_000, -2]);
 });
 
+test("a hash whose restore was interrupted expires fields again once a client sets an expiry", () => {
+  const source = new Hash(1);
+  for (const field of names(2_000)) {
+    source.set(field, "v");
+    source.expireAt(field, EPOCH_MS - 1);
+  }
+  const [value] = source.split(2_000);
+  const shard = upgraded();
+  shard.run({ type: "restore", key: "h", value, from: 0, ttlMs: 0, overwrites: true });
+  setExpiring(shard, "h", ["new"], 10);
+  expect(shard.call("HKEYS h")).toEqual(["new"]);
+});
+
 test.each([1, 2, 3])(
   "random commands agree with a model, and snapshots with their source (seed %i)",
   (seed) => {

@@ -54,4 +54,43 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "downtime",
     caughtBy: ["scenario"],
   },
+  {
+    name: "expired-fields-stay-visible",
+    what: "Reads show expired fields until they are removed, which takes several entries if they are many.",
+    edits: [
+      {
+        file: "src/store/collections/hash-view.ts",
+        find: "value.nextExpiryMs <= nowMs ?",
+        replace: "value.nextExpiryMs <= -nowMs ?",
+      },
+    ],
+    world: "field-expiry",
+    caughtBy: ["scenario", "replicas-equal"],
+  },
+  {
+    name: "fields-follow-the-wall-clock",
+    what: "A new expiry in a hash derives the deadlines of its other fields from the wall clock, which may have jumped.",
+    edits: [
+      {
+        file: "src/store/collections/hash.ts",
+        find: "    this.#expiries.set(field, limitedMs - epochMs, limitedMs);",
+        replace: "    this.rebase(epochMs);\n    this.#expiries.set(field, limitedMs - epochMs, limitedMs);",
+      },
+    ],
+    world: "field-expiry",
+    caughtBy: ["scenario", "replicas-equal"],
+  },
+  {
+    name: "snapshot-forgets-field-expiries",
+    what: "A replica that loads a key block does not index its hashes with expiring fields.",
+    edits: [
+      {
+        file: "src/store/engine/block-loader.ts",
+        find: "if (isExpiringHash(value))",
+        replace: "if (isExpiringHash(value) && keyBytes < 0)",
+      },
+    ],
+    world: "field-expiry",
+    caughtBy: ["scenario", "replicas-equal"],
+  },
 ] satisfies readonly Mutant[]);

@@ -175,6 +175,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   },
   /** TTLs run while leaders, majorities and whole fleets are down. */
   downtime: { patience: 1, scenario: "downtime", options: {} },
+  /** Hash fields expire while clocks jump and leaders change. */
+  "field-expiry": { patience: 8, scenario: "field-expiry", options: {} },
   /** Several nodes die at once under `--auto-recover`. */
   "fleet-from-bucket": { patience: 1, scenario: "fleet-from-bucket", options: {} },
   "auto-recovery": { patience: 1, scenario: "auto-recovery", options: {} },

@@ -1,6 +1,8 @@
 /** The key specifications of `COMMAND INFO`, by which cluster clients find the keys of a request. They follow from a command's declaration. */
+
 import { hasKeys, keyFlagsOf } from "../../commands/command-facts.ts";
 import type { ReplyWriter } from "../../commands/replies/reply-writer.ts";
+import { keyPositions } from "../../shard/execution/command-metadata.ts";
 import type { ServerCommand } from "../command-table.ts";
 import { type Argument, parseSyntax } from "../syntax.ts";
 
@@ -33,7 +35,7 @@ export function keySpecsOf(spec: ServerCommand): readonly KeySpec[] {
 /** A subcommand has no key, or one after its name. */
 export function subcommandKeySpecs(spec: ServerCommand, name: string): readonly KeySpec[] {
   const args = [spec.name, name, "key"];
-  if (name === "help" || spec.findKeys?.(args).includes(2) !== true) return [];
+  if (name === "help" || !hasKeys(spec) || !keyPositions(spec, args).includes(2)) return [];
   return [{ flags: flagsOf(spec, args, 0), begin: at(2), find: range(0) }];
 }
 

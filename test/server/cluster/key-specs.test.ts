@@ -48,6 +48,7 @@ it.each(withKeys.map((spec) => [spec.name, spec]))("the key specifications of %s
 it.each([
   ["xgroup", "create", ["RW", "insert"]],
   ["xinfo", "groups", ["RO", "access"]],
+  ["object", "encoding", ["RO"]],
   ["memory", "usage", ["RO"]],
   ["memory", "doctor", undefined],
   ["xgroup", "help", undefined],

@@ -152,7 +152,7 @@ describe("the flags of crema sim run", () => {
     ["--shards x", "--shards: 'x' is not an integer 1 .. 64"],
     ["--minutes 1h", "--minutes: '1h' is not a number 0 .. 1440"],
     ["--minutes 1441", "--minutes: '1441' is not a number"],
-    ["--limits tight", "--limits: 'tight' is not none or small"],
+    ["--limits tight", "--limits: 'tight' is not none, small or volatile"],
     ["--storage tape", "--storage: 'tape' is not memory, disk or either"],
     ["--faults partiton", "--faults: unknown fault 'partiton'; did you mean partition?"],
     ["--faults earthquake,loss", "unknown fault 'earthquake'; valid faults are loss, duplication"],

@@ -22,7 +22,9 @@ it.each(["xxhash64", "crc16"])(
     const node = await openNode(options);
     const [redis, blocked] = [await redisOf(node), await redisOf(node)];
     await redis("SELECT 2");
-    await Promise.all(Array.from({ length: 100 }, () => redis("MSET", ...PAIRS)));
+    await Promise.all(
+      Array.from({ length: 100 }, (_, at) => redis("MSET", ...PAIRS.map((key) => key.replace("a", `${at}`)))),
+    );
     expect((await (await http(node, "/status")).json()).suggestedRules).toEqual([
       { pattern: "q:*:", operations: 100 },
     ]);
@@ -90,4 +92,30 @@ it("returns with an automatic backup, also into another number of shards", async
   const second = await openNode({ ...options, shards: 3 });
   expect(second.placement.list()).toEqual(["q:*:"]);
   expect(await (await redisOf(second))("MGET", ...KEYS)).toEqual(KEYS);
+});
+
+it("never applies half of a script or a cross-shard command while a rule comes and goes", async () => {
+  const node = await openNode();
+  const SCRIPT = `redis.call('INCR', KEYS[1]) redis.call('SET', ARGV[1], 1, 'EX', 99)
+    redis.call('DEL', ARGV[1]) return redis.call('INCR', KEYS[2])`;
+  let isChanging = true;
+  let applied = 0;
+  const clients = KEYS.slice(0, 4).map(async (key) => {
+    const redis = await redisOf(node);
+    while (isChanging) {
+      const reply = await redis("EVAL", SCRIPT, "2", "{n}before", "{n}after", key);
+      if (typeof reply === "number") applied++;
+      else expect(reply).toMatch(/^-TRYAGAIN/);
+      expect(await redis("SUNIONSTORE", key, "absent", "{n}absent")).toSatisfy(
+        (stored) => stored === 0 || /^-TRYAGAIN/.test(stored),
+      );
+    }
+  });
+  for (let round = 0; round < 10; round++) await node.placement[round % 2 === 0 ? "add" : "remove"]("q:*:");
+  isChanging = false;
+  await Promise.all(clients);
+  const redis = await redisOf(node);
+  expect(applied).toBeGreaterThan(0);
+  expect(await redis("MGET {n}before {n}after")).toEqual([`${applied}`, `${applied}`]);
+  expect(await redis("INFO keyspace")).toContain("db0:keys=2,expires=0,");
 });

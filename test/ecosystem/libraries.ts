@@ -20,21 +20,12 @@ export interface Library {
 const NOTHING = "nothing";
 
 export const LIBRARIES: readonly Library[] = Object.freeze([
-  { name: "bullmq", program: "bullmq.mjs", needs: '`prefix: "{bull}"` for queues and workers' },
-  { name: "bull", program: "bull.mjs", needs: '`prefix: "{bull}"`' },
-  { name: "bee-queue", program: "bee-queue.mjs", needs: 'a queue called `"{jobs}"`, with the braces' },
-  {
-    name: "node-resque",
-    program: "node-resque.mjs",
-    needs: '`namespace: "{resque}"` in `connection`',
-  },
-  { name: "rq", program: "python/rq_jobs.py", needs: 'a queue called `"{jobs}"`, with the braces' },
-  {
-    name: "celery",
-    program: "python/celery_tasks.py",
-    needs:
-      '`global_keyprefix: "{celery}"` in `broker_transport_options`, and one in `result_backend_transport_options`',
-  },
+  { name: "bullmq", program: "bullmq.mjs", needs: NOTHING },
+  { name: "bull", program: "bull.mjs", needs: NOTHING },
+  { name: "bee-queue", program: "bee-queue.mjs", needs: NOTHING },
+  { name: "node-resque", program: "node-resque.mjs", needs: NOTHING },
+  { name: "rq", program: "python/rq_jobs.py", needs: NOTHING },
+  { name: "celery", program: "python/celery_tasks.py", needs: NOTHING },
   { name: "keyv", program: "keyv.mjs", needs: NOTHING },
   { name: "cache-manager", program: "cache-manager.mjs", needs: NOTHING },
   { name: "cacheable", program: "cacheable.mjs", needs: NOTHING },

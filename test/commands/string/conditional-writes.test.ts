@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { refusal, useDoor } from "../../server/commands/use-door.ts";
 import { OK } from "../../server/resp-client.ts";
 
@@ -69,17 +69,6 @@ describe("MSETEX", () => {
     expect(await use.ask(`MSETEX 2 ${a} 5 ${b} 6 EXAT 1`)).toBe(1);
     expect(await use.ask(`MSETEX 2 ${a} 7 ${b} 8 NX`)).toBe(1);
     expect(await use.ask(`TTL ${a}`)).toBe(-1);
-  });
-
-  test("with XX across shards tries again after a conflict, but not for ever", async () => {
-    const [a, b] = use.spread("k", 2);
-    await use.ask(`MSET ${a} 1 ${b} 1`);
-    const conflict = (_steps, _conditions, _timeoutMs, sink) => sink.reply(null);
-    const transact = vi.spyOn(use.door, "transact").mockImplementationOnce(conflict);
-    expect(await use.ask(`MSETEX 2 ${a} 2 ${b} 2 XX`)).toBe(1);
-    transact.mockImplementation(conflict);
-    expect(await use.ask(`MSETEX 2 ${a} 3 ${b} 3 XX`)).toEqual(refusal(expect.stringMatching(/^TRYAGAIN/)));
-    transact.mockRestore();
   });
 
   test.each([

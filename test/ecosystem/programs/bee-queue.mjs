@@ -3,7 +3,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import Queue from "bee-queue";
 import { hosts } from "./nodes.mjs";
 
-const [producer, worker] = hosts.map((redis) => new Queue("{jobs}", { redis, activateDelayedJobs: true }));
+const [producer, worker] = hosts.map((redis) => new Queue("jobs", { redis, activateDelayedJobs: true }));
 let tries = 0;
 worker.process(2, async ({ data: { numbers, flaky } }) => {
   if (flaky && tries++ === 0) throw new Error("once");

@@ -3,7 +3,7 @@ import { deepEqual } from "node:assert/strict";
 import Queue from "bull";
 import { hosts } from "./nodes.mjs";
 
-const [producer, worker] = hosts.map((redis) => new Queue("mails", { redis, prefix: "{bull}" }));
+const [producer, worker] = hosts.map((redis) => new Queue("mails", { redis }));
 const done = [];
 worker.process(async (job) => {
   if (job.data.flaky && job.attemptsMade === 0) throw new Error("once");

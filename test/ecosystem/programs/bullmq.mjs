@@ -5,7 +5,6 @@ import { hosts } from "./nodes.mjs";
 
 const [one, two, three] = hosts.map((host) => ({
   connection: { ...host, maxRetriesPerRequest: null },
-  prefix: "{bull}",
 }));
 const queue = new Queue("mails", one);
 // From the first event on: by itself it begins with what comes after its first answer, and would miss what is quicker.

@@ -4,7 +4,7 @@ import { Queue, Scheduler, Worker } from "node-resque";
 import { hosts } from "./nodes.mjs";
 
 const [one, two, three] = hosts.map((host) => ({
-  connection: { pkg: "ioredis", ...host, database: 0, namespace: "{resque}" },
+  connection: { pkg: "ioredis", ...host, database: 0 },
 }));
 const done = [];
 const jobs = {

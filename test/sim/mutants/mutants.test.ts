@@ -27,6 +27,7 @@ const OTHER_FINDERS = [
   "queues",
   "groups",
   "scripts",
+  "cross-shard",
   "computed-values",
   "impatient-calls",
   "pipelines",

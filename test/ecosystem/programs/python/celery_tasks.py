@@ -6,8 +6,6 @@ from nodes import urls
 
 app = Celery("sums", broker=urls[0], backend=urls[1])
 app.conf.update(
-    broker_transport_options={"global_keyprefix": "{celery}"},
-    result_backend_transport_options={"global_keyprefix": "{results}"},
     broker_connection_retry_on_startup=True,
 )
 

@@ -1,0 +1,86 @@
+/**
+ * `npm run bench:queue -- --jobs N --rounds N`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
+ * hash tag, and on one redis-server. A producer and a worker use different nodes. The cases take turns, and each reports its median.
+ */
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
+import { parseArgs } from "node:util";
+import type { Cluster } from "./clusters/cluster.ts";
+import { startCrema } from "./clusters/crema.ts";
+import { startRedis } from "./clusters/redis.ts";
+import { TemporaryDirectory } from "./temporary-directory.ts";
+
+const { Queue, Worker } = createRequire(resolve("test/ecosystem/programs/package.json"))("bullmq");
+
+const { values } = parseArgs({
+  options: {
+    jobs: { type: "string", default: "2000" },
+    rounds: { type: "string", default: "5" },
+    concurrency: { type: "string", default: "32" },
+    nodes: { type: "string", default: "3" },
+    profile: { type: "string" },
+  },
+});
+const [jobs, rounds, concurrency, nodes] = [values.jobs, values.rounds, values.concurrency, values.nodes].map(
+  Number,
+);
+if (![jobs, rounds, concurrency, nodes].every((number) => Number.isInteger(number) && number > 0))
+  throw new RangeError("--jobs, --rounds, --concurrency and --nodes must be whole numbers above 0");
+
+let queues = 0;
+
+/** Adds and completes `jobs` jobs, with `concurrency` of each in flight. */
+async function jobsPerSecond({ ports }: Cluster, prefix: string): Promise<number> {
+  const name = `q${++queues}`;
+  const optionsOf = (at: number) => ({
+    prefix,
+    connection: { host: "127.0.0.1", port: ports[at % ports.length] },
+  });
+  const queue = new Queue(name, optionsOf(0));
+  const worker = new Worker(name, async () => {}, { ...optionsOf(1), concurrency });
+  try {
+    await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
+    const startedAtMs = performance.now();
+    let [added, completed] = [0, 0];
+    const done = new Promise<void>((resolve, reject) => {
+      worker.on("completed", () => ++completed === jobs && resolve()).on("error", reject);
+    });
+    const produce = async () => {
+      while (added < jobs) await queue.add("job", { number: ++added }, { removeOnComplete: true });
+    };
+    await Promise.all([done, ...Array.from({ length: concurrency }, produce)]);
+    return jobs / ((performance.now() - startedAtMs) / 1_000);
+  } finally {
+    await Promise.all([queue.close(), worker.close()]);
+  }
+}
+
+const directory = new TemporaryDirectory();
+const crema = await startCrema({
+  nodes,
+  shards: 16,
+  dataDirectory: null,
+  profileDirectory: values.profile ?? null,
+});
+const opened: Cluster[] = [crema];
+try {
+  const redis = await startRedis("redis-server", directory.path, { durable: false, replicas: 0 });
+  opened.push(redis);
+  await crema.nodes[0].order("/placement/add", { pattern: "ruled:*:" });
+  const cases: readonly (readonly [string, Cluster, string, number[]])[] = [
+    ["default prefix", crema, "bull", []],
+    ["placement rule", crema, "ruled", []],
+    ["hash tag", crema, "{bull}", []],
+    ["redis-server", redis, "bull", []],
+  ];
+  // The first round warms up.
+  for (let round = 0; round <= rounds; round++)
+    for (const [, cluster, prefix, rates] of cases) rates.push(await jobsPerSecond(cluster, prefix));
+  for (const [name, , , [, ...rates]] of cases) {
+    const median = rates.toSorted((one, other) => one - other)[rates.length >> 1];
+    console.log(`${name}: ${Math.round(median)} jobs per second (${rates.map(Math.round).join(" ")})`);
+  }
+} finally {
+  for (const cluster of opened) await cluster.close();
+  directory.remove();
+}

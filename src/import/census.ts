@@ -80,7 +80,8 @@ export class Census {
       for (const { name, value = "", score } of part.members)
         this.memoryBytes +=
           name.length + value.length + MEMBER_BYTES + (score === undefined ? 0 : SCORE_BYTES);
-    if (!isLast) return;
+    // Old releases of Redis could save a collection without members.
+    if (!isLast || ("members" in part && part.members.length === 0)) return;
     this.keys++;
     this.types[part.type] = (this.types[part.type] ?? 0) + 1;
     this.databases[key.database] = (this.databases[key.database] ?? 0) + 1;

@@ -45,7 +45,7 @@ describe.skipIf(SERVERS.length === 0).each(SERVERS.length > 0 ? SERVERS : ["redi
     it("applies each write once, through broken connections, lost replies and a restart, and then cuts over", async () => {
       const [source, node] = await Promise.all([
         startRedis(program, { "repl-diskless-sync": "yes" }),
-        startNode({ shards: "1" }),
+        startNode({ shards: "16" }),
       ]);
       const [from, to] = [await CuttingRelay.open(source.port), await CuttingRelay.open(node.respPort)];
       const [redis, crema] = [clientAt(source.port, { db: 2 }), clientAt(node.respPort, { db: 2 })];

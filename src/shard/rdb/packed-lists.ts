@@ -43,7 +43,7 @@ export function integerTexts(list: string, budget: DumpBudget): string[] {
   const width = Number(wholeOf(list.slice(0, 4)));
   const count = Number(wholeOf(list.slice(4, INTEGERS_HEADER_BYTES)));
   if (![2, 4, 8].includes(width) || list.length !== INTEGERS_HEADER_BYTES + width * count)
-    throw new DamagedDump("a row of numbers is none");
+    throw new DamagedDump("invalid set of integers");
   const texts: string[] = [];
   for (let at = INTEGERS_HEADER_BYTES; at < list.length; at += width) {
     budget.addMember();
@@ -70,7 +70,7 @@ function textsOf(
     at = end;
   }
   if (!isWhole || at !== last || (count !== UNCOUNTED && count !== texts.length))
-    throw new DamagedDump("a packed list is none");
+    throw new DamagedDump("invalid packed list");
   return texts;
 }
 
@@ -85,7 +85,7 @@ function listpackText(list: string, at: number): Place {
   if (first < 0xf0) return stringAt(list, at + 2, (first & 15) * 256 + list.charCodeAt(at + 1));
   if (first === 0xf0) return stringAt(list, at + 5, Number(wholeOf(list.slice(at + 1, at + 5))));
   const width = { 241: 2, 242: 3, 243: 4, 244: 8 }[first];
-  if (width === undefined) throw new DamagedDump("a member of a packed list is none");
+  if (width === undefined) throw new DamagedDump("invalid member of a packed list");
   return numberAt(list, at + 1, width);
 }
 
@@ -100,7 +100,7 @@ function ziplistText(list: string, at: number): Place {
   }
   if (first > 0xf0 && first < 0xfe) return { text: String((first & 15) - 1), end: at + 1 };
   const width = { 192: 2, 208: 4, 224: 8, 240: 3, 254: 1 }[first];
-  if (width === undefined) throw new DamagedDump("a member of a packed list is none");
+  if (width === undefined) throw new DamagedDump("invalid member of a packed list");
   return numberAt(list, at + 1, width);
 }
 

@@ -79,7 +79,7 @@ export class RdbReader {
     const first = this.byte();
     if (first >>> 6 === FOURTEEN_BITS) return (first & 63) * 256 + this.byte();
     if (first < 64) return first;
-    if (first !== WORD && first !== LONG_WORD) throw new DamagedDump("a length is none");
+    if (first !== WORD && first !== LONG_WORD) throw new DamagedDump("invalid length");
     let value = 0n;
     for (let left = first === WORD ? 4 : 8; left > 0; left--) value = value * 256n + BigInt(this.byte());
     return narrowInt64(value);
@@ -95,7 +95,7 @@ export class RdbReader {
   /** A time, in milliseconds since 1970. */
   moment(): number {
     const ms = Number(wholeOf(this.bytes(8)));
-    if (!Number.isSafeInteger(ms)) throw new DamagedDump("a time is none");
+    if (!Number.isSafeInteger(ms)) throw new DamagedDump("invalid time");
     return ms;
   }
 
@@ -128,10 +128,10 @@ export class RdbReader {
     const packed = this.count();
     const length = Number(this.whole());
     if (length > this.#unpackedBytesMax || length > packed * LZF_RATIO_MAX)
-      throw new DamagedDump("a packed string is too long");
+      throw new DamagedDump("a compressed string is too long");
     this.budget.decompress(length);
     const unpacked = unpackLzf(this.bytes(packed), length);
-    if (unpacked === null) throw new DamagedDump("a packed string is none");
+    if (unpacked === null) throw new DamagedDump("invalid compressed string");
     return unpacked;
   }
 

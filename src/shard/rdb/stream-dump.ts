@@ -164,7 +164,7 @@ function readGroup(reader: RdbReader, stream: Stream, form: number): void {
       groups.saveConsumer(name, { name: RELEASED_CONSUMER, seenMs: 0, activeMs: null });
     readOwned(RELEASED_CONSUMER);
   }
-  if (pending.size > 0) throw new DamagedDump("what is pending belongs to nobody");
+  if (pending.size > 0) throw new DamagedDump("a pending entry has no consumer");
 }
 
 /** Both numbers of an id. */

@@ -38,7 +38,7 @@ export function packedEntries(entries: readonly StreamEntry[], first: StreamId):
 /** Reads one listpack of entries, and the id in front of it. */
 export function readEntries(reader: RdbReader): StreamEntry[] {
   const [key, list] = [reader.string(), reader.string()];
-  if (key.length !== 16) throw new DamagedDump("an id is none");
+  if (key.length !== 16) throw new DamagedDump("invalid stream id");
   const [firstMs, firstSequence] = partsOf(idOfBytes(key)).map(BigInt) as [bigint, bigint];
   const texts = listpackTexts(list, reader);
   let at = 0;
@@ -49,7 +49,7 @@ export function readEntries(reader: RdbReader): StreamEntry[] {
   };
   const integer = (): bigint => {
     const next = text();
-    if (!INTEGER.test(next)) throw new DamagedDump("a number is none");
+    if (!INTEGER.test(next)) throw new DamagedDump("invalid number in a stream");
     return BigInt(next);
   };
   const count = (): number => {
@@ -68,7 +68,7 @@ export function readEntries(reader: RdbReader): StreamEntry[] {
     const flags = Number(integer());
     const ms = firstMs + integer();
     const sequence = BigInt.asUintN(64, firstSequence + integer());
-    if (ms < 0n || ms > WORD_MAX) throw new DamagedDump("an id is none");
+    if (ms < 0n || ms > WORD_MAX) throw new DamagedDump("invalid stream id");
     const isSame = (flags & SAME_NAMES) !== 0;
     if (isSame) reader.budget.expand(namesBytes);
     const fields: string[] = [];

@@ -38,7 +38,7 @@ export function* readParts(input: RdbInput, rdbType: number): Parsing<ValuePart,
   if (rdbType === MODULE_TYPE)
     return { type: "unsupported", reason: `module type ${yield* skipModuleData(input)}` };
   if (rdbType === ARRAY_TYPE && input.dialect === "redis") return yield* skipArray(input);
-  throw new DamagedDump(`unknown type ${rdbType}, which may be of a newer release`);
+  throw new DamagedDump(`unknown type ${rdbType}, which may be of an unsupported release`);
 }
 
 function* readString(input: RdbInput): Parsing<ValuePart> {

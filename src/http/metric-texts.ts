@@ -23,6 +23,10 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     requests_outstanding: "Requests of this node's clients that are waiting for a reply.",
     sessions_opened_total:
       "Sessions opened to deduplicate writes: one per shard that this node writes to, and another after a long idle period.",
+    cross_shard_requests_total:
+      "Commands, scripts and transactions that this node ran on copies of keys from several shards.",
+    cross_shard_commits_total: "Batches in which those requests were committed.",
+    cross_shard_conflicts_total: "Batches that had to run again because one of their keys had changed.",
     requests_forwarded_total: "Requests forwarded to a leader on another node.",
     requests_served_for_others_total: "Requests that other nodes forwarded to a leader on this node.",
     requests_redirected_total:

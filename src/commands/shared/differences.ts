@@ -8,11 +8,10 @@ export const SCAN_LIMIT = "Examines at most 100,000 members per request.";
 export const LEX_ORDER =
   "If scores differ, a lexicographical range assumes that the members ascend with them.";
 export const STORED_DISTANCE = "The last digit of a stored distance may differ.";
-export const SORT_ORDER =
-  "Compares strings byte by byte. With several shards, BY and GET patterns need the hash tag of the key.";
-export const MULTI_KEY_WRITE = "Atomic [across shards](#several-keys-in-one-command).";
+export const SORT_ORDER = "Compares strings byte by byte.";
+export const MULTI_KEY_WRITE = "Atomic [across shards](#keys-on-several-shards).";
 export const MULTI_KEY_READ =
-  "Never shows part of a transaction, but [across shards](#several-keys-in-one-command) may show a later single write without an earlier one.";
+  "Never shows part of a transaction, but [across shards](#keys-on-several-shards) may show a later single write without an earlier one.";
 export const SEE_TRANSACTIONS = "See [transactions](#transactions).";
 export const SEE_DATABASES = "See [databases](#databases).";
 export const SEE_REPLICAS = "See [Redis replicas](../guides/redis-replicas.md).";

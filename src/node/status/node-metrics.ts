@@ -10,6 +10,7 @@ import type { PubSub } from "../../pubsub/pubsub.ts";
 import type { Backups } from "../../replica/backups.ts";
 import type { Capacity } from "../../replica/capacity/capacity.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { CrossShardExecutor } from "../../routing/cross-shard/executor.ts";
 import type { Forwarding } from "../../routing/forwarding.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import type { Router } from "../../routing/router.ts";
@@ -26,6 +27,7 @@ export interface MeteredNode extends Member {
   readonly cacheCounters: CacheCounters;
   readonly quarantines: { readonly count: number };
   readonly router: Router;
+  readonly crossShard: Pick<CrossShardExecutor, "counters">;
   readonly forwarding: Forwarding;
   readonly watches: Watches;
   readonly changeServer: ChangeServer;
@@ -60,6 +62,9 @@ function counters(node: MeteredNode): Record<string, number> {
     request_retries_total: router.counters.retries,
     requests_busy_total: router.counters.busy,
     sessions_opened_total: router.counters.sessionsOpened,
+    cross_shard_requests_total: node.crossShard.counters.jobs,
+    cross_shard_commits_total: node.crossShard.counters.commits,
+    cross_shard_conflicts_total: node.crossShard.counters.conflicts,
     requests_forwarded_total: forwarding.counters.sent,
     requests_served_for_others_total: forwarding.counters.served,
     requests_redirected_total: forwarding.counters.redirected,

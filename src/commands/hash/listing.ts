@@ -9,11 +9,13 @@ import {
 } from "../../shard/execution/arguments.ts";
 import { EFFORT_OF_TOLD, inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
+import { scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import { drawable } from "../../store/collections/hash-view.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { RANDOM_COUNT_LIMIT, SCAN_LIMIT } from "../shared/differences.ts";
+import { chargeHiding } from "../shared/hidden-fields.ts";
 import { drawMembers } from "../shared/random-members.ts";
 import { scanTable } from "../shared/scan-members.ts";
 
@@ -94,9 +96,11 @@ export const HRANDFIELD = defineCommand({
     const found = context.find(context.arg(1), hashKind);
     if (found instanceof ErrorReply) return found;
     const hash = found === undefined ? found : yield* drawable(found);
-    if (count === null) return hash?.draw(context.random)[0] ?? null;
-    const drawn = hash === undefined ? [] : yield* drawMembers(context, hash, count);
+    if (hash === undefined) return count === null ? null : [];
+    const members = count === null ? hash.draw(context.random) : yield* drawMembers(context, hash, count);
+    const drawn = chargeHiding(context, found) ?? members;
     if (drawn instanceof ErrorReply) return drawn;
+    if (count === null) return drawn[0] ?? null;
     return withValues ? drawn : drawn.filter((_, at) => at % 2 === 0);
   }),
 });
@@ -136,7 +140,10 @@ function telling(what: "names" | "values" | "both"): ReturnType<typeof inSteps> 
     function* (context) {
       const hash = context.find(context.arg(1), hashKind);
       if (hash === undefined || hash instanceof ErrorReply) return hash ?? [];
-      return hash.size > MEMBERS_AT_ONCE_MAX ? TOO_MANY_MEMBERS : yield* hash.collecting(what);
+      if (hash.size > MEMBERS_AT_ONCE_MAX) return TOO_MANY_MEMBERS;
+      // To hide expired fields, every name is looked up.
+      const refused = hash.hiddenCount > 0 ? context.spend(scanSteps(hash.bytes)) : null;
+      return refused ?? (yield* hash.collecting(what));
     },
     EFFORT_OF_TOLD,
   );

@@ -8,6 +8,7 @@ import type { ErrorReply } from "../../shard/reply.ts";
 import { NamePlaces } from "../../store/collections/name-places.ts";
 import type { TextTable } from "../../store/collections/text-table.ts";
 import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { chargeHiding } from "./hidden-fields.ts";
 
 /** Where more than this part of all members is wanted, it is quicker to look at all than to draw from the table. */
 const DRAWN_PART_MAX = 1 / 3;
@@ -46,7 +47,9 @@ function* drawn(context: ShardContext, table: TextTable, count: number): Work<st
     const member = table.draw(random);
     if (tries % (PIECE_MEMBERS / 4) === 0) yield;
     // Finding out whether a member was drawn before hashes it.
-    const refused = count > 0 ? context.spend(scanSteps((member[0] as string).length)) : null;
+    const refused =
+      chargeHiding(context, table) ??
+      (count > 0 ? context.spend(scanSteps((member[0] as string).length)) : null);
     if (refused !== null) return refused;
     if (count > 0 && names.placeOf(member[0] as string, tries) !== tries) continue;
     members.push(...member);

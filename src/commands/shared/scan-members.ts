@@ -7,6 +7,7 @@ import { STEPS_PER_RETURNED } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import type { CollectionKind } from "../../store/value-kind.ts";
 import type { Collection } from "../../store/value-table.ts";
+import { chargeHiding } from "./hidden-fields.ts";
 
 const COUNT_DEFAULT = 10;
 /** Members looked at in one call, whatever the client says. */
@@ -44,7 +45,7 @@ export function scanTable<Value extends Collection & Scannable>(
   );
   if (refused !== null) return refused;
   const next = table.scan(Number(context.arg(2)), options.count, members);
-  const found = matching(context, members, table.shape.width, options.glob);
+  const found = chargeHiding(context, table) ?? matching(context, members, table.shape.width, options.glob);
   if (found instanceof ErrorReply) return found;
   return [String(next), options.withValues ? found : found.filter((_, at) => at % 2 === 0)];
 }

@@ -5,6 +5,8 @@ import { finish, PIECE_MEMBERS, type Work } from "../work.ts";
 import { Hash } from "./hash.ts";
 import type { MemberPart } from "./member-page.ts";
 
+const DELETION_LOOKUPS = 4;
+
 /** What a read sees of `value` at machine time `nowMs`. It must not be changed, and is valid until `value` is. */
 export function visibleAt<Value>(value: Value, nowMs: number): Value | Hash {
   return value instanceof Hash && value.nextExpiryMs <= nowMs ? new HashView(value, nowMs) : value;
@@ -15,7 +17,16 @@ export function* drawable(hash: Hash): Work<Hash> {
   return hash instanceof HashView && hash.hiddenCount > hash.size ? yield* hash.copying() : hash;
 }
 
+/** Bytes of the field names that reads of `value` have looked up since the last call. Only a view does that. */
+export function takeCheckedBytes(value: unknown): number {
+  if (!(value instanceof HashView)) return 0;
+  const bytes = value.checkedBytes;
+  value.checkedBytes = 0;
+  return bytes;
+}
+
 class HashView extends Hash {
+  checkedBytes = 0;
   readonly #stored: Hash;
   readonly #nowMs: number;
   readonly #hiddenCount: number;
@@ -98,7 +109,10 @@ class HashView extends Hash {
   *copying(): Work<Hash> {
     const copy = this.#stored.copy();
     while (copy.nextExpiryMs <= this.#nowMs) {
-      for (const field of copy.dueFields(this.#nowMs, PIECE_MEMBERS / 4)) copy.delete(field);
+      for (const field of copy.dueFields(this.#nowMs, PIECE_MEMBERS / 4)) {
+        this.checkedBytes += DELETION_LOOKUPS * field.length;
+        copy.delete(field);
+      }
       yield;
     }
     return copy;
@@ -117,6 +131,7 @@ class HashView extends Hash {
   }
 
   #shows(field: string): boolean {
+    this.checkedBytes += field.length;
     return !this.#stored.isDue(field, this.#nowMs);
   }
 

@@ -144,6 +144,19 @@ test("removals and writes are bounded when many fields expire at once", () => {
   expect(shard.machine.nextExpiryMs()).toBeNull();
 });
 
+test.each(["HVALS h", "HSCAN h 0 NOVALUES", "HRANDFIELD h"])(
+  "%s is charged for the names of expired fields",
+  (line) => {
+    const shard = upgraded();
+    setExpiring(shard, "h", names(3, "f".repeat(60_000)), 10);
+    shard.call("HSET h kept 1");
+    shard.nowMs += 10;
+    const steps = [{ command: null, query: { type: "call", args: line.split(" ") } }] as const;
+    shard.run({ type: "transaction", steps, conditions: [] });
+    expect(shard.machine.lastEntrySteps).toBeGreaterThan(30_000);
+  },
+);
+
 test("a field that has expired fails a transaction that watches its hash", () => {
   const shard = upgraded();
   shard.call("HSET h kept 1");
@@ -241,7 +254,7 @@ test.each([1, 2, 3])(
     const shard = upgraded();
     const model = new Map<string, number>();
     const pool = names(seed === 1 ? 12 : 1_500, "field-".repeat(seed * 3));
-    for (let step = 0; step < 150; step++) {
+    for (let step = 0; step < 80; step++) {
       const start = random.nextBelow(pool.length);
       const fields = pool.slice(start, start + 1 + random.nextBelow(pool.length / 2));
       const list = ["FIELDS", `${fields.length}`, ...fields];

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Census } from "./census.ts";
 import { type CheckpointWriter, isCheckpointKey } from "./checkpoint.ts";
-import { ImportFailed, Unavailable } from "./failures.ts";
+import { ImportFailed, quoted, Unavailable } from "./failures.ts";
 import { ReplicationLink } from "./replication-link.ts";
 import { Backoff, type Client } from "./resp/client.ts";
 import { addressOf } from "./resp/endpoint.ts";
@@ -159,8 +159,11 @@ export class Follower {
   }
 
   #count(name: string, isSkipped: boolean): void {
-    if (isSkipped) this.skippedWrites++;
-    else this.writes++;
+    if (!isSkipped) this.writes++;
+    else if (this.skippedWrites++ === 0)
+      this.#target.session.notify(
+        `skipping unsupported writes of ${this.address}, beginning with ${quoted(name)}`,
+      );
     if (!EXPIRY_COMMANDS.has(name)) this.lastClientWriteAtMs = performance.now();
   }
 

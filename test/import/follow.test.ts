@@ -116,7 +116,7 @@ describe.skipIf(SERVERS.length === 0).each(SERVERS.length > 0 ? SERVERS : ["redi
         .set("short", 1, "PX", 50)
         .exec();
       await expect.poll(() => redis.exists("short")).toBe(0);
-      await redis.set("last", 1);
+      await redis.set("last", 1, "EX", 1_000);
       importer.child.kill("SIGCONT");
       await importer.until("the writes are applied", async () => (await crema.exists("last")) === 1);
       expect(await crema.mget("kept", "short")).toEqual(["6", null]);
@@ -152,6 +152,11 @@ describe.skipIf(SERVERS.length === 0).each(SERVERS.length > 0 ? SERVERS : ["redi
         code: 130,
         output: expect.stringContaining("do not expire until"),
       });
+
+      await source.kill();
+      expect(await crema.ttl("last")).toBeGreaterThan(1_000_000_000);
+      expect((await runImport(node, "--finish")).code).toBe(0);
+      expect(await crema.ttl("last")).toSatisfy((seconds) => seconds > 0 && seconds <= 1_000);
     });
 
     it.runIf(LONG_TESTS)(

@@ -82,7 +82,7 @@ export class BlockList {
 
   #own(block: number): Block {
     if (this.#isShared[block] === true) {
-      this.#full[block] = (this.#full[block] as Block).copy(this.#total);
+      this.#full[block] = (this.#full[block] as Block).successor(this.#total);
       this.#isShared[block] = false;
     }
     return this.#full[block] as Block;

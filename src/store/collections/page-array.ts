@@ -6,6 +6,7 @@
  * array holds their offsets. Reading a sealed page copies it. A buffer never changes, so copies of the array share it.
  */
 import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
+import { SharedItems } from "./shared-items.ts";
 
 /** A sealed page is its length in two bytes, and its characters. Longer pages stay on the heap. */
 const LENGTH_BYTES = 2;
@@ -24,7 +25,7 @@ export interface SealedTotal {
 export class PageArray<Other extends object> {
   readonly #total: SealedTotal;
   /** A number is the offset of a sealed page. */
-  #items: (string | Other | number)[] = [];
+  #shared = new SharedItems<string | Other | number>();
   #sealed = NOTHING_SEALED;
   /** The part of the buffer that is still referred to. */
   #sealedBytes = 0;
@@ -35,7 +36,7 @@ export class PageArray<Other extends object> {
   }
 
   get length(): number {
-    return this.#items.length;
+    return this.#shared.items.length;
   }
 
   get sealedBytes(): number {
@@ -44,7 +45,7 @@ export class PageArray<Other extends object> {
 
   /** Whether the element is an object, without copying a page. */
   isObject(at: number): boolean {
-    return typeof this.#items[at] === "object";
+    return typeof this.#shared.items[at] === "object";
   }
 
   /** The elements from `from` on. */
@@ -56,42 +57,49 @@ export class PageArray<Other extends object> {
 
   /** `at`: 0 .. length-1. */
   get(at: number): string | Other {
-    const item = this.#items[at] as string | Other | number;
+    const item = this.#shared.items[at] as string | Other | number;
     return typeof item === "number"
       ? readLatin1(this.#sealed, item + LENGTH_BYTES, this.#lengthAt(item))
       : item;
   }
 
   set(at: number, page: string | Other): void {
-    this.#discount(this.#items[at] as string | Other | number);
-    this.#items[at] = page;
+    this.#discount(this.#shared.items[at] as string | Other | number);
+    this.#shared.set(at, page);
     this.#added(page);
   }
 
   push(page: string | Other): void {
-    this.#items.push(page);
+    this.#shared.push(page);
     this.#added(page);
   }
 
   insert(at: number, page: string | Other): void {
-    this.#items.splice(at, 0, page);
+    this.#shared.own().splice(at, 0, page);
     this.#added(page);
   }
 
   /** Removes the pages from `from` up to and without `end`. */
   remove(from: number, end: number): void {
-    for (const item of this.#items.splice(from, end - from)) this.#discount(item);
+    for (const item of this.#shared.own().splice(from, end - from)) this.#discount(item);
     this.#sealIfDue();
   }
 
   /** The array as it is now, for the collection that `total` belongs to, which has counted its sealed pages already. */
   copy(total: SealedTotal): PageArray<Other> {
     const copy = new PageArray<Other>(total);
-    copy.#items = this.#items.slice();
+    copy.#shared = this.#shared.copy();
     copy.#sealed = this.#sealed;
     copy.#sealedBytes = this.#sealedBytes;
     copy.#looseBytes = this.#looseBytes;
     return copy;
+  }
+
+  /** As {@link copy}, if the copy is about to be changed and this array may never be used again. */
+  successor(total: SealedTotal): PageArray<Other> {
+    const next = this.copy(total);
+    [next.#shared, this.#shared] = [this.#shared, next.#shared];
+    return next;
   }
 
   #lengthAt(offset: number): number {
@@ -119,7 +127,7 @@ export class PageArray<Other extends object> {
   }
 
   #seal(): void {
-    const items = this.#items;
+    const items = this.#shared.own();
     const sealed = new Uint8Array(this.#sealedBytes + this.#looseBytes);
     let end = 0;
     // Pages that were neighbours in the former buffer are copied together.

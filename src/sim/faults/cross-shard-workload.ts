@@ -18,7 +18,8 @@ import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import { numbersIn } from "./list-steps.ts";
 import type { ProgramStep } from "./program-faults.ts";
 
-const TEXTS = ["x:1", "x:2", "y:3", "y:4", "z:5"];
+/** Of several families, so that batches of one node compete too. Some share a shard. */
+const TEXTS = ["x:{a}1", "y:{a}2", "z:{a}3", "x:{b}4", "y:{b}5", "z:6"];
 const LISTS = ["belt:1", "belt:2", "belt:3"];
 const MINTED = "belt:minted";
 const BATONS = ["baton:1", "baton:2", "baton:3", "baton:4"];
@@ -49,7 +50,7 @@ export class CrossShardWorkload implements CheckedWorkload {
     does: "run commands and scripts across shards",
     tasksMax: 6,
     stepsMax: 30,
-    thinkMs: 10,
+    thinkMs: 4,
   } as const;
   readonly promise = "commands and scripts across shards are strictly serializable";
   readonly #history = new Map<number, ListTransaction>();

@@ -1,4 +1,5 @@
 /** The state of one key, as cross-shard execution copies it from a replica. */
+import { Hash } from "../../store/collections/hash.ts";
 import { packCollection, unpackCollection } from "../../store/engine/packed-collection.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import type { CollectionKind } from "../../store/value-kind.ts";
@@ -22,7 +23,7 @@ export interface KeyCopy {
   /** -1 without expiry. */
   readonly remainingMs: number;
   readonly momentMs: number;
-  /** When it was copied, in milliseconds since 1970 by the clock of its shard. */
+  /** When it was copied, in milliseconds since 1970 by the clock of its shard. Deadlines of hash fields count likewise. */
   readonly copiedAtMs: number;
   /** May be changed by its receiver. null: the key is absent. */
   readonly value: StoredValue | null;
@@ -50,14 +51,16 @@ function liveEntry(shard: ShardState, key: string, nowMs: number | null): Entry 
 export function copyOfKey(shard: ShardState, key: string, nowMs: number | null): KeyCopy {
   const entry = liveEntry(shard, key, nowMs);
   if (entry === undefined) return ABSENT;
-  const { version, value } = entry;
+  const { version } = entry;
+  const value = kindOf(entry.value).freeze(entry.value);
+  if (value instanceof Hash) value.shiftDeadlines(shard.epochMs);
   return {
     version,
     expiresAtMs: watchedExpiryOf(shard.keyspace, entry),
     remainingMs: remainingMs(shard, entry, nowMs),
     momentMs: shard.keyspace.momentOf(entry),
     copiedAtMs: shard.epochMs + Math.floor(askedAtMs(shard, nowMs)),
-    value: kindOf(value).freeze(value),
+    value,
     omittedBytes: 0,
   };
 }

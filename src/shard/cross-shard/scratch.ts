@@ -25,12 +25,16 @@ export function createScratch({ commands, runner }: Interpreters, wallMs: number
   return scratch;
 }
 
+/** Hash fields keep the time that they have left on their shard, whatever the clock of this node says. */
+export function alignFields(scratch: ShardState, { value, copiedAtMs }: KeyCopy): void {
+  if (value instanceof Hash) value.shiftDeadlines(scratch.machineTimeMs - copiedAtMs);
+}
+
 /** `key` must be absent from `scratch`. */
 export function loadCopy(scratch: ShardState, key: string, copy: KeyCopy): void {
-  const { value, remainingMs, momentMs, copiedAtMs } = copy;
+  const { value, remainingMs, momentMs } = copy;
   if (value === null) return;
-  // Fields keep the time that they have left on their shard, whatever the clock of this node says.
-  if (value instanceof Hash) value.rebase(copiedAtMs - scratch.machineTimeMs);
+  alignFields(scratch, copy);
   const entry = scratch.insert(key, value, UNTOLD, true);
   if (remainingMs >= 0)
     scratch.setExpiry(key, entry, scratch.machineTimeMs + Math.max(1, Math.ceil(remainingMs)), momentMs);

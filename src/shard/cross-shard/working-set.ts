@@ -8,12 +8,13 @@ import type { ShardId } from "../../base/ids.ts";
 import { COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { kindOf } from "../../store/value-table.ts";
+import { UNTOLD } from "../change.ts";
 import { callOp } from "../ops/call.ts";
 import type { SeededCall } from "../queries/key-copies.ts";
 import { ErrorReply, type Reply, replyBytes } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { type KeyCopy, unpackCopy } from "./key-copy.ts";
-import { loadCopy } from "./scratch.ts";
+import { alignFields, loadCopy } from "./scratch.ts";
 import { type KeySource, Restart, type ShardRequest, type Task } from "./task.ts";
 
 /** A collection of this size costs about as much to copy as one further query. */
@@ -108,10 +109,12 @@ export class WorkingSet {
     if (remote === null) return;
     if (remote.bytes > VALUE_BYTES_MAX) throw tooLargeToCopy(remote.bytes);
     const [answer] = yield [{ shard, query: { type: "copy-keys", keys: [key], bytesMax: VALUE_BYTES_MAX } }];
-    const { version, value, omittedBytes } = unpackCopy(this.#received(answer)[0] as readonly Reply[]);
+    const copy = unpackCopy(this.#received(answer)[0] as readonly Reply[]);
+    const { version, value, omittedBytes } = copy;
     if (version !== copied.version || value === null || omittedBytes > 0) throw new Restart("changed");
     const scratch = this.#scratch;
-    scratch.replace(key, scratch.keyspace.get(key) as Entry, value);
+    alignFields(scratch, copy);
+    scratch.replace(key, scratch.keyspace.get(key) as Entry, value, UNTOLD, true);
     for (const { call, seed } of remote.writes) {
       scratch.fixSeed(seed);
       callOp.apply(scratch, { ...call, type: "call" }, 0);

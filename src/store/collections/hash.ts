@@ -110,6 +110,11 @@ export class Hash extends TextTable {
     this.#expiries?.rebase(epochMs);
   }
 
+  /** Moves the deadlines of all fields by `ms`, for another scale of machine time. The reported times stay. */
+  shiftDeadlines(ms: number): void {
+    if (this.#expiries !== null) this.#expiries.epochMs -= ms;
+  }
+
   override copy(): Hash {
     const copy = super.copy() as Hash;
     copy.#expiries = this.#expiries?.copy() ?? null;

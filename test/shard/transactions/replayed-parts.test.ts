@@ -3,7 +3,10 @@ import { expect, test } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../../src/base/ids.ts";
 import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
+import { packCopy, unpackCopy } from "../../../src/shard/cross-shard/key-copy.ts";
+import { createScratch, loadCopy } from "../../../src/shard/cross-shard/scratch.ts";
 import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
+import { runStep } from "../../../src/shard/transactions/step.ts";
 import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
 
 function createShard() {
@@ -39,6 +42,20 @@ test("a part sees the keys that its conditions saw, even if they expire before i
   expect(apply(prepare(1, [replayed("rpush", "list", "b")], [{ key: "list", version: 1 }]))).toBe(VOTE.yes);
   apply(end(1), 5_000);
   expect(machine.query({ type: "exists", keys: ["list"] }, null)).toBe(0);
+});
+
+test("a copy keeps the deadlines of hash fields, whatever the wall clocks say", () => {
+  const { machine, apply } = createShard();
+  machine.clockMarks = { atMs: 0, epochMs: 1_000_000, nodes: [] };
+  apply(call("hset", "hash", "short", "1", "long", "2"));
+  apply({ ...call("hpexpire", "hash", "500", "fields", "1", "short"), atMs: 1_001_000 });
+  machine.clockMarks = { atMs: 0, epochMs: 9_000_000, nodes: [] };
+  const fieldsAt = (machineMs: number) => {
+    const scratch = createScratch({ commands: SHARD_COMMANDS }, 77_000_000);
+    loadCopy(scratch, "hash", unpackCopy(packCopy(machine.copyOfKey("hash", machineMs), 1_000)));
+    return runStep({ shard: scratch }, { command: null, query: call("hlen", "hash") }, 0);
+  };
+  expect([fieldsAt(1_499), fieldsAt(1_500)]).toEqual([2, 1]);
 });
 
 test("a prepared part is applied although the shard has filled up since", () => {

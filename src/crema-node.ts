@@ -15,6 +15,7 @@ import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
 import type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
 import type { LogLevel, NodeEvent } from "./contracts/node-events.ts";
 import type { SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
+import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "./contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./contracts/status.ts";
 import { CremaCache } from "./crema-cache.ts";
 import type { EventualStorage } from "./eventual/storage.ts";
@@ -239,6 +240,25 @@ export class CremaNode extends CremaCache {
   /** Returns whether rebalancing is paused, the pending moves, and each node's share. */
   rebalanceStatus(): Promise<RebalanceStatus> {
     return this.#running.node.rebalancing.status();
+  }
+
+  /** Returns the replicas that `reshard` would add and remove, and what prevents the change. */
+  reshardPlan(target: ReshardTarget): Promise<ReshardPlan> {
+    return this.#running.node.resharding.plan(target);
+  }
+
+  /**
+   * Changes the replication factor of the cluster, and resolves when every shard has its replicas. Rejects with
+   * CREMA_RESHARD_REFUSED if the cluster cannot hold them, or if another call replaces the factor during the wait. Once
+   * committed, the change continues after CREMA_TIMEOUT, CREMA_ABORTED or CREMA_CLOSED; repeat the call to wait again.
+   */
+  reshard(target: ReshardTarget, options: ReshardOptions = {}): Promise<ReshardPlan> {
+    return this.#running.reshard(target, options);
+  }
+
+  /** Returns the replication factor, and how many shards have their replicas. */
+  reshardStatus(): Promise<ReshardStatus> {
+    return this.#running.node.resharding.status();
   }
 
   /** Returns why this node cannot serve, or null if it can. */

@@ -75,6 +75,13 @@ export type { NodeEvent } from "./contracts/node-events.ts";
 export type { PlacementSuggestion } from "./contracts/placement-api.ts";
 export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
 export type { Promoted, PromoteOptions, ReplicaState, ReplicaStatus } from "./contracts/replica-api.ts";
+export type {
+  ReplicaAmount,
+  ReshardOptions,
+  ReshardPlan,
+  ReshardStatus,
+  ReshardTarget,
+} from "./contracts/reshard-api.ts";
 export type { ClusterUser, ConfigValue, SettingsChange, UserDeletion } from "./contracts/settings-api.ts";
 export type {
   ClusterStatus,

@@ -9,6 +9,7 @@ import { importCommand } from "../import/import-command.ts";
 import { localCommand } from "../local/local-command.ts";
 import { didYouMean } from "../nearest-name.ts";
 import { packageVersion } from "../package-version.ts";
+import { reshardCommand } from "../reshard/reshard-command.ts";
 import { demoCommand } from "../sim/demo-command.ts";
 import { runCommand } from "../sim/run-command.ts";
 import { scenarioCommand } from "../sim/scenario-command.ts";
@@ -59,6 +60,7 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   rebalanceStatusCommand,
   rebalancePauseCommand,
   rebalanceResumeCommand,
+  reshardCommand,
   userSetCommand,
   userDeleteCommand,
   userListCommand,

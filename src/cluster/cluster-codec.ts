@@ -41,6 +41,7 @@ const COMMANDS: readonly MapCommand["type"][] = [
   "raise-cluster-version",
   "change-shared",
   "begin-recovery",
+  "set-replication-factor",
 ];
 /** Least bytes of an identity, and of a shard's placement: what a count is checked against. */
 const IDENTITY_BYTES_MIN = 8 + 8 + 1 + 2 + 1 + 1 + 8 + 2 + 2;
@@ -49,6 +50,8 @@ const NODE_BYTES = 8;
 const CRC16 = 1;
 /** The shared settings follow. */
 const SHARED = 2;
+/** `raisedFrom` follows, after the shared settings. */
+const RAISED = 4;
 
 export function encodeMap(map: ClusterMap): Uint8Array {
   const writer = new ByteWriter(1_024);
@@ -67,9 +70,13 @@ export function encodeMap(map: ClusterMap): Uint8Array {
     writeNodes(writer, founding);
     writeNodes(writer, wanted);
   }
-  const flags = (map.keyHash === "crc16" ? CRC16 : 0) | (map.shared === undefined ? 0 : SHARED);
+  const flags =
+    (map.keyHash === "crc16" ? CRC16 : 0) |
+    (map.shared === undefined ? 0 : SHARED) |
+    (map.raisedFrom === undefined ? 0 : RAISED);
   if (flags !== 0) writer.u8(flags);
   if (map.shared !== undefined) writeSettings(writer, map.shared);
+  if (map.raisedFrom !== undefined) writer.u8(map.raisedFrom);
   return writer.take();
 }
 
@@ -80,7 +87,7 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
   const version = reader.varint();
   const placementVersion = reader.varint();
   const clusterId = reader.clusterId();
-  const replicationFactor = within(reader, reader.u8(), 1, REPLICATION_FACTOR_MAX);
+  const replicationFactor = readFactor(reader);
   const rebalancePaused = reader.bool();
   const systemVoters = readNodes(reader, SYSTEM_VOTERS_MAX);
   const removed = readNodes(reader, REMOVED_MEMBERS_MAX);
@@ -95,13 +102,15 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
     const wanted = readNodes(reader, REPLICATION_FACTOR_MAX);
     shards.push({ founding, wanted: sameList(founding, wanted) });
   }
-  const flags = reader.remaining > 0 ? within(reader, reader.u8(), CRC16, CRC16 | SHARED) : 0;
+  const flags = reader.remaining > 0 ? within(reader, reader.u8(), CRC16, CRC16 | SHARED | RAISED) : 0;
   const shared = (flags & SHARED) === 0 ? {} : sharedFields(readSettings(reader));
+  const raised = (flags & RAISED) === 0 ? {} : { raisedFrom: readFactor(reader) };
   reader.expectEnd();
   const settings = { rebalancePaused };
   return {
     ...((flags & CRC16) === 0 ? {} : { keyHash: "crc16" as const }),
     ...shared,
+    ...raised,
     version,
     clusterVersion,
     placementVersion,
@@ -160,6 +169,10 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
     case "raise-cluster-version":
       writer.varint(command.mapVersion);
       break;
+    case "set-replication-factor":
+      writer.u8(command.replicationFactor);
+      writer.varint(command.mapVersion);
+      break;
     default:
       unreachable(command);
   }
@@ -179,6 +192,7 @@ export function versionOf(command: MapCommand): number {
   if (command.type === "raise-cluster-version") return command.clusterVersion;
   if (command.type === "change-shared") return SINCE.sharedSettings;
   if (command.type === "begin-recovery") return SINCE.automaticRecovery;
+  if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
   return command.type === "add-member" && command.speaks >= SINCE.provenMembers
     ? SINCE.provenMembers
     : CLUSTER_VERSION_MIN;
@@ -231,6 +245,8 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
       return { type, basedOn: reader.varint(), changes: readChanges(reader) };
     case "raise-cluster-version":
       return { type, clusterVersion: since, mapVersion: reader.varint() };
+    case "set-replication-factor":
+      return { type, replicationFactor: readFactor(reader), mapVersion: reader.varint() };
     case undefined:
       throw new WireError("unknown map command", reader.offset - 1);
     default:
@@ -319,6 +335,10 @@ function readState(reader: ByteReader): MapMemberState {
   const state = STATES[reader.u8()];
   if (state === undefined) throw new WireError("unknown member state", reader.offset - 1);
   return state;
+}
+
+function readFactor(reader: ByteReader): number {
+  return within(reader, reader.u8(), 1, REPLICATION_FACTOR_MAX);
 }
 
 function readClusterVersion(reader: ByteReader): number {

@@ -58,8 +58,13 @@ export interface ClusterMap {
   readonly shardCount: number;
   /** How a key finds its shard. Fixed at founding. Absent: xxhash64. Else it needs `SINCE.slots`. */
   readonly keyHash?: "crc16";
-  /** Voters per shard once there are enough members. Fixed at founding. */
+  /** Voters per shard once there are enough members. */
   readonly replicationFactor: number;
+  /**
+   * The factor before it was raised, until every shard is assigned the new number of replicas. Replicas beyond it repair nothing, so
+   * they are paced and paused like moves for balance. The map of a client omits it. Needs `SINCE.replicationFactorChanges`.
+   */
+  readonly raisedFrom?: number;
   /** Sorted by node id. */
   readonly members: readonly MapMember[];
   /** Ids that were members once, the newest last, bounded: so that one of them can be told so. */

@@ -96,6 +96,16 @@ export interface BeginRecovery extends Omit<RemoveLost, "type"> {
   readonly mapVersion: number;
 }
 
+/**
+ * Sets the replication factor; placement then adds or removes the replicas. Refused unless the map is still the one with `mapVersion`,
+ * on which the change was checked, or already has the factor. A late duplicate therefore cannot undo a later change.
+ */
+export interface SetReplicationFactor {
+  readonly type: "set-replication-factor";
+  readonly replicationFactor: number;
+  readonly mapVersion: number;
+}
+
 export type MapCommand =
   | AddMember
   | UpdateMember
@@ -106,7 +116,8 @@ export type MapCommand =
   | RemoveLost
   | RaiseClusterVersion
   | ChangeShared
-  | BeginRecovery;
+  | BeginRecovery
+  | SetReplicationFactor;
 
 /** Why a command was refused, for programs. */
 export type MapRefusal =

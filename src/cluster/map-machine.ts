@@ -34,6 +34,7 @@ import type {
   RemoveMember,
   SetMemberState,
   SetPlacement,
+  SetReplicationFactor,
   SetSettings,
   UpdateMember,
 } from "./map-command.ts";
@@ -101,6 +102,8 @@ export function applyMapCommand(map: ClusterMap, command: MapCommand): Outcome {
       return removeMember(map, command);
     case "set-placement":
       return setPlacement(map, command);
+    case "set-replication-factor":
+      return setReplicationFactor(map, command);
     case "set-settings":
       return setSettings(map, command);
     case "remove-lost":
@@ -196,13 +199,33 @@ function setPlacement(map: ClusterMap, command: SetPlacement): Outcome {
   const votersChange = systemVoters !== null && !sameNodes(systemVoters, map.systemVoters);
   if (shards === null && !votersChange) return map;
   const version = map.version + 1;
-  return {
+  return withoutFinishedRaise({
     ...map,
     version,
     placementVersion: version,
     shards: shards ?? map.shards,
     systemVoters: votersChange ? systemVoters : map.systemVoters,
-  };
+  });
+}
+
+function setReplicationFactor(
+  map: ClusterMap,
+  { replicationFactor, mapVersion }: SetReplicationFactor,
+): Outcome {
+  if (replicationFactor === map.replicationFactor) return map;
+  if (map.version !== mapVersion)
+    return refused("map-changed", `the map has version ${map.version} now, not ${mapVersion}`);
+  const raisedFrom = map.raisedFrom ?? map.replicationFactor;
+  return withoutFinishedRaise({ ...map, version: map.version + 1, replicationFactor, raisedFrom });
+}
+
+function withoutFinishedRaise(map: ClusterMap): ClusterMap {
+  const { raisedFrom, ...finished } = map;
+  if (raisedFrom === undefined) return map;
+  const { replicationFactor, shards } = map;
+  const isRaising =
+    raisedFrom < replicationFactor && shards.some(({ wanted }) => wanted.length < replicationFactor);
+  return isRaising ? map : finished;
 }
 
 /** Said twice it is done once: with all of them gone already nothing changes. */

@@ -70,12 +70,13 @@ export class MapSpread {
     parts.calls.handle(METHOD_FETCH, (known, from, _timeoutMs, speaks) => {
       const { map } = parts.store;
       if (map === null || map.version <= Number(known)) return null;
-      const needsOwnCopy = speaks < map.clusterVersion || map.shared !== undefined;
+      const needsOwnCopy =
+        speaks < map.clusterVersion || map.shared !== undefined || map.raisedFrom !== undefined;
       if (!needsOwnCopy || findMember(map, from.node) !== null) return this.#bytesOf(map);
       // Without a map a client sends no requests.
       if (isRestoring(map)) throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
       // A client must not see password hashes, and refuses a map with a cluster version that it does not know.
-      const { shared, ...forClients } = map;
+      const { shared, raisedFrom: _, ...forClients } = map;
       const hasRules = shared !== undefined && shared.placement.size > 0 && speaks >= SINCE.placementRules;
       return encodeMap({
         ...forClients,

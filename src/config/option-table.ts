@@ -244,11 +244,11 @@ export const NODE_OPTIONS = Object.freeze({
     group: "cluster",
     meaning: "key hash, crc16 as in Redis Cluster; fixed at founding",
   }),
-  /** Voters per shard once there are enough members, fixed when the cluster is founded. */
+  /** Voters per shard once there are enough members. Applies when the cluster is founded; `reshard` changes it later. */
   replicationFactor: integer(3, [1, REPLICATION_FACTOR_MAX], {
     flag: "replication-factor",
     group: "cluster",
-    meaning: "replicas per shard; fixed when the cluster is founded",
+    meaning: "replicas per shard at founding; see crema reshard",
   }),
   /** Failure domain of this node. Replicas of a shard are placed in different zones where possible. */
   zone: text(64, {

@@ -17,6 +17,7 @@ import type { PlacementApi } from "./placement-api.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
 import type { RecentEvents } from "./recorded-event.ts";
 import type { ReplicaAdmin } from "./replica-api.ts";
+import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "./reshard-api.ts";
 import type { SettingsApi } from "./settings-api.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./status.ts";
 
@@ -111,6 +112,11 @@ export interface AdminApi {
    */
   setRebalancePaused(paused: boolean, by: string): Promise<void>;
   rebalanceStatus(): Promise<RebalanceStatus>;
+  /** @see CremaNode.reshardPlan */
+  reshardPlan(target: ReshardTarget): Promise<ReshardPlan>;
+  /** @see CremaNode.reshard */
+  reshard(target: ReshardTarget, options: ReshardOptions, by: string): Promise<ReshardPlan>;
+  reshardStatus(): Promise<ReshardStatus>;
   /** Whether shards remove expired keys before somebody asks for them. @see switchExpiry */
   setExpiring(isOn: boolean): Promise<void>;
   /** Has a node with a disk write its replicas there, so that a restart begins with them; false: it has none. */

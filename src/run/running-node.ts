@@ -20,6 +20,7 @@ import { misplacedOption } from "../config/replica-options.ts";
 import type { AdminApi, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
 import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
+import type { ReshardOptions, ReshardPlan, ReshardTarget } from "../contracts/reshard-api.ts";
 import { BY_PROGRAM } from "../contracts/settings-api.ts";
 import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
@@ -31,6 +32,7 @@ import { drainOther, ShutdownRequests } from "../node/lifecycle/shutdown-request
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
 import { bringInOrGiveUp } from "../node/membership/cluster-switch.ts";
 import { placementApi } from "../node/placement/rule-changes.ts";
+import { checkedTarget } from "../node/reshard/resharding.ts";
 import type { ServiceRegistry } from "../node/services/service-registry.ts";
 import { shardsOf } from "../placement/shard-map.ts";
 import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
@@ -215,6 +217,12 @@ export class RunningNode {
     return this.#orders.follow(by, ORDERS.upgrade(), () => control.upgrade.run(options.requestTimeoutMs));
   }
 
+  /** @see CremaNode.reshard */
+  async reshard(target: ReshardTarget, options: ReshardOptions, by = BY_PROGRAM): Promise<ReshardPlan> {
+    const order = ORDERS.reshard(checkedTarget(target));
+    return this.#orders.follow(by, order, () => this.node.resharding.run(target, options));
+  }
+
   /** @see CremaNode.pauseRebalancing */
   setRebalancePaused(paused: boolean, by = BY_PROGRAM): Promise<void> {
     const { rebalancing } = this.node;
@@ -377,6 +385,9 @@ export class RunningNode {
       openChanges: (options, rights) => new ChangeReader(this.#restored().changes, options, rights),
       setRebalancePaused: (paused, by) => this.setRebalancePaused(paused, by),
       rebalanceStatus: () => this.node.rebalancing.status(),
+      reshardPlan: (target) => this.node.resharding.plan(target),
+      reshard: (target, options, by) => this.reshard(target, options, by),
+      reshardStatus: () => this.node.resharding.status(),
       setExpiring: (isOn) => switchExpiry(this.node, isOn),
       saves: this.node.groups.durable ? new BackgroundSaves(current) : null,
       takeCheckpoints: () => {

@@ -77,6 +77,8 @@ export const FAULT_KINDS = [
   "placement-rules",
   // Commands and scripts whose keys are on several shards.
   "cross-shard",
+  // The replication factor changes.
+  "reshard",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -35,6 +35,7 @@ import { programsFault } from "./faults/program-faults.ts";
 import { QueueWorkload } from "./faults/queue-workload.ts";
 import { RefusalWorkload } from "./faults/refusal-workload.ts";
 import { ReplicaWorkload } from "./faults/replica-workload.ts";
+import { ReshardWorkload } from "./faults/reshard-faults.ts";
 import { ScriptWorkload } from "./faults/script-workload.ts";
 import { Storm } from "./faults/storm.ts";
 import { StreamBooks, streamFaults } from "./faults/stream-faults.ts";
@@ -88,6 +89,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "changes",
   "read-replicas",
   "cross-shard",
+  "reshard",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
@@ -112,6 +114,7 @@ class Run {
   readonly #storm: Storm;
   readonly #workload: Workload;
   readonly #judge: Judge;
+  readonly #reshards: ReshardWorkload;
   readonly #books = new LoadBooks();
   readonly #transactions = new TransactionBooks(() => this.#fleet.nowMs);
   readonly #collections = new CollectionBooks();
@@ -141,6 +144,7 @@ class Run {
 
   constructor(options: RunOptions, hooks: RunHooks) {
     this.#options = options;
+    this.#reshards = new ReshardWorkload(options.replicationFactor);
     this.#random = new Random(Number(options.seed & 0xffff_ffffn), Number(options.seed >> 32n));
     const random = this.#random;
     const hasDisks = random.nextBelow(2) === 0;
@@ -231,6 +235,7 @@ class Run {
     this.#workload.stop();
     if (this.#judge.failure !== null) return;
     await this.#becomeWhole("the cluster is healthy after the faults");
+    if (this.#judge.failure === null && this.#enabled.includes("reshard")) await this.#judgeReshards();
     if (this.#judge.failure !== null) return;
     await this.#fleet.clock.runUntil(
       () => (this.#workload.idle && !holdsKeys(this.#fleet)) || this.#judge.failure !== null,
@@ -274,6 +279,17 @@ class Run {
   async #becomeWhole(promise: string, limitMs?: number): Promise<void> {
     const missing = await becomesWhole(this.#fleet, limitMs);
     if (missing !== null) this.#judge.fail("liveness", promise, missing, this.#judge.everybody());
+  }
+
+  async #judgeReshards(): Promise<void> {
+    const wrong = await this.#reshards.check(this.#fleet);
+    if (wrong !== null)
+      this.#judge.fail(
+        "reshard",
+        "every shard ends with the requested replicas",
+        wrong,
+        this.#judge.everybody(),
+      );
   }
 
   async #serve(): Promise<void> {
@@ -383,6 +399,7 @@ class Run {
       ...this.#checked.map((workload) => programsFault(workload, workload.options)),
       ...feedFaults(this.#feeds),
       AMPLIFYING_WRITES,
+      this.#reshards.fault,
     ];
     return all.filter(({ kind }) => this.#enabled.includes(kind));
   }

@@ -48,6 +48,8 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "POST /admin/skip",
       "GET /admin/upgrade",
       "POST /admin/upgrade",
+      "GET /admin/reshard",
+      "POST /admin/reshard",
       "GET /rebalance",
       "POST /rebalance/pause",
       "POST /rebalance/resume",

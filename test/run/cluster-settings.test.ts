@@ -276,7 +276,7 @@ describe("cluster configuration", () => {
     );
     expect(lines.filter((line) => line.includes("has no effect"))).toEqual([
       "--shards 64 has no effect: the cluster was founded with 2",
-      "--replication-factor 5 has no effect: the cluster was founded with 3",
+      "--replication-factor 5 has no effect: the cluster has 3, which 'crema reshard' changes",
     ]);
   });
 });

@@ -592,6 +592,12 @@ export class FakeAdmin implements AdminApi {
     if (this.failure !== null) throw this.failure;
   }
 
+  async reshard(target: object, _options: object, by: string): Promise<object> {
+    this.orderedBy.push(by);
+    if (this.failure !== null) throw this.failure;
+    return { to: target };
+  }
+
   /** What was ordered last; null: nothing. */
   rebalancePaused: boolean | null = null;
 

@@ -64,7 +64,13 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
     const planned = intended(current, plan.shards[shard] ?? current, map, facts);
     const change = changeOf(current, planned, movement, facts);
     if (change !== null && !change.free) {
-      moves.push({ shard, report, current, wanted: planned, urgency: urgencyOf(current, planned, facts) });
+      moves.push({
+        shard,
+        report,
+        current,
+        wanted: planned,
+        urgency: urgencyOf(current, planned, map, facts),
+      });
       continue;
     }
     const wanted = change?.wanted ?? withLiveLeader(current, planned, facts);
@@ -125,18 +131,28 @@ function nextSystemVoters(
 ): readonly NodeId[] | null {
   const current = map.systemVoters;
   const movement = groupMovement(reports.get(SYSTEM_GROUP), current, facts);
-  const target = intended(current, planned, map, facts);
+  const target = map.settings.rebalancePaused ? repairOnly(current, planned, facts, planned.length) : planned;
   return changeOf(current, target, movement, facts)?.wanted ?? withLiveLeader(current, target, facts);
 }
 
-/** What is planned, or as much of it as may be done while rebalancing is paused. */
+/** What is planned for a shard, or as much of it as may be done while rebalancing is paused. */
 export function intended(
   current: readonly NodeId[],
   planned: readonly NodeId[],
-  { settings }: ClusterMap,
+  map: ClusterMap,
   facts: MemberFacts,
 ): readonly NodeId[] {
-  return settings.rebalancePaused ? repairOnly(current, planned, facts) : planned;
+  if (!map.settings.rebalancePaused) return planned;
+  return repairOnly(current, planned, facts, repairedCount(current, planned, map));
+}
+
+/** The replicas that a shard has after repairs alone, without those that a raised replication factor adds. */
+function repairedCount(
+  current: readonly NodeId[],
+  planned: readonly NodeId[],
+  { raisedFrom }: ClusterMap,
+): number {
+  return Math.min(planned.length, Math.max(current.length, raisedFrom ?? planned.length));
 }
 
 /**
@@ -182,8 +198,13 @@ function withLiveLeader(
   return successor === undefined ? null : withLeader(current, successor);
 }
 
-function urgencyOf(current: readonly NodeId[], planned: readonly NodeId[], facts: MemberFacts): number {
+function urgencyOf(
+  current: readonly NodeId[],
+  planned: readonly NodeId[],
+  map: ClusterMap,
+  facts: MemberFacts,
+): number {
   if (current.some((node) => facts.isDead(node))) return URGENCY.dead;
-  if (current.length < planned.length) return URGENCY.lacking;
+  if (current.length < repairedCount(current, planned, map)) return URGENCY.lacking;
   return current.some((node) => facts.isDraining(node)) ? URGENCY.draining : URGENCY.balance;
 }

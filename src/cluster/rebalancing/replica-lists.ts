@@ -15,18 +15,19 @@ export function withLeader(nodes: readonly NodeId[], leader: NodeId): readonly N
 
 /**
  * What of the change from `current` to `planned` replaces or adds what is lacking: replicas on live nodes stay where they are,
- * however unbalanced. Leadership may still go to where it is planned.
+ * however unbalanced. Leadership may still go to where it is planned. Replicas are added up to `copies`.
  */
 export function repairOnly(
   current: readonly NodeId[],
   planned: readonly NodeId[],
   facts: MemberFacts,
+  copies: number,
 ): readonly NodeId[] {
   const kept = current.filter((node) => facts.isAlive(node) || planned.includes(node));
   const nodes = [...kept];
-  if (kept.length < planned.length) {
+  if (kept.length < copies) {
     const spares = planned.filter((node) => !kept.includes(node));
-    while (nodes.length < planned.length) {
+    while (nodes.length < copies) {
       // Zones that have no replica yet come first: the plan spread them over its own nodes, not over those that stay.
       const spare =
         spares.find((node) => !nodes.some((other) => facts.zoneOf(other) === facts.zoneOf(node))) ??

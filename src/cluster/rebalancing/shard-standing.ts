@@ -35,6 +35,16 @@ export class ShardStanding {
     return live * 2 > voters.length;
   }
 
+  /**
+   * A majority of `voters` is connected and holds the log. Stricter than {@link hasLiveMajority}: a new leader counts every peer as
+   * active for an election timeout, and a peer whose link broke stays active as long.
+   */
+  hasCaughtUpMajority(voters: readonly NodeId[]): boolean {
+    const { self } = this.#situation;
+    const caughtUp = voters.filter((node) => node === self || (this.isLive(node) && this.#isCaughtUp(node)));
+    return caughtUp.length * 2 > voters.length;
+  }
+
   /** A learner that may become a voter: it would delay no commit. */
   isReady(node: NodeId): boolean {
     return this.stateOf(node) === "alive" && this.isLive(node) && this.#isCaughtUp(node);

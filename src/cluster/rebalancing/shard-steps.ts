@@ -100,7 +100,7 @@ function voterStep(situation: ShardSituation, standing: ShardStanding): ShardSte
 
 /**
  * The voters beside `elected` that may cease to vote once `added` have come: as many as leave no fewer voters than there are now or
- * should be, and a live majority. The dead go first, this leader last.
+ * should be, and a live majority, which must be caught up if the group shrinks. The dead go first, this leader last.
  */
 function removable(
   voters: readonly NodeId[],
@@ -118,6 +118,7 @@ function removable(
   for (const node of unwanted) {
     const rest = staying.filter((other) => other !== node);
     if (rest.length < votersMin || !standing.hasLiveMajority(rest)) break;
+    if (rest.length < voters.length && !standing.hasCaughtUpMajority(rest)) break;
     staying = rest;
     removed.push(node);
   }

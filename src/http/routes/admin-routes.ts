@@ -1,6 +1,8 @@
 import { type Address, parseAddress } from "../../base/address.ts";
 import { isHex64, type NodeId, nodeId, SHARDS_MAX, shardId } from "../../base/ids.ts";
+import { REPLICATION_FACTOR_MAX } from "../../base/limits.ts";
 import type { SkipOrder } from "../../contracts/quarantine.ts";
+import type { ReshardTarget } from "../../contracts/reshard-api.ts";
 import { EVENT_STREAMS_MAX } from "../event-streams.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
@@ -10,6 +12,8 @@ import type { HttpServices } from "../http-services.ts";
 /** Bytes of an order. */
 const BODY_BYTES_MAX = 64 * 1024;
 const SEEDS_MAX = 1_000;
+/** Longest wait of one request for the replicas. Repeating the request waits again. */
+const RESHARD_WAIT_MS = 60_000;
 
 /** What an order says; empty when it has no body. */
 type Order = Readonly<Record<string, unknown>>;
@@ -48,6 +52,20 @@ export function adminRoutes({ admin }: HttpServices): readonly Route[] {
       run: async () => ({ body: await admin.upgradePlan() }),
     },
     order("/admin/upgrade", (_given, by) => admin.upgrade(by)),
+    {
+      method: "GET",
+      path: "/admin/reshard",
+      right: "crema|status",
+      run: async () => ({ body: await admin.reshardStatus() }),
+    },
+    order("/admin/reshard", ({ dryRun = false, wait = true, ...given }, by) => {
+      if (typeof dryRun !== "boolean" || typeof wait !== "boolean")
+        throw badRequest("dryRun and wait must be true or false");
+      const target = targetIn(given);
+      return dryRun
+        ? admin.reshardPlan(target)
+        : admin.reshard(target, { wait, timeoutMs: RESHARD_WAIT_MS }, by);
+    }),
   ];
 }
 
@@ -93,6 +111,15 @@ function skipIn({ shard, index, step }: Order): SkipOrder {
   if (isInteger(shard) && shard >= 0 && shard < SHARDS_MAX && isInteger(index) && isInteger(step))
     return { shard: shardId(shard), index, step };
   throw badRequest("shard, index and step must be the integers returned by GET /admin/skip");
+}
+
+/** Unknown fields are refused: a misspelled `dryRun` must not start a change. */
+function targetIn({ replicationFactor, ...others }: Order): ReshardTarget {
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) throw badRequest(`unknown field ${JSON.stringify(unknown)}`);
+  if (isInteger(replicationFactor) && replicationFactor >= 1 && replicationFactor <= REPLICATION_FACTOR_MAX)
+    return { replicationFactor };
+  throw badRequest(`replicationFactor must be an integer from 1 to ${REPLICATION_FACTOR_MAX}`);
 }
 
 function isInteger(value: unknown): value is number {

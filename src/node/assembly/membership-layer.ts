@@ -16,6 +16,7 @@ import type { NodePorts } from "../node-ports.ts";
 import { NodeSweep } from "../node-sweep.ts";
 import { RuleChanges } from "../placement/rule-changes.ts";
 import { RuleSuggestions } from "../placement/rule-suggestions.ts";
+import { Resharding } from "../reshard/resharding.ts";
 import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
 import { MemberClients } from "../status/member-clients.ts";
@@ -50,6 +51,7 @@ export interface MembershipLayer {
   readonly outages: OutageWatch;
   readonly view: ClusterView;
   readonly rebalancing: Rebalancing;
+  readonly resharding: Resharding;
   readonly sweep: NodeSweep;
   readonly shutdown: Shutdown;
   readonly automaticBackups: AutomaticBackups;
@@ -130,6 +132,7 @@ export function createMembershipLayer({
   const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
   const automaticBackups = resources.add(new AutomaticBackups(node, calls, stores));
   const serving = { ...node, otherClusters, membership, automaticBackups };
+  const view = new ClusterView({ ...serving, releases, settings, suggestions, problems }, calls);
   return {
     membership,
     memberAddresses,
@@ -146,9 +149,10 @@ export function createMembershipLayer({
     settings,
     moves,
     outages,
-    view: new ClusterView({ ...serving, releases, settings, suggestions, problems }, calls),
+    view,
     placement: new RuleChanges(node),
     rebalancing: new Rebalancing(node, calls),
+    resharding: new Resharding({ ...node, view }, calls),
     sweep: resources.add(new NodeSweep({ ...serving, moves, outages })),
     shutdown: new Shutdown(serving),
     automaticBackups,

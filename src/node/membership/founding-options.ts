@@ -1,4 +1,4 @@
-/** Options that are fixed when a cluster is founded have no effect on a node that joins it. */
+/** Options that apply when a cluster is founded have no effect on a node that joins it. */
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { NODE_OPTIONS } from "../../config/option-table.ts";
 import type { NodeOptions } from "../../config/options.ts";
@@ -12,8 +12,11 @@ export function ignoredFoundingOptions(options: NodeOptions, map: ClusterMap): r
   };
   return (["shards", "replicationFactor", "keyHash"] as const)
     .filter((name) => options[name] !== NODE_OPTIONS[name].default && options[name] !== founded[name])
-    .map(
-      (name) =>
-        `--${NODE_OPTIONS[name].flag} ${options[name]} has no effect: the cluster was founded with ${founded[name]}`,
-    );
+    .map((name) => {
+      const reason =
+        name === "replicationFactor"
+          ? `has ${founded[name]}, which 'crema reshard' changes`
+          : `was founded with ${founded[name]}`;
+      return `--${NODE_OPTIONS[name].flag} ${options[name]} has no effect: the cluster ${reason}`;
+    });
 }

@@ -130,6 +130,19 @@ export class Capacity {
     return this.#limits;
   }
 
+  /** What all replicas together can hold before keys are evicted or writes are refused. Infinity: no limit. */
+  get shardLimit(): Holding & HeldBytes {
+    const { memory, processMemory, beside } = this.#node;
+    const { allBytes = Number.POSITIVE_INFINITY, heapBytes = Number.POSITIVE_INFINITY } =
+      memory ?? processMemory ?? {};
+    const { bytes, entries } = this.#limits.limit;
+    return {
+      bytes: Math.min(bytes, Math.max(0, allBytes - beside.bytes)),
+      entries,
+      heapBytes: Math.max(0, heapBytes - beside.heapBytes),
+    };
+  }
+
   /** There is no room for even the smallest key. */
   get isFull(): boolean {
     return this.#limits.isBeyondCeiling(this.held, SMALLEST_KEY);

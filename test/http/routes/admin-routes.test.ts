@@ -78,6 +78,7 @@ test("every order is passed on with the address that it came from", async () => 
     ["/admin/recover", '{"lost":[]}'],
     ["/admin/skip", '{"shard":0,"index":5,"step":0}'],
     ["/admin/upgrade", "{}"],
+    ["/admin/reshard", '{"replicationFactor":5}'],
     ["/rebalance/pause", "{}"],
     ["/rebalance/resume", "{}"],
   ] as const;
@@ -140,6 +141,19 @@ test("upgrade tells the plan, and does it when it is ordered as JSON", async () 
     status: 409,
     body: { code: "CREMA_UPGRADE_REFUSED" },
   });
+});
+
+test.each([
+  "",
+  '{"replicationFactor":0}',
+  '{"replicationFactor":8}',
+  '{"replicationFactor":2.5}',
+  '{"replicationFactor":"3"}',
+  '{"replicationFactor":3,"dryrun":true}',
+  '{"replicationFactor":3,"dryRun":"yes"}',
+  '{"replicationFactor":3,"wait":0}',
+])("reshard refuses %j with 400", async (body) => {
+  expect(await order("/admin/reshard", body)).toMatchObject({ status: 400, body: { code: "BAD_REQUEST" } });
 });
 
 test("a recovery that is refused answers 409", async () => {

@@ -22,6 +22,7 @@ import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
+import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 
 export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
@@ -44,5 +45,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...CHANGE_MUTANTS,
   ...REPLICA_MUTANTS,
   ...PLACEMENT_MUTANTS,
+  ...RESHARD_MUTANTS,
   ...FOUND_BUGS,
 ]);

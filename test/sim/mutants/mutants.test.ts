@@ -35,6 +35,7 @@ const OTHER_FINDERS = [
   "changes",
   "read-replicas",
   "placement-rules",
+  "reshard",
   "eventual-copies",
   "eventual-once",
   "eventual-refusals",

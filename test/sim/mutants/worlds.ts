@@ -236,6 +236,11 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["placement-rules", "heavy-tail", "crash"],
     },
   },
+  /** The replication factor changes while nodes crash. */
+  reshard: {
+    patience: 2,
+    options: { ...SMALL, nodes: 5, shards: 4, clients: 1, chaosMs: 15_000, faults: ["reshard", "crash"] },
+  },
   /** Programs share locks while nodes evict, clocks are wrong, links break and processes stand still. */
   locks: {
     patience: 3,

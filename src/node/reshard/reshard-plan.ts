@@ -1,0 +1,134 @@
+/**
+ * What a change of the replication factor would copy and remove, and why the cluster cannot take it. A pure function of the cluster
+ * map and of what the members report.
+ */
+import { SINCE } from "../../base/cluster-version.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { ClusterMap } from "../../cluster/cluster-map.ts";
+import { sizeText } from "../../cluster/loss.ts";
+import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
+import type { ReshardPlan, ReshardTarget } from "../../contracts/reshard-api.ts";
+import type { ClusterStatus, MemberStatus } from "../../contracts/status.ts";
+import { type MemberUsage, NO_USAGE, USAGE_UNITS, type Usage } from "./member-usage.ts";
+
+/** Obstacles of one kind that are listed. The others are counted. */
+const LISTED_MAX = 3;
+
+export interface ReshardSituation {
+  readonly map: ClusterMap;
+  readonly status: Pick<ClusterStatus, "members" | "shards">;
+  /** Of the members that responded. */
+  readonly usages: ReadonlyMap<NodeId, MemberUsage>;
+}
+
+export function planReshard(situation: ReshardSituation, { replicationFactor }: ReshardTarget): ReshardPlan {
+  const { map, status } = situation;
+  const planned = placementPlan({ ...map, replicationFactor }).shards;
+  const sizes = shardSizes(situation);
+  const add = { replicas: 0, bytes: 0 };
+  const remove = { replicas: 0, bytes: 0 };
+  for (const { shard, voters, wanted } of status.shards) {
+    const current = voters.length > 0 ? voters : wanted;
+    const next = planned[shard] ?? [];
+    const { bytes } = sizes[shard] ?? NO_USAGE;
+    for (const [amount, nodes, others] of [
+      [add, next, current],
+      [remove, current, next],
+    ] as const) {
+      const replicas = nodes.filter((node) => !others.includes(node)).length;
+      amount.replicas += replicas;
+      amount.bytes += replicas * bytes;
+    }
+  }
+  const obstacles =
+    map.clusterVersion < SINCE.replicationFactorChanges
+      ? [`the cluster is at version ${map.clusterVersion}: run 'crema upgrade' first`]
+      : [
+          ...memberShortage(map, replicationFactor),
+          ...abridged(unhealthyMembers(situation), "members are not healthy"),
+          ...abridged(unhealthyShards(situation), "shards are not healthy"),
+          ...abridged(exceededLimits(situation, planned, sizes), "members would exceed their limits"),
+        ];
+  return {
+    from: { replicationFactor: map.replicationFactor },
+    to: { replicationFactor },
+    add,
+    remove,
+    obstacles,
+    paused: map.settings.rebalancePaused,
+    mapVersion: map.version,
+  };
+}
+
+/** The members that placement may use. */
+export function eligibleCount({ members }: ClusterMap): number {
+  return members.filter(({ state }) => state === "alive").length;
+}
+
+/** By shard, the size of its largest replica. */
+function shardSizes({ map, usages }: ReshardSituation): readonly Usage[] {
+  const sizes = map.shards.map(() => NO_USAGE);
+  for (const { shards } of usages.values())
+    for (const [shard, size] of shards) if (size.bytes > (sizes[shard]?.bytes ?? 0)) sizes[shard] = size;
+  return sizes;
+}
+
+function memberShortage(map: ClusterMap, factor: number): readonly string[] {
+  const count = eligibleCount(map);
+  if (count >= factor) return [];
+  return [
+    `${factor} replicas need ${factor} members that are neither dead nor leaving; the cluster has ${count}`,
+  ];
+}
+
+/** Members that the map lists as dead or draining are no obstacle: the plan does not use them. */
+function unhealthyMembers({ map, status, usages }: ReshardSituation): readonly string[] {
+  const eligible = new Set(map.members.flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : [])));
+  return status.members.flatMap((member) => {
+    if (!eligible.has(member.nodeId)) return [];
+    if (!usages.has(member.nodeId)) return `${label(member)} does not respond`;
+    return member.trouble === undefined ? [] : `${label(member)}: ${member.trouble.reason}`;
+  });
+}
+
+function unhealthyShards({ status, usages }: ReshardSituation): readonly string[] {
+  return status.shards.flatMap(({ shard, leader, quarantined }) => {
+    if (quarantined !== undefined) return `shard ${shard} has quarantined replicas`;
+    return leader !== null && usages.has(leader) ? [] : `shard ${shard} has no leader`;
+  });
+}
+
+/** A member beyond its limit would evict keys or refuse writes. One that does not grow is no obstacle, even if it is full. */
+function exceededLimits(
+  { status, usages }: ReshardSituation,
+  planned: readonly (readonly NodeId[])[],
+  sizes: readonly Usage[],
+): readonly string[] {
+  const plannedShards = new Map<NodeId, number[]>(status.members.map(({ nodeId }) => [nodeId, []]));
+  for (const [shard, nodes] of planned.entries())
+    for (const node of nodes) plannedShards.get(node)?.push(shard);
+  return status.members.flatMap((member) => {
+    const usage = usages.get(member.nodeId);
+    if (usage === undefined) return [];
+    for (const unit of USAGE_UNITS) {
+      const total = (shards: readonly number[]): number =>
+        shards.reduce((sum, shard) => sum + (sizes[shard]?.[unit] ?? 0), 0);
+      const needed = total(plannedShards.get(member.nodeId) ?? []);
+      const limit = usage.limit[unit];
+      if (needed <= limit || needed <= total([...usage.shards.keys()])) continue;
+      if (unit === "entries") return `${label(member)} would hold ${needed} keys, but its limit is ${limit}`;
+      const memory = unit === "bytes" ? "memory" : "heap";
+      return `${label(member)} would need ${sizeText(needed)} of ${memory}, but its limit is ${sizeText(limit)}`;
+    }
+    return [];
+  });
+}
+
+function label({ name, address }: MemberStatus): string {
+  return `member ${name === "" ? address : name}`;
+}
+
+function abridged(reasons: readonly string[], rest: string): readonly string[] {
+  if (reasons.length <= LISTED_MAX + 1) return reasons;
+  return [...reasons.slice(0, LISTED_MAX), `${reasons.length - LISTED_MAX} more ${rest}`];
+}

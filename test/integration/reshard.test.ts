@@ -1,0 +1,82 @@
+import { execFile } from "node:child_process";
+import { expect, onTestFinished, test } from "vitest";
+import { CremaNode } from "../../src/index.ts";
+import { ROOT } from "../architecture/imports.ts";
+import { TestCluster } from "./harness.ts";
+import { WriteLoad } from "./load.ts";
+import { packageProgram } from "./package-program.ts";
+import { waitUntil } from "./wait-until.ts";
+
+function crema(node, ...words) {
+  const argv = [packageProgram(ROOT, "crema"), ...words, "--http", node.ready.http];
+  return new Promise((resolve) => {
+    const child = execFile(process.execPath, argv, (error, stdout, stderr) =>
+      resolve({ code: error?.code ?? 0, stdout, stderr }),
+    );
+    onTestFinished(() => void child.kill());
+  });
+}
+
+test("the factor goes from 3 to 5 to 3 under writes while a node is killed, and no acknowledged write is lost", async () => {
+  const cluster = new TestCluster();
+  const flags = { shards: "8", "dead-grace": "3s", "rebalance-moves": "1" };
+  const [first, second, , , victim] = await cluster.start(5, flags);
+  const reshard = (...words) => crema(first, "reshard", "--replication-factor", ...words);
+  const voterCounts = async () => new Set((await first.status()).shards.map(({ voters }) => voters.length));
+  const ports = [first.respPort, second.respPort];
+  const load = new WriteLoad({ ports, workers: 2, depth: 8, resend: false, pauseMs: 50 }).start();
+  onTestFinished(() => load.stop());
+
+  expect(await reshard("8")).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("not an integer 1 .. 7"),
+  });
+  expect(await reshard("7")).toMatchObject({ code: 1, stderr: expect.stringContaining("need 7 members") });
+  expect(await reshard("5", "--dry-run")).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(
+      /^Replication factor 3 to 5: add 16 replicas \([\d.]+ [kM]B\), remove 0 replicas/,
+    ),
+  });
+  expect((await first.status()).replicationFactor).toBe(3);
+
+  expect(await reshard("5")).toMatchObject({ code: 0, stdout: "Every shard has 5 replicas.\n" });
+  expect(await voterCounts()).toEqual(new Set([5]));
+
+  const lowering = reshard("3");
+  await waitUntil("the factor is lowered", 60_000, async () => {
+    expect((await first.status()).replicationFactor).toBe(3);
+    return true;
+  });
+  expect(await voterCounts()).toContain(5);
+  await victim.kill();
+  expect(await lowering).toMatchObject({ code: 0, stdout: "Every shard has 3 replicas.\n" });
+  await cluster.untilSettled();
+  await load.stop();
+  expect(load.acknowledgedCount).toBeGreaterThan(100);
+  expect(await load.verify(second.respPort)).toEqual([]);
+
+  expect(await crema(first, "rebalance", "pause")).toMatchObject({ code: 0 });
+  expect(await reshard("4", "--no-wait")).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("is paused"),
+  });
+  expect(JSON.parse(await first.httpText("/admin/reshard"))).toMatchObject({
+    replicationFactor: 4,
+    shardsDone: 0,
+  });
+});
+
+test("closing a node ends its wait for a change", async () => {
+  const options = { port: 0, respPort: 0, httpPort: 0, shards: 2, replicationFactor: 1 };
+  const node = await CremaNode.open(options);
+  onTestFinished(() => node.terminate());
+  const other = await CremaNode.open({ ...options, seeds: [node.clusterAddress] });
+  onTestFinished(() => other.terminate());
+  await node.pauseRebalancing();
+  await expect.poll(async () => (await node.reshardPlan({ replicationFactor: 2 })).obstacles).toEqual([]);
+  const waiting = node.reshard({ replicationFactor: 2 }).catch((error) => error.code);
+  await expect.poll(() => node.reshardStatus()).toMatchObject({ replicationFactor: 2, shardsDone: 0 });
+  await node.terminate();
+  expect(await waiting).toBe("CREMA_CLOSED");
+});

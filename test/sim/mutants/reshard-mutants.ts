@@ -1,0 +1,19 @@
+/** Bugs in changes of the replication factor. */
+import type { Mutant } from "./mutant.ts";
+
+export const RESHARD_MUTANTS: readonly Mutant[] = Object.freeze([
+  {
+    name: "lower-factor-is-not-stored",
+    what: "A lower replication factor is acknowledged, but the map keeps the higher one.",
+    edits: [
+      {
+        file: "src/cluster/map-machine.ts",
+        find: "{ ...map, version: map.version + 1, replicationFactor, raisedFrom }",
+        replace:
+          "{ ...map, version: map.version + 1, replicationFactor: Math.max(replicationFactor, map.replicationFactor), raisedFrom }",
+      },
+    ],
+    world: "reshard",
+    caughtBy: ["reshard"],
+  },
+]);

@@ -69,6 +69,8 @@ export class StreamApplier {
     const name = command[0] as string;
     if (SLOT_MIGRATION.has(name)) throw resharded();
     if (clearOwnKeys !== null && name.startsWith("FLUSH")) return await this.#flushOwnKeys(clearOwnKeys);
+    // These cannot share a transaction with a cross-shard command.
+    if (name === "SWAPDB" || name === "FUNCTION") await this.#commitBatch();
     // The checkpoint must not move to another database. The end of the batch writes it again.
     if (name === "SWAPDB") await this.#add({ database: 0, args: ["DEL", writer.key] });
     try {

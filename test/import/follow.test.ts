@@ -213,6 +213,16 @@ describe.skipIf(SERVERS.length === 0).each(SERVERS.length > 0 ? SERVERS : ["redi
       },
     );
 
+    it("applies FUNCTION and SWAPDB that directly follow a cross-shard command", async () => {
+      const [source, node] = await Promise.all([startRedis(program), startNode({ shards: "16" })]);
+      const importer = new Importer(node, [source.url, "--follow"]);
+      await importer.untilFollowing();
+      const pipeline = clientAt(source.port).pipeline().rpush("from", 1, 2, 3, 4);
+      pipeline.rpoplpush("from", "a").rpoplpush("from", "b").function("LOAD", LIBRARY);
+      await pipeline.rpoplpush("from", "a").rpoplpush("from", "b").swapdb(0, 1).exec();
+      expect(await runImport(node, source.url, "--finish", "--verify")).toEqual(VERIFIED);
+    });
+
     it.runIf(LONG_TESTS)("repeats the newer commands, and keeps the expiry of hash fields", async () => {
       const [source, node] = await Promise.all([startRedis(program), startNode()]);
       const [redis, crema] = [await RespClient.open(source.port), clientAt(node.respPort)];

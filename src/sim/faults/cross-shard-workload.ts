@@ -25,11 +25,13 @@ const MINTED = "belt:minted";
 const BATONS = ["baton:1", "baton:2", "baton:3", "baton:4"];
 const TIMEOUT_MS = 3_000;
 
-/** ARGV: a number, how many texts get it, and the texts that are read. */
-const APPEND = `local seen = {}
+const SKIPPED = "-";
+/** ARGV: a number, how many texts get it, and the texts. Which of the others are read depends on the first, so a retry may need other keys. */
+const APPEND = `local seen, choice = {}, (redis.call('GET', ARGV[3]) or ''):byte(-2) or 0
 for at = 3, #ARGV do
-  local text = redis.call('GET', ARGV[at]) or ''
-  if at - 2 <= tonumber(ARGV[2]) then text = text .. ARGV[1] .. ' ' redis.call('SET', ARGV[at], text) end
+  local appends = at - 2 <= tonumber(ARGV[2])
+  local text = (appends or (choice + at) % 2 == 0) and (redis.call('GET', ARGV[at]) or '') or '${SKIPPED}'
+  if appends then text = text .. ARGV[1] .. ' ' redis.call('SET', ARGV[at], text) end
   seen[#seen + 1] = text
 end
 return table.concat(seen, '|')`;
@@ -69,8 +71,8 @@ export class CrossShardWorkload implements CheckedWorkload {
   }
 
   draw(random: Random): ProgramStep {
-    const texts = random.shuffle([...TEXTS]).slice(0, random.nextBetween(2, 4));
-    const appends = random.nextBetween(1, texts.length);
+    const texts = random.shuffle([...TEXTS]).slice(0, random.nextBetween(2, TEXTS.length));
+    const appends = random.nextBetween(1, Math.min(3, texts.length));
     const [lists, batons] = [random.shuffle([...LISTS]), random.shuffle([...BATONS])];
     const [choice, declaresAll] = [random.nextBelow(20), random.nextBelow(2) === 0];
     return async (program) => {
@@ -135,7 +137,9 @@ export class CrossShardWorkload implements CheckedWorkload {
     this.#history.set(id, asked);
     const texts = await outcomeOf(run(id));
     if (!(texts instanceof CremaError)) {
-      const seen = new Map(reads.map((key, at) => [key, numbersIn(texts[at] || null)]));
+      const seen = new Map<string, readonly number[]>();
+      for (const [at, key] of reads.entries())
+        if (texts[at] !== SKIPPED) seen.set(key, numbersIn(texts[at] || null));
       this.#history.set(id, { ...asked, reads: seen, returnedAtMs: this.#nowMs() });
     } else if (texts.code === "CREMA_INTERNAL") this.#violation ??= texts.message;
     else if (!texts.ambiguous) this.#history.delete(id);

@@ -411,7 +411,8 @@ export const NODE_OPTIONS = Object.freeze({
     {
       flag: "eviction",
       group: "holding",
-      meaning: "eviction policy at the limits; none = refuse writes",
+      placeholder: "policy",
+      meaning: "lru, lfu, volatile-{lru,lfu,random,ttl}; none = refuse writes",
     },
   ),
   /** Keys that are not read or written for this long are evicted, in milliseconds; 0 = never. */

@@ -69,7 +69,14 @@ describe("the code in the sentences", () => {
     const read = [...sourceFiles("test"), "vitest.config.ts"].flatMap((file) =>
       [...readSource(file).matchAll(/process\.env\.(CREMA_\w+)/g)].map(([, name = ""]) => name),
     );
-    const ofCommands = ["CREMA_HTTP", "CREMA_SERVER_CA", "CREMA_SERVER_NAME", "CREMA_BACKUP_KEY_FILE"];
+    const ofCommands = [
+      "CREMA_HTTP",
+      "CREMA_SERVER_CA",
+      "CREMA_SERVER_NAME",
+      "CREMA_BACKUP_KEY_FILE",
+      "CREMA_SOURCE_PASSWORD",
+      "CREMA_SOURCE_PASSWORD_FILE",
+    ];
     // The API reference also names the list of the codes.
     const codes = [...CREMA_ERROR_CODES, "CREMA_ERROR_CODES"];
     const known = new Set([...ofCommands, ...codes, ...FLAG_NAMES.map(environmentName), ...read]);

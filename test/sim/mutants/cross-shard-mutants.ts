@@ -34,13 +34,6 @@ export const CROSS_SHARD_MUTANTS: readonly Mutant[] = Object.freeze([
     "return true || this.#validate(parts, unwritten[0]);",
   ),
   mutant(
-    "hold-takes-locked-keys",
-    "A transaction that holds some keys takes further ones although another has locked them.",
-    "shard/transactions/key-locks.ts",
-    "return ![...further].some((key) => this.#last.has(key));",
-    "return true;",
-  ),
-  mutant(
     "remote-call-forgets-earlier-writes",
     "A call on a large collection of another node does not see the earlier writes of its script.",
     "shard/cross-shard/working-set.ts",

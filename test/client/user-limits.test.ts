@@ -37,20 +37,22 @@ import { LoginCluster, SECRET } from "./login-cluster.ts";
 const words = (text: string): string[] => text.trim().split(/\s+/);
 /** A new operation, query or method belongs either here or in the rules of `src/node/user-clients`. */
 const REFUSED_OPS = words(`
-  append ask begin-token-era call-function change-libraries clear clear-all drop-waits evict fenced forget-scripts
-  get-delete get-expire increment-float load-script persist raise-counters record-changes remove-expired
-  rename restore run-script set-bit set-many set-range swap-databases sweep-locks
+  append ask begin-token-era call-function change-libraries clear clear-all drop-waits evict fenced
+  forget-scripts get-delete get-expire hold increment-float load-script persist put-value raise-counters
+  record-changes remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
+  set-placement set-range swap-databases sweep-locks
 `);
 const REFUSED_QUERIES = words(`
-  expiry get-many get-range key-counts key-sample keys known-scripts length libraries marked-exists
-  marked-get-many object of-database random-key session-owner ttl type-of versions
+  copy-keys expiry expiry-counts foreign-key get-many get-range held-listing key-counts key-sample keys
+  known-scripts length libraries marked-exists marked-get-many object of-database random-key script-source
+  session-owner try-calls ttl type-of versions
 `);
 const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.founding cluster.invite cluster.join cluster.map-offer cluster.movesMax
-  cluster.propose cluster.recovery-facts cluster.recovery-force cluster.report cluster.reports
-  cluster.stops keys-used make-room node.accept-loss node.backup-age node.backup-shard node.clocks node.events node.feed
-  node.figures node.set-expiring node.settings node.trouble node.who quarantine.copy quarantine.health
-  quarantine.skip service swim.exchange swim.ping
+  cluster.propose cluster.recovery-facts cluster.recovery-force cluster.report cluster.reports cluster.stops
+  keys-used make-room node.accept-loss node.backup-age node.backup-shard node.clocks node.cross-shard-prefixes
+  node.events node.feed node.figures node.named-clients node.set-expiring node.settings node.trouble
+  node.usage node.who quarantine.copy quarantine.health quarantine.skip service swim.exchange swim.ping
 `);
 
 const CONFIDENTIAL = "confidential value";

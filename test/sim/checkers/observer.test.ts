@@ -14,6 +14,7 @@ const NO_CHECKERS = [
   "all-checkers",
   "checker",
   "entry-checksum",
+  "expiring-fields",
   "index-tail",
   "log-links",
   "observer",

@@ -3,6 +3,7 @@
  * for an entry is applied in one go.
  */
 
+import { assert } from "../base/assert.ts";
 import { BatchBuilder } from "../wire/batch-builder.ts";
 import type { ByteSlab } from "../wire/byte-slab.ts";
 
@@ -39,11 +40,15 @@ export class EntryBatches {
     this.#open.append(commands, count);
   }
 
-  /** The data of each entry, stamped, and how many commands it has. Nothing is held any more. */
+  /** The data of each entry, stamped, and how many commands it has. Nothing is held any more. `expected`: the commands that the caller has sinks for. */
   take(
     stampMs: number,
     trailer: Uint8Array | null,
+    expected: number,
   ): { readonly counts: readonly number[]; readonly data: readonly Uint8Array[] } {
+    let held = this.#open.count;
+    for (const { count } of this.#full) held += count;
+    assert(held === expected, "each command has one sink");
     if (this.#full.length === 0) {
       this.#rewrittenBytes = 0;
       return { counts: [this.#open.count], data: [this.#open.finish(stampMs, trailer)] };

@@ -473,9 +473,13 @@ export class MultiRaft {
       return;
     }
     this.#failed.add(group.id);
-    this.#drop(group);
-    this.#probe?.failed(group, error);
-    this.#events.onGroupFailed(group.id, error);
+    try {
+      this.#drop(group);
+    } finally {
+      // Dropping calls the waiters. If one of them throws, the cause must still be reported.
+      this.#probe?.failed(group, error);
+      this.#events.onGroupFailed(group.id, error);
+    }
   }
 
   #drop(group: RaftGroup<unknown>): void {

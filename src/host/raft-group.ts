@@ -379,10 +379,11 @@ export class RaftGroup<Result> {
   }
 
   #proposeBatch(): void {
+    // The machine may submit a command here, so sinks and commands are taken together afterwards.
+    const trailer = this.machine.trailer?.(this.raft.unappliedBytes + this.#batches.heldBytes) ?? null;
     const sinks = this.#batchSinks;
     this.#batchSinks = [];
-    const trailer = this.machine.trailer?.(this.raft.unappliedBytes + this.#batches.heldBytes) ?? null;
-    const { counts, data } = this.#batches.take(this.machineClock.nowMs(), trailer);
+    const { counts, data } = this.#batches.take(this.machineClock.nowMs(), trailer, sinks.length);
     const result = this.raft.propose(data);
     if (result.type !== "proposed") {
       for (const sink of sinks) sink.dropped(result.type === "not-leader" ? "not-leader" : "busy");

@@ -37,7 +37,7 @@ export interface StateMachine<Result> {
   apply(index: LogIndex, data: Uint8Array): readonly (Result | LateResult<Result>)[];
   /**
    * What the leader appends to the batches that it proposes now; null: nothing. A view that is valid until the next call. `pendingBytes`: of
-   * the commands that are not applied yet, these batches included.
+   * the commands that are not applied yet, these batches included. A command that is submitted within this call joins them.
    */
   trailer?(pendingBytes: number): Uint8Array | null;
   /** Called once per term in which this replica leads, before it stamps an entry. It may advance or hold the group's `MachineClock`. */

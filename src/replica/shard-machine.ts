@@ -156,9 +156,10 @@ export class ShardMachine implements StateMachine<Reply> {
   trailer(pendingBytes: number): Uint8Array | null {
     const limits = this.limitsOf?.(pendingBytes) ?? null;
     if (limits === null) return null;
+    // First, because it may submit a command, which can end in another call of this method.
+    const marks = this.marksOf?.() ?? null;
     this.#trailer.reset();
     encodeLimits(this.#trailer, limits);
-    const marks = this.marksOf?.() ?? null;
     if (marks !== null) encodeClockMarks(this.#trailer, marks);
     return this.#trailer.view();
   }

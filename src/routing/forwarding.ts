@@ -254,7 +254,7 @@ export class Forwarding {
     writer.varint(number);
     if (failure === null) {
       writer.u8(hasMore ? PART : REPLIED);
-      encodeReply(writer, value);
+      encodeOrCancel(channel, writer, value);
       // Release 0.1.0 neither writes it nor reads on behind a reply.
       writer.varint(index);
     } else {
@@ -356,9 +356,19 @@ function writeReplies(channel: Channel, first: number, replies: readonly Reply[]
   writer.u8(REPLIES);
   writer.varint(index);
   writer.varint(replies.length);
-  for (const reply of replies) encodeReply(writer, reply);
+  for (const reply of replies) encodeOrCancel(channel, writer, reply);
   channel.endFrame();
   return true;
+}
+
+/** A frame that stayed open would make every later write to the channel fail. */
+function encodeOrCancel(channel: Channel, writer: ByteWriter, reply: Reply): void {
+  try {
+    encodeReply(writer, reply);
+  } catch (error) {
+    channel.cancelFrame();
+    throw error;
+  }
 }
 
 /** Where a served request, or a batch of them, came from. */

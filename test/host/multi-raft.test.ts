@@ -303,3 +303,66 @@ test("a command is taken as it was given, whatever those do who are refused to m
   expect(machine.entries.map((entry) => entry.slice(-10))).toEqual(["ong enough", "as it came"]);
   groups.close();
 });
+
+async function leaderOf(machine) {
+  const clock = new VirtualClock();
+  const groups = host(clock, new VolatileLogStore());
+  const group = groups.open(GROUP, machine, { voters: [SELF] });
+  groups.start();
+  group.raft.campaign();
+  groups.markDirty(GROUP);
+  await clock.runFor(100);
+  return { clock, groups, group };
+}
+
+/** Its commands are single letters, and each is its own result. */
+class EchoMachine extends TextMachine {
+  onTrailer = () => {};
+
+  trailer() {
+    this.onTrailer();
+    return null;
+  }
+
+  override apply(_index?, data?) {
+    // After the stamp and the count.
+    return [...Buffer.from(data.subarray(9)).toString()];
+  }
+}
+
+test("each command gets its own result, although the machine submits one while the entry is built", async () => {
+  const machine = new EchoMachine();
+  const { clock, groups, group } = await leaderOf(machine);
+  const results = {};
+  const submit = (letter) =>
+    group.submit(Buffer.from(letter), {
+      answered: (result) => (results[letter] = result),
+      dropped: () => {},
+    });
+  machine.onTrailer = () => {
+    machine.onTrailer = () => {};
+    submit("m");
+  };
+  submit("a");
+  group.beginTurn();
+  submit("b");
+  submit("c");
+  await clock.runFor(100);
+  expect(results).toEqual({ a: "a", m: "m", b: "b", c: "c" });
+  groups.close();
+});
+
+test("the failure of a group is reported even if a waiter throws when it is dropped", async () => {
+  const machine = new EchoMachine();
+  const { clock, group } = await leaderOf(machine);
+  machine.apply = () => {
+    throw new Error("the cause");
+  };
+  group.submit(Buffer.from("a"), {
+    answered: () => {},
+    dropped: () => {
+      throw new Error("a consequence");
+    },
+  });
+  await expect(clock.runFor(100)).rejects.toThrow("the cause");
+});

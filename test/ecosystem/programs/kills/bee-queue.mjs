@@ -5,7 +5,7 @@ import { untilAllDone, work } from "./jobs.mjs";
 
 const retry = { retry_strategy: () => 500 };
 const [queue, worker] = hosts.map(
-  (host) => new Queue("{kills}", { redis: { ...host, ...retry }, stallInterval: 5_000, storeJobs: false }),
+  (host) => new Queue("kills", { redis: { ...host, ...retry }, stallInterval: 5_000, storeJobs: false }),
 );
 for (const each of [queue, worker]) each.on("error", () => {});
 worker.process(20, (job) => work(job.data.number));

@@ -8,7 +8,6 @@ const [queue, worker] = hosts.map(
   (host) =>
     new Queue("bull", {
       redis: { ...host, ...patient },
-      prefix: "{bull}",
       settings: { stalledInterval: 5_000 },
     }),
 );

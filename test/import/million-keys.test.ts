@@ -31,7 +31,7 @@ it.runIf(LONG_TESTS && SERVERS.length > 0)(
     const redis = clientAt(source.port);
     for (let from = 0; from < KEYS; from += 10_000) await redis.eval(WRITE, 0, from, 10_000);
     const cluster = new TestCluster();
-    const [victim, survivor] = (await cluster.start(3, { shards: "4" })) as [NodeProcess, NodeProcess];
+    const [victim, survivor] = (await cluster.start(3, { shards: "16" })) as [NodeProcess, NodeProcess];
     const crema = clientAt(survivor.respPort);
     const startedAtMs = performance.now();
     const note = (text: string): void =>

@@ -50,7 +50,7 @@ export function atReadBarrier<Result>(
       const leads =
         isGranted && cache !== undefined && cache === shards.machine(shard)?.cache && group.isReadyLeader;
       if (leads) {
-        const prepared = cache.preparedSince(Number.POSITIVE_INFINITY);
+        const prepared = cache.transactions.heldSince(Number.POSITIVE_INFINITY);
         awaited ??= new Set(prepared);
         if (prepared.some((part) => awaited?.has(part))) {
           poll = clock.setTimer(PREPARED_POLL_MS, () => check(true));

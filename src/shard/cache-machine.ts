@@ -53,9 +53,7 @@ import { stateDigest } from "./snapshot/state-digest.ts";
 import type { CacheStatistics } from "./statistics.ts";
 import { keysOf } from "./transactions/keys-of.ts";
 import { runStep, type Step } from "./transactions/step.ts";
-import type { DecisionRecord } from "./transactions/transaction-records.ts";
-import type { PrepareOp } from "./transactions/two-phase-ops.ts";
-import { TwoPhaseParticipant } from "./transactions/two-phase-participant.ts";
+import { type PendingTransactions, TwoPhaseParticipant } from "./transactions/two-phase-participant.ts";
 
 export { ExpiredFirst } from "./expired-first.ts";
 export type { CacheStatistics } from "./statistics.ts";
@@ -234,29 +232,8 @@ export class CacheMachine {
     return this.#transactions.isBusy;
   }
 
-  /** Parts of transactions and other commands that hold keys or wait for them, in order of arrival. */
-  waitingCommands(): readonly LogOp[] {
-    return this.#transactions.waitingCommands();
-  }
-
-  /** Parts of transactions that hold their keys since `machineMs` or longer. */
-  preparedSince(machineMs: number): readonly PrepareOp[] {
-    return this.#transactions.heldSince(machineMs);
-  }
-
-  /** Parts of transactions that wait for their keys and came from the same process as `part`. */
-  queuedWith(part: PrepareOp): readonly PrepareOp[] {
-    return this.#transactions.queuedWith(part);
-  }
-
-  /** Parts of transactions whose process has ended, whether they hold their keys or wait for them. */
-  preparedByEnded(isDead: (node: NodeId) => boolean): readonly PrepareOp[] {
-    return this.#transactions.leftBehind(isDead);
-  }
-
-  /** Transactions that this shard committed at `machineMs` or before, and that are not known to be done everywhere. */
-  decidedSince(machineMs: number): readonly DecisionRecord[] {
-    return this.#transactions.decidedSince(machineMs);
+  get transactions(): PendingTransactions {
+    return this.#transactions;
   }
 
   /** Up to `max` keys to be removed, or to lose fields, by `nowMs`. They stay until a committed `remove-expired` takes them. */

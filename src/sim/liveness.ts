@@ -38,7 +38,8 @@ export async function becomesWhole(fleet: Fleet, limitMs: number = CALM_LIMIT_MS
 export function holdsKeys({ lives }: Fleet): boolean {
   for (const { node } of lives)
     for (const { machine } of node.groups.groups())
-      if (machine instanceof ShardMachine && machine.cache.waitingCommands().length > 0) return true;
+      if (machine instanceof ShardMachine && machine.cache.transactions.waitingCommands().length > 0)
+        return true;
   return false;
 }
 

@@ -120,8 +120,12 @@ function machinesOf(cluster: VirtualCluster): readonly CacheMachine[] {
 }
 
 test.each([
-  ["before it is decided", (cache: CacheMachine) => cache.preparedSince(Infinity).length > 0, null],
-  ["when it has committed", (cache: CacheMachine) => cache.decidedSince(Infinity).length > 0, "1"],
+  ["before it is decided", (cache: CacheMachine) => cache.transactions.heldSince(Infinity).length > 0, null],
+  [
+    "when it has committed",
+    (cache: CacheMachine) => cache.transactions.decidedSince(Infinity).length > 0,
+    "1",
+  ],
 ] as const)(
   "a node that dies with a transaction %s leaves all of it or nothing, and no key held",
   async (_when, isReached, value) => {
@@ -204,7 +208,9 @@ test("a caller is answered when a transaction is decided, and reads at once what
     const steps = keys.map((key) => increment(node.router, key));
     const replies = await cluster.settle(
       transact(node.router, steps).then((told) => {
-        undone += machinesOf(cluster).filter((cache) => cache.preparedSince(Infinity).length > 0).length;
+        undone += machinesOf(cluster).filter(
+          (cache) => cache.transactions.heldSince(Infinity).length > 0,
+        ).length;
         return Promise.all([told, ...keys.map((key) => node.cache.get(key))]);
       }),
     );
@@ -239,7 +245,7 @@ test("a read that comes after a transaction has committed somewhere sees all of 
       keys.map((key) => increment(first.node.router, key)),
     ).catch(() => {});
     await cluster.until(
-      () => machinesOf(cluster).some((cache) => cache.decidedSince(Infinity).length > 0),
+      () => machinesOf(cluster).some((cache) => cache.transactions.decidedSince(Infinity).length > 0),
       1_000,
     );
     const reads = keys.map((key) => second.node.cache.consistentGet(key));
@@ -315,7 +321,8 @@ test("the queued transactions of a client that is gone are ended together", asyn
   await cluster.settle(transact(router, steps));
   await cluster.run(100);
   const failures = Promise.allSettled(Array.from({ length: 10 }, () => transact(router, steps)));
-  const queued = (): number => node.shards.machine(router.shardOf(high))?.cache.waitingCommands().length ?? 0;
+  const queued = (): number =>
+    node.shards.machine(router.shardOf(high))?.cache.transactions.waitingCommands().length ?? 0;
   expect(await cluster.until(() => queued() >= 8, 1_000)).toBe(true);
   for (const machine of [1, 2, 3]) cluster.network.partition(cluster.address(9), cluster.address(machine));
   expect(await cluster.until(() => queued() === 0, 3_000)).toBe(true);

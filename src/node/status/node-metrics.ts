@@ -131,7 +131,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     if (!(group.machine instanceof ShardMachine)) continue;
     keys += group.machine.cache.entryCount;
     snapshots += group.machine.cache.snapshotsOpen;
-    undecided += group.machine.cache.preparedSince(Number.POSITIVE_INFINITY).length;
+    undecided += group.machine.cache.transactions.heldSince(Number.POSITIVE_INFINITY).length;
     bytes += group.machine.cache.keyBytes + group.machine.cache.valueBytes;
     accountedBytes += group.machine.cache.accountedBytes;
     heapBytes += group.machine.cache.heapBytes;

@@ -50,7 +50,8 @@ export function doubtfulKeys(
   const keys = new Set(changedKeys);
   const command = commands[positionOf(step)]?.command;
   // The end of a transaction runs what was prepared, and then what waited behind it.
-  const suspects = command === undefined ? [] : command.type === "end" ? cache.waitingCommands() : [command];
+  const suspects =
+    command === undefined ? [] : command.type === "end" ? cache.transactions.waitingCommands() : [command];
   for (const suspect of suspects) for (const key of namedKeys(suspect, cache.commands)) keys.add(key);
   return keys;
 }

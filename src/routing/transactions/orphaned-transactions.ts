@@ -42,11 +42,11 @@ export class OrphanedTransactions {
       const nowMs = group.machineClock.nowMs();
       const beforeMs = nowMs - LEFT_AFTER_MS;
       const shard = shardOfGroup(group.id);
-      for (const prepared of cache.preparedSince(beforeMs))
-        this.#ask(shard, prepared, () => cache.queuedWith(prepared));
-      if (cache.preparedSince(nowMs - SLOW_AFTER_MS).length > 0)
-        for (const prepared of cache.preparedByEnded(this.#isDead)) this.#ask(shard, prepared);
-      for (const decision of cache.decidedSince(beforeMs)) this.#spread(shard, decision);
+      for (const prepared of cache.transactions.heldSince(beforeMs))
+        this.#ask(shard, prepared, () => cache.transactions.queuedWith(prepared));
+      if (cache.transactions.heldSince(nowMs - SLOW_AFTER_MS).length > 0)
+        for (const prepared of cache.transactions.leftBehind(this.#isDead)) this.#ask(shard, prepared);
+      for (const decision of cache.transactions.decidedSince(beforeMs)) this.#spread(shard, decision);
     }
   }
 

@@ -26,6 +26,12 @@ import type { DecisionRecord, KeyLockRecord } from "./transaction-records.ts";
 import type { CommitOp, DecideOp, EndOp } from "./two-phase-ops.ts";
 import { type PrepareOp, VOTE } from "./two-phase-ops.ts";
 
+/** A read-only view of the unfinished transactions of a shard. */
+export type PendingTransactions = Pick<
+  TwoPhaseParticipant,
+  "waitingCommands" | "heldSince" | "queuedWith" | "leftBehind" | "decidedSince"
+>;
+
 export class TwoPhaseParticipant implements WaitingCalls {
   readonly #shard: ShardState;
   readonly #steps: EntrySteps;

@@ -243,10 +243,10 @@ describe("a shard that decides", () => {
     const { sequence } = shard;
     const question: LogOp = { type: "decide", session: 1, sequence };
     shard.restore();
-    expect(shard.machine.decidedSince(shard.nowMs)).toMatchObject([{ session: 1, sequence }]);
+    expect(shard.machine.transactions.decidedSince(shard.nowMs)).toMatchObject([{ session: 1, sequence }]);
     expect(shard.run(question).value).toBe(1);
     shard.run({ type: "forget", session: 1, sequences: [sequence] });
-    expect(shard.machine.decidedSince(shard.nowMs)).toEqual([]);
+    expect(shard.machine.transactions.decidedSince(shard.nowMs)).toEqual([]);
   });
 
   it("decides against a transaction that somebody asks about, for good", () => {
@@ -276,7 +276,7 @@ describe("a shard that decides", () => {
       { session: 1, sequence, lowWater: sequence, command: end(1, false) },
     ]);
     expect(shard.get("a")).toBeNull();
-    expect(shard.machine.decidedSince(shard.nowMs)).toEqual([]);
+    expect(shard.machine.transactions.decidedSince(shard.nowMs)).toEqual([]);
   });
 });
 

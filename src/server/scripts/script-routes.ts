@@ -13,7 +13,8 @@ const TRUSTED_AFTER_RUNS = 16;
 const HAS_LEFT = -1;
 
 /**
- * `one-shard`: it is sent to the shard of its keys. `unknown`: likewise, but later requests of its connection wait, in case it has to run again.
+ * `one-shard`: it is sent to the shard of its keys.
+ * `unknown`: it is sent to that shard, and later requests of its connection wait in case it has to run again.
  * `cross-shard`: it has needed other shards before.
  */
 export type ScriptRoute = "one-shard" | "unknown" | "cross-shard";

@@ -23,7 +23,7 @@ export interface KeyCopy {
   /** -1 without expiry. */
   readonly remainingMs: number;
   readonly momentMs: number;
-  /** When it was copied, in milliseconds since 1970 by the clock of its shard. Deadlines of hash fields count likewise. */
+  /** When it was copied, in milliseconds since 1970 by the clock of its shard. Deadlines of hash fields use the same clock. */
   readonly copiedAtMs: number;
   /** May be changed by its receiver. null: the key is absent. */
   readonly value: StoredValue | null;

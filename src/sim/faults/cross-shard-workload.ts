@@ -1,7 +1,7 @@
 /**
  * Scripts and commands whose keys are on several shards, beside plain reads and writes of the same keys. Three things are checked: scripts that
  * read texts and write them back longer are strictly serializable; elements that move between lists are neither lost nor doubled; and a key that
- * is renamed again and again exists once for whoever lists keys.
+ * is renamed repeatedly appears exactly once in every key listing.
  */
 import { CremaError } from "../../base/errors.ts";
 import { ANY_SHARD } from "../../base/ids.ts";

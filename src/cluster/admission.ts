@@ -2,7 +2,7 @@
  * How a node becomes a member: it asks any member, which has the map changed and answers the map that lists it.
  */
 import { type Address, formatAddress } from "../base/address.ts";
-import type { ClusterVersion } from "../base/cluster-version.ts";
+import { type ClusterVersion, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { BootNonce, NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -13,8 +13,17 @@ import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import type { Identity } from "../wire/handshake-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
-import { decodeMap, encodeMap, readBoots, readIdentity, writeBoots, writeIdentity } from "./cluster-codec.ts";
-import { type ClusterMap, findMember, type MemberIdentity } from "./cluster-map.ts";
+import {
+  decodeMap,
+  encodeMap,
+  readBoots,
+  readIdentity,
+  withWorker,
+  writeBoots,
+  writeIdentity,
+  writeWorker,
+} from "./cluster-codec.ts";
+import { type ClusterMap, findMember, type MemberIdentity, type WorkerIdentity } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
 import type { SystemGroup } from "./system-group.ts";
 
@@ -30,6 +39,8 @@ export interface AdmissionParts {
   readonly store: MapStore;
   readonly system: SystemGroup;
   readonly version: ClusterVersion;
+  /** undefined: this node is alone on its machine. */
+  readonly worker: WorkerIdentity | undefined;
   /** Why nobody may join through this node, for people; null when everybody may. */
   readonly refusal: () => string | null;
 }
@@ -41,8 +52,9 @@ export class Admission {
     this.#parts = parts;
     parts.calls.handle(METHOD_JOIN, (params, from, _timeoutMs, speaks) => {
       const reader = new ByteReader(bytesOf(params));
-      const identity = readIdentity(reader);
+      const plain = readIdentity(reader);
       const formerBoots = readBoots(reader);
+      const identity = reader.remaining > 0 ? withWorker(reader, plain) : plain;
       reader.expectEnd();
       this.#refuseTooOld(from, speaks);
       return this.#admit(identity, formerBoots, speaks);
@@ -55,13 +67,25 @@ export class Admission {
     identity: MemberIdentity,
     formerBoots: readonly BootNonce[],
   ): Promise<ClusterMap> {
-    const writer = new ByteWriter(128);
-    writeIdentity(writer, identity);
-    writeBoots(writer, formerBoots);
-    const { value } = await this.#parts.calls.callAddress(address, METHOD_JOIN, writer.take(), {
-      timeoutMs: TIMEOUT_MS,
-    });
-    return decodeMap(bytesOf(value));
+    const { calls, worker } = this.#parts;
+    const call = async (asWorker: WorkerIdentity | undefined): Promise<ClusterMap> => {
+      const writer = new ByteWriter(128);
+      writeIdentity(writer, identity);
+      writeBoots(writer, formerBoots);
+      if (asWorker !== undefined) writeWorker(writer, { worker: asWorker });
+      const options = { timeoutMs: TIMEOUT_MS, needs: asWorker === undefined ? 1 : SINCE.workers };
+      return decodeMap(
+        bytesOf((await calls.callAddress(address, METHOD_JOIN, writer.take(), options)).value),
+      );
+    };
+    try {
+      return await call(worker);
+    } catch (error) {
+      // A member of an older release admits the first worker as an ordinary node.
+      const isOlder = error instanceof CremaError && error.code === "CREMA_PROTOCOL";
+      if (!isOlder || worker?.number !== 1) throw error;
+      return call(undefined);
+    }
   }
 
   /**
@@ -72,7 +96,18 @@ export class Admission {
     const { system, version } = this.#parts;
     // No more than is in force: an older member would have to read it.
     const proved = Math.min(speaks, version.current);
-    const command = { type: "add-member", member, formerBoots, speaks: proved } as const;
+    const { worker, ...alone } = member;
+    const knowsWorkers = version.allows(SINCE.workers);
+    if (!knowsWorkers && worker !== undefined && worker.number > 1)
+      throw new CremaError("CREMA_NOT_READY", "further workers can join only after 'crema upgrade'", {
+        retryable: true,
+      });
+    const command = {
+      type: "add-member",
+      member: knowsWorkers ? member : alone,
+      formerBoots,
+      speaks: proved,
+    } as const;
     const result = await system.propose(command, TIMEOUT_MS);
     if (result.type === "applied") return result.version;
     if (result.reason === "too-old" && proved < speaks) {

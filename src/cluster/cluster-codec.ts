@@ -17,6 +17,7 @@ import {
   REMOVED_MEMBERS_MAX,
   REPLICATION_FACTOR_MAX,
   SYSTEM_VOTERS_MAX,
+  WORKERS_MAX,
 } from "../base/limits.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
@@ -52,6 +53,8 @@ const CRC16 = 1;
 const SHARED = 2;
 /** `raisedFrom` follows, after the shared settings. */
 const RAISED = 4;
+/** The worker of each member follows, after `raisedFrom`. */
+const WORKERS = 8;
 
 export function encodeMap(map: ClusterMap): Uint8Array {
   const writer = new ByteWriter(1_024);
@@ -73,10 +76,12 @@ export function encodeMap(map: ClusterMap): Uint8Array {
   const flags =
     (map.keyHash === "crc16" ? CRC16 : 0) |
     (map.shared === undefined ? 0 : SHARED) |
-    (map.raisedFrom === undefined ? 0 : RAISED);
+    (map.raisedFrom === undefined ? 0 : RAISED) |
+    (map.members.some(({ worker }) => worker !== undefined) ? WORKERS : 0);
   if (flags !== 0) writer.u8(flags);
   if (map.shared !== undefined) writeSettings(writer, map.shared);
   if (map.raisedFrom !== undefined) writer.u8(map.raisedFrom);
+  if ((flags & WORKERS) !== 0) for (const member of map.members) writeWorker(writer, member);
   return writer.take();
 }
 
@@ -102,9 +107,12 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
     const wanted = readNodes(reader, REPLICATION_FACTOR_MAX);
     shards.push({ founding, wanted: sameList(founding, wanted) });
   }
-  const flags = reader.remaining > 0 ? within(reader, reader.u8(), CRC16, CRC16 | SHARED | RAISED) : 0;
+  const flags =
+    reader.remaining > 0 ? within(reader, reader.u8(), CRC16, CRC16 | SHARED | RAISED | WORKERS) : 0;
   const shared = (flags & SHARED) === 0 ? {} : sharedFields(readSettings(reader));
   const raised = (flags & RAISED) === 0 ? {} : { raisedFrom: readFactor(reader) };
+  if ((flags & WORKERS) !== 0)
+    for (const [at, member] of members.entries()) members[at] = withWorker(reader, member);
   reader.expectEnd();
   const settings = { rebalancePaused };
   return {
@@ -135,9 +143,11 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
       writeIdentity(writer, command.member);
       writeBoots(writer, command.formerBoots);
       if (since >= SINCE.provenMembers) writer.u8(command.speaks);
+      if (since >= SINCE.workers) writeWorker(writer, command.member);
       break;
     case "update-member":
       writeIdentity(writer, command.member);
+      if (since >= SINCE.workers) writeWorker(writer, command.member);
       break;
     case "set-member-state":
       writer.nodeId(command.nodeId);
@@ -193,6 +203,7 @@ export function versionOf(command: MapCommand): number {
   if (command.type === "change-shared") return SINCE.sharedSettings;
   if (command.type === "begin-recovery") return SINCE.automaticRecovery;
   if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
+  if ("member" in command && command.member.worker !== undefined) return SINCE.workers;
   return command.type === "add-member" && command.speaks >= SINCE.provenMembers
     ? SINCE.provenMembers
     : CLUSTER_VERSION_MIN;
@@ -215,10 +226,17 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
       const member = readIdentity(reader);
       const formerBoots = readBoots(reader);
       const speaks = since >= SINCE.provenMembers ? reader.u8() : CLUSTER_VERSION_MIN;
-      return { type, member, formerBoots, speaks };
+      return {
+        type,
+        member: since >= SINCE.workers ? withWorker(reader, member) : member,
+        formerBoots,
+        speaks,
+      };
     }
-    case "update-member":
-      return { type, member: readIdentity(reader) };
+    case "update-member": {
+      const member = readIdentity(reader);
+      return { type, member: since >= SINCE.workers ? withWorker(reader, member) : member };
+    }
     case "set-member-state": {
       const nodeId = reader.nodeId();
       const boot = reader.bootNonce();
@@ -278,6 +296,21 @@ export function readIdentity(reader: ByteReader): MemberIdentity {
   const respPort = reader.u16();
   const httpPort = reader.u16();
   return { nodeId, boot, address, name, zone, weight, respPort, httpPort };
+}
+
+/** The worker's number and its machine, or 0 for a member that is alone on its machine. */
+export function writeWorker(writer: ByteWriter, { worker }: Pick<MemberIdentity, "worker">): void {
+  writer.u8(worker?.number ?? 0);
+  if (worker !== undefined) writer.hex64(worker.machine);
+}
+
+/** Adds what {@link writeWorker} wrote to `identity`. */
+export function withWorker<Identity extends MemberIdentity>(
+  reader: ByteReader,
+  identity: Identity,
+): Identity {
+  const number = within(reader, reader.u8(), 0, WORKERS_MAX);
+  return number === 0 ? identity : { ...identity, worker: { machine: reader.nodeId(), number } };
 }
 
 export function writeAddress(writer: ByteWriter, address: Address): void {

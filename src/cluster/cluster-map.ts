@@ -11,6 +11,14 @@ import type { SharedSettings } from "./settings/shared-settings.ts";
 /** `dead`: declared by the system leader after gossip and a grace. `draining`: asked to leave. Both hold no new replica. */
 export type MapMemberState = "alive" | "dead" | "draining";
 
+/** One of the processes that `crema-node --workers` runs on a machine. */
+export interface WorkerIdentity {
+  /** Drawn like a node id, and the same for all workers of the machine. */
+  readonly machine: NodeId;
+  /** From 1. */
+  readonly number: number;
+}
+
 /** Who a node is and where it listens: what it says of itself. */
 export interface MemberIdentity {
   readonly nodeId: NodeId;
@@ -26,6 +34,8 @@ export interface MemberIdentity {
   /** 0 = closed. */
   readonly respPort: number;
   readonly httpPort: number;
+  /** Absent: the member is alone on its machine. Needs `SINCE.workers`. */
+  readonly worker?: WorkerIdentity;
 }
 
 export interface MapMember extends MemberIdentity {

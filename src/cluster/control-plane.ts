@@ -20,7 +20,7 @@ import type { PeerLinks } from "../transport/peer-links.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { Admission } from "./admission.ts";
 import { decodeMap } from "./cluster-codec.ts";
-import { type ClusterMap, findMember, type MemberIdentity } from "./cluster-map.ts";
+import { type ClusterMap, findMember, type MemberIdentity, type WorkerIdentity } from "./cluster-map.ts";
 import type { ControlOptions, GossipView } from "./control-situation.ts";
 import type { FoundingValue } from "./founding/founding.ts";
 import { foundingMap } from "./founding/initial-map.ts";
@@ -47,6 +47,7 @@ const DRAIN_RETRY_MS = 100;
 
 export interface ControlPlaneParts {
   readonly identity: () => MemberIdentity;
+  readonly worker?: WorkerIdentity | undefined;
   /** The earlier lives of this node id; empty in memory mode. */
   readonly formerBoots: () => readonly BootNonce[];
   readonly clock: Clock;
@@ -155,6 +156,7 @@ export class ControlPlane {
       store: this.store,
       system: this.system,
       version: parts.version,
+      worker: parts.worker,
       refusal: parts.refusesMembers,
     });
     this.#gathering = new ReportGathering(groups, calls, () => this.map?.version ?? 0);

@@ -21,6 +21,8 @@ export interface LossSituation {
   readonly living: ReadonlySet<NodeId>;
   /** The one that would go. */
   readonly node: NodeId;
+  /** The other workers of its machine, which go with it. Default: none. */
+  readonly siblings?: readonly NodeId[];
   /** Groups that should have a replica there, and of which nobody who answers has one: only machines that are off know what they hold. */
   readonly unheard: readonly GroupId[];
 }
@@ -50,14 +52,17 @@ export function lossText({ halted, lastCopies, bytes }: Loss): string {
   return parts.join(" and ");
 }
 
-function lossIn({ living, node, unheard }: LossSituation, reports: readonly GroupReport[]): Loss | null {
+function lossIn(situation: LossSituation, reports: readonly GroupReport[]): Loss | null {
+  const { living, node, siblings = [], unheard } = situation;
+  const going = [node, ...siblings];
   const halted = [...unheard];
   const lastCopies: GroupId[] = [];
   let bytes = 0;
-  const left = new Set([...living].filter((other) => other !== node));
+  const left = new Set([...living].filter((other) => !going.includes(other)));
   for (const report of reports) {
     const { group, voters, votersOutgoing, learners } = report;
-    if (![voters, votersOutgoing, learners].some((list) => list.includes(node))) continue;
+    if (![voters, votersOutgoing, learners].some((list) => list.some((other) => going.includes(other))))
+      continue;
     const holders = [...voters, ...votersOutgoing, ...standbysOf(report)].filter((other) => left.has(other));
     if (holders.length > 0) {
       if (!canDecide(report, left)) halted.push(group);

@@ -300,7 +300,9 @@ function sameIdentity(left: MemberIdentity, right: MemberIdentity): boolean {
     left.zone === right.zone &&
     left.weight === right.weight &&
     left.respPort === right.respPort &&
-    left.httpPort === right.httpPort
+    left.httpPort === right.httpPort &&
+    left.worker?.machine === right.worker?.machine &&
+    left.worker?.number === right.worker?.number
   );
 }
 

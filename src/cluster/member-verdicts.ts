@@ -75,6 +75,6 @@ function declare(member: MapMember, state: "alive" | "dead"): readonly MapComman
 }
 
 function identityAt(member: MapMember, { address }: GossipView) {
-  const { nodeId, boot, name, zone, weight, respPort, httpPort } = member;
-  return { nodeId, boot, address, name, zone, weight, respPort, httpPort };
+  const { state: _state, joinedAtVersion: _version, ...identity } = member;
+  return { ...identity, address };
 }

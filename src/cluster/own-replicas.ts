@@ -10,6 +10,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
 import type { RaftMessage } from "../raft/messages.ts";
 import type { ClusterMap } from "./cluster-map.ts";
+import { workersWith } from "./machine-members.ts";
 import { SystemMachine } from "./system-machine.ts";
 
 /** Pauses between the first candidacies of a group that was just founded. */
@@ -134,7 +135,8 @@ export class OwnReplicas {
 /** What is damaged here can be filled again from elsewhere, unless there is no elsewhere. */
 export function refuseDamage(damaged: readonly DamagedGroup[], map: ClusterMap | null, self: NodeId): void {
   const [first] = damaged;
-  const others = map?.members.filter(({ nodeId }) => nodeId !== self).length ?? 0;
+  const own = map === null ? [] : workersWith(map, self);
+  const others = map?.members.filter(({ nodeId }) => !own.includes(nodeId)).length ?? 0;
   if (first === undefined || others > 0) return;
   throw new CremaError(
     "CREMA_STORE_DAMAGED",

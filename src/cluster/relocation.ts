@@ -1,5 +1,5 @@
 /**
- * Has the cluster map say where this node is, after its address has changed. It keeps telling until the map does: when all machines
+ * Has the cluster map say where this node is, after its address has changed or its machine can be named. It keeps telling until the map does: when all machines
  * have moved there is no majority at first, and the members find each other by gossip before the map can change.
  */
 import { sameAddress } from "../base/address.ts";
@@ -37,9 +37,10 @@ export class Relocation {
 
   get #isBehind(): boolean {
     const { map } = this.#parts.control;
-    const { nodeId, boot, address } = this.#parts.identity();
+    const { nodeId, boot, address, worker } = this.#parts.identity();
     const member = map === null ? null : findMember(map, nodeId);
-    return member !== null && member.boot === boot && !sameAddress(member.address, address);
+    if (member?.boot !== boot) return false;
+    return !sameAddress(member.address, address) || member.worker?.machine !== worker?.machine;
   }
 
   async #tell(): Promise<void> {

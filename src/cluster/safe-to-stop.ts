@@ -10,6 +10,7 @@ import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/i
 import { shardsOf } from "../placement/shard-map.ts";
 import { type ClusterMap, findMember } from "./cluster-map.ts";
 import { type GroupReport, standbysOf } from "./group-report.ts";
+import { machineCount, workersWith } from "./machine-members.ts";
 import { isPair, withoutLost } from "./rebalancing/electorate.ts";
 import { replicasInPlace } from "./rebalancing/group-movement.ts";
 import { sameSet } from "./rebalancing/replica-lists.ts";
@@ -17,7 +18,7 @@ import { sameSet } from "./rebalancing/replica-lists.ts";
 const NOBODY: ReadonlySet<NodeId> = new Set();
 
 /**
- * Why `node` must not be stopped now, for people; null when it may. `living`: who gossip says is alive. `elders`: members whose release
+ * Why the machine of `node` must not be stopped now, for people; null when it may. `living`: who gossip says is alive. `elders`: members whose release
  * takes over from nobody in order.
  */
 export function unsafeToStop(
@@ -29,8 +30,9 @@ export function unsafeToStop(
 ): string | null {
   // A stranger holds nothing. Whether it once did, its former groups would not count on it any more.
   if (findMember(map, node) === null) return null;
-  const members = map.members.filter(({ state }) => state !== "dead").length;
-  if (members <= 1) return "it is the only node: without it nothing is served";
+  const stopping = workersWith(map, node);
+  if (machineCount(map.members.filter(({ state }) => state !== "dead")) <= 1)
+    return "it is the only node: without it nothing is served";
   const problems: string[] = [];
   for (const group of shardsOf(map).allGroups) {
     const shard = group === SYSTEM_GROUP ? null : shardOfGroup(group);
@@ -38,7 +40,7 @@ export function unsafeToStop(
     // Where two are left of more, the dead count only while they vote.
     const left = withoutLost(planned, (other) => findMember(map, other)?.state === "dead");
     const wanted = reports.get(group)?.voters.length === 1 ? left : planned;
-    const problem = problemOf(reports.get(group), wanted, living, node, elders);
+    const problem = problemOf(reports.get(group), wanted, living, stopping, elders);
     if (problem !== null)
       problems.push(`${shard === null ? "the system group" : `shard ${shard}`} ${problem}`);
   }
@@ -51,7 +53,7 @@ function problemOf(
   report: GroupReport | undefined,
   wanted: readonly NodeId[],
   living: ReadonlySet<NodeId>,
-  node: NodeId,
+  stopping: readonly NodeId[],
   elders: ReadonlySet<NodeId>,
 ): string | null {
   if (report === undefined) return "has not reported its state";
@@ -66,8 +68,8 @@ function problemOf(
   if (silent !== undefined) return `has a standby that is not alive: ${silent}`;
   const inPlace = replicasInPlace(report, wanted, () => false);
   if (!sameSet(inPlace, wanted)) return "is still moving to its target replicas";
-  if (!voters.includes(node) || standbysOf(report).some((standby) => !elders.has(standby))) return null;
-  return (voters.length - 1) * 2 > voters.length
-    ? null
-    : `would have ${voters.length - 1} of ${voters.length} voters left`;
+  const left = voters.filter((voter) => !stopping.includes(voter)).length;
+  const takesOver = (standby: NodeId): boolean => !elders.has(standby) && !stopping.includes(standby);
+  if (left === voters.length || standbysOf(report).some(takesOver)) return null;
+  return left * 2 > voters.length ? null : `would have ${left} of ${voters.length} voters left`;
 }

@@ -11,6 +11,7 @@ import type { NodeOptions } from "../config/options.ts";
 import type { Gossip } from "../host/gossip.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { WorkerPlace } from "../ports/worker.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
 import type { LogLevel, NodeEvents } from "./node-events.ts";
 
@@ -39,6 +40,8 @@ export interface Member {
   readonly events: NodeEvents;
   /** What it is told outlives the process. */
   readonly durable: boolean;
+  /** Absent: it is alone on its machine. */
+  readonly worker?: WorkerPlace | undefined;
   readonly lifecycle: LifecycleView;
   /** For people. */
   readonly log: (level: LogLevel, message: string) => void;

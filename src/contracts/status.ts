@@ -46,6 +46,8 @@ export interface MemberStatus {
   readonly respPort: number;
   readonly httpPort: number;
   readonly self: boolean;
+  /** Only of a worker of `crema-node --workers`: the id that the workers of its machine share, and its number among them, from 1. */
+  readonly worker?: { readonly machine: string; readonly number: number };
   /**
    * The member's release, such as "0.2.0". "0.2.0+" means that release or newer, until this node has contacted the
    * member. null if the member is down and its release unknown.

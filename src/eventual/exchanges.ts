@@ -27,6 +27,8 @@ export interface EventualPeers {
   readonly self: NodeId;
   /** All members, this one included; the same array as long as nothing changes. Only this one while some do not know of eventual keyspaces. */
   members(): readonly EventualMember[];
+  /** This member and those that stop or leave with it. Default: only this one. */
+  going?(): readonly NodeId[];
   /** False while the node has no cluster map, so that `members` names this node alone for lack of knowledge. */
   knowsMembers(): boolean;
   /** Calls `waiter` once, when the link to `peer` is up or the present attempt has failed; perhaps at once. */

@@ -6,7 +6,7 @@ import { type EventualMember, Owners } from "./owners.ts";
 import type { KeyspaceSettings } from "./settings.ts";
 
 export class Neighbourhood {
-  readonly #node: Pick<EventualPeers, "self" | "members">;
+  readonly #node: Pick<EventualPeers, "self" | "members" | "going">;
   #members: readonly EventualMember[] = [];
   #others: readonly NodeId[] = [];
   #living: readonly NodeId[] = [];
@@ -14,7 +14,7 @@ export class Neighbourhood {
   /** The members when somebody asked whether they have changed. */
   #text = "";
 
-  constructor(node: Pick<EventualPeers, "self" | "members">) {
+  constructor(node: Pick<EventualPeers, "self" | "members" | "going">) {
     this.#node = node;
   }
 
@@ -49,7 +49,8 @@ export class Neighbourhood {
   /** Who holds what once this member has gone. */
   heirsOf(settings: KeyspaceSettings): Owners {
     const { self } = this.#node;
-    const others = this.#node.members().filter(({ id }) => id !== self);
+    const going = this.#node.going?.() ?? [self];
+    const others = this.#node.members().filter(({ id }) => !going.includes(id));
     return new Owners(others, { id: self, zone: "", weight: 0, isLiving: false }, settings);
   }
 

@@ -13,6 +13,8 @@ export const BRANCHES = FANOUT;
 
 export interface EventualMember {
   readonly id: NodeId;
+  /** Of a worker. A machine holds each part once, on one of its workers. */
+  readonly machine?: NodeId;
   readonly zone: string;
   /** Share of what there is to hold, relative to the others. */
   readonly weight: number;
@@ -44,10 +46,20 @@ export class Owners {
     // It has to be somewhere.
     const candidates = inZones.some(({ isLiving }) => isLiving) ? inZones : members;
     const count = settings.replicas;
-    this.#places =
-      count === "all"
-        ? [placeOf(candidates, self)]
-        : chosen(candidates, count).map((owners) => placeOf(owners, self));
+    const workers = byMachine(candidates);
+    if (count === "all" && workers.size === candidates.length) {
+      this.#places = [placeOf(candidates, self)];
+      return;
+    }
+    const machines = [...workers].map(([id, [first]]) => ({ ...first, id }));
+    const owners =
+      count === "all" ? Array.from({ length: BRANCHES }, () => machines) : chosen(machines, count);
+    this.#places = owners.map((ofBranch, branch) =>
+      placeOf(
+        ofBranch.flatMap(({ id }) => ownerAmong(workers.get(id) ?? [], branch)),
+        self,
+      ),
+    );
   }
 
   /** All branches have the same owners. */
@@ -58,6 +70,29 @@ export class Owners {
   at(branch: number): Place {
     return (this.#places[branch] ?? this.#places[0]) as Place;
   }
+}
+
+/** By machine, the workers that may hold its part: those that stay, or else the living, or else all. */
+function byMachine(
+  members: readonly EventualMember[],
+): ReadonlyMap<NodeId, readonly [EventualMember, ...EventualMember[]]> {
+  const rank = ({ isLiving, weight }: EventualMember): number => (isLiving ? (weight > 0 ? 2 : 1) : 0);
+  const machines = new Map<NodeId, [EventualMember, ...EventualMember[]]>();
+  for (const member of members) {
+    const machine = member.machine ?? member.id;
+    const best = machines.get(machine);
+    if (best === undefined || rank(member) > rank(best[0])) machines.set(machine, [member]);
+    else if (rank(member) === rank(best[0])) best.push(member);
+  }
+  return machines;
+}
+
+function ownerAmong(workers: readonly EventualMember[], branch: number): readonly EventualMember[] {
+  if (workers.length < 2) return workers;
+  const score = ({ id }: EventualMember): number => rendezvousScore(nodeSeed(id), branch, 1);
+  return workers
+    .toSorted((one, other) => score(other) - score(one) || (one.id < other.id ? -1 : 1))
+    .slice(0, 1);
 }
 
 function placeOf(owners: readonly EventualMember[], self: EventualMember): Place {

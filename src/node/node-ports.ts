@@ -16,6 +16,7 @@ import type { JournalFile, KeptCheckpoint, LogStore, StoredPast, StoreFormat } f
 import type { DataBounds, Machine, Whereabouts } from "../ports/machine.ts";
 import type { Datagrams, Resolver, Streams } from "../ports/network.ts";
 import type { BackupStores } from "../ports/object-store.ts";
+import type { WorkerPlace } from "../ports/worker.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
@@ -40,6 +41,8 @@ export interface NodePorts {
   readonly providedPort?: number;
   /** Default: one that knows neither its name nor its addresses. */
   readonly machine?: Machine;
+  /** Absent: this node is alone on its machine. */
+  readonly worker?: WorkerPlace;
   /** Absent: the address that this node was told to advertise, or to listen on, stays what it is. */
   readonly whereabouts?: Whereabouts;
   /** How much data the process can hold: more is refused. Absent: it is filled until it ends. */

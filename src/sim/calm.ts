@@ -73,8 +73,9 @@ function missingOfGroup(lives: readonly FleetLife[], map: ClusterMap, group: Gro
   if (leader === null) return "no leader";
   const { configuration, commit } = leader.raft;
   if (configuration.votersOutgoing.length > 0) return "its configuration is joint";
+  const machines = new Set(lives.map(({ node }) => node.worker?.machine ?? node.nodeId)).size;
   const target =
-    group === SYSTEM_GROUP ? systemVoterTarget(lives.length) : Math.min(map.replicationFactor, lives.length);
+    group === SYSTEM_GROUP ? systemVoterTarget(machines) : Math.min(map.replicationFactor, machines);
   // Of two one votes, and the other keeps up.
   const { progress } = leader.raft.status();
   const isInPlace = (node: NodeId) => target === 2 && progress.get(node)?.inStep === true;

@@ -7,6 +7,7 @@ import type { HostOptions } from "../host/options.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { DataBounds } from "../ports/machine.ts";
 import type { Resolver } from "../ports/network.ts";
+import type { WorkerPlace } from "../ports/worker.ts";
 import type { Life } from "./life.ts";
 
 /** Who watches the lives of a fleet. */
@@ -36,6 +37,7 @@ export interface BootOptions
   /** The caller sees to it that the program can read the disk. */
   readonly speaks?: VersionRange;
   readonly provider?: SeedProvider;
+  readonly worker?: WorkerPlace;
 }
 
 export interface FleetParts {

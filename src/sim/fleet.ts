@@ -183,10 +183,11 @@ export class Fleet {
   boot(
     machine: Machine,
     seeds: readonly Address[],
-    { speaks, provider, ...options }: BootOptions = {},
+    { speaks, provider, worker, ...options }: BootOptions = {},
   ): FleetLife {
     if (machine.life !== null) throw new Error(`machine ${machine.number} runs a process already`);
     machine.speaks = speaks;
+    machine.worker = worker;
     machine.seedProviders = provider === undefined ? [] : [provider];
     const resolved = resolveNodeOptions({
       ...this.#parts.nodeOptions,
@@ -224,6 +225,7 @@ export class Fleet {
         resolver: this.#parts.resolver ?? { resolve: (seed) => this.#resolve(seed) },
         ...(this.#parts.moves === true ? { whereabouts: whereaboutsOf(machine) } : {}),
         seedProviders: machine.seedProviders ?? [],
+        ...(machine.worker === undefined ? {} : { worker: machine.worker }),
         ...memory,
         ...releaseOn(machine),
         ...(this.replicaFor === null ? {} : { replica: this.replicaFor(machine, isSuccessor) }),

@@ -7,6 +7,7 @@ import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { StoreFormat } from "../ports/log-store.ts";
 import type { Whereabouts } from "../ports/machine.ts";
+import type { WorkerPlace } from "../ports/worker.ts";
 import type { Life } from "./life.ts";
 import type { VirtualDisk } from "./virtual-disk.ts";
 import type { ProcessClockOptions } from "./virtual-process.ts";
@@ -39,6 +40,8 @@ export interface Machine {
   speaks: VersionRange | undefined;
   /** The seed providers on its command line. */
   seedProviders?: readonly SeedProvider[];
+  /** Set if this is the place of one worker of a larger machine. */
+  worker?: WorkerPlace | undefined;
   /** How its clocks go; obeyed by lives that begin afterwards. */
   clocks: ProcessClockOptions;
 }

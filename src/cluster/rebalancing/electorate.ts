@@ -30,7 +30,9 @@ export function electorate(
   standing: ShardStanding,
 ): readonly NodeId[] {
   if (!isPair(wanted)) return wanted;
-  const fit = wanted.find((node) => standing.canDecide(node));
+  const able = wanted.filter((node) => standing.canDecide(node));
+  // The vote passes between two workers of one machine by way of the other machine, so that both machines hold every commit.
+  const fit = able.find((node) => standing.siblingsOf(node, configuration.voters).length === 0) ?? able[0];
   return fit === undefined ? configuration.voters : [fit];
 }
 
@@ -44,6 +46,8 @@ export function stillNeeded(
   standing: ShardStanding,
 ): boolean {
   if (!isPair(wanted) || !(standing.isLive(node) || standing.mayRecover(node))) return false;
+  // As a learner it could stand in for the standby once the other worker of its machine votes.
+  if (standing.siblingsOf(node, wanted).some((sibling) => standing.canDecide(sibling))) return false;
   const missing = wanted.filter((other) => !standing.canDecide(other));
   return missing.some((other) => standing.mayRecover(other) || !standing.isRetiring(node));
 }

@@ -2,10 +2,11 @@
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
+import { machineCount, machineOfNode } from "../machine-members.ts";
 import { withoutLost } from "./electorate.ts";
 import type { ShardMemberState, ShardSituation } from "./shard-situation.ts";
 
-export type GroupGoal = Pick<ShardSituation, "wanted" | "memberStates">;
+export type GroupGoal = Pick<ShardSituation, "wanted" | "memberStates" | "machineOf">;
 
 /** null if the map has no such group. */
 export function groupGoal(
@@ -17,11 +18,12 @@ export function groupGoal(
   const wanted = group === SYSTEM_GROUP ? map.systemVoters : map.shards[shardOfGroup(group)]?.wanted;
   if (wanted === undefined) return null;
   // If a third member is alive, it replaces the dead one: voters are exchanged, never removed first.
-  const isLeftToTwo = map.members.filter(({ state }) => state === "alive").length === 2;
+  const isLeftToTwo = machineCount(map.members.filter(({ state }) => state === "alive")) === 2;
   const isLost = (node: NodeId) => !isDurable && findMember(map, node)?.state === "dead";
   return {
     wanted: isLeftToTwo ? withoutLost(wanted, isLost) : wanted,
     memberStates: { get: (node) => memberState(map, gossip, node) },
+    machineOf: (node) => machineOfNode(map, node),
   };
 }
 

@@ -42,6 +42,10 @@ export class MemberFacts {
     return live * 2 > voters.length;
   }
 
+  machineOf(node: NodeId): string {
+    return this.#members.get(node)?.worker?.machine ?? node;
+  }
+
   zoneOf(node: NodeId): string {
     return this.#members.get(node)?.zone ?? "";
   }

@@ -7,9 +7,10 @@ import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids
 import { planReplicas } from "../../placement/plan.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import { planSystemVoters } from "../../placement/system-voters.ts";
-import { type ClusterMap, placementMembers } from "../cluster-map.ts";
+import type { ClusterMap } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
 import type { GroupReport } from "../group-report.ts";
+import { machinesOf } from "../machine-members.ts";
 import type { SetPlacement, WantedReplicas } from "../map-command.ts";
 import { CopyLimit } from "./copy-limit.ts";
 import { isPair } from "./electorate.ts";
@@ -96,16 +97,20 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
 export function placementPlan(map: ClusterMap): PlacementPlan {
   let plan = plans.get(map);
   if (plan === undefined) {
-    const members = placementMembers(map.members);
-    const systemVoters = planSystemVoters(members, map.systemVoters);
+    const machines = machinesOf(map);
+    const { members } = machines;
+    const current = map.shards.map(({ wanted }) => wanted);
+    const voters = planSystemVoters(members, machines.of(map.systemVoters));
     const shards = planReplicas({
       shards: shardsOf(map).count,
       replicationFactor: map.replicationFactor,
       members,
-      current: map.shards.map(({ wanted }) => wanted),
+      current: current.map((row) => machines.of(row)),
     });
-    const living = map.members.filter(({ state }) => state === "alive").map(({ nodeId }) => nodeId);
-    plan = { shards: shards.map((row) => ledTogether(row, systemVoters, living)), systemVoters };
+    const living = members.filter(({ state }) => state === "alive").map(({ id }) => id);
+    const rows = shards.map((row) => ledTogether(row, voters, living));
+    const [systemVoters = []] = machines.assign([voters], [map.systemVoters]);
+    plan = { shards: machines.assign(rows, current), systemVoters };
     plans.set(map, plan);
   }
   return plan;

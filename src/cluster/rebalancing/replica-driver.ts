@@ -7,7 +7,7 @@ import type { GroupId, NodeId } from "../../base/ids.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import type { ShardSituation } from "./shard-situation.ts";
+import type { GroupGoal } from "./group-goal.ts";
 import { nextShardStep } from "./shard-steps.ts";
 
 /** How often a group that is not where it should be is looked at. */
@@ -33,7 +33,7 @@ export interface ReplicaDriverParts {
   readonly groups: MultiRaft;
   readonly clock: Clock;
   /** What the map wants of `group` and how its members are; null when the map of today is not known. */
-  readonly situation: (group: GroupId) => Pick<ShardSituation, "wanted" | "memberStates"> | null;
+  readonly situation: (group: GroupId) => GroupGoal | null;
   /** A step was taken or refused, for the log. */
   readonly onStep: (group: GroupId, text: string) => void;
 }

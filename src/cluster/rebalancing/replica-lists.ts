@@ -26,7 +26,8 @@ export function repairOnly(
   const kept = current.filter((node) => facts.isAlive(node) || planned.includes(node));
   const nodes = [...kept];
   if (kept.length < copies) {
-    const spares = planned.filter((node) => !kept.includes(node));
+    const machines = kept.map((node) => facts.machineOf(node));
+    const spares = planned.filter((node) => !machines.includes(facts.machineOf(node)));
     while (nodes.length < copies) {
       // Zones that have no replica yet come first: the plan spread them over its own nodes, not over those that stay.
       const spare =

@@ -23,4 +23,6 @@ export interface ShardSituation {
   readonly wanted: readonly NodeId[];
   /** An unknown id counts as removed. */
   readonly memberStates: Pick<ReadonlyMap<NodeId, ShardMemberState>, "get">;
+  /** Equal for the workers of one machine. Default: each member is a machine. */
+  readonly machineOf?: (node: NodeId) => string;
 }

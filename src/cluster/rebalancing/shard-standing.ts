@@ -20,6 +20,13 @@ export class ShardStanding {
     return this.#situation.memberStates.get(node) ?? "removed";
   }
 
+  /** The other workers of the machine of `node` among `nodes`. */
+  siblingsOf(node: NodeId, nodes: readonly NodeId[]): readonly NodeId[] {
+    const { machineOf } = this.#situation;
+    if (machineOf === undefined) return [];
+    return nodes.filter((other) => other !== node && machineOf(other) === machineOf(node));
+  }
+
   /** Can be counted on for a quorum now. This leader always can. */
   isLive(node: NodeId): boolean {
     const { self, progress } = this.#situation;

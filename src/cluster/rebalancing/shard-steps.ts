@@ -7,6 +7,9 @@
  * or a leader that was deposed half-way, costs nothing but time.
  *
  * Of two wanted replicas one votes, and the other is its standby: see `electorate.ts`.
+ *
+ * A replica that moves between two workers of one machine never gives that machine a second vote, and never takes the place of a
+ * standby on another machine. Only a group that has no other machine has two voters on one, for the moment of the hand-over.
  */
 
 import type { NodeId } from "../../base/ids.ts";
@@ -59,6 +62,7 @@ function learnerStep(situation: ShardSituation, standing: ShardStanding): ShardS
   const steps: MembershipStep[] = [];
   for (const node of wanted) {
     if (voters.includes(node) || learners.includes(node)) continue;
+    if (wouldReplaceStandby(node, situation, standing)) continue;
     if (standing.stateOf(node) === "alive") steps.push({ type: "add-learner", node });
   }
   for (const node of learners)
@@ -67,15 +71,35 @@ function learnerStep(situation: ShardSituation, standing: ShardStanding): ShardS
   return steps.length === 0 ? null : { type: "propose", change: { type: "simple", steps } };
 }
 
+/** A sole voter waits for its fastest learner. One on its own machine therefore starts only after another machine has got a vote. */
+function wouldReplaceStandby(
+  node: NodeId,
+  { configuration: { voters }, wanted }: ShardSituation,
+  standing: ShardStanding,
+): boolean {
+  if (voters.length > 1 || standing.siblingsOf(node, voters).length === 0) return false;
+  return wanted.some((other) => other !== node && standing.stateOf(other) === "alive");
+}
+
 /** The learners that shall vote become voters and the other voters go, in one change, once all learners that can are ready. */
 function voterStep(situation: ShardSituation, standing: ShardStanding): ShardStep | null {
-  const { self, configuration, wanted } = situation;
-  const { voters, learners } = configuration;
+  const { voters, learners } = situation.configuration;
   const elected = electorate(situation, standing);
   const joining = elected.filter((node) => !voters.includes(node));
   const awaited = joining.find((node) => standing.isAwaited(node));
   if (awaited !== undefined) return wait(`${awaited} is catching up`);
-  const added = joining.filter((node) => learners.includes(node) && standing.isReady(node));
+  const ready = joining.filter((node) => learners.includes(node) && standing.isReady(node));
+  return voterChange(situation, standing, elected, ready);
+}
+
+function voterChange(
+  situation: ShardSituation,
+  standing: ShardStanding,
+  elected: readonly NodeId[],
+  added: readonly NodeId[],
+): ShardStep | null {
+  const { self, configuration, wanted } = situation;
+  const { voters } = configuration;
   let removed = removable(voters, added, elected, self, standing);
   // Whoever leads steps down with its removal, and then an election timeout passes without a leader: better hand over, and
   // when only those who come could take over, let them come first.
@@ -84,6 +108,11 @@ function voterStep(situation: ShardSituation, standing: ShardStanding): ShardSte
     if (successor !== null) return { type: "transfer", to: successor };
     if (added.length > 0) removed = removed.filter((node) => node !== self);
   }
+  const staying = voters.filter((node) => !removed.includes(node));
+  const isOneMachine = standing.siblingsOf(self, voters).length === voters.length - 1;
+  const apart = added.filter((node) => standing.siblingsOf(node, staying).length === 0);
+  if (apart.length < added.length && !(isOneMachine && apart.length === 0))
+    return voterChange(situation, standing, elected, apart);
   const changed = added.length + removed.length;
   if (changed === 0) return null;
   const steps = [
@@ -100,7 +129,8 @@ function voterStep(situation: ShardSituation, standing: ShardStanding): ShardSte
 
 /**
  * The voters beside `elected` that may cease to vote once `added` have come: as many as leave no fewer voters than there are now or
- * should be, and a live majority, which must be caught up if the group shrinks. The dead go first, this leader last.
+ * should be, and a live majority, which must be caught up if the group shrinks. Voters whose machine gets another one go first,
+ * then the dead, and this leader last.
  */
 function removable(
   voters: readonly NodeId[],
@@ -111,7 +141,10 @@ function removable(
 ): readonly NodeId[] {
   const votersMin = Math.min(voters.length, elected.length);
   const unwanted = voters.filter((node) => !elected.includes(node));
-  const cost = (node: NodeId) => (node === self ? 2 : standing.isLive(node) ? 1 : 0);
+  const cost = (node: NodeId): number => {
+    if (standing.siblingsOf(node, added).length > 0) return -1;
+    return node === self ? 2 : standing.isLive(node) ? 1 : 0;
+  };
   unwanted.sort((left, right) => cost(left) - cost(right));
   let staying = [...voters, ...added];
   const removed: NodeId[] = [];

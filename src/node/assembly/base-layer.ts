@@ -2,7 +2,7 @@
 import type { Address } from "../../base/address.ts";
 import { formatAddress } from "../../base/address.ts";
 import type { CloseStack } from "../../base/close-stack.ts";
-import { ClusterVersion } from "../../base/cluster-version.ts";
+import { ClusterVersion, SINCE } from "../../base/cluster-version.ts";
 import type { BootNonce, ClusterId, NodeId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { MemberIdentity } from "../../cluster/cluster-map.ts";
@@ -12,6 +12,7 @@ import type { LogLevel } from "../../contracts/node-events.ts";
 import { NodeEvents } from "../../contracts/node-events.ts";
 import type { Standing } from "../../host/standing.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { WorkerPlace } from "../../ports/worker.ts";
 import { Background } from "../../scheduler/background.ts";
 import { TurnWatch } from "../../scheduler/turn-watch.ts";
 import { Bulk } from "../../transport/bulk.ts";
@@ -51,6 +52,7 @@ export interface BaseLayer {
   readonly standing: NodeStanding;
   /** Whether the log store outlives the process. */
   readonly durable: boolean;
+  readonly worker: WorkerPlace | undefined;
   /** Whether the node was restarted from its log store. */
   readonly isBack: boolean;
   /** What all members may use: `version.allows(SINCE.provenMembers)`. */
@@ -87,7 +89,7 @@ export interface BaseLayerDeps extends Pick<BaseLayer, "nodeId" | "boot" | "opti
 
 export function createBaseLayer({ ports, random, resources, above, ...given }: BaseLayerDeps): BaseLayer {
   const { nodeId, boot, options, log, lifecycle } = given;
-  const { clock, streams, release } = ports;
+  const { clock, streams, release, worker } = ports;
   const turns = ports.turns ?? new TurnWatch(clock, 0, () => {});
   const events =
     ports.events ?? new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`));
@@ -152,6 +154,7 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     },
     standing,
     durable: ports.store.durable,
+    worker,
     isBack: ports.past?.node != null,
     version,
     storeVersion,
@@ -165,7 +168,10 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     identity: () => {
       const address = ownAddress.value;
       const name = options.name === "" ? formatAddress(address) : options.name;
-      return { nodeId, boot, address, name, zone: options.zone, weight: options.weight, ...serverPorts };
+      const { zone, weight } = options;
+      const alone = { nodeId, boot, address, name, zone, weight, ...serverPorts };
+      if (worker === undefined || !version.allows(SINCE.workers)) return alone;
+      return { ...alone, worker: { machine: worker.machine, number: worker.number } };
     },
     linkIdentity,
     waitFor: (condition, timeoutMs) => waitFor(clock, condition, timeoutMs),

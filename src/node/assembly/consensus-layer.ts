@@ -78,6 +78,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const control = resources.add(
     new ControlPlane({
       identity,
+      worker: base.worker,
       clock,
       random: random.control,
       groups,

@@ -12,9 +12,11 @@ import type { EventualMember } from "../../eventual/owners.ts";
 import { Replica } from "../../eventual/replica.ts";
 import { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
 import { Capacity } from "../../replica/capacity/capacity.ts";
+import { workerShare } from "../../replica/capacity/worker-share.ts";
 import { ShardClocks } from "../../replica/clocks/shard-clocks.ts";
 import { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import { LuaScripts } from "../../scripts/lua-scripts.ts";
+import { goingWith } from "../lifecycle/going-together.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
@@ -46,6 +48,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     version: node.version,
     memory: ports.memory ?? null,
     processMemory: ports.processMemory ?? null,
+    share: (held) => (node.worker === undefined ? 1 : workerShare(node.control.map, node.nodeId, held)),
     commands: SHARD_COMMANDS,
     beside: eventual.replica,
     shards,
@@ -103,6 +106,7 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
       clock: node.clock,
       self: node.nodeId,
       members,
+      going: () => goingWith(node),
       knowsMembers: () => node.control.isListed && node.version.allows(SINCE.eventual),
       whenUp: (peer, waiter) => node.links.whenUp(peer, waiter),
       redial: (peer) => node.links.redial(peer),
@@ -112,10 +116,11 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
   );
 }
 
-function asEventualMember({ nodeId, zone, weight, state }: MapMember, self: NodeId): EventualMember {
+function asEventualMember({ nodeId, zone, weight, state, worker }: MapMember, self: NodeId): EventualMember {
   // A draining member gets no new records, and hands over those that others can hold.
   return {
     id: nodeId,
+    ...(worker === undefined ? {} : { machine: worker.machine }),
     zone,
     weight: state === "draining" ? 0 : weight,
     isLiving: state !== "dead" || nodeId === self,

@@ -7,6 +7,7 @@ import { Listening } from "../../cluster/founding/listening.ts";
 import { Shutdown } from "../lifecycle/shutdown.ts";
 import { ClusterProbe, listenMs } from "../membership/cluster-probe.ts";
 import { Invitations } from "../membership/invitations.ts";
+import { LostWorkers } from "../membership/lost-workers.ts";
 import { MemberAddresses } from "../membership/member-addresses.ts";
 import { Membership } from "../membership/membership.ts";
 import { Neighbours } from "../membership/neighbours.ts";
@@ -38,6 +39,7 @@ export interface MembershipLayer {
   readonly lookout: ClusterProbe;
   readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
+  readonly lostWorkers: LostWorkers;
   readonly neighbours: Neighbours;
   readonly invitations: Invitations;
   readonly portWatch: PortWatch;
@@ -139,6 +141,7 @@ export function createMembershipLayer({
     lookout,
     loneStarts,
     otherClusters,
+    lostWorkers: new LostWorkers(node),
     neighbours: new Neighbours(calls, nodeId),
     invitations: new Invitations(node, calls, (member) => membership.invited(member)),
     portWatch,

@@ -9,6 +9,7 @@ import { type Loss, type LossSituation, lossByGoing, lossByLeaving, lossText } f
 import type { Member } from "../../contracts/member.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { wayBack } from "../status/loss-advice.ts";
+import { goingWith } from "./going-together.ts";
 import { isWholeStop } from "./whole-stop.ts";
 
 /**
@@ -18,7 +19,8 @@ import { isWholeStop } from "./whole-stop.ts";
 export async function refuseLoss(node: Member, target: NodeId): Promise<void> {
   const heirs = heirsOf(node, target);
   // What is on its disk stays there.
-  if (target === node.nodeId && node.durable && node.control.map?.members.length === 1) return;
+  if (target === node.nodeId && node.durable && node.control.map?.members.length === goingWith(node).length)
+    return;
   const loss = await lossOf(node, target, (situation) =>
     lossByLeaving(heirs.length > 0 ? situation : withoutLeaving(situation, node), heirs.length),
   );
@@ -57,8 +59,9 @@ function withoutLeaving(situation: LossSituation, { control }: Member): LossSitu
 /** Other members that live and stay: they can take over. */
 function heirsOf(node: Member, target: NodeId): readonly NodeId[] {
   const members = node.control.map?.members ?? [];
+  const going = goingWith(node, target);
   const staying = members.filter(({ nodeId, state }) => {
-    if (nodeId === target || state === "draining") return false;
+    if (going.includes(nodeId) || state === "draining") return false;
     return nodeId === node.nodeId || node.gossip.member(nodeId)?.state === "alive";
   });
   return staying.map(({ nodeId }) => nodeId);
@@ -74,8 +77,16 @@ async function lossOf(
   const { reports, answered } = await node.control.askMembers();
   // Gossip notices a death after seconds: only who has just answered can be trusted with a last copy.
   const living = new Set([node.nodeId, ...answered]);
-  const unheard = target === node.nodeId ? [] : unheardOf(map, reports, target);
-  return judge({ reports, living, node: target, unheard });
+  const going = goingWith(node, target);
+  const others = going.filter((member) => member !== node.nodeId);
+  const unheard = [...new Set(others.flatMap((member) => unheardOf(map, reports, member)))];
+  return judge({
+    reports,
+    living,
+    node: target,
+    siblings: going.filter((member) => member !== target),
+    unheard,
+  });
 }
 
 /** Groups that should have a replica on `target`, and of which no member that answers has one. */

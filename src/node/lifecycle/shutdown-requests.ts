@@ -8,6 +8,7 @@ import type { NodeId } from "../../base/ids.ts";
 import type { LeaveOptions } from "../../contracts/admin-api.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import type { DrainPolicy } from "./drain-policy.ts";
+import { goingWith } from "./going-together.ts";
 import { refuseLoss, refuseLossAtEnd } from "./leave-check.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 
@@ -43,14 +44,14 @@ export class ShutdownRequests {
     return this.#procedure;
   }
 
-  /** Resolves when the cluster map marks this node as draining. {@link leaveAsAsked} follows. */
+  /** Resolves when the cluster map marks this node, and the workers that go with it, as draining. {@link leaveAsAsked} follows. */
   async beginDrain({ force = false }: LeaveOptions = {}): Promise<void> {
     if (force) this.#acceptLoss("until-timeout");
     if (this.#deps.lifecycle.isEnding) return;
     const node = this.#deps.current();
     if (!force) await refuseLoss(node, node.nodeId);
     try {
-      await node.control.drain(node.nodeId, node.options.requestTimeoutMs);
+      await markDraining(node, goingWith(node), force);
     } catch (error) {
       if (!force || !(error instanceof CremaError)) throw error;
     }
@@ -106,7 +107,13 @@ export class ShutdownRequests {
   }
 }
 
-/** Drains the member `target`, and resolves when the cluster map no longer lists it. */
+async function markDraining(node: ClusterNode, members: readonly NodeId[], force: boolean): Promise<void> {
+  await Promise.all(members.map((member) => node.control.drain(member, node.options.requestTimeoutMs)));
+  const others = members.filter((member) => member !== node.nodeId);
+  if (force) await Promise.all(others.map((member) => node.shutdown.acceptLossOf(member)));
+}
+
+/** Drains the member `target` and the other workers of its machine, and resolves when the cluster map no longer lists them. */
 export async function drainOther(
   node: ClusterNode,
   target: NodeId,
@@ -116,9 +123,10 @@ export async function drainOther(
   if (!node.view.members().some(({ nodeId }) => nodeId === target))
     throw new CremaError("CREMA_UNREACHABLE", `no member has the node id ${target}`);
   if (!force) await refuseLoss(node, target);
-  await node.control.drain(target, node.options.requestTimeoutMs);
-  if (force) await node.shutdown.acceptLossOf(target);
-  const isGone = (): boolean => !(node.control.map?.members ?? []).some(({ nodeId }) => nodeId === target);
+  const going = goingWith(node, target);
+  await markDraining(node, going, force);
+  const isGone = (): boolean =>
+    !(node.control.map?.members ?? []).some(({ nodeId }) => going.includes(nodeId));
   if (await node.waitFor(isGone, timeoutMs)) return;
   throw new CremaError("CREMA_TIMEOUT", `node ${target} is draining, but still holds replicas`, {
     retryable: true,

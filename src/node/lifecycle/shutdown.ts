@@ -113,11 +113,13 @@ export class Shutdown {
 
   async #releaseClients(closeServers: () => Promise<void>): Promise<void> {
     await Promise.all([this.#node.router.locks.releaseAll(), closeServers()]);
-    const { options, router, automaticBackups } = this.#node;
+    const { options, router, automaticBackups, worker } = this.#node;
+    if (worker !== undefined) await worker.together("clients-released");
     if (options.backupTo === "") return;
     // A write that the last nodes acknowledged after the final backup would be lost.
     if (isWholeStop(this.#node)) router.refusal ??= "the cluster is stopping";
     await automaticBackups.flush(options.drainTimeoutMs);
+    if (worker !== undefined) await worker.together("backup-flushed");
   }
 
   /** Watches and subscriptions end without an error, unlike in an abrupt close. */

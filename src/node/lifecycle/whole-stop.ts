@@ -6,6 +6,7 @@ import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
 import type { Member } from "../../contracts/member.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
+import { goingWith } from "./going-together.ts";
 
 /** Also when there is no other member. Not when all others have died: one of them, or a new one, may still come. */
 export function isWholeStop(node: Member): boolean {
@@ -30,8 +31,10 @@ export function canHandOver(node: Member): boolean {
   return held.length === 0 || held.some(({ id }) => quorumLoss(node, id) === null);
 }
 
-export function otherMembers({ control, nodeId: self }: Member): readonly MapMember[] {
-  return control.map?.members.filter(({ nodeId }) => nodeId !== self) ?? [];
+/** The members that do not go together with `node`. */
+export function otherMembers(node: Member): readonly MapMember[] {
+  const going = goingWith(node);
+  return node.control.map?.members.filter(({ nodeId }) => !going.includes(nodeId)) ?? [];
 }
 
 function stateOf(

@@ -6,6 +6,7 @@
 import { type Address, formatAddress } from "../../base/address.ts";
 import { CremaError } from "../../base/errors.ts";
 import { lossText } from "../../cluster/loss.ts";
+import { machineCount } from "../../cluster/machine-members.ts";
 import type { JoinOptions } from "../../contracts/admin-api.ts";
 import type { Member } from "../../contracts/member.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
@@ -60,7 +61,12 @@ async function refuseGivingUp(
 ): Promise<void> {
   if (isLoneAndEmpty(node)) return;
   const own = `this node belongs to cluster ${node.control.clusterId}`;
-  if (node.control.map?.members.length !== 1)
+  const listed = node.control.map?.members ?? [];
+  if (listed.length > 1 && machineCount(listed) === 1)
+    throw refused(
+      `${own} and runs several workers, which cannot change clusters: restart it with the other cluster's --seed and without its data`,
+    );
+  if (listed.length !== 1)
     throw refused(
       `${own}, which has other members, and clusters never merge. Make it leave, then restart it with the other cluster's --seed. ` +
         `To bring ${members.map(formatAddress).join(", ") || "the other node"} into this cluster instead, check that it runs, and run 'crema join' there`,
@@ -86,6 +92,11 @@ function refused(message: string): CremaError {
 export function wasAlwaysAlone(node: Member): boolean {
   const { map } = node.control;
   return map !== null && map.members.length === 1 && map.removed.length === 0 && node.control.isListed;
+}
+
+/** As {@link wasAlwaysAlone}, but the other workers of its machine do not count. */
+export function wasAlwaysOneMachine({ control: { map, isListed } }: Member): boolean {
+  return map !== null && machineCount(map.members) === 1 && map.removed.length === 0 && isListed;
 }
 
 /** This node is the only member its cluster ever had, and nobody has written anything. */

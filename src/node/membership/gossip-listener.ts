@@ -87,7 +87,7 @@ export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event:
 
 function hearFrom(node: ListeningMember, { id, address, meta }: GossipMember): void {
   node.control.heardFrom(id, address, meta.clusterId);
-  if (meta.clusterId !== null && meta.clusterId === node.control.clusterId) node.otherClusters.companyMet();
+  if (meta.clusterId !== null && meta.clusterId === node.control.clusterId) node.otherClusters.companyMet(id);
 }
 
 function hearOfMember(

@@ -14,8 +14,9 @@ import { type Address, formatAddress, sameAddress } from "../../base/address.ts"
 import type { ClusterId, NodeId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { Listening } from "../../cluster/founding/listening.ts";
+import { workersWith } from "../../cluster/machine-members.ts";
 import type { Member } from "../../contracts/member.ts";
-import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./cluster-switch.ts";
+import { isLoneAndEmpty, isWritten, wasAlwaysAlone, wasAlwaysOneMachine } from "./cluster-switch.ts";
 
 /**
  * Two lone founders that meet must not both give up: each does so only at a later meeting, after a pause drawn at random, and
@@ -58,6 +59,7 @@ export class OtherClusters {
   #owner: Encounter | null = null;
   /** Who has the seed of this node. */
   #atSeed: Encounter | null = null;
+  #ofOtherWorker: string | null = null;
   #refusal: string | null = null;
   /** People were told what to do about it. */
   #told = false;
@@ -92,9 +94,18 @@ export class OtherClusters {
     this.#look();
   }
 
-  /** A living member of the own cluster is heard. */
-  companyMet(): void {
+  /** Another worker of this machine has given way for `reason`, or no longer does (null). */
+  workerGaveWay(reason: string | null): void {
+    this.#ofOtherWorker = reason;
+    this.#look();
+  }
+
+  /** A living member of the own cluster is heard. The workers of one machine come back together, and so prove nothing to each other. */
+  companyMet(member?: NodeId): void {
+    const { control, nodeId } = this.#node;
     if (this.#hasCompany) return;
+    if (member !== undefined && member !== nodeId && control.map !== null)
+      if (workersWith(control.map, nodeId).includes(member)) return;
     this.#hasCompany = true;
     this.#look();
   }
@@ -116,7 +127,7 @@ export class OtherClusters {
     const isSeed = this.#seeds.some((seed) => sameAddress(seed, dialled ?? from));
     if (dialled !== null && isSeed && this.#told)
       this.#foreignSeeds.set(formatAddress(dialled), this.#node.clock.nowMs());
-    if (seeks !== null && wasAlwaysAlone(this.#node)) this.#owner ??= encounter;
+    if (seeks !== null && wasAlwaysOneMachine(this.#node)) this.#owner ??= encounter;
     if (isSeed) this.#atSeed ??= encounter;
     this.#look();
     return this.#mayJoin(isSeed) ? from : null;
@@ -158,7 +169,7 @@ export class OtherClusters {
   }
 
   #look(): void {
-    const reason = this.#reason();
+    const reason = this.#reason() ?? this.#ofOtherWorker;
     if (reason === this.#refusal) return;
     this.#refusal = reason;
     this.#onRefusal(reason);

@@ -6,6 +6,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { sizeText } from "../../cluster/loss.ts";
+import { machineCount } from "../../cluster/machine-members.ts";
 import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
 import type { ReshardPlan, ReshardTarget } from "../../contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus } from "../../contracts/status.ts";
@@ -60,9 +61,9 @@ export function planReshard(situation: ReshardSituation, { replicationFactor }: 
   };
 }
 
-/** The members that placement may use. */
+/** The members that placement may use. The workers of a machine count as one. */
 export function eligibleCount({ members }: ClusterMap): number {
-  return members.filter(({ state }) => state === "alive").length;
+  return machineCount(members.filter(({ state }) => state === "alive"));
 }
 
 /** By shard, the size of its largest replica. */

@@ -140,7 +140,7 @@ export class ClusterView {
   }
 
   #listedMember(member: MapMember): MemberStatus {
-    const { nodeId, name, zone, weight, address, respPort, httpPort } = member;
+    const { nodeId, name, zone, weight, address, respPort, httpPort, worker } = member;
     return {
       nodeId,
       name,
@@ -151,6 +151,7 @@ export class ClusterView {
       respPort,
       httpPort,
       self: nodeId === this.#node.nodeId,
+      ...(worker === undefined ? {} : { worker }),
       release: this.#node.releases.of(this.#node.gossip.member(nodeId)?.meta),
     };
   }

@@ -39,9 +39,11 @@ export class CapacityLimits {
   /** 0: keys may be idle for ever. */
   readonly idleTtlMs: number;
 
+  /** `share`: the part of the limits that this worker of a machine has. */
   constructor(
     options: Pick<NodeOptions, "maxMemoryBytes" | "maxEntries" | "evictionPolicy" | "idleTtlMs">,
     isExhausted = false,
+    share = 1,
   ) {
     const { maxMemoryBytes, maxEntries, evictionPolicy, idleTtlMs } = options;
     this.policy = evictionPolicy;
@@ -49,8 +51,8 @@ export class CapacityLimits {
     this.refuses = evictionPolicy === "none" || isExhausted;
     this.idleTtlMs = idleTtlMs;
     this.limit = {
-      bytes: maxMemoryBytes === 0 ? Number.POSITIVE_INFINITY : maxMemoryBytes,
-      entries: maxEntries === 0 ? Number.POSITIVE_INFINITY : maxEntries,
+      bytes: maxMemoryBytes === 0 ? Number.POSITIVE_INFINITY : Math.ceil(maxMemoryBytes * share),
+      entries: maxEntries === 0 ? Number.POSITIVE_INFINITY : Math.ceil(maxEntries * share),
     };
     const { bytes, entries } = this.limit;
     this.target = { bytes: belowLimit(bytes), entries: belowLimit(entries) };

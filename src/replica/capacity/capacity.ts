@@ -63,6 +63,8 @@ export interface CapacityDeps {
   readonly memory: DataBounds | null;
   /** The same, where a memory limit is set instead. */
   readonly processMemory: DataBounds | null;
+  /** Its part of the limits and of the memory, when it holds these shards. Default 1. @see worker-share.ts */
+  share?(held: Iterable<ShardId>): number;
   /** What lies in its memory beside the shards. */
   readonly beside: HeldBytes;
   readonly shards: ShardService;
@@ -79,6 +81,8 @@ export class Capacity {
   readonly #expiring = new ExpiringKeys();
   readonly held = new ShardHoldings();
   readonly #memory: MemoryHeadroom;
+  readonly #processMemory: MemoryHeadroom;
+  #share = 1;
   readonly gate: GrowthGate;
   /** For the machines of this node. */
   readonly meter: HeatMeter;
@@ -111,13 +115,8 @@ export class Capacity {
     const nowMs = (): number => clock.nowMs();
     this.meter = new HeatMeter(usesMax, idleTtlMs > 0 ? nowMs : null);
     this.#memory = new MemoryHeadroom(node.memory, this.held, node.beside);
-    this.gate = new GrowthGate(
-      this.limits,
-      this.held,
-      this.#memory,
-      nowMs,
-      new MemoryHeadroom(node.memory ?? node.processMemory, this.held, node.beside),
-    );
+    this.#processMemory = new MemoryHeadroom(node.memory ?? node.processMemory, this.held, node.beside);
+    this.gate = new GrowthGate(this.limits, this.held, this.#memory, nowMs, this.#processMemory);
     // A write may be too large for a node that is not full.
     this.gate.onFull = () => this.#tellCrossing(this.usedShare >= LEFT_SHARE);
     this.#evictions = new ShardEvictions(shards, nowMs);
@@ -137,7 +136,7 @@ export class Capacity {
       memory ?? processMemory ?? {};
     const { bytes, entries } = this.#limits.limit;
     return {
-      bytes: Math.min(bytes, Math.max(0, allBytes - beside.bytes)),
+      bytes: Math.min(bytes, Math.max(0, allBytes * this.#share - beside.bytes)),
       entries,
       heapBytes: Math.max(0, heapBytes - beside.heapBytes),
     };
@@ -156,7 +155,7 @@ export class Capacity {
     changed: Pick<NodeOptions, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">,
   ): Promise<void> {
     this.#options = { ...this.#node.options, ...changed };
-    this.#limits = new CapacityLimits(this.#options);
+    this.#limits = new CapacityLimits(this.#options, false, this.#share);
     this.meter.usesMax = this.#limits.usesMax;
     this.gate.limits = this.#limits;
     this.#recount();
@@ -188,6 +187,7 @@ export class Capacity {
     this.#checkScheduled = true;
     this.#node.clock.defer(() => {
       this.#checkScheduled = false;
+      this.#followShare();
       if (!this.limits.isOver(this.held)) return;
       this.#tellCrossing(true);
       this.#shrinkOwn();
@@ -241,6 +241,7 @@ export class Capacity {
       this.#count(shard, machine.cache);
     }
     this.held.keepOnly(present);
+    this.#followShare();
     const isOver = this.limits.volatile !== null && this.limits.isOver(this.held);
     this.#expiring.sweep(present, isOver, this.#node.clock.nowMs());
     if (this.limits.volatile !== null) this.#followExhaustion();
@@ -251,11 +252,21 @@ export class Capacity {
     if (this.limits.volatile !== null) this.#expiring.update(shard, cache);
   }
 
+  #followShare(): void {
+    const share = this.#node.share?.(this.held.shards()) ?? 1;
+    if (share === this.#share) return;
+    this.#share = share;
+    this.#memory.limitTo(share);
+    this.#processMemory.limitTo(share);
+    this.#limits = new CapacityLimits(this.#options, this.limits.refuses, share);
+    this.gate.limits = this.#limits;
+  }
+
   /** A volatile policy refuses writes at the limit while it cannot evict. */
   #followExhaustion(): void {
     const isExhausted = this.#expiring.isExhausted || !this.#evicts;
     if (isExhausted === this.limits.refuses) return;
-    this.#limits = new CapacityLimits(this.#options, isExhausted);
+    this.#limits = new CapacityLimits(this.#options, isExhausted, this.#share);
     this.gate.limits = this.#limits;
   }
 

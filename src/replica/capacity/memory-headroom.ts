@@ -20,19 +20,26 @@ export interface HeldBytes {
 const NOTHING: HeldBytes = Object.freeze({ bytes: 0, heapBytes: 0 });
 
 export class MemoryHeadroom {
-  readonly #bounds: DataBounds;
+  readonly #whole: DataBounds;
+  #bounds: DataBounds;
   readonly #held: HeldBytes;
   readonly #beside: HeldBytes;
 
   /** `bounds`: null when the process may be filled until it ends. `held`: by the shards; `beside`: by all others. */
   constructor(bounds: DataBounds | null, held: HeldBytes, beside: HeldBytes = NOTHING) {
-    this.#bounds = bounds ?? ANY_AMOUNT;
+    this.#whole = bounds ?? ANY_AMOUNT;
+    this.#bounds = this.#whole;
     this.#held = held;
     this.#beside = beside;
   }
 
+  /** The workers of a machine share its memory, but each has a heap of its own. */
+  limitTo(share: number): void {
+    this.#bounds = { heapBytes: this.#whole.heapBytes, allBytes: this.#whole.allBytes * share };
+  }
+
   get isBounded(): boolean {
-    return this.#bounds !== ANY_AMOUNT;
+    return this.#whole !== ANY_AMOUNT;
   }
 
   /** 0: nothing is held; 1: as much as can be. */

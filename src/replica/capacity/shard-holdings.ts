@@ -46,6 +46,10 @@ export class ShardHoldings implements Holding, HeldBytes {
     return this.#shards.get(shard);
   }
 
+  shards(): Iterable<ShardId> {
+    return this.#shards.keys();
+  }
+
   all(): IterableIterator<[ShardId, Holding]> {
     return this.#shards.entries();
   }

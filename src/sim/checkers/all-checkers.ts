@@ -14,6 +14,7 @@ import { JointConfigurationSafety } from "./joint-configuration-safety.ts";
 import { KeysOnTheirShard } from "./keys-on-their-shard.ts";
 import { LeaderCompleteness } from "./leader-completeness.ts";
 import { LogMatching } from "./log-matching.ts";
+import { MachinePlacement } from "./machine-placement.ts";
 import { Monotonic } from "./monotonic.ts";
 import { OneCluster } from "./one-cluster.ts";
 import { OneVotePerTerm } from "./one-vote-per-term.ts";
@@ -75,6 +76,7 @@ export function allCheckers(
     new JointConfigurationSafety(of("joint-configuration-safety")),
     new OneCluster(of("one-cluster"), { expectOne }),
     new KeysOnTheirShard(of("keys-on-their-shard")),
+    new MachinePlacement(of("machine-placement")),
     new PresentLives(of("present-lives")),
     new SpokenVersions(of("spoken-versions")),
     ...(midway

@@ -116,6 +116,7 @@ function digestOf({ machine }: RaftGroup<unknown>): string | null {
   const { map } = machine;
   if (map === null) return "no map";
   // A decoded map has its optional fields in another order than a computed one.
-  const fields = Object.entries(map).sort(([left], [right]) => (left < right ? -1 : 1));
+  const sorted = (value: object) => Object.entries(value).sort(([left], [right]) => (left < right ? -1 : 1));
+  const fields = sorted({ ...map, members: map.members.map(sorted) });
   return `map ${map.version} ${textChecksum(JSON.stringify(fields))}`;
 }

@@ -33,6 +33,7 @@ import { orderlyEnds, twoMachines } from "./two-machines.ts";
 import { twoReleases } from "./two-releases.ts";
 import { voterDies } from "./voter-dies.ts";
 import { wholeFleetForgets, wholeFleetMoves } from "./whole-fleet-restarts.ts";
+import { workers } from "./workers.ts";
 import { wrongClocks } from "./wrong-clocks.ts";
 
 export const SCENARIOS: readonly Scenario[] = Object.freeze([
@@ -79,4 +80,5 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   recoveryInPartition,
   fleetFromBucket,
   eventualKeyspaces,
+  workers,
 ]);

@@ -386,3 +386,44 @@ describe("the way to what is wanted", () => {
 function hasPart({ configuration }: VirtualGroup, id: NodeId): boolean {
   return configuration.voters.includes(id) || configuration.learners.includes(id);
 }
+
+describe("a move between two workers of one machine", () => {
+  /** A and E share a machine. */
+  const machineOf = (id: NodeId) => (id === E ? A : id);
+  const workerStep = (sketch: Sketch) => nextShardStep({ ...situation(sketch), machineOf });
+  const changeOf = (...steps: (readonly [string, NodeId])[]) => ({
+    change: { steps: steps.map(([type, node]) => ({ type, node })) },
+  });
+
+  it("exchanges the two workers, although another voter is dead", () => {
+    const sketch = { self: B, voters: [A, B, C], learners: [E], wanted: [B, E, D] };
+    const states = [
+      [C, "dead"],
+      [D, "dead"],
+    ] as const;
+    expect(workerStep({ ...sketch, states })).toMatchObject(changeOf(["add-voter", E], ["remove", A]));
+  });
+
+  it("waits for a successor on another machine instead of adding a second vote", () => {
+    const progress = [
+      [B, BEHIND],
+      [C, BEHIND],
+    ] as const;
+    const sketch = { voters: [A, B, C], learners: [E], wanted: [E, B, C], progress };
+    expect(step(sketch)).toMatchObject(changeOf(["add-voter", E]));
+    expect(workerStep(sketch)).toMatchObject({ type: "wait" });
+  });
+
+  it("passes the vote of a pair by way of the standby's machine", () => {
+    expect(workerStep({ voters: [A], learners: [B], wanted: [E, B] })).toMatchObject(
+      changeOf(["add-voter", B]),
+    );
+    expect(workerStep({ self: B, voters: [B], learners: [A], wanted: [E, B] })).toMatchObject(
+      changeOf(["add-learner", E]),
+    );
+  });
+
+  it("hands over directly where there is no other machine", () => {
+    expect(workerStep({ voters: [A], learners: [E], wanted: [E] })).toMatchObject(changeOf(["add-voter", E]));
+  });
+});

@@ -24,6 +24,7 @@ import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
+import { WORKER_MUTANTS } from "./worker-mutants.ts";
 
 export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...RAFT_MUTANTS,
@@ -46,5 +47,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...REPLICA_MUTANTS,
   ...PLACEMENT_MUTANTS,
   ...RESHARD_MUTANTS,
+  ...WORKER_MUTANTS,
   ...FOUND_BUGS,
 ]);

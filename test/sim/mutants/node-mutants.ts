@@ -197,7 +197,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/node/membership/other-clusters.ts",
-        find: "    if (seeks !== null && wasAlwaysAlone(this.#node)) this.#owner ??= encounter;\n",
+        find: "    if (seeks !== null && wasAlwaysOneMachine(this.#node)) this.#owner ??= encounter;\n",
         replace: "",
       },
     ],

@@ -1,0 +1,35 @@
+/** Which members of the cluster map share a machine. A member without workers is a machine by itself. */
+import type { NodeId } from "../base/ids.ts";
+import { Machines } from "../placement/machines.ts";
+import { type ClusterMap, findMember, type MapMember, type MemberIdentity } from "./cluster-map.ts";
+
+/** Equal for the workers of one machine, and different for all other members. */
+export function machineOf({ nodeId: id, worker }: Pick<MemberIdentity, "nodeId" | "worker">): NodeId {
+  return worker?.machine ?? id;
+}
+
+/** As {@link machineOf}. A node that the map does not list counts as a machine by itself. */
+export function machineOfNode(map: ClusterMap, node: NodeId): NodeId {
+  return findMember(map, node)?.worker?.machine ?? node;
+}
+
+/** `node` and the other members on its machine. */
+export function workersWith(map: ClusterMap, node: NodeId): readonly NodeId[] {
+  const machine = findMember(map, node)?.worker?.machine;
+  if (machine === undefined) return [node];
+  return map.members.flatMap((member) => (machineOf(member) === machine ? member.nodeId : []));
+}
+
+export function machineCount(members: readonly MapMember[]): number {
+  return new Set(members.map(machineOf)).size;
+}
+
+/** The members as the planner takes them. */
+export function machinesOf({ members }: ClusterMap): Machines {
+  return new Machines(
+    members.map((member) => {
+      const { nodeId: id, zone, weight, state } = member;
+      return { id, zone, weight, state, machine: machineOf(member) };
+    }),
+  );
+}

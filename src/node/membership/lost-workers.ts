@@ -1,0 +1,64 @@
+/**
+ * Recovers groups that have lost their majority with workers of this machine that had no disk. Normally only an operator can tell a
+ * dead member from an unreachable one, but here the parent process has seen the worker exit, and its state is gone with it. A shard
+ * continues from its standby if it has one, and otherwise starts empty. Nothing is done while any other member is unreachable.
+ */
+import { CremaError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { findMember } from "../../cluster/cluster-map.ts";
+import type { Member } from "../../contracts/member.ts";
+
+const CHECK_EVERY_MS = 250;
+
+export class LostWorkers {
+  readonly #node: Member;
+  #lost: readonly NodeId[] = [];
+  #isChecking = false;
+  /** A recovery has removed the lost workers, and failed before it had forced every group. */
+  #isIncomplete = false;
+
+  constructor(node: Member) {
+    this.#node = node;
+  }
+
+  /** `lost`: the node ids of workers that have exited. Only one worker of a machine may be given them. */
+  follow(lost: readonly NodeId[]): void {
+    this.#lost = lost;
+    if (!this.#isChecking) void this.#checkWhileNeeded();
+  }
+
+  async #checkWhileNeeded(): Promise<void> {
+    const { control, lifecycle, clock, log } = this.#node;
+    const isListed = (node: NodeId): boolean =>
+      control.map !== null && findMember(control.map, node) !== null;
+    this.#isChecking = true;
+    while (!lifecycle.isEnding && (this.#isIncomplete || this.#lost.some(isListed))) {
+      try {
+        await this.#check();
+      } catch (error) {
+        if (!(error instanceof CremaError)) throw error;
+        log(
+          this.#isIncomplete ? "warn" : "debug",
+          `recovery from a lost worker is retried: ${error.message}`,
+        );
+      }
+      await new Promise<void>((resolve) => clock.setTimer(CHECK_EVERY_MS, resolve));
+    }
+    this.#isChecking = false;
+  }
+
+  async #check(): Promise<void> {
+    const { control, log } = this.#node;
+    const { lost, steps, obstacle } = await control.recovery.plan();
+    if (steps.length === 0) this.#isIncomplete = false;
+    if (steps.length === 0 || obstacle !== null || !lost.every((node) => this.#lost.includes(node))) return;
+    const empty = steps.filter(({ lastIndex }) => lastIndex === 0).length;
+    log(
+      "warn",
+      `recovering ${steps.length} groups of a worker that died without a disk; ${empty} start empty`,
+    );
+    this.#isIncomplete = true;
+    await control.recovery.run(lost);
+    this.#isIncomplete = false;
+  }
+}

@@ -76,11 +76,13 @@ export type { PlacementSuggestion } from "./contracts/placement-api.ts";
 export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
 export type { Promoted, PromoteOptions, ReplicaState, ReplicaStatus } from "./contracts/replica-api.ts";
 export type {
+  ClusterShape,
   ReplicaAmount,
   ReshardOptions,
   ReshardPlan,
   ReshardStatus,
   ReshardTarget,
+  SplitStatus,
 } from "./contracts/reshard-api.ts";
 export type { ClusterUser, ConfigValue, SettingsChange, UserDeletion } from "./contracts/settings-api.ts";
 export type {

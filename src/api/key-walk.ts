@@ -2,6 +2,7 @@
  * Walks over the keys of the whole cluster, some thousand at a time, so that nobody has to wait for it.
  */
 import { GUARD_GLOB, guardedKeyOf } from "../base/computed-keys.ts";
+import type { ShardId } from "../base/ids.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
 import type { DataSource } from "./data-source.ts";
@@ -28,11 +29,16 @@ function globOf(prefix: string): string {
 }
 
 async function* keysMatching({ router }: DataSource, pattern: string): AsyncGenerator<string, void> {
-  for (const shard of router.shardMap.ids) {
+  for (
+    let shard: ShardId | null = router.shardMap.first;
+    shard !== null;
+    shard = router.shardMap.next(shard)
+  ) {
+    const asked = shard;
     let position = 0;
     do {
       const scan = { type: "scan", position, count: LOOKED_AT_ONCE, pattern } as const;
-      const reply = await promisedReply((sink) => router.read(shard, scan, "linearizable", TIMEOUT_MS, sink));
+      const reply = await promisedReply((sink) => router.read(asked, scan, "linearizable", TIMEOUT_MS, sink));
       const [next, keys] = reply as readonly [number, readonly string[]];
       for (const key of keys) yield textFromBinary(key);
       position = next;

@@ -6,7 +6,7 @@
  * |---|---|---|
  * | 1 | 0.1.0 | everything that is not named below |
  * | 2 | 0.2.0 | the cluster version itself; who is added proves that its program speaks it; EXPIRE with XX and LT; SETBIT; clearing a shard at once; transactions; messages; hashes, lists and sets; scripts; commands that wait; eventual keyspaces; functions; services; shards that are ranges of slots; databases; feeds for replicas of Redis |
- * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; commands and scripts across shards; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; expiry of hash fields; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; placement rules; expiry counts; volatile eviction; lists of named clients; automatic recovery; changes of the replication factor; workers |
+ * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; commands and scripts across shards; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; expiry of hash fields; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; placement rules; expiry counts; volatile eviction; lists of named clients; automatic recovery; changes of the replication factor; workers; shard splits |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -100,6 +100,8 @@ export const SINCE = Object.freeze({
   replicationFactorChanges: 3,
   /** Members that name their machine, in the map, in map commands and in the call to join. */
   workers: 3,
+  /** Splits in the cluster map, in logs, snapshots and the change stream; sessions and responses that name a number of shards. */
+  shardSplits: 3,
   /** The call by which a member invites a node without a cluster. Used per connection, once both ends speak it. */
   invitations: 3,
   /** Clients that log in as users, the fault `denied`, and the query `session-owner`. */

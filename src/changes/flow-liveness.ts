@@ -26,10 +26,10 @@ interface ShardProof {
 
 export class FlowLiveness {
   readonly #flow: Pick<ChangeFlow, "toldUpTo">;
-  readonly #router: Pick<RequestApi, "read">;
+  readonly #router: Pick<RequestApi, "read" | "shardMap">;
   readonly #clock: Clock;
   readonly #onUnproven: () => void;
-  readonly #shards: readonly ShardProof[];
+  readonly #shards: ShardProof[] = [];
   #timer: Timer;
 
   /** `onUnproven` is called at least every {@link UNPROVEN_MS_MAX} while any shard lacks a proof. */
@@ -43,12 +43,7 @@ export class FlowLiveness {
     this.#router = router;
     this.#clock = clock;
     this.#onUnproven = onUnproven;
-    this.#shards = router.shardMap.ids.map((id) => ({
-      id,
-      provenMs: clock.nowMs(),
-      isAsking: false,
-      awaited: null,
-    }));
+    this.#addShards(clock.nowMs());
     this.#timer = clock.setTimer(CHECK_MS, () => this.#check());
   }
 
@@ -56,9 +51,22 @@ export class FlowLiveness {
     this.#timer.cancel();
   }
 
+  /** A child is proven as far as its parent is. */
+  #addShards(nowMs: number): void {
+    const known = this.#shards.length;
+    for (const id of this.#router.shardMap.ids.slice(known))
+      this.#shards.push({
+        id,
+        provenMs: this.#shards[id % known]?.provenMs ?? nowMs,
+        isAsking: false,
+        awaited: null,
+      });
+  }
+
   #check(): void {
     this.#timer = this.#clock.setTimer(CHECK_MS, () => this.#check());
     const nowMs = this.#clock.nowMs();
+    this.#addShards(nowMs);
     for (const shard of this.#shards)
       if (!shard.isAsking && nowMs - shard.provenMs >= ASK_AFTER_MS) void this.#prove(shard);
     if (this.#shards.every(({ provenMs }) => nowMs - provenMs < UNPROVEN_MS_MAX - CHECK_MS)) return;

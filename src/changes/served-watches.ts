@@ -2,9 +2,12 @@
  * What other nodes watch on the replicas of this one. A link that cannot take a change loses the watch, not the link, which Raft uses, too:
  * the watcher is told so when there is room again, and goes on after what it has seen.
  */
+import { SINCE } from "../base/cluster-version.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { Replicas } from "../replica/shard-service.ts";
+import type { CacheMachine } from "../shard/cache-machine.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
+import { type PastSplit, writePastSplits } from "../shard/split/split-state.ts";
 import type { Channel } from "../transport/channel.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_WATCH } from "../wire/frame-types.ts";
@@ -109,24 +112,43 @@ export class ServedWatches {
       return;
     }
     const missed = next === 0 ? [] : machine.cache.changesSince(next - 1);
-    if (missed === "compacted") {
+    const { past } = machine.cache.splitter.state;
+    const missesChild =
+      next !== 0 && past.some(({ revision }) => revision >= next - 1) && !followsSplits(channel);
+    if (missed === "compacted" || missesChild) {
       this.#end(channel, id, true);
       return;
     }
-    const writer = channel.beginFrame(FRAME_WATCH);
-    if (writer === null) {
-      this.#end(channel, id, false);
-      return;
-    }
-    writer.u8(OP_STARTED);
-    writer.varint(id);
-    writer.varint(next === 0 ? machine.cache.revision : next - 1);
-    channel.endFrame();
+    if (!this.#sendStart(served, next === 0 ? machine.cache.revision : next - 1, past)) return;
     this.#keep(served);
     for (const change of missed) {
       if (change.type !== "clear" && !change.key.startsWith(served.prefix)) continue;
       if (!this.#send(served, change)) return;
     }
+    if (missed.length > 0 && past.length > 0) this.#sendStart(served, machine.cache.revision, past);
+  }
+
+  /** The replica of `shard` here may have split. */
+  onSplit(shard: ShardId, { revision, splitter }: CacheMachine): void {
+    this.#byShard.get(shard)?.forEach((served) => {
+      if (followsSplits(served.channel)) this.#sendStart(served, revision, splitter.state.past);
+      else this.#end(served.channel, served.id, true);
+    });
+  }
+
+  /** Whether it went; if not, the watch has ended. */
+  #sendStart({ channel, id }: Served, revision: number, splits: readonly PastSplit[]): boolean {
+    const writer = channel.beginFrame(FRAME_WATCH);
+    if (writer === null) {
+      this.#end(channel, id, false);
+      return false;
+    }
+    writer.u8(OP_STARTED);
+    writer.varint(id);
+    writer.varint(revision);
+    if (splits.length > 0 && followsSplits(channel)) writePastSplits(writer, splits);
+    channel.endFrame();
+    return true;
   }
 
   /** Whether it went; if not, the watch has ended. */
@@ -184,4 +206,8 @@ export class ServedWatches {
     index?.delete(served.prefix, served);
     if (index?.isEmpty === true) this.#byShard.delete(served.shard);
   }
+}
+
+function followsSplits({ terms }: Channel): boolean {
+  return terms.protocol >= SINCE.shardSplits;
 }

@@ -10,7 +10,7 @@ export const OP_SUBSCRIBE = 1;
 export const OP_CANCEL = 2;
 /** To the watcher: a {@link Change}. */
 export const OP_CHANGE = 3;
-/** To the watcher: the revision after which it is told everything. */
+/** To the watcher: the revision after which it is told everything, and then the splits of the shard if it has any. Sent again after a split. */
 export const OP_STARTED = 4;
 /** To the watcher: whether what it asked for is gone for good; then, only to a user who may not watch the prefix, the reason. */
 export const OP_ENDED = 5;

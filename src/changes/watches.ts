@@ -6,17 +6,18 @@
  * Invariant: per shard a watcher gets every matching change after its starting revision, in order of revision, once; or
  * the watch ends with CREMA_WATCH_LAGGED.
  */
-import { databaseOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId, ShardId } from "../base/ids.ts";
 import { checkOptions, SHARED_OPTIONS } from "../contracts/call-options.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
+import { parentOf } from "../placement/shard-tree.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { barredError } from "../routing/pending-request.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
+import { type PastSplit, readPastSplits } from "../shard/split/split-state.ts";
 import type { Channel } from "../transport/channel.ts";
-import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
+import { binaryFromText } from "../wire/binary-text.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
@@ -35,6 +36,21 @@ import {
 } from "./watch-frames.ts";
 import { WatchPace } from "./watch-pace.ts";
 import { type Watch, type WatchOptions, WatchReader } from "./watch-reader.ts";
+import {
+  addFollower,
+  type ChangeSink,
+  type Follower,
+  isHidden,
+  isNews,
+  lagged,
+  loseSource,
+  newChildren,
+  startAt,
+  type Topic,
+  watchChange,
+} from "./watch-topic.ts";
+
+export type { ChangeSink, FlowSource } from "./watch-topic.ts";
 
 /** How often a shard without a source is tried again. */
 const RETRY_MS = 200;
@@ -52,20 +68,6 @@ export interface WatchDeps {
   channel(node: NodeId): Channel | null;
 }
 
-/** From where the changes of a shard come: this node's replica, at once; another one; or nowhere now, so that they come later. */
-export type FlowSource = "here" | "elsewhere" | "nowhere";
-
-/** Hears changes as the shards tell them, keys as binary strings. */
-export interface ChangeSink {
-  changed(change: Change, shard: ShardId): void;
-  /** Something happened to `key` that is no change; perhaps told never. */
-  noted?(key: string, note: string): void;
-  /** The changes of `shard` come from somewhere else from now on. */
-  sourceChanged?(shard: ShardId, source: FlowSource): void;
-  /** Changes may have been missed, and no more come. */
-  ended(): void;
-}
-
 /** Every change under a prefix, of all shards, on its way to a sink. */
 export interface ChangeFlow {
   /** Resolves when no change is missed any more, or the flow has ended. */
@@ -73,32 +75,6 @@ export interface ChangeFlow {
   /** A revision of `shard` up to which the sink was told everything; null: its changes come from nowhere now. */
   toldUpTo(shard: ShardId): Promise<number | null>;
   end(): void;
-}
-
-/** A prefix that is watched over all shards. */
-interface Topic {
-  readonly prefix: string;
-  readonly feed: WatchFeed;
-  /** Hears what the feed would have carried; null: programs read the feed. */
-  readonly sink: ChangeSink | null;
-  /** By shard. */
-  readonly followers: Follower[];
-  /** Followers that do not know yet where they begin. */
-  unstarted: number;
-}
-
-/** One shard of one topic. */
-interface Follower {
-  readonly id: number;
-  readonly topic: Topic;
-  readonly shard: ShardId;
-  /**
-   * Revision up to which everything was delivered; null until the starting point is known. Behind the truth where the source is local:
-   * changes of other keys are not noted here. @see Watches.#toldRevisions
-   */
-  seen: number | null;
-  source: "local" | Channel | null;
-  tries: number;
 }
 
 export class Watches {
@@ -161,7 +137,7 @@ export class Watches {
     if (joined === null) {
       if (from === undefined) this.#shared.set(binary, topic);
       this.#topics.add(binary, topic);
-      for (const follower of topic.followers) this.#connect(follower);
+      for (const follower of Object.values(topic.followers)) this.#connect(follower);
     }
     return reader;
   }
@@ -181,7 +157,7 @@ export class Watches {
     const reader = { readNumber: Number.POSITIVE_INFINITY, readOn: () => {}, fail, finish: fail };
     topic.feed.readers.add(reader);
     this.#topics.add(prefix, topic);
-    for (const follower of topic.followers) this.#connect(follower);
+    for (const follower of Object.values(topic.followers)) this.#connect(follower);
     return { started: topic.feed.started, toldUpTo: (shard) => this.#toldUpTo(topic, shard), end };
   }
 
@@ -244,6 +220,17 @@ export class Watches {
       this.#connect(follower);
     });
     this.#served.onReplicaChanged(shard);
+  }
+
+  /** This node's replica of `shard` may have split. */
+  onSplit(shard: ShardId): void {
+    const cache = this.#node.shards.machine(shard)?.cache;
+    if (cache === undefined) return;
+    this.#served.onSplit(shard, cache);
+    this.#topics.forEach(({ followers }) => {
+      const follower = followers[shard];
+      if (follower?.source === "local") this.#reach(follower, cache.revision, cache.splitter.state.past);
+    });
   }
 
   channelClosed(channel: Channel): void {
@@ -320,11 +307,22 @@ export class Watches {
 
   #newTopic(prefix: string, from: Readonly<Record<number, number>>, sink: ChangeSink | null = null): Topic {
     const topic: Topic = { prefix, feed: new WatchFeed(), sink, followers: [], unstarted: 0 };
-    for (const shard of this.#node.shardMap().ids) {
+    const { ids, layout } = this.#node.shardMap();
+    // Whether a child that `from` omits has changed since is known only to its parent.
+    const deferred = new Set<ShardId | null>();
+    for (const shard of ids) {
+      const parent = parentOf(shard, layout.foundingShards ?? layout.shardCount);
+      if (
+        from[shard] === undefined &&
+        parent !== null &&
+        (from[parent] !== undefined || deferred.has(parent))
+      )
+        deferred.add(shard);
+    }
+    for (const shard of ids) {
       const seen = from[shard] ?? null;
-      if (seen === null) topic.unstarted++;
-      const id = this.#nextId++;
-      topic.followers.push({ id, topic, shard, seen, source: null, tries: 0 });
+      if (!deferred.has(shard))
+        addFollower(topic, this.#nextId++, shard, seen, seen === null || deferred.size > 0);
     }
     if (topic.unstarted === 0) topic.feed.begin();
     return topic;
@@ -344,7 +342,7 @@ export class Watches {
       this.#remote.delete(follower.id);
       follower.source = "local";
       for (const change of missed) this.#deliver(follower, change);
-      startAt(follower, machine.cache.revision);
+      this.#reach(follower, machine.cache.revision, machine.cache.splitter.state.past);
       topic.sink?.sourceChanged?.(follower.shard, "here");
       return;
     }
@@ -380,7 +378,7 @@ export class Watches {
       return;
     }
     if (operation === OP_STARTED) {
-      if (follower.seen === null) startAt(follower, reader.varint());
+      this.#reach(follower, reader.varint(), reader.remaining > 0 ? readPastSplits(reader) : []);
       follower.tries = 0;
       follower.topic.sink?.sourceChanged?.(follower.shard, "elsewhere");
     } else if (operation === OP_CHANGE) {
@@ -396,6 +394,17 @@ export class Watches {
     }
   }
 
+  /** `follower` has delivered everything up to `revision`. It hands the keys that its shard has split off by then to new followers. */
+  #reach(follower: Follower, revision: number, splits: readonly PastSplit[]): void {
+    const { topic, shard, isUnstarted } = follower;
+    const children = newChildren(follower, revision, splits).map(([child, seen]) =>
+      addFollower(topic, this.#nextId++, child, seen, isUnstarted),
+    );
+    startAt(follower, revision);
+    if (children.length > 0) topic.sink?.split?.(shard);
+    for (const child of children) this.#connect(child);
+  }
+
   #deliver(follower: Follower, change: Change): void {
     const { topic, shard } = follower;
     if (!isNews(follower, change)) return;
@@ -407,7 +416,7 @@ export class Watches {
   #drop(topic: Topic): void {
     this.#topics.delete(topic.prefix, topic);
     if (this.#shared.get(topic.prefix) === topic) this.#shared.delete(topic.prefix);
-    for (const { id, source } of topic.followers) {
+    for (const { id, source } of Object.values(topic.followers)) {
       this.#remote.delete(id);
       if (source !== null && source !== "local") this.#cancel(source, id);
     }
@@ -430,50 +439,7 @@ export class Watches {
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
     this.#topics.forEach(({ followers }) => {
-      for (const follower of followers) if (follower.source === null) this.#connect(follower);
+      for (const follower of Object.values(followers)) if (follower.source === null) this.#connect(follower);
     });
   }
-}
-
-function loseSource(follower: Follower): void {
-  follower.source = null;
-  follower.topic.sink?.sourceChanged?.(follower.shard, "nowhere");
-}
-
-/** Everything up to `revision` was delivered, or is not wanted. */
-function startAt(follower: Follower, revision: number): void {
-  const { topic, seen } = follower;
-  follower.seen = Math.max(seen ?? 0, revision);
-  if (seen === null && --topic.unstarted === 0) topic.feed.begin();
-}
-
-/** Whether `change` was not delivered before; it is now. */
-function isNews(follower: Follower, { revision }: Change): boolean {
-  if (follower.seen !== null && revision <= follower.seen) return false;
-  follower.seen = revision;
-  return true;
-}
-
-/** Programs see database 0. */
-function isHidden({ key }: Change): boolean {
-  return databaseOf(key) !== 0;
-}
-
-/** Frozen: all watchers of a key are given this one. */
-function watchChange(shard: ShardId, { revision, type, key, value }: Change): WatchChange {
-  return Object.freeze({
-    shard,
-    revision,
-    type,
-    key: textFromBinary(key),
-    value: value === null ? null : textFromBinary(value),
-  });
-}
-
-function lagged(follower: Follower): CremaError {
-  return new CremaError(
-    "CREMA_WATCH_LAGGED",
-    `shard ${follower.shard} no longer has the changes after revision ${follower.seen}`,
-    { retryable: true },
-  );
 }

@@ -252,10 +252,11 @@ export class ClusterClient {
     for (const { nodeId } of previous?.members ?? []) if (!members.has(nodeId)) this.links.removePeer(nodeId);
     for (const { nodeId, address } of map.members)
       if (members.has(nodeId)) this.links.setPeer(nodeId, address);
-    if (previous !== null) return;
+    this.router.followLayout();
     // Who should lead mostly does, and who does not says who does.
     for (const [shard, { wanted }] of map.shards.entries())
-      this.#leaders.learn(groupOfShard(shardId(shard)), wanted[0] ?? null, 0);
+      if (shard >= (previous?.shardCount ?? 0))
+        this.#leaders.learn(groupOfShard(shardId(shard)), wanted[0] ?? null, 0);
   }
 
   /** The link to `node`. One that is not in the map yet was named by a member that has a newer one. */
@@ -305,6 +306,7 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   canReadLocally: () => false,
   group: () => undefined,
   machine: () => undefined,
+  newestShardCount: 0,
   propose: (_shard, _command, sink) => sink.dropped("not-leader"),
   proposeBatch: (_shard, { count }, sink) => refuseAll(count, sink),
   read: (_shard, _query, sink) => sink.dropped("not-leader"),

@@ -19,10 +19,18 @@ import {
   SYSTEM_VOTERS_MAX,
   WORKERS_MAX,
 } from "../base/limits.ts";
+import { isDoubled } from "../placement/shard-tree.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { ClusterMap, MapMember, MapMemberState, MemberIdentity, ShardPlacement } from "./cluster-map.ts";
+import type {
+  ClusterMap,
+  MapMember,
+  MapMemberState,
+  MemberIdentity,
+  ShardPlacement,
+  SplitProgress,
+} from "./cluster-map.ts";
 import type { MapCommand, WantedReplicas } from "./map-command.ts";
 import { sharedFields } from "./settings/rule-state.ts";
 import { readChanges, readSettings, writeChanges, writeSettings } from "./settings/shared-settings.ts";
@@ -43,6 +51,9 @@ const COMMANDS: readonly MapCommand["type"][] = [
   "change-shared",
   "begin-recovery",
   "set-replication-factor",
+  "set-shard-target",
+  "double-shards",
+  "end-doubling",
 ];
 /** Least bytes of an identity, and of a shard's placement: what a count is checked against. */
 const IDENTITY_BYTES_MIN = 8 + 8 + 1 + 2 + 1 + 1 + 8 + 2 + 2;
@@ -55,6 +66,9 @@ const SHARED = 2;
 const RAISED = 4;
 /** The worker of each member follows, after `raisedFrom`. */
 const WORKERS = 8;
+/** `foundingShards` follows, after the workers; and then the split in progress. */
+const HAS_SPLIT = 16;
+const SPLITTING = 32;
 
 export function encodeMap(map: ClusterMap): Uint8Array {
   const writer = new ByteWriter(1_024);
@@ -77,11 +91,15 @@ export function encodeMap(map: ClusterMap): Uint8Array {
     (map.keyHash === "crc16" ? CRC16 : 0) |
     (map.shared === undefined ? 0 : SHARED) |
     (map.raisedFrom === undefined ? 0 : RAISED) |
-    (map.members.some(({ worker }) => worker !== undefined) ? WORKERS : 0);
+    (map.members.some(({ worker }) => worker !== undefined) ? WORKERS : 0) |
+    (map.foundingShards === undefined ? 0 : HAS_SPLIT) |
+    (map.split === undefined ? 0 : SPLITTING);
   if (flags !== 0) writer.u8(flags);
   if (map.shared !== undefined) writeSettings(writer, map.shared);
   if (map.raisedFrom !== undefined) writer.u8(map.raisedFrom);
   if ((flags & WORKERS) !== 0) for (const member of map.members) writeWorker(writer, member);
+  if (map.foundingShards !== undefined) writer.varint(map.foundingShards);
+  if (map.split !== undefined) writeSplit(writer, map.split);
   return writer.take();
 }
 
@@ -108,17 +126,24 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
     shards.push({ founding, wanted: sameList(founding, wanted) });
   }
   const flags =
-    reader.remaining > 0 ? within(reader, reader.u8(), CRC16, CRC16 | SHARED | RAISED | WORKERS) : 0;
+    reader.remaining > 0
+      ? within(reader, reader.u8(), CRC16, CRC16 | SHARED | RAISED | WORKERS | HAS_SPLIT | SPLITTING)
+      : 0;
   const shared = (flags & SHARED) === 0 ? {} : sharedFields(readSettings(reader));
   const raised = (flags & RAISED) === 0 ? {} : { raisedFrom: readFactor(reader) };
   if ((flags & WORKERS) !== 0)
     for (const [at, member] of members.entries()) members[at] = withWorker(reader, member);
+  const founding = (flags & HAS_SPLIT) === 0 ? {} : { foundingShards: readCount(reader) };
+  if (!isDoubled(founding.foundingShards ?? shardCount, shardCount)) reader.fail("invalid number of shards");
+  const splitting = (flags & SPLITTING) === 0 ? {} : { split: readSplit(reader) };
   reader.expectEnd();
   const settings = { rebalancePaused };
   return {
     ...((flags & CRC16) === 0 ? {} : { keyHash: "crc16" as const }),
     ...shared,
     ...raised,
+    ...founding,
+    ...splitting,
     version,
     clusterVersion,
     placementVersion,
@@ -183,6 +208,18 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
       writer.u8(command.replicationFactor);
       writer.varint(command.mapVersion);
       break;
+    case "set-shard-target":
+      writer.varint(command.target);
+      writer.bool(command.isPaused);
+      writer.varint(command.mapVersion);
+      break;
+    case "double-shards":
+      writer.varint(command.from);
+      writer.bool(command.hasHappened);
+      break;
+    case "end-doubling":
+      writer.varint(command.shardCount);
+      break;
     default:
       unreachable(command);
   }
@@ -204,6 +241,12 @@ export function versionOf(command: MapCommand): number {
   if (command.type === "begin-recovery") return SINCE.automaticRecovery;
   if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
   if ("member" in command && command.member.worker !== undefined) return SINCE.workers;
+  if (
+    command.type === "set-shard-target" ||
+    command.type === "double-shards" ||
+    command.type === "end-doubling"
+  )
+    return SINCE.shardSplits;
   return command.type === "add-member" && command.speaks >= SINCE.provenMembers
     ? SINCE.provenMembers
     : CLUSTER_VERSION_MIN;
@@ -265,11 +308,31 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
       return { type, clusterVersion: since, mapVersion: reader.varint() };
     case "set-replication-factor":
       return { type, replicationFactor: readFactor(reader), mapVersion: reader.varint() };
+    case "set-shard-target":
+      return { type, target: readCount(reader), isPaused: reader.bool(), mapVersion: reader.varint() };
+    case "double-shards":
+      return { type, from: readCount(reader), hasHappened: reader.bool() };
+    case "end-doubling":
+      return { type, shardCount: readCount(reader) };
     case undefined:
       throw new WireError("unknown map command", reader.offset - 1);
     default:
       return unreachable(type);
   }
+}
+
+function writeSplit(writer: ByteWriter, { target, isPaused, isDoubling }: SplitProgress): void {
+  writer.varint(target);
+  writer.bool(isPaused);
+  writer.bool(isDoubling);
+}
+
+function readSplit(reader: ByteReader): SplitProgress {
+  return { target: readCount(reader), isPaused: reader.bool(), isDoubling: reader.bool() };
+}
+
+function readCount(reader: ByteReader): number {
+  return within(reader, reader.varint(), 1, SHARDS_MAX);
 }
 
 /** Who a node is, as calls of the control plane carry it too. */

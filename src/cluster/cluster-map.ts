@@ -45,7 +45,7 @@ export interface MapMember extends MemberIdentity {
 }
 
 export interface ShardPlacement {
-  /** The voters the shard's group began with. Never changes: a node founds its replica from it at most once. */
+  /** The voters the shard's group began with; none if a split has made it. Never changes: a node founds its replica from it at most once. */
   readonly founding: readonly NodeId[];
   /** Where the replicas should be; the first is the preferred leader. */
   readonly wanted: readonly NodeId[];
@@ -56,6 +56,16 @@ export interface ClusterSettings {
   readonly rebalancePaused: boolean;
 }
 
+/** @see split-commands.ts */
+export interface SplitProgress {
+  /** The number of shards at the end. */
+  readonly target: number;
+  /** No further doubling begins. */
+  readonly isPaused: boolean;
+  /** The map has doubled its shards, and some of the upper half may not exist yet. */
+  readonly isDoubling: boolean;
+}
+
 export interface ClusterMap {
   /** 1, 2, 3, ...: every change has its own. */
   readonly version: number;
@@ -64,8 +74,12 @@ export interface ClusterMap {
   /** The version that last changed where replicas should be. */
   readonly placementVersion: number;
   readonly clusterId: ClusterId;
-  /** Fixed at founding. */
+  /** It only doubles. */
   readonly shardCount: number;
+  /** The number of shards at the founding. Absent until the first split. Needs `SINCE.shardSplits`. */
+  readonly foundingShards?: number;
+  /** Absent unless a split is in progress. Needs `SINCE.shardSplits`. */
+  readonly split?: SplitProgress;
   /** How a key finds its shard. Fixed at founding. Absent: xxhash64. Else it needs `SINCE.slots`. */
   readonly keyHash?: "crc16";
   /** Voters per shard once there are enough members. */

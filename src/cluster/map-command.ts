@@ -106,6 +106,28 @@ export interface SetReplicationFactor {
   readonly mapVersion: number;
 }
 
+/** Starts, pauses, resumes or shortens a split. Refused unless the map is still the one with `mapVersion`, or already says the same. */
+export interface SetShardTarget {
+  readonly type: "set-shard-target";
+  readonly target: number;
+  readonly isPaused: boolean;
+  readonly mapVersion: number;
+}
+
+/** Begins a doubling. It has no effect unless there are `from` shards. */
+export interface DoubleShards {
+  readonly type: "double-shards";
+  readonly from: number;
+  /** Shards have split already, in a history that a forced recovery of the system group has lost. */
+  readonly hasHappened: boolean;
+}
+
+/** Every one of `shardCount` shards has a leader that knows this number. */
+export interface EndDoubling {
+  readonly type: "end-doubling";
+  readonly shardCount: number;
+}
+
 export type MapCommand =
   | AddMember
   | UpdateMember
@@ -117,7 +139,10 @@ export type MapCommand =
   | RaiseClusterVersion
   | ChangeShared
   | BeginRecovery
-  | SetReplicationFactor;
+  | SetReplicationFactor
+  | SetShardTarget
+  | DoubleShards
+  | EndDoubling;
 
 /** Why a command was refused, for programs. */
 export type MapRefusal =

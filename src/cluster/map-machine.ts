@@ -40,6 +40,7 @@ import type {
 } from "./map-command.ts";
 import { sharedFields } from "./settings/rule-state.ts";
 import { entriesOf, NO_SHARED_SETTINGS, sizeRefusal, withChanges } from "./settings/shared-settings.ts";
+import { doubleShards, endDoubling, setShardTarget } from "./split-commands.ts";
 
 export type { MapResult } from "./map-command.ts";
 
@@ -104,6 +105,12 @@ export function applyMapCommand(map: ClusterMap, command: MapCommand): Outcome {
       return setPlacement(map, command);
     case "set-replication-factor":
       return setReplicationFactor(map, command);
+    case "set-shard-target":
+      return setShardTarget(map, command);
+    case "double-shards":
+      return doubleShards(map, command);
+    case "end-doubling":
+      return endDoubling(map, command);
     case "set-settings":
       return setSettings(map, command);
     case "remove-lost":

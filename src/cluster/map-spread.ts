@@ -9,7 +9,6 @@
  * something new to every other, and in a fleet that grows gossip carried nothing else (decisions/0016).
  */
 
-import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
@@ -17,11 +16,11 @@ import type { Gossip } from "../host/gossip.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { WireError } from "../wire/wire-error.ts";
+import { mapForClient, needsClientCopy } from "./client-map.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, sameNodes } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
 import { isRestoring, RESTORING } from "./settings/restore-state.ts";
-import { settingsForClients } from "./settings/rule-state.ts";
 
 /** The key under which gossip carries the version of the map. */
 export const MAP_RUMOUR = "map";
@@ -70,19 +69,10 @@ export class MapSpread {
     parts.calls.handle(METHOD_FETCH, (known, from, _timeoutMs, speaks) => {
       const { map } = parts.store;
       if (map === null || map.version <= Number(known)) return null;
-      const needsOwnCopy =
-        speaks < map.clusterVersion || map.shared !== undefined || map.raisedFrom !== undefined;
-      if (!needsOwnCopy || findMember(map, from.node) !== null) return this.#bytesOf(map);
+      if (!needsClientCopy(map, speaks) || findMember(map, from.node) !== null) return this.#bytesOf(map);
       // Without a map a client sends no requests.
       if (isRestoring(map)) throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
-      // A client must not see password hashes, and refuses a map with a cluster version that it does not know.
-      const { shared, raisedFrom: _, ...forClients } = map;
-      const hasRules = shared !== undefined && shared.placement.size > 0 && speaks >= SINCE.placementRules;
-      return encodeMap({
-        ...forClients,
-        ...(hasRules ? { shared: settingsForClients(shared) } : {}),
-        clusterVersion: Math.min(speaks, map.clusterVersion),
-      });
+      return encodeMap(mapForClient(map, speaks));
     });
   }
 

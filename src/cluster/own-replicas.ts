@@ -6,6 +6,7 @@ import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardOfGroup } f
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { StateMachine } from "../host/state-machine.ts";
 import { shardsOf } from "../placement/shard-map.ts";
+import { countAtBirth, parentOf } from "../placement/shard-tree.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
 import type { RaftMessage } from "../raft/messages.ts";
@@ -15,6 +16,8 @@ import { SystemMachine } from "./system-machine.ts";
 
 /** Pauses between the first candidacies of a group that was just founded. */
 const FIRST_CAMPAIGNS_MS = [100, 200, 300] as const;
+/** A parent that has not split after this time may be waiting for a snapshot, which its leader sends only when the child has a majority. */
+const SPLIT_WAIT_MS = 1_000;
 
 export interface OwnReplicasParts {
   readonly self: NodeId;
@@ -29,6 +32,8 @@ export interface OwnReplicasParts {
 
 export class OwnReplicas {
   readonly #parts: OwnReplicasParts;
+  /** By child, when a message for it first arrived before its parent had split here. */
+  readonly #awaitedSinceMs = new Map<GroupId, number>();
   #closed = false;
 
   constructor(parts: OwnReplicasParts) {
@@ -42,7 +47,7 @@ export class OwnReplicas {
   /** Takes up what an earlier life held, which knew the map `known`. The machine of the system group, if it is here. */
   reopen(groups: readonly StoredGroup[], known: ClusterMap | null): SystemMachine | null {
     let system: StoredGroup | null = null;
-    for (const stored of groups) {
+    for (const stored of this.#parts.groups.splits.holdBack(groups)) {
       if (stored.group === SYSTEM_GROUP) system = stored;
       else this.#parts.groups.reopen(stored, this.#parts.shardMachine(stored.group));
     }
@@ -51,22 +56,41 @@ export class OwnReplicas {
     return machine;
   }
 
-  /** A raft message came for a group that is not open here. Only a leader may bring a replica into being. */
+  /** A raft message came for a group that is not open here. Only a leader may bring a replica into being, and a candidate of a new child. */
   openFor(group: GroupId, message: Pick<RaftMessage, "type">): boolean {
     const fromLeader =
       message.type === "append-request" ||
       message.type === "heartbeat" ||
       message.type === "install-snapshot";
-    if (!fromLeader || this.#parts.groups.failedGroups.has(group)) return false;
+    if (this.#parts.groups.failedGroups.has(group)) return false;
     if (group === SYSTEM_GROUP) {
+      if (!fromLeader) return false;
       this.openSystem(null, []);
       return true;
     }
     const map = this.#parts.map();
     if (map === null || !shardsOf(map).has(shardOfGroup(group))) return false;
+    // The other voters of a child may have got their parent's state by a snapshot, and never apply the split.
+    const isNewChild = map.split?.isDoubling === true && 2 * shardOfGroup(group) >= map.shardCount;
+    const fromCandidate = message.type === "pre-vote-request" || message.type === "vote-request";
+    if (!(fromLeader || (fromCandidate && isNewChild)) || this.#awaitsSplit(group, map)) return false;
     const founding = map.shards[shardOfGroup(group)]?.founding ?? [];
     this.#openShard(group, founding.includes(this.#parts.self) ? founding : []);
     return true;
+  }
+
+  /** Whether the replica of the parent here will probably open `group` soon, which spares it a snapshot. */
+  #awaitsSplit(group: GroupId, { foundingShards, shardCount }: ClusterMap): boolean {
+    const { groups, clock } = this.#parts;
+    if (groups.splits.isAwaited(group)) return true;
+    const [shard, founding] = [shardOfGroup(group), foundingShards ?? shardCount];
+    const parentShard = parentOf(shard, founding);
+    const parent = parentShard === null ? undefined : groups.get(groupOfShard(parentShard));
+    if (parent === undefined || parent.raft.applied === 0) return false;
+    if ((parent.machine.splitCount ?? 0) >= countAtBirth(shard, founding)) return false;
+    const sinceMs = this.#awaitedSinceMs.get(group) ?? clock.nowMs();
+    this.#awaitedSinceMs.set(group, sinceMs);
+    return clock.nowMs() - sinceMs < SPLIT_WAIT_MS;
   }
 
   /** The machine of a replica that begins with what this node knows, because nobody knows more. */

@@ -1,18 +1,23 @@
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 
-/** The layout that {@link CremaNode.reshard} changes the cluster to. */
-export interface ReshardTarget {
+/** The number of shards and of their replicas. */
+export interface ClusterShape {
+  /** Shards only double: a target is the present number times 1, 2, 4, and so on, up to 4,096. */
+  readonly shards: number;
   /** Replicas per shard, 1 to 7. */
   readonly replicationFactor: number;
 }
 
+/** What {@link CremaNode.reshard} changes: one of the two, or both. */
+export type ReshardTarget = Partial<ClusterShape>;
+
 /** Options of {@link CremaNode.reshard}. */
 export interface ReshardOptions {
-  /** Whether to wait until every shard has its replicas. Default true. If false, the call resolves once the change is committed. */
+  /** Whether to wait until the change is complete. Default true. If false, the call resolves once the change is committed. */
   readonly wait?: boolean;
-  /** Limits the wait for the replicas. Default: no limit. The change continues after a timeout. */
+  /** Limits the wait. Default: no limit. The change continues after a timeout. */
   readonly timeoutMs?: number;
-  /** Ends the wait for the replicas. The change continues. */
+  /** Ends the wait. The change continues. */
   readonly signal?: AbortSignalLike;
 }
 
@@ -24,9 +29,9 @@ export interface ReplicaAmount {
 
 /** What {@link CremaNode.reshard} changes. */
 export interface ReshardPlan {
-  readonly from: ReshardTarget;
-  readonly to: ReshardTarget;
-  /** The replicas to copy. A replica that moves to keep the nodes balanced counts here and in `remove`. */
+  readonly from: ClusterShape;
+  readonly to: ClusterShape;
+  /** The replicas to copy. A split copies nothing, but rebalancing then spreads the new shards. A replica that moves to keep the nodes balanced counts here and in `remove`. */
   readonly add: ReplicaAmount;
   readonly remove: ReplicaAmount;
   /** The reasons why the change is refused. Empty if it is possible. */
@@ -37,11 +42,26 @@ export interface ReshardPlan {
   readonly mapVersion: number;
 }
 
-/** How far the shards are from the cluster's replication factor. */
+/** A split in progress. */
+export interface SplitStatus {
+  /** The number of shards at its end. */
+  readonly target: number;
+  /**
+   * `dividing`: replicas divide their keys for the next doubling. `splitting`: the number of shards has doubled, and the new ones elect
+   * leaders. `paused`: no doubling begins. `clients`: the split is done, but clients of release 0.2.0 may not have heard of it yet.
+   */
+  readonly phase: "dividing" | "splitting" | "paused" | "clients";
+  /** How many of the present shards have finished this phase. */
+  readonly shardsReady: number;
+}
+
+/** How far a change of the shards or of the replication factor has come. */
 export interface ReshardStatus {
   readonly replicationFactor: number;
   readonly shardCount: number;
-  /** Shards that have exactly their planned replicas. The change is complete when this equals `shardCount`. */
+  /** null unless a split is in progress. */
+  readonly split: SplitStatus | null;
+  /** Shards that have exactly their planned replicas. A change of the factor is complete when this equals `shardCount`. */
   readonly shardsDone: number;
   /** Members that can hold replicas. The change cannot complete while they are fewer than the factor. */
   readonly eligibleMembers: number;

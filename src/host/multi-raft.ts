@@ -6,7 +6,7 @@
  *   - committed entries are applied in slices, so that a burst cannot starve elections or gossip.
  * A broken invariant stops the group that met it, loudly, and no other.
  */
-import { type GroupId, type LogIndex, type NodeId, SYSTEM_GROUP, term } from "../base/ids.ts";
+import { type GroupId, type LogIndex, logIndex, type NodeId, SYSTEM_GROUP, term } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type {
@@ -25,7 +25,7 @@ import { OverruledError } from "../raft/overruled.ts";
 import { Raft } from "../raft/raft.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import type { Background } from "../scheduler/background.ts";
-import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
+import { NO_TURN_NOTES } from "../scheduler/turn-watch.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteSlab } from "../wire/byte-slab.ts";
 import { readGroupId } from "../wire/id-codec.ts";
@@ -40,18 +40,17 @@ import {
   tombstoneOf,
 } from "./group-beginning.ts";
 import { GroupCheckpoints, type TakenCheckpoint } from "./group-checkpoints.ts";
-import { type FrameFlush, GroupTurns } from "./group-turns.ts";
+import { GroupSplits } from "./group-splits.ts";
+import { GroupTurns } from "./group-turns.ts";
 import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
+import type { MultiRaftParts } from "./multi-raft-parts.ts";
 import type { HostOptions } from "./options.ts";
-import { countedOn, type PeerEar, PeerWatch } from "./peer-watch.ts";
+import { countedOn, PeerWatch } from "./peer-watch.ts";
 import type { ApplyJournal } from "./quarantine/apply-journal.ts";
 import { type GroupObserver, RaftGroup } from "./raft-group.ts";
 import type { Standing } from "./standing.ts";
 import type { SnapshotSink, StateMachine } from "./state-machine.ts";
 import { WriteWatch } from "./write-watch.ts";
-
-/** How raft frames leave this node, and what the links know of who is there. */
-export interface RaftTransport extends FrameFlush, PeerEar {}
 
 /** Election timeouts without a late write before a store that stalled is believed again. */
 const CALM_ELECTION_TIMEOUTS = 5;
@@ -78,6 +77,7 @@ export class MultiRaft {
   readonly #checkpointLine = new CheckpointQueue();
   readonly #writeWatch: WriteWatch;
   readonly #peerWatch: PeerWatch;
+  readonly splits: GroupSplits;
   readonly counters = {
     turns: 0,
     writes: 0,
@@ -90,20 +90,7 @@ export class MultiRaft {
     messagesReceived: 0,
   };
 
-  constructor(parts: {
-    readonly self: NodeId;
-    readonly clock: Clock;
-    readonly turns?: TurnNotes | undefined;
-    readonly background: Background;
-    readonly random: Random;
-    readonly store: LogStore;
-    readonly transport: RaftTransport;
-    readonly raftOptions: RaftOptions;
-    readonly options: HostOptions;
-    readonly events: MultiRaftEvents;
-    readonly probe?: HostProbe | undefined;
-    readonly journal?: ApplyJournal | null;
-  }) {
+  constructor(parts: MultiRaftParts) {
     this.#self = parts.self;
     this.#clock = parts.clock;
     this.#background = parts.background;
@@ -134,6 +121,10 @@ export class MultiRaft {
       fail: (group, error) => this.#fail(group, error),
     });
     this.#peerWatch = new PeerWatch(electionTimeoutTicks, parts.transport, (node) => this.#peerSilent(node));
+    this.splits = new GroupSplits(this, parts.clock, (group, machine, beginning, checkpoint) => {
+      if (this.durable) this.#turns.began({ group, checkpoint, entries: [], ...beginning });
+      this.#begin(group, machine, beginning, []);
+    });
   }
 
   /** Unless it `leads`, this node hands over what it leads, again and again, and declines what is handed to it. */
@@ -187,6 +178,10 @@ export class MultiRaft {
     return this.#tombstones.has(group);
   }
 
+  tombstone(group: GroupId): Tombstone | undefined {
+    return this.#tombstones.get(group);
+  }
+
   /** What a former life of this node destroyed. Before any group is opened. */
   recall(tombstones: readonly StoredTombstone[]): void {
     for (const { group, tombstone } of tombstones) this.#tombstones.set(group, tombstone);
@@ -227,7 +222,8 @@ export class MultiRaft {
       const { group, base, hardState, entries } = stored;
       // What was committed may be gone where others lost their power: a leader tells anew how far it is.
       const mayBeGone = this.#store.syncsLate === true && group !== SYSTEM_GROUP;
-      const commit = mayBeGone ? base.index : hardState.commit;
+      const known = Math.max(mayBeGone ? base.index : hardState.commit, this.splits.committedIn(group));
+      const commit = logIndex(known);
       return this.#begin(group, machine, { base, hardState: { ...hardState, commit } }, entries);
     } catch (error) {
       this.#failed.add(stored.group);
@@ -278,7 +274,7 @@ export class MultiRaft {
           index: base.index,
           logBytes,
           now: () => ({ machine, base: raft.snapshotMetadata(raft.applied) }),
-          isAllowed: (): boolean => group.guard.canSnapshot,
+          isAllowed: (): boolean => group.guard.canSnapshot && !this.splits.keepsLog(id),
           onTaken: (taken) => this.#checkpointTaken(taken),
           onFailed: (error) => this.#checkpointFailed(id, error),
         })
@@ -371,7 +367,7 @@ export class MultiRaft {
     restore: SnapshotSink,
     kept: KeptCheckpoint | null,
   ): boolean {
-    if (this.#groups.get(replica.id) !== replica) {
+    if (this.#groups.get(replica.id) !== replica || this.splits.keepsLog(replica.id)) {
       kept?.discard();
       return false;
     }
@@ -435,6 +431,7 @@ export class MultiRaft {
 
   #tick(): void {
     this.#writeWatch.tick();
+    this.splits.tick();
     for (const group of this.#groups.values()) {
       if (this.#store.durable) group.lookAtCheckpoint();
       if (this.#standing !== "leads") group.handOver();

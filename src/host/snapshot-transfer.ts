@@ -56,7 +56,7 @@ export class SnapshotTransfer {
     const replica = groups.get(group);
     const address = this.#parts.addressOf(node);
     if (replica === undefined || address === null || this.#sending.has(key)) return;
-    if (!replica.guard.canSnapshot) {
+    if (!replica.guard.canSnapshot || groups.splits.awaitsChild(group)) {
       // Reported as failed, so that Raft asks again.
       groups.snapshotStarted(group, node, replica.raft.snapshotMetadata(replica.raft.applied));
       groups.snapshotFinished(group, node, false, replica.raft.applied);
@@ -92,7 +92,8 @@ export class SnapshotTransfer {
     const replica = this.#parts.groups.get(group);
     const address = this.#parts.addressOf(node);
     if (replica === undefined || address === null || this.#sending.has(key)) return;
-    if (!replica.guard.canSnapshot || replica.isRestoring) return;
+    if (!replica.guard.canSnapshot || replica.isRestoring || this.#parts.groups.splits.awaitsChild(group))
+      return;
     this.#sending.add(key);
     this.counters.started++;
     const header = encodeHeader(group, COPY_TERM, replica.raft.snapshotMetadata(replica.raft.applied));
@@ -124,7 +125,8 @@ export class SnapshotTransfer {
     const { group, leaderTerm, metadata } = decodeHeader(header);
     const isCopy = leaderTerm === COPY_TERM;
     const replica = isCopy ? (this.#parts.groups.get(group) ?? null) : this.#parts.admit(group, from);
-    if (replica === null || (isCopy && (!replica.isHalted || replica.hasCopy))) {
+    const keepsLog = !isCopy && this.#parts.groups.splits.keepsLog(group);
+    if (replica === null || keepsLog || (isCopy && (!replica.isHalted || replica.hasCopy))) {
       return new CremaError(
         "CREMA_NOT_READY",
         `group ${group} on this node does not accept a snapshot from ${from}`,

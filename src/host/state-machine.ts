@@ -46,6 +46,8 @@ export interface StateMachine<Result> {
   readonly timeMs: number;
   /** Bytes of a snapshot of it, roughly; 0 where that is always little. */
   readonly sizeBytes: number;
+  /** Of a shard that has split, or was made by a split: the number of shards that it is one of. Otherwise 0, or left out. */
+  readonly splitCount?: number;
   beginSnapshot(): SnapshotSource;
   beginRestore(): SnapshotSink;
   /** Left out: an entry that fails stops the group on this node. */

@@ -14,6 +14,8 @@ import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { isLiving } from "../swim/member.ts";
 import type { NodeHooks } from "./assembly/base-layer.ts";
 import { RuleSweep } from "./placement/rule-sweep.ts";
+import type { OldClientRequests } from "./reshard/old-client-requests.ts";
+import type { SplitDriver } from "./reshard/split-driver.ts";
 import type { ServingMember } from "./status/member-health.ts";
 import type { OutageWatch } from "./status/outage-watch.ts";
 import { notReadyReason, ReadinessWatch } from "./status/readiness.ts";
@@ -31,6 +33,8 @@ export interface SweepingNode extends ServingMember {
   readonly background: Background;
   readonly knownLeaders: KnownLeaders;
   readonly outages: OutageWatch;
+  readonly splits: SplitDriver;
+  readonly oldClients: OldClientRequests;
   readonly hooks: Pick<NodeHooks, "onGiveUp">;
 }
 
@@ -92,6 +96,8 @@ export class NodeSweep {
     this.#locks.look();
     this.#tags.look();
     this.#rules.look();
+    this.#node.splits.look();
+    this.#node.oldClients.look();
     moves.look();
     this.checkReadiness();
     this.#node.outages.look();

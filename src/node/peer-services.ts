@@ -1,4 +1,5 @@
 /** What a node does for whoever speaks to it over its links: other members, clients, and programs that call its services. */
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { METHOD_CHANGES } from "../changes/stream/protocol.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
@@ -10,6 +11,7 @@ import { WireError } from "../wire/wire-error.ts";
 import { dispatchFrames, type LinkedMember } from "./frame-dispatch.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
 import type { EventualSource } from "./keyspaces/local-keyspaces.ts";
+import type { OldClientRequests } from "./reshard/old-client-requests.ts";
 import { serveServices } from "./services/service.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
 import { type UserServingNode, userFrames } from "./user-clients/serve-user.ts";
@@ -36,8 +38,7 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
 ]);
 
 export type ServingNode = Pick<LinkedMember, "links" | "turns"> &
-  Partial<Pick<LinkedMember, "router">> &
-  UserServingNode;
+  Partial<Pick<LinkedMember, "router">> & { readonly oldClients?: OldClientRequests } & UserServingNode;
 
 /**
  * Programs that use the cache without being members of the cluster: each has one connection to every node that it asks. They may send requests,
@@ -48,7 +49,10 @@ export function serveClients(node: ServingNode): void {
   const { links, turns, forwarding, watches } = node;
   links.setChannelHandler("client", (channel) => {
     const { login } = channel.terms;
-    const serve = login === undefined ? trustedFrames(node, channel) : userFrames(node, channel, login);
+    const oldClients = channel.terms.protocol < SINCE.shardSplits ? node.oldClients : undefined;
+    if (oldClients !== undefined) oldClients.connections++;
+    const serve =
+      login === undefined ? trustedFrames(node, channel, oldClients) : userFrames(node, channel, login);
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
@@ -60,16 +64,24 @@ export function serveClients(node: ServingNode): void {
       watches.channelDrained(channel);
     };
     channel.onClose = () => {
+      if (oldClients !== undefined) oldClients.connections--;
       forwarding.channelClosed(channel);
       watches.channelClosed(channel);
     };
   });
 }
 
-/** For a client that has the cluster secret, or needs none. */
-function trustedFrames({ forwarding, watches, calls }: ServingNode, channel: Channel): Channel["onFrame"] {
+/** For a client that has the cluster secret, or needs none. `oldClients`: set if it cannot follow splits. */
+function trustedFrames(
+  { forwarding, watches, calls }: ServingNode,
+  channel: Channel,
+  oldClients: OldClientRequests | undefined,
+): Channel["onFrame"] {
+  const screenWatch = (): string | null => (oldClients?.canWatch === false ? "the shards have split" : null);
   return (type, body) => {
-    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body);
+    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body, oldClients);
+    else if (type === FRAME_WATCH && oldClients !== undefined)
+      watches.onUserFrame(channel, body, screenWatch);
     else if (type === FRAME_WATCH) watches.onFrame(channel, body);
     else if (type === FRAME_CALL) calls.serve(channel, body, refuseMemberMethods);
     else throw new WireError(`frame ${type} is for members only`, 0);

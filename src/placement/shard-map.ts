@@ -1,7 +1,6 @@
 /**
  * The one place that knows which shards a cluster has and which of them holds a key or a slot.
- * Other code never counts up to the number of shards or divides by it, so a change of the layout,
- * such as splitting a shard, is a change of this file.
+ * Other code never counts up to the number of shards or divides by it.
  * For a given layout the results must never change: they decide where stored data is found.
  */
 import { assert } from "../base/assert.ts";
@@ -10,11 +9,14 @@ import { keyOf, keyStart } from "../base/databases.ts";
 import { type GroupId, groupOfShard, SHARDS_MAX, type ShardId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
 import { type KeyHashName, SLOTS, slotOf } from "../base/slots.ts";
 import { KeyRules } from "./key-rules.ts";
+import { isDoubled, treeOrder } from "./shard-tree.ts";
 
 /** The stored form of a shard map: fields of the cluster map, and of a script's log entry. */
 export interface ShardLayout {
   /** 1 .. 4,096. */
   readonly shardCount: number;
+  /** The number of shards at the founding. Absent until the first split. @see shard-tree.ts */
+  readonly foundingShards?: number | undefined;
   /** Absent: xxhash64. */
   readonly keyHash?: "crc16" | undefined;
   /** The placement rules. Absent or empty: none. @see key-rules.ts */
@@ -57,20 +59,30 @@ export function shardsOf(layout: ShardLayout | null): ShardSet {
   return latestSet;
 }
 
+/** SCAN cursors of a cluster that has split begin here. Clients that parse cursors as doubles still read them exactly. */
+const SPLIT_CURSORS = 2n ** 52n;
+
 /** Maps keys, slots and cursors to the shards of one layout. Immutable. */
 export class ShardMap extends ShardSet {
   readonly layout: ShardLayout;
   readonly hashName: KeyHashName;
   /** Where a walk over all shards begins. @see next */
   readonly first: ShardId = shardId(0);
+  /** The shards in the order of their slots, and of walks. */
+  readonly ordered: readonly ShardId[];
+  /** By shard, its position in {@link ordered}. */
+  readonly #ranks: number[] = [];
   readonly #hashModulo: HashModulo;
   readonly #rules: KeyRules | null;
 
-  constructor({ shardCount, keyHash, keyRules }: ShardLayout, hashModulo: HashModulo) {
+  constructor({ shardCount, foundingShards, keyHash, keyRules }: ShardLayout, hashModulo: HashModulo) {
     const isValid = Number.isInteger(shardCount) && shardCount >= 1 && shardCount <= SHARDS_MAX;
     assert(isValid, "there are 1..4096 shards", { shards: shardCount });
+    assert(isDoubled(foundingShards ?? shardCount, shardCount), "shards split by doubling");
     super(shardCount);
-    this.layout = { shardCount, keyHash, keyRules };
+    this.layout = { shardCount, foundingShards, keyHash, keyRules };
+    this.ordered = treeOrder(foundingShards ?? shardCount, shardCount);
+    for (const [rank, shard] of this.ordered.entries()) this.#ranks[shard] = rank;
     this.#rules = keyRules ? new KeyRules(keyRules) : null;
     this.hashName = keyHash ?? "xxhash64";
     this.#hashModulo = hashModulo;
@@ -111,34 +123,46 @@ export class ShardMap extends ShardSet {
     return this.shardOfSlot(slotOf(name));
   }
 
-  /** Shards divide the slots of Redis Cluster evenly and in order. Keys follow their slots only with crc16. */
+  /** Shards divide the slots of Redis Cluster evenly, in the order of {@link ordered}. Keys follow their slots only with crc16. */
   shardOfSlot(slot: number): ShardId {
-    return this.ids[Math.floor((slot * this.count) / SLOTS)] as ShardId;
+    return this.ordered[Math.floor((slot * this.count) / SLOTS)] as ShardId;
   }
 
   /** The slots of `shard`, both ends included. */
   slotsOf(shard: ShardId): { readonly first: number; readonly last: number } {
     const start = (at: number): number => Math.ceil((at * SLOTS) / this.count);
-    return { first: start(shard), last: start(shard + 1) - 1 };
+    const rank = this.rankOf(shard);
+    return { first: start(rank), last: start(rank + 1) - 1 };
   }
 
-  /** The shard that a walk visits after `shard`; null after the last. */
+  rankOf(shard: ShardId): number {
+    return this.#ranks[shard] as number;
+  }
+
+  /** The shard that a walk visits after `shard`; null after the last. A walk that spans a split may repeat keys, but misses none. */
   next(shard: ShardId): ShardId | null {
-    return this.ids[shard + 1] ?? null;
+    return this.ordered[this.rankOf(shard) + 1] ?? null;
   }
 
   /** The SCAN cursor, in decimal, for `position` within `shard`. The start of the first shard is "0". */
   formatCursor(shard: ShardId, position: number): string {
+    if (this.layout.foundingShards !== undefined && (shard !== this.first || position !== 0))
+      return String(SPLIT_CURSORS + BigInt(position) * BigInt(SHARDS_MAX) + BigInt(shard));
     const cursor = position * this.count + shard;
     if (Number.isSafeInteger(cursor)) return String(cursor);
     return String(BigInt(position) * BigInt(this.count) + BigInt(shard));
   }
 
-  /** The inverse of {@link formatCursor} for a cursor that is not negative; null if its position is too large. */
+  /** The inverse of {@link formatCursor} for a cursor that is not negative, also for one from before a split; null if its position is too large. */
   parseCursor(cursor: bigint): { readonly shard: ShardId; readonly position: number } | null {
-    const count = BigInt(this.count);
-    const position = Number(cursor / count);
-    return Number.isSafeInteger(position) ? { shard: shardId(Number(cursor % count)), position } : null;
+    const { foundingShards } = this.layout;
+    const isSplit = foundingShards !== undefined && cursor >= SPLIT_CURSORS;
+    const count = BigInt(isSplit ? SHARDS_MAX : (foundingShards ?? this.count));
+    const position = Number((isSplit ? cursor - SPLIT_CURSORS : cursor) / count);
+    const shard = shardId(Number(cursor % count));
+    if (!Number.isSafeInteger(position)) return null;
+    // Another node may know of a split first. The ancestor of its shard precedes it, and holds its keys.
+    return shard < this.count ? { shard, position } : { shard: shardId(shard % this.count), position: 0 };
   }
 }
 
@@ -155,6 +179,7 @@ export class ShardMapCache {
     const latest = this.#latest;
     if (
       latest?.count === layout.shardCount &&
+      latest.layout.foundingShards === layout.foundingShards &&
       latest.layout.keyHash === layout.keyHash &&
       latest.layout.keyRules === layout.keyRules
     )

@@ -335,6 +335,14 @@ export class Raft {
     return { index: at, term, configuration: configurations.at(at) };
   }
 
+  /** As {@link snapshotMetadata} for a committed entry, such as the one that is being applied. */
+  committedMetadata(at: LogIndex): SnapshotMetadata {
+    const { log, configurations, commit } = this.#state;
+    const term = log.termAt(at);
+    assert(term !== null && at <= commit, "the entry is committed and in the log", { at });
+    return { index: at, term, configuration: configurations.at(at) };
+  }
+
   /** The term of the entry at `index`, or of the base of the log if that entry is compacted; null beyond the end. */
   termAt(index: number): Term | null {
     const { log } = this.#state;

@@ -17,6 +17,7 @@ import type { CacheOptions } from "../shard/options.ts";
 import type { LateReply, Reply } from "../shard/reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "../shard/scripts/script-runner.ts";
 import type { ShardState } from "../shard/shard-state.ts";
+import type { ShardHalf } from "../shard/split/shard-splitter.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
@@ -70,6 +71,10 @@ export class ShardMachine implements StateMachine<Reply> {
   allowsKeyBlocks: (() => boolean) | null = null;
   /** @see StateMachine.onLeading */
   onLeading: (() => void) | null = null;
+  /** The entry that is being applied has split off a child. */
+  onSplit: ((half: ShardHalf) => void) | null = null;
+  /** The shard is one of `count` now, or is about to be. Called before any reply that follows from that. */
+  onShardCount: ((count: number) => void) | null = null;
   tap: EntryTap | null = null;
   /** @see StateMachine.foundingCheckpoint */
   foundingCheckpoint: KeptCheckpoint | null = null;
@@ -112,6 +117,10 @@ export class ShardMachine implements StateMachine<Reply> {
     return this.cache.machineTimeMs;
   }
 
+  get splitCount(): number {
+    return this.cache.splitter.count;
+  }
+
   get sizeBytes(): number {
     return this.cache.accountedBytes;
   }
@@ -138,6 +147,7 @@ export class ShardMachine implements StateMachine<Reply> {
       this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data, !isWatched);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
+    const split = this.cache.splitter.state;
     const wasRecorded = this.cache.recordsUntilMs !== 0;
     if (wasRecorded) this.tap?.beforeEntry();
     if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
@@ -146,6 +156,7 @@ export class ShardMachine implements StateMachine<Reply> {
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.limits);
     if (wasRecorded || this.cache.recordsUntilMs !== 0) this.tap?.afterEntry();
     this.#held.release(this);
+    if (this.cache.splitter.state !== split) this.#announceSplit();
     if (this.onHolding !== null) this.onHolding();
     if (this.questions.size !== 0) this.questions.look(this.cache);
     if (this.lockQuestions.size !== 0) this.lockQuestions.look(this.cache);
@@ -188,6 +199,14 @@ export class ShardMachine implements StateMachine<Reply> {
     };
   }
 
+  #announceSplit(): void {
+    const { splitter } = this.cache;
+    const half = splitter.takeHalf();
+    if (half !== null) this.onSplit?.(half);
+    const count = splitter.state.pending?.placement.shardCount ?? splitter.count;
+    if (count !== 0) this.onShardCount?.(count);
+  }
+
   #replace(cache: CacheMachine): void {
     this.tap?.stop();
     this.cache = cache;
@@ -195,6 +214,7 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#next = null;
     this.#listen();
     this.onReplaced?.();
+    this.#announceSplit();
     this.onHolding?.();
   }
 

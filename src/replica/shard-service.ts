@@ -24,6 +24,7 @@ import type { LockNewsQuery, WaitNewsQuery } from "../shard/queries/long-polls.t
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { LocalStringSink } from "../shard/shard-api.ts";
+import type { SplitOrder } from "../shard/split/split-state.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
@@ -43,6 +44,7 @@ export type Replicas = Pick<
   | "canReadLocally"
   | "group"
   | "machine"
+  | "newestShardCount"
   | "propose"
   | "proposeBatch"
   | "read"
@@ -63,6 +65,8 @@ export class ShardService {
   gate: GrowthGate | null = null;
   /** Shards whose writes are refused for now, so that their lanes retry them: a consumer of the change stream is behind. */
   readonly slowed = new Set<ShardId>();
+  /** The highest number of shards that a replica here is one of, or is about to be; 0 before any split. */
+  newestShardCount = 0;
   /** Whether expired keys are removed before somebody asks for them. */
   expiresByItself = true;
   /** The machine time by this node's wall clock, for a replica whose own clock has missed a restart; otherwise null. */
@@ -351,6 +355,10 @@ export class ShardService {
     const group = this.group(shard);
     if (group === undefined) sink.dropped("not-leader");
     else this.#submit(group, command, sink);
+  }
+
+  split(group: RaftGroup<Reply>, order: SplitOrder, sink: OutcomeSink<Reply>): void {
+    this.#submit(group, { type: "split", ...order }, sink);
   }
 
   /** Proposes that all replicas record the change stream for `forMs`. Resolves when that is applied, or lost. */

@@ -56,7 +56,7 @@ export class TagSweep {
   look(): void {
     const led = new Map<ShardId, CacheMachine>();
     for (const { id, machine, isReadyLeader } of this.#groups.groups())
-      if (isReadyLeader && machine instanceof ShardMachine && machine.cache.computed.candidates.size > 0)
+      if (isReadyLeader && machine instanceof ShardMachine && machine.cache.computed.candidateCount > 0)
         led.set(shardOfGroup(id), machine.cache);
     for (const [shard, { cache }] of this.#shards) if (led.get(shard) !== cache) this.#shards.delete(shard);
     let budget = BATCH;

@@ -16,6 +16,7 @@ import { commandBytes } from "../replica/request-limits.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import { type Reply, replyBytes } from "../shard/reply.ts";
+import { readShardCount } from "../shard/split/split-state.ts";
 import type { Channel } from "../transport/channel.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
@@ -53,6 +54,8 @@ const REPLIED = 0;
 const PART = 0x40;
 /** The replies to consecutive requests of a batch: their log index, a count, and the replies. */
 const REPLIES = 0x41;
+/** Flag in the status byte of a reply: the highest number of shards that a replica of the responder knows follows. Needs `SINCE.shardSplits`. */
+const HAS_SPLIT = 0x80;
 const FAILURES: readonly AttemptFailure[] = [
   "not-leader",
   "busy",
@@ -85,6 +88,8 @@ export class Forwarding {
   readonly counters = { sent: 0, served: 0, redirected: 0 };
   /** Draws traces of what is served here; null: nobody does. */
   tracer: Tracer | null = null;
+  /** A responder has shards that are one of `count`. Called before its reply is delivered. */
+  onShardCount: (count: number) => void = () => {};
 
   constructor(shards: Replicas, leaders: LeaderTable, clock: Pick<Clock, "nowMs">) {
     this.#shards = shards;
@@ -193,7 +198,9 @@ export class Forwarding {
   onResponseFrame(channel: Channel, body: Uint8Array): void {
     const reader = new ByteReader(body);
     const number = reader.varint();
-    const status = reader.u8();
+    const flagged = reader.u8();
+    const status = flagged & ~HAS_SPLIT;
+    if (flagged !== status) this.onShardCount(readShardCount(reader));
     const outstanding = this.#outstanding.get(channel);
     if (outstanding === undefined) return;
     if (status === PART) {
@@ -253,7 +260,7 @@ export class Forwarding {
     if (writer === null) return false;
     writer.varint(number);
     if (failure === null) {
-      writer.u8(hasMore ? PART : REPLIED);
+      this.#writeStatus(channel, writer, hasMore ? PART : REPLIED);
       encodeOrCancel(channel, writer, value);
       // Release 0.1.0 neither writes it nor reads on behind a reply.
       writer.varint(index);
@@ -269,6 +276,25 @@ export class Forwarding {
     }
     channel.endFrame();
     return true;
+  }
+
+  #writeReplies(channel: Channel, first: number, replies: readonly Reply[], index: number): boolean {
+    const writer = channel.beginFrame(FRAME_RESPONSES, "ahead");
+    if (writer === null) return false;
+    writer.varint(first);
+    this.#writeStatus(channel, writer, REPLIES);
+    writer.varint(index);
+    writer.varint(replies.length);
+    for (const reply of replies) encodeOrCancel(channel, writer, reply);
+    channel.endFrame();
+    return true;
+  }
+
+  #writeStatus(channel: Channel, writer: ByteWriter, status: number): void {
+    const count = this.#shards.newestShardCount;
+    const tellsCount = count > 0 && channel.terms.protocol >= SINCE.shardSplits;
+    writer.u8(tellsCount ? status | HAS_SPLIT : status);
+    if (tellsCount) writer.varint(count);
   }
 
   #outstandingOn(channel: Channel): OutstandingRequests {
@@ -296,7 +322,7 @@ export class Forwarding {
       return answer;
     };
     const sink = new BatchResponder(
-      { single, sendReplies: (from, replies, index) => writeReplies(channel, from, replies, index) },
+      { single, sendReplies: (from, replies, index) => this.#writeReplies(channel, from, replies, index) },
       first,
       count,
     );
@@ -347,18 +373,6 @@ function checkedCommands(bytes: Uint8Array, count: number): EncodedCommands {
 function answer(request: ListedRequest, number: number, reply: Reply, index: number): void {
   if (request instanceof RequestBatch) request.answerAt(number - request.firstNumber, reply, index);
   else request.answered(reply, index);
-}
-
-function writeReplies(channel: Channel, first: number, replies: readonly Reply[], index: number): boolean {
-  const writer = channel.beginFrame(FRAME_RESPONSES, "ahead");
-  if (writer === null) return false;
-  writer.varint(first);
-  writer.u8(REPLIES);
-  writer.varint(index);
-  writer.varint(replies.length);
-  for (const reply of replies) encodeOrCancel(channel, writer, reply);
-  channel.endFrame();
-  return true;
 }
 
 /** A frame that stayed open would make every later write to the channel fail. */

@@ -26,6 +26,19 @@ export interface CommandNumber {
 
 export type RequestKind = "write" | "read" | "local-read";
 
+/** A request before it enters a lane. Exactly one of `command` and `query` is set. */
+export interface RoutedRequest {
+  readonly kind: RequestKind;
+  readonly shard: ShardId;
+  readonly command: LogOp | null;
+  readonly query: Query | null;
+  readonly deadlineMs: number;
+  readonly sink: ReplySink;
+  readonly number: CommandNumber | null;
+  /** @see PendingRequest.isOrdered */
+  readonly isOrdered: boolean;
+}
+
 export interface RequestOwner {
   /** `index`: of the entry that applied a write, or how far the replica was that answered; {@link NOT_TOLD} by a node that does not tell. */
   onReply(request: PendingRequest, reply: Reply, index: number): void;
@@ -52,6 +65,8 @@ export class PendingRequest implements AttemptSink {
   /** Attempts after which the command may have been appended somewhere: those in flight and those that ended `unknown`. */
   uncertain = 0;
   finished = false;
+  /** It keeps its order over a split, and follows its keys. False for a step of a transaction, which fails with CREMA_MISPLACED instead. */
+  isOrdered = true;
   /** Of a local read that only a leader with a majority behind it can answer: the moment since when. Else 0. @see ReadFloor */
   confirmedFrom = 0;
   /** Draws its trace; null: nobody does. */
@@ -96,6 +111,12 @@ export class PendingRequest implements AttemptSink {
     if (this.finished) return;
     this.finished = true;
     this.#sink.fail(error);
+  }
+
+  /** To be sent again, under another number. */
+  asRouted(): RoutedRequest {
+    const { kind, shard, command, query, deadlineMs, isOrdered } = this;
+    return { kind, shard, command, query, deadlineMs, isOrdered, sink: this.#sink, number: null };
   }
 
   /** Whether it outlives its deadline while it may have been applied. @see ReplySink.overdue */
@@ -170,6 +191,10 @@ export function deniedError(text: string, request: PendingRequest): CremaError {
   return new CremaError("CREMA_NOT_ALLOWED", textFromBinary(text), { ambiguous });
 }
 
+export function resentError(): CremaError {
+  return new CremaError("CREMA_INTERNAL", "a command was resent after its reply", { ambiguous: true });
+}
+
 export function busyError(shard: ShardId): CremaError {
   return new CremaError("CREMA_BUSY", `shard ${shard} has too many requests waiting; try again`, {
     retryable: true,
@@ -204,7 +229,9 @@ export function capacityError(shard: ShardId): CremaError {
   );
 }
 
-export function closedError(request: PendingRequest): CremaError {
+/** `request`: what was under way; null: it was never sent. */
+export function closedError(request: PendingRequest | null): CremaError {
+  if (request === null) return new CremaError("CREMA_CLOSED", "the node is closed");
   return new CremaError("CREMA_CLOSED", `the node closed while a ${request.kind} was in progress`, {
     ambiguous: request.kind === "write" && request.uncertain > 0,
   });
@@ -237,6 +264,6 @@ export function overloadError(limit: number): CremaError {
 }
 
 export function misplacedError(shard: ShardId): CremaError {
-  const message = `shard ${shard} does not own a key of this request, because the placement rules are changing: nothing was changed, retry`;
+  const message = `shard ${shard} does not own a key of this request, because the placement rules or the shards are changing: nothing was changed, retry`;
   return new CremaError("CREMA_MISPLACED", message, { retryable: true });
 }

@@ -1,7 +1,8 @@
 import type { ShardId } from "../base/ids.ts";
-import type { HashModulo, ShardLayout } from "../placement/shard-map.ts";
+import type { HashModulo } from "../placement/shard-map.ts";
 import type { ShardCommands } from "../shard/execution/command-table.ts";
 import type { LaneDeps } from "./lane-deps.ts";
+import type { KnownLayout } from "./splits/routing-layout.ts";
 
 /** What the router asks of the rest of the node. */
 export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish"> {
@@ -9,10 +10,10 @@ export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "fi
   beforeSending(work: () => void): void;
   readonly commands: ShardCommands;
   /** null until the cluster map is known. */
-  layout(): ShardLayout | null;
+  layout(): KnownLayout | null;
   readonly hashModulo: HashModulo;
   /** A request failed because nobody could decide it, or answered in time. */
   undecided(shard: ShardId): void;
-  /** A shard refused a key, so {@link layout} may be outdated. */
+  /** A shard refused a key or has split, so {@link layout} may be outdated. */
   misplaced?(): void;
 }

@@ -1,23 +1,23 @@
 /**
  * Takes every request of this node to whoever can decide it. Each shard has its lane, which keeps order and retries;
- * the router owns what the lanes share: limits, deadlines, and the clock that checks them.
+ * the router checks limits, and chooses how a request travels.
  */
 
 import type { ArgumentBytes, ArgumentEncoder } from "../base/argument-bytes.ts";
 import { SINCE } from "../base/cluster-version.ts";
-import { CremaError, type CremaErrorCode } from "../base/errors.ts";
+import { CremaError } from "../base/errors.ts";
 import { ANY_SHARD, type GroupId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
-import { type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import type { ShardMap } from "../placement/shard-map.ts";
+import type { Clock } from "../ports/clock.ts";
 import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { ShardCommands } from "../shard/execution/command-table.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
-import { isMisplaced, type Reply } from "../shard/reply.ts";
+import type { Reply } from "../shard/reply.ts";
 import type {
   Consistency,
   KeysQuestion,
@@ -27,42 +27,37 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "../shard/shard-api.ts";
-import type { SingleOp } from "../shard/transactions/step.ts";
-import { Batcher } from "./batches/batcher.ts";
+import type { SingleOp, Step } from "../shard/transactions/step.ts";
 import type { LaneBatches } from "./batches/lane-batches.ts";
-import { ShardWaits } from "./blocking/shard-waits.ts";
+import { BlockingCalls } from "./blocking/blocking-calls.ts";
 import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";
-import type { LaneDeps } from "./lane-deps.ts";
+import { Lanes, SWEEP_MS } from "./lanes.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
 import {
   barredError,
   type CommandNumber,
   closedError,
-  misplacedError,
   notReady,
   overloadError,
-  PendingRequest,
   type RequestKind,
+  type RoutedRequest,
 } from "./pending-request.ts";
 import type { RouterDeps } from "./router-deps.ts";
-import { ShardLane } from "./shard-lane.ts";
+import { RoutingLayout } from "./splits/routing-layout.ts";
 import { CompletedTransactions } from "./transactions/completed-transactions.ts";
 import type { CrossShardApi } from "./transactions/cross-shard-api.ts";
 import { CrossShardRead, type KnownEntries } from "./transactions/cross-shard-read.ts";
 import { PromisedParts } from "./transactions/promised-parts.ts";
 import type { ShardWrites } from "./transactions/shard-writes.ts";
-import { startSpreadStep, startTransaction } from "./transactions/transaction-routes.ts";
+import {
+  execute,
+  restartTransaction,
+  spreadStep,
+  startTransaction,
+} from "./transactions/transaction-routes.ts";
 
-/** How often deadlines are checked and stalled lanes tried again. */
-const SWEEP_MS = 25;
 /** Requests of this node without an answer, at most; more answer busy. */
 export const OUTSTANDING_MAX = 100_000;
-/** What a request fails with when its shard has no leader, or loses it meanwhile. */
-const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
-  "CREMA_NO_QUORUM",
-  "CREMA_NO_LEADER",
-  "CREMA_TIMEOUT",
-]);
 
 const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
 
@@ -71,12 +66,10 @@ export class Router implements EmbeddedApi, ByteRequests {
   readonly #node: RouterDeps;
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #shardMaps: ShardMapCache;
-  readonly #laneDeps: LaneDeps;
-  readonly #batcher: Batcher;
-  readonly #lanes = new Map<ShardId, ShardLane>();
+  readonly #layout: RoutingLayout;
+  readonly #lanes: Lanes;
   /** Calls of clients that wait until somebody writes. */
-  readonly #waits = new Map<ShardId, ShardWaits>();
+  readonly #waits: BlockingCalls;
   readonly #knownEntries: KnownEntries = new Map();
   /** For transactions, which finish what they have begun. */
   readonly writes: ShardWrites;
@@ -87,9 +80,6 @@ export class Router implements EmbeddedApi, ByteRequests {
   crossShard: CrossShardApi | null = null;
   readonly #done: CompletedTransactions;
   readonly #promised: PromisedParts;
-  /** Requests in all lanes. */
-  #outstanding = 0;
-  #sweepTimer: Timer | null = null;
   #closed = false;
   /** Why nobody is answered; null: everybody is. */
   #barred: string | CremaError | null = null;
@@ -111,49 +101,43 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.commands = node.commands;
     this.#clock = clock;
     this.#random = random;
-    this.#shardMaps = new ShardMapCache(node.hashModulo);
+    this.#layout = new RoutingLayout(() => node.layout(), node.hashModulo);
+    this.#lanes = new Lanes({
+      node,
+      clock,
+      layout: this.#layout,
+      counters: this.counters,
+      spanOf: (what, shard) => this.#spanOf(what, shard),
+      transact: (job, formerCount, deadlineMs, sink) =>
+        restartTransaction(this, job, formerCount, deadlineMs, sink),
+    });
+    const layout = this.#layout;
     this.writes = {
       get nowMs() {
         return clock.nowMs();
       },
+      get shardMap() {
+        return layout.map;
+      },
       send: (shard, command, deadlineMs, sink, number) =>
-        this.#send(shard, command, deadlineMs, sink, number ?? null),
-      reserve: (shard) => this.#lane(shard).reserve(),
+        this.#send(shard, command, deadlineMs, sink, false, number),
+      sendInOrder: (shard, command, deadlineMs, sink) => this.#send(shard, command, deadlineMs, sink, true),
+      reserve: (shard) => this.#lanes.of(shard).reserve(),
       shardOf: (key) => this.shardOf(key),
-      giveBack: (shard, number) => this.#lane(shard).giveBack(number),
+      giveBack: (shard, number) => this.#lanes.of(shard).giveBack(number),
       done: (transaction) => this.#done.add(transaction),
       carryOut: (transaction, parts, applied) => this.#promised.carryOut(transaction, parts, applied),
     };
+    this.#waits = new BlockingCalls(node, this.writes, clock, () => this.crossShard);
     this.locks = new ProcessLocks(node, this.writes, clock);
     this.prefixes = new CrossShardPrefixes(clock);
     this.#done = new CompletedTransactions(this.writes, clock);
     this.#promised = new PromisedParts(this.writes, clock, node.commands);
-    this.#batcher = new Batcher(
-      clock,
-      (work) => node.beforeSending(work),
-      () => this.#outstanding--,
-    );
-    this.#laneDeps = {
-      batching: this.#batcher,
-      version: node.version,
-      self: node.self,
-      boot: node.boot,
-      shards: node.shards,
-      leaders: node.leaders,
-      forwarding: node.forwarding,
-      replicas: (shard) => node.replicas(shard),
-      channel: (peer) => node.channel(peer),
-      leaderSilent: (shard, leader) => node.leaderSilent(shard, leader),
-      quorumLoss: (shard) => node.quorumLoss(shard),
-      finish: (request, reply, error) => this.#finish(request, reply, error),
-      counters: this.counters,
-    };
+    node.forwarding.onShardCount = (count) => this.noteShardCount(count);
   }
 
   get shardMap(): ShardMap {
-    const layout = this.#node.layout();
-    if (layout === null) throw notReady();
-    return this.#shardMaps.of(layout);
+    return this.#layout.map;
   }
 
   /** Draws traces of what is asked here, and of what this node serves; null: nobody does. */
@@ -171,7 +155,7 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   /** Requests without an answer. */
   get outstanding(): number {
-    return this.#outstanding;
+    return this.#lanes.outstanding;
   }
 
   shardOf(key: string): ShardId {
@@ -194,18 +178,13 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.counters.writes++;
     let refused = this.#refusal() ?? limitError(command, this.commands);
     if (shard === ANY_SHARD)
-      refused ??= startSpreadStep(
-        this,
-        { command: command as SingleOp, query: null },
-        false,
-        timeoutMs,
-        sink,
-      );
+      refused ??= this.#startSpread({ command: command as SingleOp, query: null }, false, timeoutMs, sink);
     if (refused !== null) this.#refuse(refused, sink);
     if (refused !== null || shard === ANY_SHARD) return;
     const batches = this.#batchesOf(shard);
-    if (batches !== null && this.#batcher.write(batches, command, timeoutMs, sink)) this.#countOutstanding();
-    else this.#send(shard, command, this.#clock.nowMs() + timeoutMs, sink, null);
+    if (batches !== null && this.#lanes.batcher.write(batches, command, timeoutMs, sink))
+      this.#lanes.countBatched();
+    else this.#send(shard, command, this.#clock.nowMs() + timeoutMs, sink, true);
   }
 
   get byBytes(): ByteRequests {
@@ -217,7 +196,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       !this.#closed &&
       this.#barred === null &&
       this.refusal === null &&
-      this.#outstanding < OUTSTANDING_MAX &&
+      this.#lanes.outstanding < OUTSTANDING_MAX &&
       this.tracer === null &&
       this.#node.layout() !== null
     );
@@ -234,12 +213,12 @@ export class Router implements EmbeddedApi, ByteRequests {
     const batches = this.#batchesOf(shard);
     if (
       batches === null ||
-      !this.#batcher.encode(batches, isWrite ? "write" : "read", encode, args, timeoutMs, sink)
+      !this.#lanes.batcher.encode(batches, isWrite ? "write" : "read", encode, args, timeoutMs, sink)
     )
       return false;
     if (isWrite) this.counters.writes++;
     else this.counters.reads++;
-    this.#countOutstanding();
+    this.#lanes.countBatched();
     return true;
   }
 
@@ -256,7 +235,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     let refused = this.#refusal() ?? queryLimitError(query);
     const isLocal = consistency === "local" && !this.#promised.concerns(query);
     if (shard === ANY_SHARD)
-      refused ??= startSpreadStep(this, { command: null, query }, isLocal, timeoutMs, sink);
+      refused ??= this.#startSpread({ command: null, query }, isLocal, timeoutMs, sink);
     if (refused !== null) this.#refuse(refused, sink);
     if (refused !== null || shard === ANY_SHARD) return;
     if (isLocal) {
@@ -269,7 +248,8 @@ export class Router implements EmbeddedApi, ByteRequests {
       }
     }
     const batches = isLocal ? null : this.#batchesOf(shard);
-    if (batches !== null && this.#batcher.read(batches, query, timeoutMs, sink)) this.#countOutstanding();
+    if (batches !== null && this.#lanes.batcher.read(batches, query, timeoutMs, sink))
+      this.#lanes.countBatched();
     else this.#ask(shard, query, isLocal ? "local-read" : "read", timeoutMs, sink);
   }
 
@@ -279,8 +259,43 @@ export class Router implements EmbeddedApi, ByteRequests {
     timeoutMs: number,
     sink: ReplySink,
   ): void {
-    const refused = this.#refusal() ?? startTransaction(this, { steps, conditions }, timeoutMs, sink);
+    const job = { steps, conditions };
+    let refused = this.#refusal();
+    if (refused === null && !this.#lanes.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
+      refused = startTransaction(this, job, timeoutMs, sink);
     if (refused !== null) this.#refuse(refused, sink);
+  }
+
+  /** As {@link read} for a step of cross-shard execution: it waits for no earlier request, and fails with CREMA_MISPLACED after a split. */
+  readStep(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
+    const refused = this.#refusal() ?? queryLimitError(query);
+    if (refused !== null) this.#refuse(refused, sink);
+    else if (consistency === "local" && !this.#promised.concerns(query))
+      this.read(shard, query, "local", timeoutMs, sink);
+    else this.#ask(shard, query, "read", timeoutMs, sink, false);
+  }
+
+  /** Runs a request that another process has addressed by `formerCount` shards (0: by an unknown number), wherever its keys are now. */
+  relay(request: Omit<RoutedRequest, "number" | "isOrdered">, formerCount: number): void {
+    const refused = this.#refusal();
+    if (refused !== null) this.#refuse(refused, request.sink);
+    else this.#lanes.handover.readdress({ ...request, number: null, isOrdered: true }, formerCount);
+  }
+
+  /** A shard has said that it is one of `count`. */
+  noteShardCount(count: number): void {
+    if (!this.#layout.hear(count)) return;
+    if (count > (this.#node.layout()?.shardCount ?? count)) this.#node.misplaced?.();
+    this.followLayout();
+  }
+
+  /** To be called when the cluster map has changed. */
+  followLayout(): void {
+    const formerCount = this.#closed ? null : this.#layout.adopt();
+    if (formerCount === null) return;
+    this.#isPrepared = false;
+    this.#lanes.handover.begin(this.#lanes.all(), formerCount);
+    this.locks.followSplit();
   }
 
   readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
@@ -297,7 +312,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.counters.writes++;
     const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands);
     if (refused === null) {
-      const waits = shard === ANY_SHARD ? (this.crossShard as CrossShardApi) : this.#waitsOf(shard);
+      const waits = shard === ANY_SHARD ? (this.crossShard as CrossShardApi) : this.#waits.of(shard);
       return waits.wait(call, forMs, timeoutMs, sink);
     }
     this.#refuse(refused, sink);
@@ -306,7 +321,7 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   /** Returns to `shard` what the blocking command `args` took for a client that has gone. */
   putBack(shard: ShardId, args: readonly string[], answer: Reply): void {
-    this.#waitsOf(shard).putBack(args, answer);
+    this.#waits.of(shard).putBack(args, answer);
   }
 
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
@@ -337,28 +352,26 @@ export class Router implements EmbeddedApi, ByteRequests {
     if (this.#isPrepared) return;
     let open = 0;
     const { ids } = this.shardMap;
-    for (const shard of ids) if (this.#lane(shard).prepare()) open++;
+    for (const shard of ids) if (this.#lanes.of(shard).prepare()) open++;
     this.#isPrepared = open === ids.length;
   }
 
   /** Resolves when everything that aborted calls took has been put back, or after `timeoutMs`. For an orderly close. */
   async finishPutBacks(timeoutMs: number): Promise<void> {
     const deadlineMs = this.nowMs() + timeoutMs;
-    while (this.nowMs() < deadlineMs && [...this.#waits.values()].some(({ owesPutBack }) => owesPutBack))
+    while (this.nowMs() < deadlineMs && this.#waits.owesPutBack)
       await new Promise<void>((resolve) => this.#clock.setTimer(SWEEP_MS, resolve));
   }
 
   /** The sessions that are open, by shard. */
   sessions(): readonly (readonly [ShardId, number])[] {
-    return [...this.#lanes.values()].flatMap(({ shard, session }) =>
-      session === 0 ? [] : [[shard, session]],
-    );
+    return [...this.#lanes.all()].flatMap(({ shard, session }) => (session === 0 ? [] : [[shard, session]]));
   }
 
   /** Something changed that may let requests to `group` go on. */
   routeChanged(group: GroupId): void {
     if (group === SYSTEM_GROUP) return;
-    this.#lanes.get(shardOfGroup(group))?.routeChanged();
+    this.#lanes.find(shardOfGroup(group))?.routeChanged();
     this.locks.routeChanged(shardOfGroup(group));
   }
 
@@ -367,35 +380,38 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.#barred = reason;
     if (reason === null) return;
     this.locks.giveUpAll(barredError(reason, null));
-    for (const waits of this.#waits.values()) waits.close(barredError(reason, null));
-    for (const lane of this.#lanes.values()) lane.close((request) => barredError(reason, request));
+    this.#waits.close(barredError(reason, null));
+    this.#lanes.failAll((request) => barredError(reason, request));
   }
 
   /** Fails everything that waits: the node closes. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#sweepTimer?.cancel();
+    this.#lanes.close();
     this.locks.close();
     this.#done.close();
     this.#promised.close();
-    for (const waits of this.#waits.values())
-      waits.close(new CremaError("CREMA_CLOSED", "the node is closed"));
-    for (const lane of this.#lanes.values()) lane.close(closedError);
+    this.#waits.close(closedError(null));
+    this.#lanes.failAll(closedError);
   }
 
   /** The newest log index of `shard` that was acknowledged to callers of this node. */
   floorOf(shard: ShardId): number {
-    const lane = this.#lanes.get(shard);
+    const lane = this.#lanes.find(shard);
     return lane === undefined ? 0 : lane.localReads.floor.index;
   }
 
-  #ask(shard: ShardId, query: Query, kind: RequestKind, timeoutMs: number, sink: ReplySink): void {
-    const lane = this.#lane(shard);
-    const request = new PendingRequest(lane, kind, shard, null, query, this.#clock.nowMs() + timeoutMs, sink);
-    request.span = this.#spanOf(query.type, shard);
-    this.#countOutstanding();
-    lane.add(request);
+  #ask(
+    shard: ShardId,
+    query: Query,
+    kind: RequestKind,
+    timeoutMs: number,
+    sink: ReplySink,
+    isOrdered = true,
+  ): void {
+    const deadlineMs = this.#clock.nowMs() + timeoutMs;
+    this.#lanes.add({ kind, shard, command: null, query, deadlineMs, sink, number: null, isOrdered });
   }
 
   /** Without a look at limits: what was begun is to be finished. */
@@ -404,27 +420,24 @@ export class Router implements EmbeddedApi, ByteRequests {
     command: LogOp,
     deadlineMs: number,
     sink: ReplySink,
-    number: CommandNumber | null,
+    isOrdered: boolean,
+    number: CommandNumber | null = null,
   ): void {
-    if (this.#closed || this.#barred !== null) {
+    if (this.#closed || this.#barred !== null)
       sink.fail(new CremaError("CREMA_CLOSED", "the node is closed"));
-      return;
-    }
-    const lane = this.#lane(shard);
-    this.#countOutstanding();
-    const request = new PendingRequest(lane, "write", shard, command, null, deadlineMs, sink, number);
-    request.span = this.#spanOf(command.type, shard);
-    lane.add(request);
+    else this.#lanes.add({ kind: "write", shard, command, query: null, deadlineMs, sink, number, isOrdered });
   }
 
   /** null: requests to `shard` are sent singly now. Each traced request has a span of its own. */
   #batchesOf(shard: ShardId): LaneBatches | null {
-    return this.tracer === null ? this.#lane(shard).openBatches : null;
+    return this.tracer === null ? this.#lanes.batchesOf(shard) : null;
   }
 
-  #countOutstanding(): void {
-    this.#outstanding++;
-    this.#armSweep();
+  /** Starts one command or query for `ANY_SHARD`, or returns why it cannot. */
+  #startSpread(step: Step, mayBeStale: boolean, timeoutMs: number, sink: ReplySink): CremaError | null {
+    const { job, sink: ofJob } = spreadStep(step, sink);
+    if (!mayBeStale && this.#lanes.handover.holdsJob(job, this.nowMs() + timeoutMs, ofJob)) return null;
+    return execute(this, job, mayBeStale, timeoutMs, ofJob);
   }
 
   #spanOf(what: string, shard: ShardId): RequestSpan | null {
@@ -436,59 +449,12 @@ export class Router implements EmbeddedApi, ByteRequests {
     sink.fail(error);
   }
 
-  #lane(shard: ShardId): ShardLane {
-    let lane = this.#lanes.get(shard);
-    if (lane === undefined) {
-      lane = new ShardLane(shard, this.#laneDeps);
-      this.#lanes.set(shard, lane);
-    }
-    return lane;
-  }
-
-  #waitsOf(shard: ShardId): ShardWaits {
-    let waits = this.#waits.get(shard);
-    if (waits === undefined) {
-      waits = new ShardWaits(shard, this.#node, this.writes, this.#clock, this.commands);
-      this.#waits.set(shard, waits);
-    }
-    return waits;
-  }
-
-  #finish(request: PendingRequest, reply: Reply, failure: CremaError | null): void {
-    if (request.finished) return;
-    const error = isMisplaced(reply) ? misplacedError(request.shard) : failure;
-    this.#outstanding--;
-    request.span?.ended(error);
-    if (error === null) {
-      request.complete(reply);
-    } else {
-      this.counters.failures++;
-      if (UNDECIDED.has(error.code)) this.#node.undecided(request.shard);
-      if (error.code === "CREMA_MISPLACED") this.#node.misplaced?.();
-      request.abandon(error);
-    }
-  }
-
-  #armSweep(): void {
-    if (this.#sweepTimer !== null || this.#closed) return;
-    this.#sweepTimer = this.#clock.setTimer(SWEEP_MS, () => {
-      this.#sweepTimer = null;
-      this.#sweep();
-      if (this.#outstanding > 0) this.#armSweep();
-    });
-  }
-
-  #sweep(): void {
-    const nowMs = this.#clock.nowMs();
-    for (const lane of this.#lanes.values()) lane.sweep(nowMs);
-  }
-
   #refusal(): CremaError | null {
     if (this.#closed) return new CremaError("CREMA_CLOSED", "the node is closed");
     if (this.#node.layout() === null) return notReady();
     if (this.#barred !== null) return barredError(this.#barred, null);
     if (this.refusal !== null) return new CremaError("CREMA_NOT_READY", this.refusal, { retryable: true });
-    if (this.#outstanding < OUTSTANDING_MAX) return null;
+    if (this.#lanes.outstanding < OUTSTANDING_MAX) return null;
     this.counters.busy++;
     return overloadError(OUTSTANDING_MAX);
   }

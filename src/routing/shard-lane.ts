@@ -32,17 +32,21 @@ import {
   deniedError,
   diskFullError,
   noQuorumError,
-  PendingRequest,
+  type PendingRequest,
+  resentError,
 } from "./pending-request.ts";
 import { RequestList } from "./request-list.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
+import { sessionRequest } from "./session-request.ts";
 
 const writer = new ByteWriter(4_096);
 
 export class ShardLane implements BatchLane, RequestEncoder {
   readonly shard: ShardId;
   readonly localReads: LocalReads;
+  /** The number of shards that the shard has confirmed to this lane; 0: those of the founding. @see splits/handover.ts */
+  routedBy = 0;
   readonly #search: LeaderSearch;
   readonly #node: LaneDeps;
   readonly #session = new SenderSession();
@@ -216,11 +220,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     } else if (reply instanceof ErrorReply && reply.code === "denied") {
       this.#finish(request, null, deniedError(reply.text, request));
     } else if (reply instanceof ErrorReply && reply.code === "already-acknowledged") {
-      this.#finish(
-        request,
-        null,
-        new CremaError("CREMA_INTERNAL", "a command was resent after its reply", { ambiguous: true }),
-      );
+      this.#finish(request, null, resentError());
     } else if (request.kind === "local-read" && !this.localReads.admits(request, index)) {
       this.#askLeader(request);
     } else {
@@ -249,7 +249,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     }
     if (request.inFlight > 0) return;
     if (why === "quarantined" && this.#pending.size > 0) {
-      const refused = request === this.#opening ? this.#all() : [request];
+      const refused = request === this.#opening ? this.unanswered() : [request];
       for (const each of refused)
         this.#finish(each, null, quarantinedError(this.shard, each.kind === "write" && each.uncertain > 0));
       return;
@@ -287,7 +287,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     }
     request.finished = true;
     this.#opening = null;
-    for (const waiting of this.#all())
+    for (const waiting of this.unanswered())
       if (waiting.kind === "write" && waiting.session === 0) this.#finish(waiting, null, error);
     this.#resume();
   }
@@ -308,7 +308,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     if (this.#opening !== null) this.#opening.finished = true;
     this.#opening = null;
     // Each is judged when its turn comes: what those before it are told may make somebody send it.
-    for (const request of this.#all()) {
+    for (const request of this.unanswered()) {
       const isBehind = request.kind === "local-read" && this.#node.shards.canReadLocally(this.shard);
       const changedNothing =
         request.kind === "read" || isBehind || (request.kind === "write" && request.uncertain === 0);
@@ -321,7 +321,12 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** Fails everything with what `errorFor` says. */
   close(errorFor: (request: PendingRequest) => CremaError): void {
-    for (const request of this.#all()) this.#finish(request, null, errorFor(request));
+    for (const request of this.unanswered()) this.#finish(request, null, errorFor(request));
+  }
+
+  /** Ends `request`, which has changed nothing, as if the shard had answered `reply`. */
+  withdraw(request: PendingRequest, reply: Reply): void {
+    if (!request.finished) this.#finish(request, reply, null);
   }
 
   #stall(): void {
@@ -435,12 +440,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Opening twice by a retry leaves an idle session behind, which does no harm. */
   #openSession(): void {
     if (this.#opening !== null) return;
-    const { self, boot } = this.#node;
-    const command = { type: "open-session", node: self, boot } as const;
-    this.#opening = new PendingRequest(this, "write", this.shard, command, null, Number.POSITIVE_INFINITY, {
-      reply: () => {},
-      fail: () => {},
-    });
+    this.#opening = sessionRequest(this, this.#node);
     this.#resume();
   }
 
@@ -489,7 +489,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   }
 
   /** Everything unanswered, as single requests. */
-  #all(): readonly PendingRequest[] {
+  unanswered(): readonly PendingRequest[] {
     this.#batches.dissolve();
     return this.#pending.select(() => true);
   }

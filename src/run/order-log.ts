@@ -7,7 +7,7 @@ import { formatAddress } from "../base/address.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
 import type { SkipOrder } from "../contracts/quarantine.ts";
-import type { ReshardTarget } from "../contracts/reshard-api.ts";
+import { reshardText } from "../contracts/reshard-progress.ts";
 
 /** Orders, in the words of the log. */
 export const ORDERS = Object.freeze({
@@ -17,7 +17,7 @@ export const ORDERS = Object.freeze({
   recover: (lost: readonly NodeId[]) => `recover without the nodes ${lost.join(", ")}`,
   skip: ({ shard, index, step }: SkipOrder) => `skip step ${step} of log entry ${index} of shard ${shard}`,
   upgrade: () => "finalize the cluster upgrade",
-  reshard: ({ replicationFactor }: ReshardTarget) => `change the replication factor to ${replicationFactor}`,
+  reshard: reshardText,
   rebalancing: (paused: boolean) => `${paused ? "pause" : "resume"} rebalancing`,
 });
 

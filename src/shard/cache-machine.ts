@@ -10,7 +10,7 @@ import type { VolatilePolicy } from "../base/eviction-policy.ts";
 import type { BootNonce, LogIndex, NodeId } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
-import type { ComputedIndex } from "../store/computed-index.ts";
+import type { ComputedKeys } from "../store/computed-index.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
@@ -50,6 +50,7 @@ import { type EffectNotes, ShardState } from "./shard-state.ts";
 import { ShardSnapshotSink } from "./snapshot/snapshot-sink.ts";
 import { ShardSnapshotSource, type SnapshotForm } from "./snapshot/snapshot-source.ts";
 import { stateDigest } from "./snapshot/state-digest.ts";
+import { ShardSplitter } from "./split/shard-splitter.ts";
 import type { CacheStatistics } from "./statistics.ts";
 import { keysOf } from "./transactions/keys-of.ts";
 import { runStep, type Step } from "./transactions/step.ts";
@@ -67,6 +68,7 @@ export class CacheMachine {
   readonly #precomputations: Precomputations;
   /** Calls that wait until somebody writes. */
   readonly waits: BlockedClients;
+  readonly splitter: ShardSplitter;
   /** Which command of an entry is running, and which are skipped. */
   readonly steps = new EntrySteps();
   /** Whether {@link CacheMachine.onChange} has to hear of every change. Otherwise it may miss overwritten strings. */
@@ -95,6 +97,7 @@ export class CacheMachine {
     this.#shard.waits = this.waits;
     this.#precomputations = new Precomputations(this.#shard);
     this.#shard.precomputed = this.#precomputations;
+    this.splitter = new ShardSplitter(this.#shard, this.waits, () => this.#precomputations.isBusy);
   }
 
   get commands(): ShardCommands {
@@ -112,6 +115,7 @@ export class CacheMachine {
     commands: readonly SessionOp[],
     isTimeUp: () => boolean,
   ): boolean {
+    if (!this.splitter.prepare(commands, isTimeUp)) return false;
     return this.#precomputations.prepare(index, stampMs, commands, this.#transactions, isTimeUp);
   }
 
@@ -151,6 +155,7 @@ export class CacheMachine {
       shard.removeDroppedGuards();
     }
     sessionCommands.end();
+    this.splitter.endEntry();
     if (!this.countsLoggedReads) {
       shard.hits = hits;
       shard.misses = misses;
@@ -387,7 +392,7 @@ export class CacheMachine {
     return this.#shard.keyspace.size;
   }
 
-  get computed(): ComputedIndex {
+  get computed(): ComputedKeys {
     return this.#shard.keyspace.computed;
   }
 

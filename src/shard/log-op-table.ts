@@ -6,12 +6,15 @@ import type { LogOp } from "./log-op.ts";
 import { LogOpIndex } from "./log-op-index.ts";
 import type { LogOpSpec, StagedLogOpSpec } from "./log-op-spec.ts";
 import * as single from "./ops/all-ops.ts";
+import * as splits from "./split/split-ops.ts";
 import * as transactions from "./transactions/all-transaction-ops.ts";
 
 /** Each declaration accepts only its own commands, so look it up by the command. */
 export type AnyLogOpSpec = LogOpSpec<LogOp> | StagedLogOpSpec<LogOp>;
 
-const specs: readonly unknown[] = [single, transactions, locks].flatMap((each) => Object.values(each));
+const specs: readonly unknown[] = [single, transactions, locks, splits].flatMap((each) =>
+  Object.values(each),
+);
 const index = new LogOpIndex(specs as readonly AnyLogOpSpec[]);
 
 /** The keyspace events that log operations declare. */

@@ -10,6 +10,7 @@ import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import type * as locks from "./locks/lock-ops.ts";
 import type { LogOpOf } from "./log-op-spec.ts";
 import type * as all from "./ops/all-ops.ts";
+import type * as splits from "./split/split-ops.ts";
 import type * as transactions from "./transactions/all-transaction-ops.ts";
 
 export { KEEP_TTL, NO_TTL } from "./time-to-live.ts";
@@ -18,6 +19,7 @@ export { isSingle } from "./transactions/step.ts";
 export type LogOp =
   | LogOpOf<(typeof all)[keyof typeof all]>
   | LogOpOf<(typeof locks)[keyof typeof locks]>
+  | LogOpOf<(typeof splits)[keyof typeof splits]>
   | LogOpOf<(typeof transactions)[keyof typeof transactions]>;
 
 /** Empties one database of a shard, or all of them (null), in the quickest way that all members know. */

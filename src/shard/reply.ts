@@ -73,6 +73,16 @@ export function isMisplaced(reply: unknown): boolean {
   return reply instanceof ErrorReply && reply.text === MISPLACED.text;
 }
 
+/** As {@link MISPLACED}, to a repeated command of a client that cannot follow splits. A node may have relayed its first attempt. */
+export const MISPLACED_BEFORE = refusal("TRYAGAIN the shard has refused this command before");
+
+/** The request was routed by fewer shards than there are, and is never applied. @see split/split-routing.ts */
+export const SHARD_SPLIT = refusal("TRYAGAIN the shard was split: nothing was changed");
+
+export function isShardSplit(reply: unknown): boolean {
+  return reply instanceof ErrorReply && reply.text === SHARD_SPLIT.text;
+}
+
 /** The reply of a script or transaction that needs another shard. It has changed nothing. */
 export const NEEDS_OTHER_SHARDS = refusal(
   "CROSSSLOT Script attempted to access a key on another shard: nothing was changed",

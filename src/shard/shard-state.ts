@@ -26,6 +26,7 @@ import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
 import { ScriptStore } from "./scripts/script-store.ts";
 import type { Session } from "./sessions/session.ts";
 import { SessionTable } from "./sessions/session-table.ts";
+import { NO_SPLITS, type SplitState } from "./split/split-state.ts";
 import { type LockedKeys, NOTHING_LOCKED } from "./transactions/locked-keys.ts";
 
 /** A node that holds the shard is at its memory limit, or the key was not used for long. */
@@ -38,6 +39,8 @@ const LOST_REVISIONS_MAX = 2 ** 32;
 export interface PreImageKeeper {
   keepEntry?(keyspace: Keyspace, key: string, entry: Entry): void;
   keepSession?(session: Session): void;
+  /** `wrapper` takes the place of `keyspace`, with the same keys. */
+  keyspaceWrapped?(keyspace: Keyspace, wrapper: Keyspace): void;
 }
 
 /** Records changes so that they can be undone. @see scripts/undo-journal.ts */
@@ -92,8 +95,11 @@ export class ShardState {
   recorder: (EffectNotes & ChangeNotes) | null = null;
   /** Machine time until which all replicas record the change stream; 0: they do not. */
   recordsUntilMs = 0;
-  /** null unless the cluster has had a placement rule. */
+  /** null unless the cluster has had a placement rule or a split. */
   fence: KeyFence | null = null;
+  /** The number of shards that this one is one of; 0 until it has split, or unless a split has made it. */
+  splitCount = 0;
+  split: SplitState = NO_SPLITS;
   readonly keepers: PreImageKeeper[] = [];
   /** null: changes are final. */
   journal: KeyJournal | null = null;
@@ -126,6 +132,7 @@ export class ShardState {
 
   place(placement: ShardPlacement | null): void {
     this.fence = placement && new KeyFence(placement, this.runner.hashModulo);
+    this.splitCount = placement?.foundingShards === undefined ? 0 : placement.shardCount;
   }
 
   /** Whether an undecided transaction concerns `key`: then a leader must not remove it by itself. */
@@ -142,7 +149,7 @@ export class ShardState {
       this.keepers.length === 0 &&
       this.claimed.count === 0 &&
       this.waits.count === 0 &&
-      this.keyspace.computed.guards.size === 0
+      this.keyspace.computed.guardCount === 0
     );
   }
 
@@ -324,8 +331,9 @@ export class ShardState {
    * it when it deletes an absent key. Entries without limits are of cluster version 1 or 2, whose replicas do not know guards.
    */
   dropGuard(key: string): void {
-    const { guards } = this.keyspace.computed;
-    const guard = guards.size === 0 || this.entryMeter.limits === null ? undefined : guards.get(key);
+    const { computed } = this.keyspace;
+    const guard =
+      computed.guardCount === 0 || this.entryMeter.limits === null ? undefined : computed.guardOf(key);
     if (guard !== undefined) this.#droppedGuards.push(guard);
   }
 

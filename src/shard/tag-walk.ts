@@ -1,7 +1,7 @@
 /** Walks over the members of all tag records of one shard, a few at a time, also while they change. It changes nothing. */
 import { TAG_SCORE_MAX, TAG_SCORE_MIN } from "../base/computed-keys.ts";
 import { SortedSet } from "../store/collections/sorted-set.ts";
-import type { ComputedIndex, TagCandidate } from "../store/computed-index.ts";
+import type { ComputedKeys, TagCandidate } from "../store/computed-index.ts";
 
 /** A restore writes shard after shard, so a restored record may list values that have not arrived yet. The walk skips it for this long. */
 const RESTORE_MS = 3_600_000;
@@ -15,7 +15,7 @@ export interface TagMember {
 }
 
 export class TagWalk {
-  readonly index: ComputedIndex;
+  readonly index: ComputedKeys;
   readonly #candidates: Iterator<TagCandidate, undefined>;
   /** Candidates left in this walk. Those that are added meanwhile must not prolong it for ever. */
   #left: number;
@@ -23,10 +23,10 @@ export class TagWalk {
   /** Members of the current record up to this score were returned. */
   #score = 0;
 
-  constructor(index: ComputedIndex) {
+  constructor(index: ComputedKeys) {
     this.index = index;
-    this.#candidates = index.candidates.values();
-    this.#left = index.candidates.size;
+    this.#candidates = index.candidates();
+    this.#left = index.candidateCount;
   }
 
   get isDone(): boolean {
@@ -51,7 +51,7 @@ export class TagWalk {
     const candidate = this.#current;
     this.#current = undefined;
     if (candidate === undefined || nowMs - candidate.restoredAtMs < RESTORE_MS) return 0;
-    if (this.index.candidates.get(candidate.key) !== candidate || candidate.entry.isString) return 0;
+    if (this.index.candidateOf(candidate.key) !== candidate || candidate.entry.isString) return 0;
     const members = candidate.entry.value;
     if (!(members instanceof SortedSet)) return 0;
     const from = Math.max(members.countBelow(TAG_SCORE_MIN, false), members.countBelow(this.#score, true));

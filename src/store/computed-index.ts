@@ -50,14 +50,38 @@ export function mayBeComputed(bytes: Uint8Array, start: number, length: number):
   return true;
 }
 
+/** The index as the users of a keyspace see it. */
+export type ComputedKeys = Omit<ComputedIndex, "added" | "changed" | "removed">;
+
 export class ComputedIndex {
   /** The name of each guard, by the key that it guards. */
-  readonly guards = new Map<string, string>();
-  readonly candidates = new Map<string, TagCandidate>();
+  readonly #guards = new Map<string, string>();
+  readonly #candidates = new Map<string, TagCandidate>();
   /** Candidates that changed since {@link pinned} was last read. */
   readonly #changed = new Set<TagCandidate>();
   #pinnedBytes = 0;
   #pinnedEntries = 0;
+
+  get guardCount(): number {
+    return this.#guards.size;
+  }
+
+  get candidateCount(): number {
+    return this.#candidates.size;
+  }
+
+  /** The name of the guard of `key`, if it has one. */
+  guardOf(key: string): string | undefined {
+    return this.#guards.get(key);
+  }
+
+  candidateOf(key: string): TagCandidate | undefined {
+    return this.#candidates.get(key);
+  }
+
+  candidates(): IterableIterator<TagCandidate> {
+    return this.#candidates.values();
+  }
 
   /** Accounted size of the tag records, which eviction cannot free. */
   get pinned(): { readonly bytes: number; readonly entries: number } {
@@ -71,29 +95,29 @@ export class ComputedIndex {
 
   added(key: string, entry: Entry): void {
     const guarded = guardedKeyOf(key);
-    if (guarded !== null) this.guards.set(guarded, key);
+    if (guarded !== null) this.#guards.set(guarded, key);
     if (key.charCodeAt(0) !== RECORD_START || !key.startsWith(TAG_RECORD_PREFIX)) return;
-    this.candidates.set(key, { key, entry, restoredAtMs: Number.NEGATIVE_INFINITY, pinnedBytes: 0 });
+    this.#candidates.set(key, { key, entry, restoredAtMs: Number.NEGATIVE_INFINITY, pinnedBytes: 0 });
     this.changed(key);
   }
 
   changed(key: string): void {
-    const candidate = this.candidates.size === 0 ? undefined : this.candidates.get(key);
+    const candidate = this.#candidates.size === 0 ? undefined : this.#candidates.get(key);
     if (candidate !== undefined) this.#changed.add(candidate);
   }
 
   restored(key: string, nowMs: number): void {
-    const candidate = this.candidates.get(key);
+    const candidate = this.#candidates.get(key);
     if (candidate !== undefined) candidate.restoredAtMs = nowMs;
   }
 
   removed(key: string): void {
-    const guarded = this.guards.size === 0 ? null : guardedKeyOf(key);
-    if (guarded !== null) this.guards.delete(guarded);
-    const candidate = this.candidates.size === 0 ? undefined : this.candidates.get(key);
+    const guarded = this.#guards.size === 0 ? null : guardedKeyOf(key);
+    if (guarded !== null) this.#guards.delete(guarded);
+    const candidate = this.#candidates.size === 0 ? undefined : this.#candidates.get(key);
     if (candidate === undefined) return;
     this.#pin(candidate, 0);
-    this.candidates.delete(key);
+    this.#candidates.delete(key);
     this.#changed.delete(candidate);
   }
 

@@ -3,6 +3,9 @@ import { isExpiringHash } from "./collections/hash.ts";
 import { SortedSet } from "./collections/sorted-set.ts";
 import type { StoredValue } from "./value-table.ts";
 
+/** The index as the users of a keyspace see it. */
+export type FieldExpiries = Readonly<Pick<FieldExpiryIndex, "nextMs" | "size" | "countDue" | "dueKeys">>;
+
 export class FieldExpiryIndex {
   /** The machine time at which the first field of any hash expires; infinite if none does. */
   nextMs = Number.POSITIVE_INFINITY;
@@ -60,7 +63,7 @@ export class FieldExpiryIndex {
     return this.nextMs > nowMs ? 0 : this.#keys.countBelow(nowMs, true);
   }
 
-  /** Up to `max` of their keys, the earliest first. */
+  /** Up to `max` of their keys. */
   dueKeys(nowMs: number, max: number): string[] {
     const keys: string[] = [];
     const count = Math.min(max, this.countDue(nowMs));

@@ -7,8 +7,8 @@
 
 import { databaseOf } from "../base/databases.ts";
 import { Hash } from "./collections/hash.ts";
-import type { ComputedIndex } from "./computed-index.ts";
-import type { FieldExpiryIndex } from "./field-expiry-index.ts";
+import type { ComputedKeys } from "./computed-index.ts";
+import type { FieldExpiries } from "./field-expiry-index.ts";
 import type { StoredValue } from "./value-table.ts";
 
 /** The expiry of a key that has none, in machine milliseconds. */
@@ -130,14 +130,16 @@ export interface Keyspace {
   readonly heapBytes: number;
   readonly offHeapBytes: number;
   /** Derived from the keys. */
-  readonly computed: ComputedIndex;
-  readonly fieldExpiries: FieldExpiryIndex;
+  readonly computed: ComputedKeys;
+  readonly fieldExpiries: FieldExpiries;
   readonly byBytes: ByteKeyspace;
 
   /** {@link Keyspace.size} of one database. */
   sizeOf(database: number): number;
   get(key: string): Entry | undefined;
   has(key: string): boolean;
+  /** Whether `entry` came from this keyspace. */
+  owns(entry: Entry): boolean;
   /** Adds an absent key, without expiry. `createdRevision` is higher than that of any key added before. */
   insert(key: string, value: StoredValue, version: number, createdRevision: number, heat: number): Entry;
   /** Gives a key another value. Its position and expiry stay. */

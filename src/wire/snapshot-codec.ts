@@ -16,6 +16,7 @@ import type {
   SnapshotMore,
   SnapshotRecord,
 } from "../shard/snapshot/snapshot-record.ts";
+import { readSplitState, writeSplitState } from "../shard/split/split-state.ts";
 import type { DecisionRecord, KeyLockRecord } from "../shard/transactions/transaction-records.ts";
 import { kindOf, kindOfTag } from "../store/value-table.ts";
 import { ByteReader } from "./byte-reader.ts";
@@ -41,6 +42,8 @@ const MOMENT = 91;
 const BLOCK = 92;
 const RECORDING = 100;
 const PLACEMENT = 150;
+const SPLITS = 160;
+const SPLIT_SESSION = 161;
 const LOCK = 80;
 const TOKENS = 81;
 const SCRIPT = 120;
@@ -91,17 +94,22 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       writer.u8(PLACEMENT);
       writePlacement(writer, record.placement);
       return;
+    case "splits":
+      writer.u8(SPLITS);
+      writeSplitState(writer, record.state);
+      return;
     case "recording":
       writer.u8(RECORDING);
       writer.f64(record.untilMs);
       return;
     case "session":
-      writer.u8(SESSION);
+      writer.u8(record.shardCount === undefined ? SESSION : SPLIT_SESSION);
       writer.varint(record.id);
       writer.nodeId(record.node);
       writer.hex64(record.boot);
       writer.varint(record.lowWater);
       writer.varint(record.lastUsedIndex);
+      if (record.shardCount !== undefined) writer.varint(record.shardCount);
       return;
     case "reply":
       writer.u8(REPLY);
@@ -189,7 +197,10 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       const momentMs = reader.varint();
       return Object.assign(decodeEntry(reader, reader.u8()), { momentMs });
     }
+    case SPLITS:
+      return { type: "splits", state: readSplitState(reader) };
     case SESSION:
+    case SPLIT_SESSION:
       return {
         type: "session",
         id: reader.varint(),
@@ -197,6 +208,7 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
         boot: reader.bootNonce(),
         lowWater: reader.varint(),
         lastUsedIndex: reader.varint(),
+        ...(tag === SESSION ? {} : { shardCount: reader.varint() }),
       };
     case REPLY:
       return { type: "reply", sequence: reader.varint(), reply: decodeReply(reader) };

@@ -36,8 +36,9 @@ export class LockTicket implements Grant, TicketListener {
   readonly #terms: LockTerms;
   readonly #ttlMs: number;
   readonly #name: string;
-  readonly #shard: ShardId;
-  readonly #channel: LockNews;
+  /** A split changes both. */
+  #shard: ShardId;
+  #channel: LockNews;
   readonly #id: number;
   #place = 0;
   /** The latest `acquire-lock`. */
@@ -155,6 +156,8 @@ export class LockTicket implements Grant, TicketListener {
       this.#onNews = () => {
         if (this.#news !== null) resolve(this.#news);
       };
+      // A grant on the new shard may have come before this ticket listened there.
+      if (this.#followSplit()) this.#news ??= { token: 0, isOffer: false };
       if (this.#news === null) this.#channel.expect(this.#id);
       else resolve(this.#news);
     });
@@ -196,8 +199,21 @@ export class LockTicket implements Grant, TicketListener {
     }
   }
 
+  /** Returns whether a split has moved the lock since the last call. */
+  #followSplit(): boolean {
+    const { router } = this.#source;
+    const shard = router.shardOf(this.#name);
+    if (shard === this.#shard) return false;
+    const wasListening = this.#channel.delete(this.#id);
+    this.#shard = shard;
+    this.#channel = router.locks.newsOf(shard);
+    if (wasListening) this.#channel.add(this.#id, this);
+    return true;
+  }
+
   #send(command: LogOp): Promise<Reply> {
     const { router, cache } = this.#source;
+    this.#followSplit();
     return new Promise((resolve, reject) =>
       router.write(this.#shard, command, cache.requestTimeoutMs, {
         reply: (reply) => (reply instanceof ErrorReply ? reject(this.#errorOf(reply)) : resolve(reply)),

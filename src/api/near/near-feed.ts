@@ -7,6 +7,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { ChangeFlow, ChangeSink, FlowSource } from "../../changes/watches.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { sleep, type WatchedSource } from "../data-source.ts";
 
@@ -38,14 +39,14 @@ export class NearFeed implements ChangeSink {
   readonly #shards: NearShard[] = [];
   /** By shard, the highest revision that a leader has named. */
   readonly #revisions: number[] = [];
-  readonly #rules: string | undefined;
+  readonly #shardMap: ShardMap;
   #flow: ChangeFlow | null = null;
   #timer: Timer | null = null;
 
   constructor(source: WatchedSource, prefix: string, onChange: ChangeSink["changed"]) {
     this.#source = source;
     this.#onChange = onChange;
-    this.#rules = source.router.shardMap.layout.keyRules;
+    this.#shardMap = source.router.shardMap;
     for (const shard of source.router.shardMap.ids) this.#begin(shard, "nowhere");
     this.#flow = source.watches.flowTo(this, prefix);
   }
@@ -73,6 +74,11 @@ export class NearFeed implements ChangeSink {
 
   sourceChanged(shard: ShardId, source: FlowSource): void {
     this.#begin(shard, source);
+  }
+
+  /** Values that were kept under the parent may belong to the child. */
+  split(): void {
+    this.close();
   }
 
   ended(): void {
@@ -107,7 +113,7 @@ export class NearFeed implements ChangeSink {
 
   #lookAfterAll(): void {
     // What is kept as absent may now belong to another shard than the one that is checked for it.
-    if (this.#source.router.shardMap.layout.keyRules !== this.#rules) {
+    if (this.#source.router.shardMap !== this.#shardMap) {
       this.close();
       return;
     }

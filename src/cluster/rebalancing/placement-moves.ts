@@ -12,6 +12,7 @@ import type { ControlSituation } from "../control-situation.ts";
 import type { GroupReport } from "../group-report.ts";
 import { machinesOf } from "../machine-members.ts";
 import type { SetPlacement, WantedReplicas } from "../map-command.ts";
+import { isSplitting } from "../split-commands.ts";
 import { CopyLimit } from "./copy-limit.ts";
 import { isPair } from "./electorate.ts";
 import { type GroupMovement, groupMovement } from "./group-movement.ts";
@@ -140,14 +141,15 @@ function nextSystemVoters(
   return changeOf(current, target, movement, facts)?.wanted ?? withLiveLeader(current, target, facts);
 }
 
-/** What is planned for a shard, or as much of it as may be done while rebalancing is paused. */
+/** What is planned for a shard, or as much of it as may be done while rebalancing is paused or shards split. */
 export function intended(
   current: readonly NodeId[],
   planned: readonly NodeId[],
   map: ClusterMap,
   facts: MemberFacts,
 ): readonly NodeId[] {
-  if (!map.settings.rebalancePaused) return planned;
+  // A replica that moves during a split would have to divide its keys again.
+  if (!map.settings.rebalancePaused && !isSplitting(map)) return planned;
   return repairOnly(current, planned, facts, repairedCount(current, planned, map));
 }
 

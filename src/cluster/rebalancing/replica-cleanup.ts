@@ -77,7 +77,7 @@ export class ReplicaCleanup {
       (counted) => {
         const replica = groups.get(group);
         if (counted !== false || replica !== asked || replica.isLeader) return;
-        if (replica.messagesStepped !== stepped) return;
+        if (replica.messagesStepped !== stepped || groups.splits.keepsLog(group)) return;
         groups.remove(group);
         this.#parts.onClosed(group);
       },

@@ -86,7 +86,7 @@ export class ReplicaDriver {
   /** Takes the next step of one group; true when there is none. */
   #step(group: RaftGroup<unknown>): boolean {
     const wish = this.#parts.situation(group.id);
-    if (wish === null) return false;
+    if (wish === null || this.#parts.groups.splits.awaitsChild(group.id)) return false;
     const status = group.raft.status();
     const step = nextShardStep({
       self: this.#parts.self,

@@ -64,11 +64,13 @@ class KeysWalk implements ReplySink {
   /** null once the last shard has been read. */
   #shard: ShardId | null;
   #position = 0;
+  #shardCount: number;
 
   constructor(context: CommandContext, pattern: string) {
     this.#context = context;
     this.#pattern = pattern;
     this.#shard = context.shardApi.shardMap.first;
+    this.#shardCount = context.shardApi.shardMap.count;
   }
 
   begin(): void {
@@ -92,7 +94,8 @@ class KeysWalk implements ReplySink {
       return;
     }
     const [position, keys] = replyArray(value);
-    this.#take(replyArray(keys ?? []) as readonly string[], replyNumber(position));
+    if (this.#context.shardApi.shardMap.count !== this.#shardCount) this.#restart();
+    else this.#take(replyArray(keys ?? []) as readonly string[], replyNumber(position));
     if (this.#keys.length > KEYS_REPLY_MAX) this.refuse();
     else if (this.#bytes > KEYS_REPLY_BYTES_MAX)
       this.#context.refuse(`ERR the keys that match have more than ${KEYS_REPLY_BYTES_MAX} bytes, use SCAN`);
@@ -102,6 +105,17 @@ class KeysWalk implements ReplySink {
 
   fail(error: CremaError): void {
     this.#context.fail(error);
+  }
+
+  /** After a split the walk would meet keys twice. */
+  #restart(): void {
+    const { shardMap } = this.#context.shardApi;
+    this.#shardCount = shardMap.count;
+    this.#shard = shardMap.first;
+    this.#position = 0;
+    this.#bytes = 0;
+    this.#keys.length = 0;
+    this.#inShard.clear();
   }
 
   /** `position`: where the next step begins; 0 at the end of the shard. */

@@ -4,7 +4,7 @@
 import { inspect } from "node:util";
 import { SINCE } from "../../base/cluster-version.ts";
 import { nameIn } from "../../base/databases.ts";
-import type { ShardId } from "../../base/ids.ts";
+import { type ShardId, shardId } from "../../base/ids.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
@@ -94,12 +94,12 @@ class KeyBrowser {
       const [next, keys] = replyArray(reply);
       found.push(...(replyArray(keys ?? []) as readonly string[]));
       position = replyNumber(next);
-      if (position === 0) shard = shardMap.next(shard);
+      if (position === 0) shard = this.#services.shardApi.shardMap.next(shard);
     }
     return {
       keys: await Promise.all(found.map((key) => this.#listed(key, database, request))),
       cursor: shard === null ? null : `${shard}.${position}`,
-      searched: shard === null ? 1 : shard / shardMap.count,
+      searched: shard === null ? 1 : shardMap.rankOf(shardId(shard % shardMap.count)) / shardMap.count,
     };
   }
 

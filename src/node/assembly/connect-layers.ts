@@ -4,12 +4,7 @@
  */
 
 import { formatAddress } from "../../base/address.ts";
-import { SINCE } from "../../base/cluster-version.ts";
-import type { ShardId } from "../../base/ids.ts";
 import { SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
-import { SHARD_COMMANDS } from "../../commands/command-table.ts";
-import { restoreCheckpoint } from "../../host/group-beginning.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { servePeers } from "../peer-services.ts";
@@ -19,6 +14,7 @@ import type { DataLayer } from "./data-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
 import type { MembershipLayer } from "./membership-layer.ts";
 import type { RequestLayer, RequestListener } from "./request-layer.ts";
+import { createShardMachine } from "./shard-machines.ts";
 
 export type NodeLayers = BaseLayer & ConsensusLayer & DataLayer & RequestLayer & MembershipLayer;
 
@@ -97,6 +93,8 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     formerBoots: () => membership.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
+      node.router.followLayout();
+      node.splits.replicas.look();
       node.automaticBackups.mapChanged();
       node.hooks.onMap();
       if (control.isListed) node.lifecycle.joined();
@@ -112,38 +110,4 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     },
     refusesMembers: () => node.otherClusters.refusal,
   };
-}
-
-/** The state machine of a new replica of `shard`, connected to the node's watches, limits and clocks. */
-function createShardMachine(node: NodeLayers, shard: ShardId, initial: InitialShards): ShardMachine {
-  const { capacity, watches, shardClocks, version } = node;
-  const machine = new ShardMachine(capacity.meter, node.turns, node.scripts, SHARD_COMMANDS, {
-    // The boot nonce is random, and only members of the cluster know it.
-    hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
-  });
-  machine.onChange = (change) => watches.onLocalChange(shard, change);
-  machine.isWatched = () => watches.isListening;
-  machine.countsLoggedReads = () => {
-    const replica = node.shards.group(shard);
-    return replica?.isLeader === true && !replica.isReplayingLeader;
-  };
-  machine.onNote = (key, note) => watches.onLocalNote(shard, key, note);
-  machine.onReplaced = () => watches.onReplicaChanged(shard);
-  machine.onHolding = () => capacity.changed(shard, machine.cache);
-  machine.limitsOf = (pendingBytes) =>
-    version.allows(SINCE.meteredEntries) ? capacity.gate.limitsOf(shard, machine.cache, pendingBytes) : null;
-  machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
-  machine.marksOf = () => shardClocks.marksFor(shard);
-  machine.tap = node.changeServer.createTap(shard, machine);
-  machine.onLeading = () => {
-    shardClocks.beginLeading(shard);
-    node.shards.beganLeading(shard);
-  };
-  const state = initial?.get(shard);
-  if (state !== undefined) {
-    initial?.delete(shard);
-    restoreCheckpoint(machine, state.slices);
-    machine.foundingCheckpoint = state.checkpoint;
-  }
-  return machine;
 }

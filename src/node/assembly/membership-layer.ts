@@ -17,7 +17,9 @@ import type { NodePorts } from "../node-ports.ts";
 import { NodeSweep } from "../node-sweep.ts";
 import { RuleChanges } from "../placement/rule-changes.ts";
 import { RuleSuggestions } from "../placement/rule-suggestions.ts";
+import { OldClientRequests } from "../reshard/old-client-requests.ts";
 import { Resharding } from "../reshard/resharding.ts";
+import { SplitDriver } from "../reshard/split-driver.ts";
 import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
 import { MemberClients } from "../status/member-clients.ts";
@@ -54,6 +56,8 @@ export interface MembershipLayer {
   readonly view: ClusterView;
   readonly rebalancing: Rebalancing;
   readonly resharding: Resharding;
+  readonly splits: SplitDriver;
+  readonly oldClients: OldClientRequests;
   readonly sweep: NodeSweep;
   readonly shutdown: Shutdown;
   readonly automaticBackups: AutomaticBackups;
@@ -135,6 +139,8 @@ export function createMembershipLayer({
   const automaticBackups = resources.add(new AutomaticBackups(node, calls, stores));
   const serving = { ...node, otherClusters, membership, automaticBackups };
   const view = new ClusterView({ ...serving, releases, settings, suggestions, problems }, calls);
+  const oldClients = new OldClientRequests(node);
+  const splits = new SplitDriver(node, calls, () => oldClients.connections > 0 && oldClients.mayBeOutdated);
   return {
     membership,
     memberAddresses,
@@ -155,8 +161,10 @@ export function createMembershipLayer({
     view,
     placement: new RuleChanges(node),
     rebalancing: new Rebalancing(node, calls),
-    resharding: new Resharding({ ...node, view }, calls),
-    sweep: resources.add(new NodeSweep({ ...serving, moves, outages })),
+    resharding: new Resharding({ ...node, view, splits }, calls),
+    splits,
+    oldClients,
+    sweep: resources.add(new NodeSweep({ ...serving, moves, outages, splits, oldClients })),
     shutdown: new Shutdown(serving),
     automaticBackups,
     problems,

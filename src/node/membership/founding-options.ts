@@ -6,7 +6,7 @@ import type { NodeOptions } from "../../config/options.ts";
 /** A warning for each such option that differs both from its default and from the cluster. */
 export function ignoredFoundingOptions(options: NodeOptions, map: ClusterMap): readonly string[] {
   const founded = {
-    shards: map.shardCount,
+    shards: options.shards === map.foundingShards ? options.shards : map.shardCount,
     replicationFactor: map.replicationFactor,
     keyHash: map.keyHash ?? "xxhash64",
   };
@@ -14,7 +14,7 @@ export function ignoredFoundingOptions(options: NodeOptions, map: ClusterMap): r
     .filter((name) => options[name] !== NODE_OPTIONS[name].default && options[name] !== founded[name])
     .map((name) => {
       const reason =
-        name === "replicationFactor"
+        name !== "keyHash"
           ? `has ${founded[name]}, which 'crema reshard' changes`
           : `was founded with ${founded[name]}`;
       return `--${NODE_OPTIONS[name].flag} ${options[name]} has no effect: the cluster ${reason}`;

@@ -26,11 +26,11 @@ export interface PlacingNode extends Member {
 }
 
 export function installing(router: Router, shard: ShardId, state: RuleState): SetPlacementOp {
-  const { shardCount, keyHash } = router.shardMap.layout;
+  const { shardCount, foundingShards, keyHash } = router.shardMap.layout;
   const { epoch, rules, next, movedRevision } = state;
   return {
     type: "set-placement",
-    placement: { shard, shardCount, keyHash, epoch, rules, next, movedRevision },
+    placement: { shard, shardCount, foundingShards, keyHash, epoch, rules, next, movedRevision },
   };
 }
 
@@ -77,11 +77,19 @@ export class RuleChanges {
 
     const pending = { ...before, epoch: before.epoch + 1, next };
     const what = `cannot ${action} the placement rule '${pattern}'`;
+    const { shardCount } = control.map ?? {};
+    const refuseDuringSplit = (): void => {
+      if (control.map?.split === undefined && control.map?.shardCount === shardCount) return;
+      throw new CremaError("CREMA_BUSY", `${what}: the shards are being split`, { retryable: true });
+    };
+    refuseDuringSplit();
     // This first pass disturbs no request, and leaves only the newest keys for the pass behind the fence.
     const checked = await this.#checkAll(pending, new Map(), what);
     await this.#replace(before, pending);
     let after: RuleState;
     try {
+      // No doubling begins while a change is announced.
+      refuseDuringSplit();
       after = await this.#prepare(pending, checked, what);
     } catch (error) {
       await cancelChange(this.#node, pending).catch((failure: unknown) =>

@@ -1,15 +1,17 @@
 /**
- * What a change of the replication factor would copy and remove, and why the cluster cannot take it. A pure function of the cluster
+ * What a change of the shards or of the replication factor would copy and remove, and why the cluster cannot take it. A pure function of the cluster
  * map and of what the members report.
  */
 import { SINCE } from "../../base/cluster-version.ts";
-import type { NodeId } from "../../base/ids.ts";
+import { type NodeId, SHARDS_MAX } from "../../base/ids.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { sizeText } from "../../cluster/loss.ts";
 import { machineCount } from "../../cluster/machine-members.ts";
 import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
+import { splitOf } from "../../cluster/split-commands.ts";
 import type { ReshardPlan, ReshardTarget } from "../../contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus } from "../../contracts/status.ts";
+import { isDoubled } from "../../placement/shard-tree.ts";
 import { type MemberUsage, NO_USAGE, USAGE_UNITS, type Usage } from "./member-usage.ts";
 
 /** Obstacles of one kind that are listed. The others are counted. */
@@ -22,14 +24,22 @@ export interface ReshardSituation {
   readonly usages: ReadonlyMap<NodeId, MemberUsage>;
 }
 
-export function planReshard(situation: ReshardSituation, { replicationFactor }: ReshardTarget): ReshardPlan {
+export function planReshard(situation: ReshardSituation, target: ReshardTarget): ReshardPlan {
   const { map, status } = situation;
-  const planned = placementPlan({ ...map, replicationFactor }).shards;
-  const sizes = shardSizes(situation);
+  const { replicationFactor = map.replicationFactor, shards = splitOf(map).target } = target;
+  const shardCount = isDoubled(map.shardCount, shards) ? shards : map.shardCount;
+  const parentOf = <Item>(items: readonly Item[], shard: number): Item =>
+    items[shard % map.shardCount] as Item;
+  const all = Array.from({ length: shardCount }, (_, shard) => shard);
+  const placements = all.map((shard) => parentOf(map.shards, shard));
+  const planned = placementPlan({ ...map, replicationFactor, shardCount, shards: placements }).shards;
+  const wholeSizes = shardSizes(situation);
+  const sizes = all.map((shard) => shareOf(parentOf(wholeSizes, shard), map.shardCount / shardCount));
   const add = { replicas: 0, bytes: 0 };
   const remove = { replicas: 0, bytes: 0 };
-  for (const { shard, voters, wanted } of status.shards) {
-    const current = voters.length > 0 ? voters : wanted;
+  for (const shard of all) {
+    const voters = status.shards[shard % map.shardCount]?.voters ?? [];
+    const current = voters.length > 0 ? voters : parentOf(map.shards, shard).wanted;
     const next = planned[shard] ?? [];
     const { bytes } = sizes[shard] ?? NO_USAGE;
     for (const [amount, nodes, others] of [
@@ -45,14 +55,18 @@ export function planReshard(situation: ReshardSituation, { replicationFactor }: 
     map.clusterVersion < SINCE.replicationFactorChanges
       ? [`the cluster is at version ${map.clusterVersion}: run 'crema upgrade' first`]
       : [
-          ...memberShortage(map, replicationFactor),
+          ...impossibleCount(map, shards),
+          ...(target.replicationFactor === undefined ? [] : memberShortage(map, replicationFactor)),
           ...abridged(unhealthyMembers(situation), "members are not healthy"),
           ...abridged(unhealthyShards(situation), "shards are not healthy"),
-          ...abridged(exceededLimits(situation, planned, sizes), "members would exceed their limits"),
+          ...abridged(
+            exceededLimits(situation, planned, sizes, wholeSizes),
+            "members would exceed their limits",
+          ),
         ];
   return {
-    from: { replicationFactor: map.replicationFactor },
-    to: { replicationFactor },
+    from: { shards: map.shardCount, replicationFactor: map.replicationFactor },
+    to: { shards, replicationFactor },
     add,
     remove,
     obstacles,
@@ -72,6 +86,24 @@ function shardSizes({ map, usages }: ReshardSituation): readonly Usage[] {
   for (const { shards } of usages.values())
     for (const [shard, size] of shards) if (size.bytes > (sizes[shard]?.bytes ?? 0)) sizes[shard] = size;
   return sizes;
+}
+
+/** Rounded down, so that the parts never exceed the whole. */
+function shareOf({ bytes, entries, heapBytes }: Usage, share: number): Usage {
+  return {
+    bytes: Math.floor(bytes * share),
+    entries: Math.floor(entries * share),
+    heapBytes: Math.floor(heapBytes * share),
+  };
+}
+
+function impossibleCount({ shardCount }: ClusterMap, shards: number): readonly string[] {
+  if (isDoubled(shardCount, shards)) return [];
+  if (shards < shardCount) return [`the cluster has ${shardCount} shards, and shards cannot be merged`];
+  const possible = [2, 4, 8].map((factor) => factor * shardCount).filter((count) => count <= SHARDS_MAX);
+  const advice =
+    possible.length === 0 ? `${SHARDS_MAX} is the limit` : `for example to ${possible.join(", ")}`;
+  return [`${shardCount} shards can only be doubled: ${advice}`];
 }
 
 function memberShortage(map: ClusterMap, factor: number): readonly string[] {
@@ -104,6 +136,7 @@ function exceededLimits(
   { status, usages }: ReshardSituation,
   planned: readonly (readonly NodeId[])[],
   sizes: readonly Usage[],
+  presentSizes: readonly Usage[],
 ): readonly string[] {
   const plannedShards = new Map<NodeId, number[]>(status.members.map(({ nodeId }) => [nodeId, []]));
   for (const [shard, nodes] of planned.entries())
@@ -112,11 +145,11 @@ function exceededLimits(
     const usage = usages.get(member.nodeId);
     if (usage === undefined) return [];
     for (const unit of USAGE_UNITS) {
-      const total = (shards: readonly number[]): number =>
-        shards.reduce((sum, shard) => sum + (sizes[shard]?.[unit] ?? 0), 0);
-      const needed = total(plannedShards.get(member.nodeId) ?? []);
+      const total = (shards: readonly number[], of: readonly Usage[]): number =>
+        shards.reduce((sum, shard) => sum + (of[shard]?.[unit] ?? 0), 0);
+      const needed = total(plannedShards.get(member.nodeId) ?? [], sizes);
       const limit = usage.limit[unit];
-      if (needed <= limit || needed <= total([...usage.shards.keys()])) continue;
+      if (needed <= limit || needed <= total([...usage.shards.keys()], presentSizes)) continue;
       if (unit === "entries") return `${label(member)} would hold ${needed} keys, but its limit is ${limit}`;
       const memory = unit === "bytes" ? "memory" : "heap";
       return `${label(member)} would need ${sizeText(needed)} of ${memory}, but its limit is ${sizeText(limit)}`;

@@ -69,6 +69,7 @@ export const USER_OPS: Rules<LogOp> = {
   decide: ownState,
   end: ownState,
   forget: ownState,
+  "follow-split": ownState,
   "end-waits": ownState,
   "renew-lock": ownState,
   "release-lock": ownState,

@@ -10,7 +10,7 @@
 import { type NodeId, type ShardId, shardId } from "../../base/ids.ts";
 import type { AttemptFailure, AttemptSink, BatchSink } from "../../contracts/attempt.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
-import { ErrorReply, isMisplaced, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, isMisplaced, isShardSplit, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { Channel } from "../../transport/channel.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
@@ -215,6 +215,7 @@ function concernsSession(reply: Reply): boolean {
     (reply.code === "session-expired" ||
       reply.code === "denied" ||
       reply.code === "already-acknowledged" ||
-      isMisplaced(reply))
+      isMisplaced(reply) ||
+      isShardSplit(reply))
   );
 }

@@ -7,6 +7,7 @@ import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { NO_WAIT, type ReplySink, type WaitingCall } from "../../shard/shard-api.ts";
+import type { CrossShardApi } from "../transactions/cross-shard-api.ts";
 
 /** Longer times are waited for in parts: a timer cannot take them. */
 const TIMER_MS_MAX = 86_400_000;
@@ -35,7 +36,10 @@ export class BlockedClient implements WaitingCall, ReplySink {
   readonly mayWait: boolean;
   /** This node was silent for so long that the shard may have dropped the call together with its answer. */
   mayBeDropped = false;
-  readonly #line: WaitingLine;
+  /** A split changes it. */
+  line: WaitingLine;
+  /** What has taken the call over, because a split has put its keys on several shards. */
+  #across: WaitingCall | null = null;
   readonly #sink: ReplySink;
   /** On the monotonic clock. */
   readonly #untilMs: number;
@@ -43,7 +47,7 @@ export class BlockedClient implements WaitingCall, ReplySink {
   #end: "none" | "time" | "left" | "answered" = "none";
 
   constructor(line: WaitingLine, call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink) {
-    this.#line = line;
+    this.line = line;
     this.call = call;
     this.timeoutMs = timeoutMs;
     this.#sink = sink;
@@ -57,18 +61,37 @@ export class BlockedClient implements WaitingCall, ReplySink {
     return this.#end === "none";
   }
 
+  /** Its client has gone, or has had its answer. */
+  get isOver(): boolean {
+    return this.#end === "left" || this.#end === "answered";
+  }
+
+  /** Begins the call again by cross-shard execution, which only members have. No shard has it any more. */
+  continueAcross(crossShard: Pick<CrossShardApi, "wait"> | null): void {
+    const { commands } = this.line;
+    if (this.#end !== "none") this.endedEmpty(true);
+    else if (crossShard === null || !isRepeatable(commands, this.call.args)) this.fail(splitError());
+    else
+      this.#across = crossShard.wait(this.call, 0, this.timeoutMs, {
+        reply: (value) => this.answered(value),
+        fail: (error) => this.fail(error),
+      });
+  }
+
   stop(): void {
     if (this.#end !== "none") return;
     this.#end = "time";
     this.#timer?.cancel();
-    this.#line.fetch(this);
+    if (this.#across === null) this.line.fetch(this);
+    else this.#across.stop();
   }
 
   leave(): boolean {
     if (this.#end === "left" || this.#end === "answered") return false;
     this.#end = "left";
     this.#timer?.cancel();
-    return this.#line.abandon(this) && isReversible(this.#line.commands, this.call.args);
+    if (this.#across !== null) return this.#across.leave();
+    return this.line.abandon(this) && isReversible(this.line.commands, this.call.args);
   }
 
   /** The shard has answered the call itself; null: it waits. */
@@ -88,16 +111,16 @@ export class BlockedClient implements WaitingCall, ReplySink {
     const end = this.#end;
     this.#finish();
     // What comes for a client that has gone, or has heard something else meanwhile, belongs to nobody.
-    if (end === "left" || end === "answered") this.#line.putBack(this.call.args, value);
+    if (end === "left" || end === "answered") this.line.putBack(this.call.args, value);
     else this.#sink.reply(value);
   }
 
   /** The shard had no answer, and it does not wait there any more. `wasKnown`: false if the shard had dropped it before. */
   endedEmpty(wasKnown: boolean): void {
-    if (!wasKnown && this.mayBeDropped && !isRepeatable(this.#line.commands, this.call.args))
-      this.fail(droppedError(this.#line.commands, this.call));
+    if (!wasKnown && this.mayBeDropped && !isRepeatable(this.line.commands, this.call.args))
+      this.fail(droppedError(this.line.commands, this.call));
     else if (this.#end === "time") this.answered(null);
-    else if (this.#end === "none") this.#line.begin(this);
+    else if (this.#end === "none") this.line.begin(this);
   }
 
   #finish(): void {
@@ -106,11 +129,16 @@ export class BlockedClient implements WaitingCall, ReplySink {
   }
 
   #arm(): void {
-    const { clock } = this.#line;
+    const { clock } = this.line;
     const leftMs = this.#untilMs - clock.nowMs();
     if (leftMs <= 0) this.stop();
     else this.#timer = clock.setTimer(Math.min(leftMs, TIMER_MS_MAX), () => this.#arm());
   }
+}
+
+function splitError(): CremaError {
+  const message = "a split has put the keys of the blocking read on several shards: nothing was read, retry";
+  return new CremaError("CREMA_MISPLACED", message, { retryable: true });
 }
 
 function droppedError(commands: ShardCommands, { args }: CommandInvocation): CremaError {

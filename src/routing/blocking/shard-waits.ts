@@ -37,6 +37,17 @@ const SUSPECT_AFTER_MS = DROPPED_AFTER_MS - 1_000;
 
 const NOBODY: ReplySink = { reply: () => {}, fail: () => {} };
 
+/** The lines of all shards of a node. */
+export interface WaitingLines {
+  /** Tickets are unique in the process, so a call keeps its ticket when a split moves it. */
+  nextTicket(): number;
+  /**
+   * Hands `client` to the line of its keys if a split has taken them from `shard`, and returns whether it did. A call whose keys are on several
+   * shards now stays if the shard `mayStillWait` for it.
+   */
+  relocate(shard: ShardId, client: BlockedClient, mayStillWait: boolean): boolean;
+}
+
 export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly clock: Clock;
   readonly commands: ShardCommands;
@@ -49,11 +60,11 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly #ending = new Set<number>();
   /** Calls for which a command is in flight that may bring an element. */
   readonly #unanswered = new Set<BlockedClient>();
+  readonly #lines: WaitingLines;
   readonly #putBacks: UndoQueue;
   /** When the current question was sent, and when the last one was that a leader answered. */
   #askedMs = 0;
   #heardMs = 0;
-  #lastTicket = 0;
   #question: PendingRequest | null = null;
   #timer: Timer | null = null;
   #tries = 0;
@@ -64,7 +75,9 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     writes: ShardWrites,
     clock: Clock,
     commands: ShardCommands,
+    lines: WaitingLines,
   ) {
+    this.#lines = lines;
     this.commands = commands;
     this.#shard = shard;
     this.#node = node;
@@ -95,7 +108,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
       });
       return;
     }
-    const ticket = ++this.#lastTicket;
+    const ticket = this.#lines.nextTicket();
     client.ticket = ticket;
     if (this.#waiting.size === 0) this.#heardMs = this.clock.nowMs();
     this.#waiting.set(ticket, client);
@@ -111,12 +124,31 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
         if (value !== null) this.#waiting.delete(ticket);
         if (value !== null || isCurrent) client.reply(value);
         // Its time was over before the shard said that it waits, and the shard may not have heard.
-        if (value === null && isCurrent && !client.isAwaited) this.fetch(client);
+        const isMoved = value === null && isCurrent && !this.#ending.has(ticket) && this.#handOver(client);
+        if (value === null && isCurrent && !isMoved && !client.isAwaited) this.fetch(client);
         this.#ask();
       },
       fail: giveUp,
       overdue: giveUp,
     });
+  }
+
+  /** Takes over a call that a split has moved to this shard under its ticket. If the shard does not know it, it begins again. */
+  adopt(client: BlockedClient): void {
+    client.line = this;
+    client.waits = true;
+    if (this.#waiting.size === 0) this.#heardMs = this.clock.nowMs();
+    this.#waiting.set(client.ticket, client);
+    if (client.isOver) this.abandon(client);
+    else if (!client.isAwaited) this.fetch(client);
+    this.#ask();
+  }
+
+  /** A split may have sent the call to a child, or kept it from being registered at all. */
+  #handOver(client: BlockedClient): boolean {
+    const isMoved = this.#lines.relocate(this.#shard, client, true);
+    if (isMoved) this.#waiting.delete(client.ticket);
+    return isMoved;
   }
 
   fetch({ ticket, timeoutMs }: BlockedClient): void {
@@ -147,7 +179,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
       for (const client of clients) this.#unanswered.delete(client);
     };
     for (const client of clients) this.#unanswered.add(client);
-    this.#writes.send(this.#shard, command, this.#writes.nowMs + timeoutMs, {
+    this.#writes.sendInOrder(this.#shard, command, this.#writes.nowMs + timeoutMs, {
       reply(value) {
         settle();
         sink.reply(value);
@@ -238,7 +270,11 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#ending.delete(ticket);
     this.#waiting.delete(ticket);
     if (Array.isArray(reply)) client?.answered((reply as readonly Reply[])[0] ?? null);
-    else client?.endedEmpty(reply !== UNKNOWN_TICKET);
+    else if (
+      client !== undefined &&
+      (reply !== UNKNOWN_TICKET || !this.#lines.relocate(this.#shard, client, false))
+    )
+      client.endedEmpty(reply !== UNKNOWN_TICKET);
   }
 
   /** If the fetch changed nothing, the shard will have news of this ticket again. */

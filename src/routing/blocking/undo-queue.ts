@@ -38,7 +38,7 @@ export class UndoQueue {
     this.#sent++;
     // A placement rule may have moved the key since its last element was taken.
     const shard = command.type === "call" ? this.#writes.shardOf(command.args[1] ?? "") : this.#shard;
-    this.#writes.send(shard, command, Number.POSITIVE_INFINITY, {
+    this.#writes.sendInOrder(shard, command, Number.POSITIVE_INFINITY, {
       reply: (reply) => ended(reply instanceof ErrorReply && isTemporary(reply)),
       fail: ({ ambiguous, code }) => ended(!ambiguous && code !== "CREMA_CLOSED"),
       overdue: () => {},

@@ -118,7 +118,9 @@ export class Attempt {
   #read(shard: ShardId, query: Query, consistency: Consistency): Promise<Reply> {
     const { router, clock } = this.#deps;
     const timeoutMs = Math.max(1, this.#deadlineMs - clock.nowMs());
-    return new Promise((reply, fail) => router.read(shard, query, consistency, timeoutMs, { reply, fail }));
+    return new Promise((reply, fail) =>
+      router.readStep(shard, query, consistency, timeoutMs, { reply, fail }),
+    );
   }
 }
 

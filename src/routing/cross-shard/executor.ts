@@ -13,6 +13,7 @@ import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { ReplySink, TransactionStep, WaitingCall } from "../../shard/shard-api.ts";
 import { overloadError } from "../pending-request.ts";
+import { replanJob } from "../splits/replan.ts";
 import type { CrossShardApi } from "../transactions/cross-shard-api.ts";
 import type { ShardPart } from "../transactions/shard-parts.ts";
 import { Attempt, type AttemptDeps, timedOut } from "./attempt.ts";
@@ -109,11 +110,22 @@ export class CrossShardExecutor implements CrossShardApi {
     let locks: "none" | "keys" | "all-shards" = this.#isContended(family) ? "keys" : "none";
     for (;;) {
       if (clock.nowMs() >= deadlineMs) throw timedOut();
+      const { count } = router.shardMap;
+      const hasSplit = (): boolean => router.shardMap.count !== count;
+      const isSplitError = (error: unknown): boolean =>
+        error instanceof CremaError && error.code === "CREMA_MISPLACED" && hasSplit();
       const wanted = this.#wantedLocks(locks === "none" ? [] : keys, locks === "all-shards");
-      const holds = wanted.size === 0 ? null : await Holds.acquire(router.writes, wanted, deadlineMs);
+      let holds: Holds | null = null;
+      try {
+        if (wanted.size > 0) holds = await Holds.acquire(router.writes, wanted, deadlineMs);
+      } catch (error) {
+        if (isSplitError(error)) continue;
+        throw error;
+      }
       const attempt = new Attempt(this.#deps, deadlineMs, holds, locks === "all-shards");
       try {
         const replies = await this.#try(attempt, batch, [...keys]);
+        if (hasSplit()) continue;
         const parts = attempt.trial.parts();
         const needsNoCheck = batch.every((job) => job.mayBeStale);
         if (needsNoCheck || (await attempt.commit(parts))) {
@@ -121,6 +133,7 @@ export class CrossShardExecutor implements CrossShardApi {
           return { replies, applied: attempt.applied };
         }
       } catch (error) {
+        if (isSplitError(error)) continue;
         if (!(error instanceof Restart)) throw error;
         if (error.reason === "all-shards") {
           locks = "all-shards";
@@ -142,11 +155,18 @@ export class CrossShardExecutor implements CrossShardApi {
     await attempt.drive(trial.prefetch(keys));
     const replies: Reply[] = [];
     for (const job of batch) {
-      replies.push(await attempt.drive(trial.run(job)));
+      replies.push(await attempt.drive(trial.run(this.#readdressed(job))));
       if (trial.isFull) break;
     }
     batch.length = replies.length;
     return replies;
+  }
+
+  /** The shards may have split since `job` was made. */
+  #readdressed(job: Job): Job {
+    const { shardMap } = this.#deps.router;
+    if (shardMap.layout.foundingShards === undefined) return job;
+    return replanJob(job, 0, shardMap, this.#deps.commands).job;
   }
 
   #wantedLocks(keys: Iterable<string>, allShards: boolean): WantedLocks {

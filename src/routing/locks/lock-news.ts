@@ -62,9 +62,10 @@ export class LockNews implements RequestOwner, RequestEncoder {
     this.#ask();
   }
 
-  delete(id: number): void {
-    this.#listeners.delete(id);
+  /** Returns whether the ticket had a listener. */
+  delete(id: number): boolean {
     if (this.#queued.delete(id) && this.#queued.size === 0) this.#stopAsking();
+    return this.#listeners.delete(id);
   }
 
   /** Another node may lead now. */
@@ -98,7 +99,7 @@ export class LockNews implements RequestOwner, RequestEncoder {
     if (request === this.#question) {
       this.#failures = 0;
       this.#stopAsking();
-      if (news.some(([id, token]) => token === 0 && this.#queued.has(id))) this.#dropAll();
+      if (news.some(([id, token]) => token === 0 && this.#queued.has(id))) this.dropAll();
       else if (news.length === 0) this.#rotateProbe();
     }
     if (this.#queued.size === 0) this.#stopAsking();
@@ -111,8 +112,8 @@ export class LockNews implements RequestOwner, RequestEncoder {
     this.#askAgainIn(RETRY_MS);
   }
 
-  /** The shard drops all waiters of an owner together. */
-  #dropAll(): void {
+  /** Has all waiting tickets sent again. The shard drops the waiters of an owner together. */
+  dropAll(): void {
     const ids = [...this.#queued];
     this.#queued.clear();
     for (const id of ids) this.#listeners.get(id)?.dropped();

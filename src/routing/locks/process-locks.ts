@@ -66,6 +66,11 @@ export class ProcessLocks {
     return news;
   }
 
+  /** The shards have split. Waiting tickets ask again, each at the shard that has its lock now. */
+  followSplit(): void {
+    for (const news of this.#news.values()) news.dropAll();
+  }
+
   routeChanged(shard: ShardId): void {
     this.#news.get(shard)?.routeChanged();
   }

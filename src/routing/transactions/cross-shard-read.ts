@@ -54,7 +54,9 @@ export class CrossShardRead {
     let isWhole = true;
     const answered = (): void => {
       if (--left > 0) return;
-      if (failure !== null) this.#sink.fail(failure);
+      // A transaction follows its keys over a split.
+      if (failure?.code === "CREMA_MISPLACED") this.#transact();
+      else if (failure !== null) this.#sink.fail(failure);
       else if (isWhole) this.#sink.reply(answers);
       else if (this.#rounds < ROUNDS) this.begin();
       else this.#transact();

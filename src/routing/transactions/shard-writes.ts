@@ -3,6 +3,7 @@
  * before it is sent.
  */
 import type { ShardId } from "../../base/ids.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
@@ -11,7 +12,10 @@ import type { ShardPart } from "./shard-parts.ts";
 
 export interface ShardWrites {
   readonly nowMs: number;
+  readonly shardMap: ShardMap;
   shardOf(key: string): ShardId;
+  /** As {@link send}, but it keeps its place among the requests of callers over a split, and follows its keys. */
+  sendInOrder(shard: ShardId, command: LogOp, deadlineMs: number, sink: ReplySink): void;
   /** `deadlineMs` is on the clock of {@link nowMs}. `number`: what {@link reserve} gave; it is sent under no other. */
   send(shard: ShardId, command: LogOp, deadlineMs: number, sink: ReplySink, number?: CommandNumber): void;
   /** null: no session is open. Any command opens one. Each is to be sent, or to be given back. */

@@ -11,6 +11,7 @@ import type { ReplySink } from "../../shard/shard-api.ts";
 import { isScript, keysOfSteps, type Step } from "../../shard/transactions/step.ts";
 import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
 import { needsUpgrade } from "../pending-request.ts";
+import { replanJob } from "../splits/replan.ts";
 import type { CrossShardApi } from "./cross-shard-api.ts";
 import { partsOf, wholeOf } from "./shard-parts.ts";
 import type { ShardWrites } from "./shard-writes.ts";
@@ -30,6 +31,7 @@ export function startTransaction(
   job: Job,
   timeoutMs: number,
   sink: ReplySink,
+  isOrdered = true,
 ): CremaError | null {
   if (!router.allows(SINCE.transactions)) return needsUpgrade();
   const { steps, conditions } = job;
@@ -50,7 +52,10 @@ export function startTransaction(
       reply: (reply) => (needsOtherShards(reply) ? again() : sink.reply(reply)),
       fail: (error) => sink.fail(error),
     };
-    router.write(first.shard, wholeOf(first), timeoutMs, mayLeave ? checking : sink);
+    const own = mayLeave ? checking : sink;
+    if (isOrdered) router.write(first.shard, wholeOf(first), timeoutMs, own);
+    else
+      router.writes.send(first.shard, wholeOf(first), deadlineMs, overSplits(router, job, deadlineMs, own));
   } else if (mayLeave) {
     return execute(router, job, false, timeoutMs, sink);
   } else {
@@ -60,27 +65,64 @@ export function startTransaction(
     }
     router.counters.writes++;
     router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
-    new TwoPhaseCoordinator(router.writes, steps, parts, router.writes.nowMs + timeoutMs, sink).begin();
+    const deadlineMs = router.writes.nowMs + timeoutMs;
+    const retrying = overSplits(router, job, deadlineMs, sink);
+    new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying).begin();
   }
   return null;
 }
 
-/** Starts one command or query for `ANY_SHARD`, or returns why it cannot. */
-export function startSpreadStep(
+/** As {@link startTransaction} for a job that was addressed by `formerCount` shards. It waits for no request that a split holds back. */
+export function restartTransaction(
   router: RouteDeps,
-  step: Step,
-  mayBeStale: boolean,
-  timeoutMs: number,
+  former: Job,
+  formerCount: number,
+  deadlineMs: number,
   sink: ReplySink,
-): CremaError | null {
-  const job = { steps: [{ ...step, shard: ANY_SHARD }], conditions: [] };
-  return execute(router, job, mayBeStale, timeoutMs, {
-    reply: (replies) => sink.reply((replies as readonly Reply[])[0] ?? null),
+): void {
+  const { shardMap, nowMs } = router.writes;
+  const { job, merge } = replanJob(former, formerCount, shardMap, router.commands);
+  const merging: ReplySink = {
+    reply: (reply) => sink.reply(Array.isArray(reply) ? merge(reply) : reply),
     fail: (error) => sink.fail(error),
-  });
+  };
+  const refused = startTransaction(router, job, Math.max(1, deadlineMs - nowMs), merging, false);
+  if (refused !== null) sink.fail(refused);
 }
 
-function execute(
+/** A sink that starts `job` again if a split has made a shard refuse it. */
+function overSplits(router: RouteDeps, job: Job, deadlineMs: number, sink: ReplySink): ReplySink {
+  const { writes, commands } = router;
+  const { count } = writes.shardMap;
+  const hasMoved = (): boolean => {
+    const shardsOf = ({ steps, conditions }: Job): string =>
+      [...steps, ...conditions].map(({ shard }) => shard).join();
+    const { shardMap } = writes;
+    return shardMap.count !== count || shardsOf(replanJob(job, 0, shardMap, commands).job) !== shardsOf(job);
+  };
+  return {
+    reply: (reply) => sink.reply(reply),
+    fail(error) {
+      if (error.code === "CREMA_MISPLACED" && hasMoved())
+        restartTransaction(router, job, count, deadlineMs, sink);
+      else sink.fail(error);
+    },
+  };
+}
+
+/** One command or query for `ANY_SHARD` as a job, and the sink for that job. */
+export function spreadStep(step: Step, sink: ReplySink): { readonly job: Job; readonly sink: ReplySink } {
+  return {
+    job: { steps: [{ ...step, shard: ANY_SHARD }], conditions: [] },
+    sink: {
+      reply: (replies) => sink.reply((replies as readonly Reply[])[0] ?? null),
+      fail: (error) => sink.fail(error),
+    },
+  };
+}
+
+/** Starts `job` by cross-shard execution, or returns why it cannot. */
+export function execute(
   { crossShard }: RouteDeps,
   job: Job,
   mayBeStale: boolean,

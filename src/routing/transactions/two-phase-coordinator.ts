@@ -17,7 +17,7 @@ import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, TransactionStep } from "../../shard/shard-api.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import { VOTE } from "../../shard/transactions/two-phase-ops.ts";
-import type { CommandNumber } from "../pending-request.ts";
+import { type CommandNumber, misplacedError } from "../pending-request.ts";
 import { inOrderOf, type ShardPart } from "./shard-parts.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 
@@ -57,6 +57,8 @@ export class TwoPhaseCoordinator {
   readonly #predicted = new Map<ShardId, readonly Reply[]>();
   readonly #predicts: boolean;
   readonly #tried: TriedTransaction | null;
+  /** By which the parts were made. After a split, a step on all shards would miss the new ones. */
+  readonly #shardCount: number;
 
   /** `parts`: two at least, by ascending shards. If keys are held already: the deciding part, and then any others. */
   constructor(
@@ -76,6 +78,7 @@ export class TwoPhaseCoordinator {
     this.#deadlineMs = deadlineMs;
     this.#sink = sink;
     this.#tried = tried;
+    this.#shardCount = writes.shardMap.count;
     for (const shard of tried?.held ?? []) this.#prepared.add(shard);
     this.#predicts =
       tried === null &&
@@ -159,6 +162,10 @@ export class TwoPhaseCoordinator {
   }
 
   #prepare({ shard, steps, conditions }: ShardPart, waits: boolean, voted: (vote: Vote) => void): void {
+    if (this.#hasSplit) {
+      voted(misplacedError(shard));
+      return;
+    }
     this.#prepared.add(shard);
     this.#send(
       shard,
@@ -182,6 +189,10 @@ export class TwoPhaseCoordinator {
 
   #commit(): void {
     const { shard, steps, conditions } = this.#deciding;
+    if (this.#hasSplit) {
+      this.#giveUp(misplacedError(shard));
+      return;
+    }
     const participants = this.#others.map((part) => part.shard);
     this.#send(
       shard,
@@ -279,6 +290,10 @@ export class TwoPhaseCoordinator {
   #free(): void {
     releaseLocks(this.#writes, this.#name, this.#prepared);
     this.#prepared.clear();
+  }
+
+  get #hasSplit(): boolean {
+    return this.#writes.shardMap.count !== this.#shardCount;
   }
 
   get #freeingDeadlineMs(): number {

@@ -22,7 +22,7 @@ export function rangesOfShards<Owner>(
   ownerOf: (shard: ShardId) => Owner,
 ): readonly SlotRange<Owner>[] {
   const ranges: SlotRange<Owner>[] = [];
-  for (const shard of shards.ids) {
+  for (const shard of shards.ordered) {
     const owner = ownerOf(shard);
     const before = ranges.at(-1);
     const { first, last } = shards.slotsOf(shard);

@@ -76,12 +76,15 @@ export class OwnWrites extends CurrentRequestApi {
     }
     const questions = shards.map((shard) => ({ shard, command: null, query: { type: "stats" } }) as const);
     for (const shard of shards) this.#unanswered.set(shard, (this.#unanswered.get(shard) ?? 0) + 1);
+    const { count } = this.shardMap;
     super.transact([...questions, ...steps, ...questions], conditions, timeoutMs, {
       reply: (value) => {
         const answers = value === null || value instanceof ErrorReply ? null : replyArray(value);
         const after = steps.length + shards.length;
+        // After a split the revisions may be those of a child.
+        const revisions = this.shardMap.count === count ? answers : null;
         for (const [at, shard] of shards.entries())
-          this.#answered(shard, revisionOf(answers?.[at]), revisionOf(answers?.[after + at]));
+          this.#answered(shard, revisionOf(revisions?.[at]), revisionOf(revisions?.[after + at]));
         sink.reply(answers === null ? value : answers.slice(shards.length, after));
       },
       fail: (error) => {

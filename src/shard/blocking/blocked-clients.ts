@@ -12,7 +12,7 @@ import { checkedCommand, type ShardCommands } from "../execution/command-table.t
 import { runCall } from "../execution/run-command.ts";
 import type { ShardCommand, Waiting } from "../execution/shard-command.ts";
 import { ShardContext } from "../execution/shard-context.ts";
-import { ErrorReply, type Reply, refusal } from "../reply.ts";
+import { ErrorReply, isShardSplit, type Reply, refusal, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { NewsWanted, WaitLine, WaitRecord } from "./wait-line.ts";
 
@@ -86,7 +86,7 @@ export class BlockedClients implements WaitLine {
     const answers = all.map((ticket) => this.#end(nameOf(owner, ticket)));
     if (givesBack) this.#giveBack(answers);
     return answers.map((answered) => {
-      if (answered === undefined) return UNKNOWN_TICKET;
+      if (answered === undefined || isShardSplit(answered.answer)) return UNKNOWN_TICKET;
       return answered.answer === null ? null : [answered.answer];
     });
   }
@@ -97,6 +97,34 @@ export class BlockedClients implements WaitLine {
     );
     this.#giveBack(ended.map(({ ticket }) => this.#end(nameOf(owner, ticket))));
     return ended.length;
+  }
+
+  /**
+   * For a split: removes and returns the calls whose keys all leave. One with keys on both sides ends, and what it took is put back, so
+   * that its owner begins it again across shards. An answer that cannot be put back stays here. Each removed call leaves
+   * the answer {@link SHARD_SPLIT}, by which its owner learns of it.
+   */
+  takeLeaving(leaves: (key: string) => boolean): readonly WaitRecord[] {
+    const { commands } = this.#shard;
+    const sidesOf = ({ args, answer }: WaitRecord): ReadonlySet<boolean> => {
+      const spec = checkedCommand(commands, args);
+      const positions = spec instanceof ErrorReply || isShardSplit(answer) ? [] : keyPositions(spec, args);
+      return new Set(positions.map((at) => leaves(args[at] as string)));
+    };
+    const take = ({ owner, ticket }: WaitRecord): WaitRecord | undefined => this.#end(nameOf(owner, ticket));
+    const torn = this.records().filter(
+      (record) => sidesOf(record).size > 1 && (record.answer === null || canBeginAnew(commands, record)),
+    );
+    this.#giveBack(torn.map(take));
+    this.#shard.effects?.ended();
+    this.serve();
+    const leaving = this.records().filter(
+      (record) => sidesOf(record).has(true) && sidesOf(record).size === 1,
+    );
+    for (const record of leaving) take(record);
+    for (const record of [...torn, ...leaving])
+      this.#answered.set(nameOf(record.owner, record.ticket), { ...record, answer: SHARD_SPLIT });
+    return leaving;
   }
 
   news({ owner, oldest, ending }: NewsWanted): number[] {

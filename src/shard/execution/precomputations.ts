@@ -48,6 +48,11 @@ export class Precomputations implements PrecomputedResults {
     return this.#done.size;
   }
 
+  /** Whether work for the next entry has begun. */
+  get isBusy(): boolean {
+    return this.#underWay !== null || this.#done.size > 0;
+  }
+
   /**
    * Goes on with the calls among `commands`, those of the next entry, until `isTimeUp` says so. Returns whether all are
    * done. To be called again with the same entry until then, and nothing may be applied in between.

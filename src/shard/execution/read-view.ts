@@ -14,7 +14,7 @@ import type { ExecutionStage } from "./shard-context.ts";
 /** Close it: until then it may slow every change down a little. */
 export class ReadView implements ExecutionStage, PreImageKeeper {
   readonly #shard: ShardState;
-  readonly #keyspace: Keyspace;
+  #keyspace: Keyspace;
   readonly #revision: number;
   readonly #timeMs: number;
   /** What was read, or changed since. undefined: the key was absent. */
@@ -45,6 +45,10 @@ export class ReadView implements ExecutionStage, PreImageKeeper {
 
   keepEntry(keyspace: Keyspace, key: string, entry: Entry): void {
     if (keyspace === this.#keyspace && !this.#kept.has(key)) this.#keep(key, entry);
+  }
+
+  keyspaceWrapped(keyspace: Keyspace, wrapper: Keyspace): void {
+    if (keyspace === this.#keyspace) this.#keyspace = wrapper;
   }
 
   close(): void {

@@ -15,25 +15,36 @@ export interface OpenSessionOp {
   readonly type: "open-session";
   readonly node: NodeId;
   readonly boot: BootNonce;
+  /** The number of shards by which the sender routes. Only in a cluster that has split, which needs `SINCE.shardSplits`. */
+  readonly shardCount?: number;
 }
 
 const OPEN_SESSION = 17;
+const OPEN_SPLIT_SESSION = 162;
 
 export const openSessionOp: LogOpSpec<OpenSessionOp> = {
   type: "open-session",
-  tags: [OPEN_SESSION],
+  tags: [OPEN_SESSION, OPEN_SPLIT_SESSION],
   applied: "idempotent",
-  write(writer, { node, boot }) {
-    writer.u8(OPEN_SESSION);
+  write(writer, { node, boot, shardCount }) {
+    writer.u8(shardCount === undefined ? OPEN_SESSION : OPEN_SPLIT_SESSION);
     writer.hex64(node);
     writer.hex64(boot);
+    if (shardCount !== undefined) writer.varint(shardCount);
   },
-  read: (reader) => ({ type: "open-session", node: reader.nodeId(), boot: reader.bootNonce() }),
+  read(reader, tag) {
+    const op = { type: "open-session", node: reader.nodeId(), boot: reader.bootNonce() } as const;
+    return tag === OPEN_SESSION ? op : { ...op, shardCount: reader.varint() };
+  },
   carry: () => {},
   growth: neverGrows,
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
-  apply: (shard, { node, boot }, index) => shard.sessions.open(node, boot, index).id,
+  apply(shard, { node, boot, shardCount = 0 }, index) {
+    const session = shard.sessions.open(node, boot, index);
+    session.shardCount = shardCount;
+    return session.id;
+  },
 };
 
 /**

@@ -29,8 +29,11 @@ export const setPlacementOp: LogOpSpec<SetPlacementOp> = {
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
   apply(shard, { placement }) {
-    if (placement.epoch <= (shard.fence?.placement.epoch ?? 0)) return null;
-    shard.place(placement);
+    const own = shard.fence?.placement;
+    if (placement.epoch <= (own?.epoch ?? 0)) return null;
+    // Only a split changes the number of shards.
+    const { epoch, rules, next, movedRevision } = placement;
+    shard.place({ ...(own ?? placement), epoch, rules, next, movedRevision });
     // The versions of a key keep rising on its new shard.
     shard.raiseRevision(placement.movedRevision);
     return null;

@@ -28,10 +28,10 @@ export class KeyFence {
   };
 
   constructor(placement: ShardPlacement, hashModulo: HashModulo) {
-    const { shardCount, keyHash, rules, next } = placement;
+    const { rules, next } = placement;
     this.placement = placement;
-    this.map = new ShardMap({ shardCount, keyHash, keyRules: rules }, hashModulo);
-    this.#next = next === null ? null : new ShardMap({ shardCount, keyHash, keyRules: next }, hashModulo);
+    this.map = new ShardMap({ ...placement, keyRules: rules }, hashModulo);
+    this.#next = next === null ? null : new ShardMap({ ...placement, keyRules: next }, hashModulo);
   }
 
   /** This shard if it may use `key` now; otherwise another one. */

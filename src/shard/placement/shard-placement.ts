@@ -1,21 +1,29 @@
-/** What a shard knows of the placement rules. It is replicated state, and absent in a cluster that never had a rule. */
+/** What a shard knows of the shard map. It is replicated state, and absent in a cluster that never had a placement rule or a split. */
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { SHARDS_MAX } from "../../base/ids.ts";
 import { RULES_BYTES_MAX, type RuleState } from "../../placement/key-rules.ts";
+import { isDoubled } from "../../placement/shard-tree.ts";
 
 export interface ShardPlacement extends RuleState {
   readonly shard: number;
   readonly shardCount: number;
+  /** Absent until the first split. */
+  readonly foundingShards?: number | undefined;
   readonly keyHash: "crc16" | undefined;
 }
 
 /** Leaves enough safe integers to count on. */
 const REVISION_MAX = 2 ** 52;
+/** Flags. */
+const CRC16 = 1;
+const SPLIT = 2;
 
 export function writePlacement(writer: FieldWriter, placement: ShardPlacement): void {
   writer.varint(placement.shard);
   writer.varint(placement.shardCount);
-  writer.bool(placement.keyHash === "crc16");
+  const { keyHash, foundingShards } = placement;
+  writer.u8((keyHash === "crc16" ? CRC16 : 0) | (foundingShards === undefined ? 0 : SPLIT));
+  if (foundingShards !== undefined) writer.varint(foundingShards);
   writer.varint(placement.epoch);
   writer.varint(placement.movedRevision);
   writer.latin1(placement.rules);
@@ -24,17 +32,23 @@ export function writePlacement(writer: FieldWriter, placement: ShardPlacement): 
 }
 
 export function readPlacement(reader: FieldReader): ShardPlacement {
+  const [shard, shardCount, flags] = [reader.varint(), reader.varint(), reader.u8()];
   const placement: ShardPlacement = {
-    shard: reader.varint(),
-    shardCount: reader.varint(),
-    keyHash: reader.bool() ? "crc16" : undefined,
+    shard,
+    shardCount,
+    ...((flags & SPLIT) === 0 ? {} : { foundingShards: reader.varint() }),
+    keyHash: (flags & CRC16) === 0 ? undefined : "crc16",
     epoch: reader.varint(),
     movedRevision: reader.varint(),
     rules: reader.latin1(RULES_BYTES_MAX),
     next: reader.bool() ? reader.latin1(RULES_BYTES_MAX) : null,
   };
-  const { shard, shardCount, movedRevision } = placement;
-  if (shard >= shardCount || shardCount > SHARDS_MAX || movedRevision > REVISION_MAX)
+  const { foundingShards, movedRevision } = placement;
+  const isLayout =
+    flags <= (CRC16 | SPLIT) &&
+    shardCount <= SHARDS_MAX &&
+    (foundingShards === undefined || isDoubled(2 * foundingShards, shardCount));
+  if (!isLayout || shard >= shardCount || movedRevision > REVISION_MAX)
     reader.fail("invalid placement of a shard");
   return placement;
 }

@@ -3,11 +3,12 @@ import type { LogIndex } from "../../base/ids.ts";
 import { applyLogOp } from "../apply-log-op.ts";
 import { SKIPPED } from "../entry-steps.ts";
 import type { Victims } from "../eviction/victims.ts";
-import type { SessionOp } from "../log-op.ts";
+import type { LogOp, SessionOp } from "../log-op.ts";
 import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
 import { type EncodedSet, EncodedSets } from "../ops/encoded-set.ts";
-import { FAULTS, type LateReply, MISPLACED, type Reply } from "../reply.ts";
+import { FAULTS, type LateReply, MISPLACED, MISPLACED_BEFORE, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
+import { ANY_SHARD_COUNT, concernsAllShards, isStale } from "../split/split-routing.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import type { Session } from "./session.ts";
 
@@ -66,9 +67,12 @@ export class SessionCommands {
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
     shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
-    const reply = shard.fence?.refuses(spec, command, shard.commands)
-      ? MISPLACED
-      : shard.claimed.count === 0 || spec.ignoresKeyLocks === true
+    if (command.type === "follow-split")
+      session.shardCount = Math.max(session.shardCount, command.shardCount);
+    const refused = shard.fence === null ? null : this.#refusalOf(session, sent.sequence, spec, command);
+    if (refused !== null) return refused;
+    const reply =
+      shard.claimed.count === 0 || spec.ignoresKeyLocks === true
         ? applyLogOp(spec, shard, command, index)
         : this.#transactions.take(sent.session, sent.sequence, command, index);
     session.remember(sent.sequence, reply);
@@ -82,7 +86,7 @@ export class SessionCommands {
     if (session === undefined) return this.#refuse("session-expired");
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
-    const version = this.#sets.overwrite(sent);
+    const version = session.shardCount < this.#shard.splitCount ? 0 : this.#sets.overwrite(sent);
     if (version === 0) return this.#applyOne(index, sent);
     session.remember(sent.sequence, version);
     this.commandsApplied++;
@@ -104,10 +108,23 @@ export class SessionCommands {
       const known = this.#knownReply(index, session, sent);
       if (known !== undefined) return known;
     }
-    const reply = this.#shard.fence?.refuses(spec, command, this.#shard.commands)
-      ? MISPLACED
-      : this.#transactions.take(id, sequence, command, index);
+    const refused = this.#refusalOf(session, sequence, spec, command);
+    if (refused !== null) return refused;
+    const reply = this.#transactions.take(id, sequence, command, index);
     session?.remember(sequence, reply);
+    this.commandsApplied++;
+    return reply;
+  }
+
+  /** The refusal of a command that belongs to another shard, or may. The session remembers it. */
+  #refusalOf(session: Session | undefined, sequence: number, spec: AnyLogOpSpec, command: LogOp): Reply {
+    const shard = this.#shard;
+    let reply: Reply;
+    if (session !== undefined && isStale(shard, session, command)) reply = SHARD_SPLIT;
+    else if (shard.fence?.refuses(spec, command, shard.commands)) reply = MISPLACED;
+    else if (session !== undefined && concernsAllShards(shard, session, command)) reply = MISPLACED;
+    else return null;
+    session?.remember(sequence, session.shardCount === ANY_SHARD_COUNT ? MISPLACED_BEFORE : reply);
     this.commandsApplied++;
     return reply;
   }

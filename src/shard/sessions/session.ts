@@ -25,6 +25,8 @@ export class Session {
   readonly boot: BootNonce;
   /** Index of the last entry with a command of this session. */
   lastUsedIndex: number;
+  /** The number of shards by which its sender routes; 0: those of the founding. @see split/split-routing.ts */
+  shardCount = 0;
   #lowWater = 1;
   #ring: (Reply | LateReply | undefined)[] = new Array(RING_MIN).fill(undefined);
   #head = 0;

@@ -1,6 +1,6 @@
 /**
  * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
- * header; clock marks; recording; placement; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
+ * header; clock marks; recording; placement; splits; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
  * revisions, which is the order of the map), singly or in blocks, a large collection followed by the rest of it; end.
  */
 
@@ -12,6 +12,7 @@ import type { WaitRecord } from "../blocking/wait-line.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
 import type { Reply } from "../reply.ts";
+import type { SplitState } from "../split/split-state.ts";
 import type { DecisionRecord, KeyLockRecord } from "../transactions/transaction-records.ts";
 
 export interface SnapshotHeader {
@@ -34,10 +35,16 @@ export interface SnapshotRecording {
   readonly untilMs: number;
 }
 
-/** Only in a cluster that has had a placement rule, which needs `SINCE.placementRules`. */
+/** Only in a cluster that has had a placement rule or a split, which needs `SINCE.placementRules`. */
 export interface SnapshotPlacement {
   readonly type: "placement";
   readonly placement: ShardPlacement;
+}
+
+/** Only of a shard that has split or is about to, which needs `SINCE.shardSplits`. */
+export interface SnapshotSplits {
+  readonly type: "splits";
+  readonly state: SplitState;
 }
 
 export interface SnapshotSession {
@@ -47,6 +54,8 @@ export interface SnapshotSession {
   readonly boot: BootNonce;
   readonly lowWater: number;
   readonly lastUsedIndex: number;
+  /** Only if its sender has named one, which needs `SINCE.shardSplits`. */
+  readonly shardCount?: number;
 }
 
 /** A stored reply of the session before it. */
@@ -107,6 +116,7 @@ export type SnapshotRecord =
   | SnapshotClock
   | SnapshotRecording
   | SnapshotPlacement
+  | SnapshotSplits
   | SnapshotSession
   | SnapshotReply
   | TransactionRecord

@@ -21,6 +21,7 @@ import { ScriptStore } from "../scripts/script-store.ts";
 import { Session } from "../sessions/session.ts";
 import { SessionTable } from "../sessions/session-table.ts";
 import type { ShardState } from "../shard-state.ts";
+import { NO_SPLITS, type SplitState } from "../split/split-state.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import type {
   SnapshotBlock,
@@ -53,6 +54,7 @@ export class ShardSnapshotSink {
   #marks: ClockMarks | null = null;
   #recordsUntilMs = 0;
   #placement: ShardPlacement | null = null;
+  #split: SplitState = NO_SPLITS;
   #session: Session | null = null;
   #lastSequence = 0;
   #lastCreated = 0;
@@ -96,6 +98,7 @@ export class ShardSnapshotSink {
     shard.clockMarks = this.#marks;
     shard.recordsUntilMs = this.#recordsUntilMs;
     shard.place(this.#placement);
+    shard.split = this.#split;
     shard.appliedIndex = header.appliedIndex;
     shard.widelyChangedIndex = header.appliedIndex;
     shard.marksCompleteSinceMs = header.machineTimeMs;
@@ -117,6 +120,9 @@ export class ShardSnapshotSink {
         return;
       case "placement":
         this.#placement = record.placement;
+        return;
+      case "splits":
+        this.#split = record.state;
         return;
       case "recording":
         this.#recordsUntilMs = record.untilMs;
@@ -176,6 +182,7 @@ export class ShardSnapshotSink {
     }
     const session = new Session(record.id, record.node, record.boot, record.lastUsedIndex);
     session.acknowledge(record.lowWater);
+    session.shardCount = record.shardCount ?? 0;
     this.#sessions.restore(session);
     this.#session = session;
     this.#lastSequence = record.lowWater - 1;

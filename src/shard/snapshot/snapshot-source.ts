@@ -12,6 +12,7 @@ import { type Reply, replyBytes } from "../reply.ts";
 import type { Library } from "../scripts/script-runner.ts";
 import type { Session } from "../sessions/session.ts";
 import type { PreImageKeeper, ShardState } from "../shard-state.ts";
+import { NO_SPLITS, type SplitState } from "../split/split-state.ts";
 import { payloadBytes } from "../transactions/keys-of.ts";
 import type {
   SnapshotChunk,
@@ -50,6 +51,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
   readonly #marks: ClockMarks | null;
   readonly #recordsUntilMs: number;
   readonly #fence: ShardState["fence"];
+  readonly #split: SplitState;
   readonly #transactions: readonly TransactionRecord[];
   readonly #waits: readonly WaitRecord[];
   readonly #locks: readonly LockTableRecord[];
@@ -83,6 +85,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
     this.#marks = shard.clockMarks;
     this.#recordsUntilMs = shard.recordsUntilMs;
     this.#fence = shard.fence;
+    this.#split = shard.split;
     this.#locks = shard.locks.records();
     this.#entries = shard.keyspace.snapshot();
     this.#scripts = shard.scripts.entries();
@@ -141,6 +144,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
     if (this.#marks !== null && this.#add({ type: "clock", marks: this.#marks })) yield;
     if (this.#recordsUntilMs !== 0 && this.#add({ type: "recording", untilMs: this.#recordsUntilMs })) yield;
     if (this.#fence !== null && this.#add({ type: "placement", placement: this.#fence.placement })) yield;
+    if (this.#split !== NO_SPLITS && this.#add({ type: "splits", state: this.#split })) yield;
     for (const [name, source] of this.#scripts) if (this.#add({ type: "script", name, source })) yield;
     for (const { source } of this.#libraries) if (this.#add({ type: "library", source })) yield;
     const sessions = this.#sessionsLeft.size;
@@ -215,9 +219,17 @@ function entryRecord({
 }
 
 function freeze(session: Session): FrozenSession {
-  const { id, node, boot, lowWater, lastUsedIndex } = session;
+  const { id, node, boot, lowWater, lastUsedIndex, shardCount } = session;
   return {
-    record: { type: "session", id, node, boot, lowWater, lastUsedIndex },
+    record: {
+      type: "session",
+      id,
+      node,
+      boot,
+      lowWater,
+      lastUsedIndex,
+      ...(shardCount === 0 ? {} : { shardCount }),
+    },
     replies: [...session.replies()],
   };
 }

@@ -25,6 +25,8 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
   if (shard.recordsUntilMs !== 0) hash.number(shard.recordsUntilMs);
   if (shard.fence !== null)
     hash.text(JSON.stringify([shard.fence.placement.epoch, shard.fence.placement.rules]));
+  if (shard.splitCount !== 0) hash.text(JSON.stringify([shard.splitCount, shard.split.past]));
+  if (shard.split.pending !== null) hash.number(shard.split.pending.placement.shardCount);
   sums.add(hash);
   for (const [at, [name]] of shard.scripts.entries().entries()) {
     hash.number(at);
@@ -42,6 +44,7 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hash.text(session.boot);
     hash.number(session.lowWater);
     hash.number(session.lastUsedIndex);
+    if (session.shardCount !== 0) hash.number(session.shardCount);
     for (const [sequence, reply] of session.replies()) {
       hash.number(sequence);
       hashReply(hash, reply);

@@ -14,7 +14,7 @@ import type { WaitingCalls } from "../execution/precomputations.ts";
 import type { LogOp } from "../log-op.ts";
 import { logOpSpec } from "../log-op-table.ts";
 import type { HoldOp } from "../ops/hold.ts";
-import { FAULTS, type LateReply, MISPLACED, type Reply } from "../reply.ts";
+import { FAULTS, type LateReply, MISPLACED, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { KeyLock, KeyLocks } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
@@ -176,6 +176,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     const name = nameOfTransaction(command.id);
     const held = this.#prepared.get(name);
     if (held !== undefined && holdOf(held) !== null) return this.#upgrade(held, command, keys, index);
+    if (held === undefined && this.#shard.split.pending !== null) return SHARD_SPLIT;
     if (held !== undefined || (!command.waits && this.claims.blocks(keys))) return VOTE.claimed;
     const claim = new KeyLock(session, sequence, command, keys);
     this.claims.add(claim);

@@ -43,6 +43,10 @@ export class RecordEntry implements Entry {
     this.at = at;
   }
 
+  isOf(records: Records): boolean {
+    return this.#records === records;
+  }
+
   /** The segment in which the record lies now. */
   locate(): Segment {
     const segment = this.#segment;

@@ -132,6 +132,10 @@ export class SegmentKeyspace implements Keyspace, Records {
     return this.#find(key) !== NO_ADDRESS;
   }
 
+  owns(entry: RecordEntry): boolean {
+    return entry.isOf(this);
+  }
+
   insert(
     key: string,
     value: StoredValue,

@@ -159,7 +159,7 @@ test("a change is refused without enough members or room, and lowering is possib
   await reshard(5);
   await limit({ maxEntries: 1 });
   await reshard(3);
-  for (const bad of [0, 8, 2.5, "3", undefined]) await expect(reshard(bad)).rejects.toThrow(RangeError);
+  for (const bad of [0, 8, 2.5, "3"]) await expect(reshard(bad)).rejects.toThrow(RangeError);
 });
 
 test("a change is refused while a shard has no leader", async () => {

@@ -121,7 +121,8 @@ describe("a keyspace", () => {
       .find(({ type }) => type === "block");
     const keyspace = new SegmentKeyspace([1, 2]);
     keyspace.loadBlock(block, 1_000, 0);
-    expect([[...keyspace.computed.guards.keys()], keyspace.computed.pinned.entries]).toEqual([["k"], 1]);
+    expect([keyspace.computed.guardCount, keyspace.computed.pinned.entries]).toEqual([1, 1]);
+    expect(keyspace.computed.guardOf("k")).toBeDefined();
   });
 
   test("keeps memory for a snapshot only for changed keys, and at most once for each", () => {

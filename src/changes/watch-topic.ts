@@ -1,0 +1,129 @@
+/** A watched prefix, and how far it has followed each shard. */
+import { databaseOf } from "../base/databases.ts";
+import { CremaError } from "../base/errors.ts";
+import type { ShardId } from "../base/ids.ts";
+import type { Change } from "../shard/change.ts";
+import { childOf, type PastSplit } from "../shard/split/split-state.ts";
+import type { Channel } from "../transport/channel.ts";
+import { textFromBinary } from "../wire/binary-text.ts";
+import type { WatchChange, WatchFeed } from "./watch-feed.ts";
+
+/** From where the changes of a shard come: this node's replica, at once; another one; or nowhere now, so that they come later. */
+export type FlowSource = "here" | "elsewhere" | "nowhere";
+
+/** Hears changes as the shards tell them, keys as binary strings. */
+export interface ChangeSink {
+  changed(change: Change, shard: ShardId): void;
+  /** Something happened to `key` that is no change; perhaps told never. */
+  noted?(key: string, note: string): void;
+  /** The changes of `shard` come from somewhere else from now on. */
+  sourceChanged?(shard: ShardId, source: FlowSource): void;
+  /** `shard` has split. The changes of its child follow. */
+  split?(shard: ShardId): void;
+  /** Changes may have been missed, and no more come. */
+  ended(): void;
+}
+
+/** A prefix that is watched over all shards. */
+export interface Topic {
+  readonly prefix: string;
+  readonly feed: WatchFeed;
+  /** Hears what the feed would have carried; null: programs read the feed. */
+  readonly sink: ChangeSink | null;
+  /** By shard. A child may have none until its parent has told of the split. */
+  readonly followers: Follower[];
+  /** Followers that do not know yet where they begin. */
+  unstarted: number;
+}
+
+/** One shard of one topic. */
+export interface Follower {
+  readonly id: number;
+  readonly topic: Topic;
+  readonly shard: ShardId;
+  /**
+   * Revision up to which everything was delivered; null until the starting point is known. Behind the truth where the source is local:
+   * changes of other keys are not noted here. @see Watches.#toldRevisions
+   */
+  seen: number | null;
+  source: "local" | Channel | null;
+  tries: number;
+  /** The revision after which it began; null until that is known. */
+  from: number | null;
+  /** It counts as unstarted. */
+  isUnstarted: boolean;
+}
+
+export function loseSource(follower: Follower): void {
+  follower.source = null;
+  follower.topic.sink?.sourceChanged?.(follower.shard, "nowhere");
+}
+
+/** Everything up to `revision` was delivered, or is not wanted. */
+export function startAt(follower: Follower, revision: number): void {
+  const { topic, seen, isUnstarted } = follower;
+  follower.seen = Math.max(seen ?? 0, revision);
+  follower.from ??= revision;
+  follower.isUnstarted = false;
+  if (isUnstarted && --topic.unstarted === 0) topic.feed.begin();
+}
+
+/** `seen`: null to begin with what comes next. */
+export function addFollower(
+  topic: Topic,
+  id: number,
+  shard: ShardId,
+  seen: number | null,
+  isUnstarted: boolean,
+): Follower {
+  const follower = { id, topic, shard, seen, source: null, tries: 0, from: seen, isUnstarted };
+  if (isUnstarted) topic.unstarted++;
+  topic.followers[shard] = follower;
+  return follower;
+}
+
+/**
+ * The children of `follower`'s shard that are to be followed now that it has delivered up to `revision`, each with the revision after
+ * which it begins. null: it was born before the watch began.
+ */
+export function newChildren(
+  { topic, shard, from }: Follower,
+  revision: number,
+  splits: readonly PastSplit[],
+): (readonly [ShardId, number | null])[] {
+  return splits
+    .map((split) => [childOf({ shard, shardCount: split.shardCount }), split.revision] as const)
+    .filter(([child, bornAt]) => bornAt <= revision && topic.followers[child] === undefined)
+    .map(([child, bornAt]) => [child, from !== null && bornAt >= from ? bornAt : null]);
+}
+
+/** Whether `change` was not delivered before; it is now. */
+export function isNews(follower: Follower, { revision }: Change): boolean {
+  if (follower.seen !== null && revision <= follower.seen) return false;
+  follower.seen = revision;
+  return true;
+}
+
+/** Programs see database 0. */
+export function isHidden({ key }: Change): boolean {
+  return databaseOf(key) !== 0;
+}
+
+/** Frozen: all watchers of a key are given this one. */
+export function watchChange(shard: ShardId, { revision, type, key, value }: Change): WatchChange {
+  return Object.freeze({
+    shard,
+    revision,
+    type,
+    key: textFromBinary(key),
+    value: value === null ? null : textFromBinary(value),
+  });
+}
+
+export function lagged(follower: Follower): CremaError {
+  return new CremaError(
+    "CREMA_WATCH_LAGGED",
+    `shard ${follower.shard} no longer has the changes after revision ${follower.seen}`,
+    { retryable: true },
+  );
+}

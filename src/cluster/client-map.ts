@@ -1,0 +1,34 @@
+/** The cluster map as a client may see it. */
+import { SINCE } from "../base/cluster-version.ts";
+import type { ClusterMap } from "./cluster-map.ts";
+import { settingsForClients } from "./settings/rule-state.ts";
+
+/** Whether {@link mapForClient} differs from `map`. */
+export function needsClientCopy(map: ClusterMap, speaks: number): boolean {
+  return speaks < map.clusterVersion || map.shared !== undefined || map.raisedFrom !== undefined;
+}
+
+/** A client must not see password hashes, and refuses a map with a field or cluster version that it does not know. */
+export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
+  const { shared, raisedFrom: _, ...forClients } = map;
+  const hasRules = shared !== undefined && shared.placement.size > 0 && speaks >= SINCE.placementRules;
+  return {
+    ...(speaks >= SINCE.shardSplits ? forClients : withoutSplits(forClients)),
+    ...(hasRules ? { shared: settingsForClients(shared) } : {}),
+    clusterVersion: Math.min(speaks, map.clusterVersion),
+  };
+}
+
+/**
+ * The number of shards by which a client of release 0.2.0 routes. That release numbers slot ranges in ascending order, which a split
+ * does not. So with crc16 it gets one shard, whose leader relays its requests.
+ */
+export function shardCountForOldClients({ shardCount, foundingShards, keyHash }: ClusterMap): number {
+  return keyHash === "crc16" && foundingShards !== undefined ? 1 : shardCount;
+}
+
+function withoutSplits(map: ClusterMap): ClusterMap {
+  const { foundingShards: _, split: __, ...unsplit } = map;
+  const shardCount = shardCountForOldClients(map);
+  return { ...unsplit, shardCount, shards: map.shards.slice(0, shardCount) };
+}

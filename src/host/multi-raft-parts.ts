@@ -1,0 +1,31 @@
+/** What a {@link MultiRaft} is built from. */
+import type { NodeId } from "../base/ids.ts";
+import type { Random } from "../base/random.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { LogStore } from "../ports/log-store.ts";
+import type { RaftOptions } from "../raft/options.ts";
+import type { Background } from "../scheduler/background.ts";
+import type { TurnNotes } from "../scheduler/turn-watch.ts";
+import type { FrameFlush } from "./group-turns.ts";
+import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
+import type { HostOptions } from "./options.ts";
+import type { PeerEar } from "./peer-watch.ts";
+import type { ApplyJournal } from "./quarantine/apply-journal.ts";
+
+/** How Raft frames leave this node, and when its peers were last heard. */
+export interface RaftTransport extends FrameFlush, PeerEar {}
+
+export interface MultiRaftParts {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly turns?: TurnNotes | undefined;
+  readonly background: Background;
+  readonly random: Random;
+  readonly store: LogStore;
+  readonly transport: RaftTransport;
+  readonly raftOptions: RaftOptions;
+  readonly options: HostOptions;
+  readonly events: MultiRaftEvents;
+  readonly probe?: HostProbe | undefined;
+  readonly journal?: ApplyJournal | null;
+}

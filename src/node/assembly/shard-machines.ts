@@ -1,0 +1,70 @@
+/** Creates the state machines of a node's replicas, connected to its watches, limits and clocks. */
+import { SINCE } from "../../base/cluster-version.ts";
+import { groupOfShard, logIndex, type ShardId, shardId } from "../../base/ids.ts";
+import { SHARD_COMMANDS } from "../../commands/command-table.ts";
+import { restoreCheckpoint } from "../../host/group-beginning.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { ShardHalf } from "../../shard/split/shard-splitter.ts";
+import type { NodePorts } from "../node-ports.ts";
+import type { BaseLayer } from "./base-layer.ts";
+import type { ConsensusLayer } from "./consensus-layer.ts";
+import type { DataLayer } from "./data-layer.ts";
+import type { RequestLayer } from "./request-layer.ts";
+
+type HoldingNode = BaseLayer & ConsensusLayer & DataLayer & RequestLayer;
+
+/** The state machine of a new replica of `shard`. */
+export function createShardMachine(
+  node: HoldingNode,
+  shard: ShardId,
+  initial?: NodePorts["initialShards"],
+): ShardMachine {
+  const { capacity, watches, shardClocks, version } = node;
+  const machine = new ShardMachine(capacity.meter, node.turns, node.scripts, SHARD_COMMANDS, {
+    // The boot nonce is random, and only members of the cluster know it.
+    hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
+  });
+  machine.onChange = (change) => watches.onLocalChange(shard, change);
+  machine.isWatched = () => watches.isListening;
+  machine.countsLoggedReads = () => {
+    const replica = node.shards.group(shard);
+    return replica?.isLeader === true && !replica.isReplayingLeader;
+  };
+  machine.onNote = (key, note) => watches.onLocalNote(shard, key, note);
+  machine.onReplaced = () => watches.onReplicaChanged(shard);
+  machine.onHolding = () => capacity.changed(shard, machine.cache);
+  machine.limitsOf = (pendingBytes) =>
+    version.allows(SINCE.meteredEntries) ? capacity.gate.limitsOf(shard, machine.cache, pendingBytes) : null;
+  machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
+  machine.marksOf = () => shardClocks.marksFor(shard);
+  machine.tap = node.changeServer.createTap(shard, machine);
+  machine.onSplit = (half) => openChild(node, shard, half);
+  machine.onShardCount = (count) => {
+    node.shards.newestShardCount = Math.max(node.shards.newestShardCount, count);
+    node.router.noteShardCount(count);
+    node.watches.onSplit(shard);
+  };
+  machine.onLeading = () => {
+    shardClocks.beginLeading(shard);
+    node.shards.beganLeading(shard);
+  };
+  const state = initial?.get(shard);
+  if (state !== undefined) {
+    initial?.delete(shard);
+    restoreCheckpoint(machine, state.slices);
+    machine.foundingCheckpoint = state.checkpoint;
+  }
+  return machine;
+}
+
+/** Opens the replica of a child, while the replica of `parent` applies the split. */
+function openChild(node: HoldingNode, parent: ShardId, half: ShardHalf): void {
+  const child = shardId(half.placement.shard);
+  const index = logIndex(half.parent.appliedIndex);
+  const isOpened = node.groups.splits.found(groupOfShard(parent), index, groupOfShard(child), () => {
+    const machine = createShardMachine(node, child);
+    machine.cache.splitter.adopt(half);
+    return machine;
+  });
+  if (isOpened) node.shards.machine(child)?.onHolding?.();
+}

@@ -1,0 +1,246 @@
+/**
+ * Stands between a client of release 0.2.0 and the replicas of this node. Such a client learns of a split only with its next cluster map,
+ * and cannot address a refused request again. So this node relays what a shard refuses to the shard that has the keys now.
+ *
+ * A write is relayed at most once: only the node that receives the shard's first refusal does it.
+ * @see docs/decisions/0062-shard-splits.md
+ */
+import type { CremaError } from "../../base/errors.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { shardCountForOldClients } from "../../cluster/client-map.ts";
+import type { AttemptSink, BatchSink, EncodedCommands } from "../../contracts/attempt.ts";
+import type { Member } from "../../contracts/member.ts";
+import { proposeSingly } from "../../replica/batched-requests.ts";
+import type { Replicas } from "../../replica/shard-service.ts";
+import type { RequestTarget } from "../../routing/forwarding.ts";
+import type { Router } from "../../routing/router.ts";
+import { mergeOf, ownerOf } from "../../routing/splits/replan.ts";
+import type { LogOp, SessionOp } from "../../shard/log-op.ts";
+import type { ScanQuery } from "../../shard/queries/keyspace.ts";
+import type { Query } from "../../shard/query.ts";
+import {
+  ErrorReply,
+  FAULTS,
+  isMisplaced,
+  isShardSplit,
+  MISPLACED_BEFORE,
+  type Reply,
+  refusal,
+} from "../../shard/reply.ts";
+import { ANY_SHARD_COUNT } from "../../shard/split/split-routing.ts";
+import { ByteReader } from "../../wire/byte-reader.ts";
+import { ByteWriter } from "../../wire/byte-writer.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../wire/log-op-codec.ts";
+
+/** Such a client fetches the map every 5 s. */
+const MAP_REFRESH_MS = 6_000;
+/** A relayed blocking command that finds nothing is answered after this time, and the client sends it again. */
+const POLL_MS = 100;
+/** The outcome of a relayed write is kept for so long, for a client that repeats it. */
+const OUTCOME_KEPT_MS = 10_000;
+
+const SPLITTING = refusal(
+  "TRYAGAIN the shards have just been split, and this client may not know yet: nothing was changed",
+);
+/** Release 0.2.0 reports it as an ambiguous error. */
+const OUTCOME_UNKNOWN = FAULTS["already-acknowledged"];
+
+export interface RelayingNode extends Pick<Member, "clock" | "control" | "options"> {
+  readonly shards: Replicas;
+  readonly router: Router;
+}
+
+/** A relayed write. */
+interface Relay {
+  readonly sinks: AttemptSink[];
+  outcome: { readonly reply: Reply; readonly atMs: number } | null;
+}
+
+export class OldClientRequests implements RequestTarget {
+  /** Open connections of such clients. */
+  connections = 0;
+  readonly #node: RelayingNode;
+  /** By shard, session and sequence, the oldest first. */
+  readonly #relays = new Map<string, Relay>();
+  #doublingSeenMs = Number.NEGATIVE_INFINITY;
+  #shardCount = 0;
+
+  constructor(node: RelayingNode) {
+    this.#node = node;
+  }
+
+  /** Called ten times a second. */
+  look(): void {
+    const nowMs = this.#node.clock.nowMs();
+    this.#noteLayout();
+    for (const [name, { outcome }] of this.#relays) {
+      if (outcome === null || nowMs - outcome.atMs < OUTCOME_KEPT_MS) break;
+      this.#relays.delete(name);
+    }
+  }
+
+  /** Whether such a client may still route by fewer shards than there are, or by more than exist. */
+  get mayBeOutdated(): boolean {
+    this.#noteLayout();
+    return this.#node.clock.nowMs() - this.#doublingSeenMs < MAP_REFRESH_MS;
+  }
+
+  /** Whether a watch over the shards that such a client knows would see all keys. */
+  get canWatch(): boolean {
+    return !this.mayBeOutdated && !this.#hasOneShard;
+  }
+
+  propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
+    const { shards } = this.#node;
+    const sent = decodeSessionOp(new ByteReader(command));
+    if (sent.command.type === "open-session" && shards.newestShardCount > 0) {
+      const writer = new ByteWriter(64);
+      encodeSessionOp(writer, { ...sent, command: { ...sent.command, shardCount: ANY_SHARD_COUNT } });
+      shards.propose(shard, writer.view(), sink);
+    } else if (concernsShard(sent.command, null) && this.mayBeOutdated) {
+      sink.answered(SPLITTING, 0);
+    } else {
+      shards.propose(
+        shard,
+        command,
+        intercepted(sink, (reply, index) => this.#written(shard, sent, reply, index, sink)),
+      );
+    }
+  }
+
+  proposeBatch(shard: ShardId, commands: EncodedCommands, sink: BatchSink): void {
+    proposeSingly(this, shard, commands, sink);
+  }
+
+  read(shard: ShardId, query: Query, sink: AttemptSink): void {
+    this.#node.shards.read(shard, query, this.#readSink(shard, query, sink));
+  }
+
+  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
+    for (const query of queries) this.read(shard, query, sink.split());
+  }
+
+  answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
+    this.#node.shards.answerHere(shard, query, floor, this.#readSink(shard, query, sink));
+  }
+
+  /** @see shardCountForOldClients */
+  get #hasOneShard(): boolean {
+    const { map } = this.#node.control;
+    return map !== null && shardCountForOldClients(map) !== map.shardCount;
+  }
+
+  #noteLayout(): void {
+    const { clock, control, shards } = this.#node;
+    const count = Math.max(control.map?.shardCount ?? 0, shards.newestShardCount);
+    if (control.map?.split?.isDoubling === true || (this.#shardCount !== 0 && count !== this.#shardCount))
+      this.#doublingSeenMs = clock.nowMs();
+    this.#shardCount = count;
+  }
+
+  #readSink(shard: ShardId, query: Query, sink: AttemptSink): AttemptSink {
+    return intercepted(sink, (reply, index) => {
+      const isWhole = concernsShard(null, query);
+      const answer = (relayed: Reply): void => sink.answered(relayed, index);
+      if (isWhole && this.mayBeOutdated) answer(SPLITTING);
+      else if (query.type === "scan" && this.#hasOneShard) this.#scanAll(query, answer);
+      else if (isWhole ? this.#hasOneShard : isMisplaced(reply) && this.#hasMoved(shard, null, query))
+        this.#relay(shard, null, query, answer);
+      else answer(reply);
+    });
+  }
+
+  #written(
+    shard: ShardId,
+    { session, sequence, command }: SessionOp,
+    reply: Reply,
+    index: number,
+    sink: AttemptSink,
+  ): void {
+    const name = `${shard}:${session}:${sequence}`;
+    const isRepeated = reply instanceof ErrorReply && reply.text === MISPLACED_BEFORE.text;
+    const isStep = command.type === "prepare" || command.type === "commit";
+    const known = this.#relays.get(name);
+    // After `session-expired` the client opens a new session, and sends the command again.
+    if (isShardSplit(reply)) sink.answered(FAULTS["session-expired"], index);
+    else if (!(isRepeated || isMisplaced(reply)) || isStep || !this.#hasMoved(shard, command, null))
+      sink.answered(reply, index);
+    else if (!isRepeated) this.#relayWrite(name, shard, command, index, sink);
+    else if (known?.outcome === null) known.sinks.push(sink);
+    else sink.answered(known === undefined ? OUTCOME_UNKNOWN : known.outcome.reply, index);
+  }
+
+  #relayWrite(name: string, shard: ShardId, command: LogOp, index: number, sink: AttemptSink): void {
+    const { clock } = this.#node;
+    const relay: Relay = { sinks: [sink], outcome: null };
+    this.#relays.set(name, relay);
+    const answer = (reply: Reply): void => {
+      relay.outcome = { reply, atMs: clock.nowMs() };
+      for (const each of relay.sinks.splice(0)) each.answered(reply, index);
+    };
+    if (command.type === "wait") {
+      const { owner: _, ticket: __, ...call } = command;
+      const answerOrPause = (reply: Reply): unknown =>
+        reply === null ? clock.setTimer(POLL_MS, () => answer(null)) : answer(reply);
+      this.#relay(shard, { ...call, type: "call" }, null, answerOrPause);
+    } else this.#relay(shard, command, null, answer);
+  }
+
+  /** False for a key that a placement rule has put elsewhere. */
+  #hasMoved(shard: ShardId, command: LogOp | null, query: Query | null): boolean {
+    const { router } = this.#node;
+    if (this.#hasOneShard) return true;
+    return ownerOf({ shard, command, query }, router.shardMap, router.commands) !== shard;
+  }
+
+  #relay(shard: ShardId, command: LogOp | null, query: Query | null, answer: (reply: Reply) => void): void {
+    const { router, clock, options } = this.#node;
+    const kind = command === null ? "read" : "write";
+    const fail = (error: CremaError): void =>
+      answer(error.ambiguous ? OUTCOME_UNKNOWN : refusal(`TRYAGAIN ${error.message}`));
+    const deadlineMs = clock.nowMs() + options.requestTimeoutMs;
+    const request = { kind, shard, command, query, deadlineMs, sink: { reply: answer, fail } } as const;
+    router.relay(request, this.#hasOneShard ? 1 : 0);
+  }
+
+  /** The position of the client's scan is a cursor over all shards. */
+  #scanAll(query: ScanQuery, answer: (reply: Reply) => void): void {
+    const { router, options } = this.#node;
+    const { shard, position } = router.shardMap.parseCursor(BigInt(query.position)) ?? {
+      shard: router.shardMap.first,
+      position: 0,
+    };
+    router.read(shard, { ...query, position }, "linearizable", options.requestTimeoutMs, {
+      reply(reply) {
+        if (reply instanceof ErrorReply) {
+          answer(reply);
+          return;
+        }
+        const [reached, keys] = reply as readonly [number, Reply];
+        const next = reached === 0 ? router.shardMap.next(shard) : shard;
+        const cursor = next === null ? 0 : Number(router.shardMap.formatCursor(next, reached));
+        answer(
+          Number.isSafeInteger(cursor)
+            ? [cursor, keys]
+            : refusal("ERR this scan needs a client of release 0.3.0"),
+        );
+      },
+      fail: (error) => answer(refusal(`TRYAGAIN ${error.message}`)),
+    });
+  }
+}
+
+/** Whether the request concerns all keys of its shard, so that the client sends it to every shard that it knows. */
+function concernsShard(command: LogOp | null, query: Query | null): boolean {
+  return query?.type === "scan" || mergeOf({ command, query }) !== undefined;
+}
+
+function intercepted(sink: AttemptSink, answered: AttemptSink["answered"]): AttemptSink {
+  return {
+    answered,
+    dropped: (why) => sink.dropped(why),
+    get isGone() {
+      return sink.isGone === true;
+    },
+  };
+}

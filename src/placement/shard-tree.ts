@@ -1,0 +1,37 @@
+/**
+ * How shards descend from the shards of the founding. Doubling `n` shards turns shard `i` into `i` and its child `i + n`, so a shard
+ * keeps its id and its Raft group for ever. These results must never change: they decide where stored data is found.
+ * @see docs/decisions/0062-shard-splits.md
+ */
+import { type ShardId, shardId } from "../base/ids.ts";
+
+/** Whether `count` is `founding` doubled zero or more times. */
+export function isDoubled(founding: number, count: number): boolean {
+  const factor = count / founding;
+  return Number.isInteger(factor) && factor >= 1 && (factor & (factor - 1)) === 0;
+}
+
+/** The number of shards when `shard` came into being. */
+export function countAtBirth(shard: ShardId, founding: number): number {
+  let count = founding;
+  while (count <= shard) count *= 2;
+  return count;
+}
+
+/** The shard that `shard` was split from; null for a shard of the founding. */
+export function parentOf(shard: ShardId, founding: number): ShardId | null {
+  return shard < founding ? null : shardId(shard - countAtBirth(shard, founding) / 2);
+}
+
+/** The shards that hold, among `count`, what `shard` held among `formerCount`. The first is `shard`. */
+export function heirsOf(shard: ShardId, formerCount: number, count: number): ShardId[] {
+  return Array.from({ length: count / formerCount }, (_, at) => shardId(shard + at * formerCount));
+}
+
+/** All shards, each followed by its descendants. Slot ranges and scans have this order, which a split only refines. */
+export function treeOrder(founding: number, count: number): readonly ShardId[] {
+  let order = Array.from({ length: founding }, (_, shard) => shardId(shard));
+  for (let half = founding; half < count; half *= 2)
+    order = order.flatMap((shard) => [shard, shardId(shard + half)]);
+  return order;
+}

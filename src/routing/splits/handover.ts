@@ -1,0 +1,356 @@
+/**
+ * Carries the requests of a router over a split. A write that may have reached its shard waits for that shard's reply, which is its
+ * result or a refusal that is final. Everything else is addressed again at once.
+ *
+ * Invariants:
+ * - Ordered requests to a shard and its descendants are decided in the order in which they were made.
+ * - A routed request is sent to a shard only when that shard has confirmed the number of shards by which it was addressed. Otherwise a
+ *   count would include the keys of a child twice, and a transaction could hold the parent while it waits for the child.
+ * @see docs/decisions/0062-shard-splits.md
+ */
+import { CremaError } from "../../base/errors.ts";
+import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Job } from "../../shard/cross-shard/trial.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
+import { isMisplaced, isShardSplit, type Reply, SHARD_SPLIT } from "../../shard/reply.ts";
+import type { ReplySink } from "../../shard/shard-api.ts";
+import { isRouted } from "../../shard/split/split-routing.ts";
+import { misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
+import type { ShardLane } from "../shard-lane.ts";
+import { type Merge, ownerOf, replan } from "./replan.ts";
+import type { RoutingLayout } from "./routing-layout.ts";
+import { gathered, spreadJob } from "./spread-requests.ts";
+
+const CONFIRMATION_TIMEOUT_MS = 5_000;
+/** Between two questions to a shard that has not split yet. */
+const PAUSE_MS = Object.freeze({ first: 2, max: 100 });
+
+export interface HandoverDeps {
+  readonly clock: Clock;
+  readonly layout: RoutingLayout;
+  readonly commands: ShardCommands;
+  lane(shard: ShardId): ShardLane;
+  /** Puts `request` into its lane. */
+  submit(request: RoutedRequest): void;
+  /** A request is held, and its deadline has to be checked. */
+  onHeld(): void;
+  /** Starts a transaction whose requests do not wait for those that are held here. */
+  transact(job: Job, formerCount: number, deadlineMs: number, sink: ReplySink): void;
+}
+
+/** A transaction that waits for earlier requests. */
+interface HeldJob {
+  readonly job: Job;
+  readonly deadlineMs: number;
+  readonly sink: ReplySink;
+}
+
+interface Held {
+  request: RoutedRequest | HeldJob;
+  /** The number of shards by which it was addressed; 0: by an unknown, lower one. */
+  readonly count: number;
+  /** `sent`: its shard may have it. `running`: it has become a transaction. */
+  state: "sent" | "waiting" | "running" | "done";
+}
+
+export class Handover {
+  readonly #deps: HandoverDeps;
+  #held: Held[] = [];
+  readonly #sent = new Map<PendingRequest, Held>();
+  /** Shards that are equal modulo this number are one family: all held requests were addressed by at least so many shards. */
+  #familyCount = 1;
+  /** Families with a held request that later ones must not overtake. */
+  #blocked = new Set<number>();
+  /** By shard, the pause before the next question; null while one is in flight. */
+  readonly #confirming = new Map<ShardId, Timer | null>();
+  #isDraining = false;
+  #isDrainDue = false;
+
+  constructor(deps: HandoverDeps) {
+    this.#deps = deps;
+  }
+
+  /** Requests that are in no lane. */
+  get size(): number {
+    return this.#held.length - this.#sent.size;
+  }
+
+  /** Whether an ordered request may enter `lane` now. */
+  admits(lane: ShardLane): boolean {
+    if (lane.routedBy !== this.#deps.layout.splitCount) return false;
+    return (
+      this.#held.length === 0 || (!this.#isDraining && !this.#blocked.has(lane.shard % this.#familyCount))
+    );
+  }
+
+  /** Takes `request` if it has to wait, and returns whether it did. */
+  holds(lane: ShardLane, request: RoutedRequest): boolean {
+    if (this.admits(lane) || !waitsForSplits(request)) return false;
+    if (!request.isOrdered && lane.routedBy === this.#deps.layout.splitCount) return false;
+    this.#hold(request, this.#deps.layout.map.count);
+    return true;
+  }
+
+  /** As {@link holds} for a transaction. */
+  holdsJob(job: Job, deadlineMs: number, sink: ReplySink): boolean {
+    if (this.#held.length === 0) return false;
+    const held = { job, deadlineMs, sink };
+    if (!this.#isDraining && !this.#familiesOf(held).some((family) => this.#blocked.has(family)))
+      return false;
+    this.#hold(held, this.#deps.layout.map.count);
+    return true;
+  }
+
+  /** Takes a request that was addressed by `count` shards, which may be fewer than there are. */
+  readdress(request: RoutedRequest, count: number): void {
+    this.#hold(request, count);
+  }
+
+  /** The layout has changed from `formerCount` shards. Takes over the routed requests of `lanes`, which are older than all held ones. */
+  begin(lanes: Iterable<ShardLane>, formerCount: number): void {
+    const taken: Held[] = [];
+    const unsent: (readonly [ShardLane, PendingRequest])[] = [];
+    for (const lane of lanes)
+      for (const pending of lane.unanswered()) {
+        if (this.#sent.has(pending) || (pending.command !== null && !isRouted(pending.command))) continue;
+        const held: Held = { request: pending.asRouted(), count: formerCount, state: "sent" };
+        taken.push(held);
+        this.#sent.set(pending, held);
+        if (pending.kind !== "write" || pending.uncertain === 0) unsent.push([lane, pending]);
+      }
+    if (this.#held.length === 0) this.#familyCount = formerCount;
+    this.#held = [
+      ...this.#held.filter(isInFlight),
+      ...taken,
+      ...this.#held.filter((held) => !isInFlight(held)),
+    ];
+    for (const held of taken) this.#block(held);
+    for (const [lane, pending] of unsent) lane.withdraw(pending, SHARD_SPLIT);
+    this.#drainSoon();
+  }
+
+  /** `pending` has left its lane with `reply`. Returns whether it will be sent again, so that its caller must not be answered. */
+  retries(pending: PendingRequest, reply: Reply): boolean {
+    const held = this.#sent.size === 0 ? undefined : this.#sent.get(pending);
+    if (held === undefined) return isMisplaced(reply) && this.#followsKeys(pending);
+    this.#sent.delete(pending);
+    this.#drainSoon();
+    const isRefused = isShardSplit(reply) || isMisplaced(reply);
+    // A persistent request may have lost its deadline meanwhile. The lane has given its number back.
+    held.request = pending.asRouted();
+    held.state = isRefused ? "waiting" : "done";
+    return isRefused;
+  }
+
+  /** Fails the requests whose deadline has passed. */
+  sweep(nowMs: number): void {
+    const late = (held: Held): boolean => held.request.deadlineMs <= nowMs;
+    if (this.#held.length > 0) this.#fail(late, unsplitError());
+  }
+
+  /** Fails all requests that are in no lane. */
+  close(error: CremaError): void {
+    for (const timer of this.#confirming.values()) timer?.cancel();
+    this.#confirming.clear();
+    this.#fail(() => true, error);
+  }
+
+  /** A caller may keep the shard of a key over a split. */
+  #followsKeys(pending: PendingRequest): boolean {
+    const { layout, commands } = this.#deps;
+    const request = pending.asRouted();
+    if (layout.splitCount === 0 || !request.isOrdered) return false;
+    if (ownerOf(request, layout.map, commands) === request.shard) return false;
+    this.#hold(request, 0);
+    return true;
+  }
+
+  #hold(request: RoutedRequest | HeldJob, count: number): void {
+    const { map } = this.#deps.layout;
+    if (this.#held.length === 0)
+      this.#familyCount = map.layout.foundingShards === undefined ? map.count : map.count / 2;
+    const held: Held = { request, count, state: "waiting" };
+    this.#held.push(held);
+    this.#block(held);
+    this.#deps.onHeld();
+    this.#drainSoon();
+  }
+
+  #block({ request }: Held): void {
+    if (isOrdered(request)) for (const family of this.#familiesOf(request)) this.#blocked.add(family);
+  }
+
+  #familiesOf(request: RoutedRequest | HeldJob): readonly number[] {
+    const shards = "job" in request ? [...request.job.steps, ...request.job.conditions] : [request];
+    if (shards.some(({ shard }) => shard === ANY_SHARD))
+      return Array.from({ length: this.#familyCount }, (_, at) => at);
+    return shards.map(({ shard }) => shard % this.#familyCount);
+  }
+
+  #drainSoon(): void {
+    if (this.#isDrainDue) return;
+    this.#isDrainDue = true;
+    this.#deps.clock.defer(() => this.#drain());
+  }
+
+  /** Passes on whatever waits for nothing earlier. Requests that callers make meanwhile join at the end. */
+  #drain(): void {
+    this.#isDrainDue = false;
+    this.#isDraining = true;
+    this.#blocked = new Set();
+    const kept: Held[] = [];
+    const busyShards = new Set([...this.#sent.keys()].map(({ shard }) => shard));
+    for (const held of this.#held) this.#pass(held, kept, busyShards);
+    this.#held = kept;
+    this.#isDraining = false;
+  }
+
+  /** Adds to `kept` what has to wait. `busyShards` have writes in flight that were addressed by fewer shards. */
+  #pass(held: Held, kept: Held[], busyShards: ReadonlySet<ShardId>): void {
+    const { layout } = this.#deps;
+    const { request, count } = held;
+    let parts: readonly RoutedRequest[] = [];
+    if (held.state === "waiting" && !this.#isBehind(request)) {
+      held.state = "done";
+      if ("job" in request) this.#deps.transact(request.job, count, request.deadlineMs, request.sink);
+      else if (count !== layout.map.count) parts = this.#replan(held, request);
+      else this.#sendIfConfirmed(held, request, busyShards);
+    }
+    if (held.state !== "done") {
+      kept.push(held);
+      this.#block(held);
+    }
+    for (const part of parts)
+      this.#pass({ request: part, count: layout.map.count, state: "waiting" }, kept, busyShards);
+  }
+
+  #isBehind(request: RoutedRequest | HeldJob): boolean {
+    return isOrdered(request) && this.#familiesOf(request).some((family) => this.#blocked.has(family));
+  }
+
+  #sendIfConfirmed(held: Held, request: RoutedRequest, busyShards: ReadonlySet<ShardId>): void {
+    const lane = this.#deps.lane(request.shard);
+    if (lane.routedBy === this.#deps.layout.splitCount || !waitsForSplits(request)) {
+      this.#deps.submit(request);
+      return;
+    }
+    held.state = "waiting";
+    if (!busyShards.has(request.shard)) this.#confirm(lane);
+  }
+
+  /** Returns the requests that take the place of `request`, unless it is refused or becomes a transaction. */
+  #replan(held: Held, request: RoutedRequest): readonly RoutedRequest[] {
+    const { layout, commands } = this.#deps;
+    // These are steps of something larger, which begins again.
+    if (!request.isOrdered || request.query?.type.startsWith("marked-")) {
+      this.#refuse(request, misplacedError(request.shard));
+      return [];
+    }
+    const { requests, merge } = replan(request, held.count, layout.map, commands);
+    if (requests[0]?.shard !== ANY_SHARD && request.command?.type !== "transaction")
+      return this.#withSinks(requests, merge, request.sink);
+    held.state = "running";
+    this.#runSpread(held, request);
+    return [];
+  }
+
+  #withSinks(requests: readonly RoutedRequest[], merge: Merge, sink: ReplySink): readonly RoutedRequest[] {
+    if (requests.length === 1) return requests;
+    const sinks = gathered(requests, merge, sink);
+    return requests.map((request, at) => ({ ...request, sink: sinks[at] as ReplySink }));
+  }
+
+  /** Later requests of the family wait until it has ended. */
+  #runSpread(held: Held, request: RoutedRequest): void {
+    const { job, sink } = spreadJob(request, () => {
+      held.state = "done";
+      this.#drainSoon();
+    });
+    // Its owner finds that the shard does not know the call, and begins it again across shards.
+    if (job === null) sink.reply(null);
+    else this.#deps.transact(job, held.count, request.deadlineMs, sink);
+  }
+
+  /** Tells the shard of `lane` the number of shards, until it has split into as many. */
+  #confirm(lane: ShardLane, pauseMs: number = PAUSE_MS.first): void {
+    const { clock, layout } = this.#deps;
+    const { shard } = lane;
+    if (this.#confirming.has(shard)) return;
+    this.#confirming.set(shard, null);
+    const shardCount = layout.splitCount;
+    const again = (): void => {
+      const ask = (): void => {
+        this.#confirming.delete(shard);
+        if (shardCount !== layout.splitCount) this.#drainSoon();
+        else if (this.#held.length > 0) this.#confirm(lane, Math.min(2 * pauseMs, PAUSE_MS.max));
+      };
+      if (this.#confirming.has(shard)) this.#confirming.set(shard, clock.setTimer(pauseMs, ask));
+    };
+    const sink: ReplySink = {
+      reply: (reply) => {
+        if (typeof reply !== "number" || reply < shardCount) {
+          again();
+          return;
+        }
+        this.#confirming.delete(shard);
+        lane.routedBy = shardCount;
+        this.#drainSoon();
+      },
+      fail: (error) => {
+        const waitsHere = ({ request }: Held): boolean =>
+          "shard" in request && request.shard === shard && request.deadlineMs !== Number.POSITIVE_INFINITY;
+        if (!error.ambiguous) this.#fail(waitsHere, error);
+        again();
+      },
+    };
+    const deadlineMs = clock.nowMs() + CONFIRMATION_TIMEOUT_MS;
+    const command = { type: "follow-split", shardCount } as const;
+    this.#deps.submit({
+      shard,
+      kind: "write",
+      command,
+      query: null,
+      deadlineMs,
+      sink,
+      number: null,
+      isOrdered: false,
+    });
+  }
+
+  #fail(concerns: (held: Held) => boolean, error: CremaError): void {
+    const failed = this.#held.filter((held) => held.state === "waiting" && concerns(held));
+    for (const held of failed) held.state = "done";
+    for (const { request } of failed) this.#refuse(request, error);
+    if (failed.length > 0) this.#drainSoon();
+  }
+
+  #refuse(request: RoutedRequest | HeldJob, error: CremaError): void {
+    if ("number" in request && request.number !== null)
+      this.#deps.lane(request.shard).giveBack(request.number);
+    request.sink.fail(error);
+  }
+}
+
+function isOrdered(request: RoutedRequest | HeldJob): boolean {
+  return "job" in request || request.isOrdered;
+}
+
+function isInFlight({ state }: Held): boolean {
+  return state === "sent";
+}
+
+/** A local read is never stale by more than its replica, and has no order among writes in flight. */
+function waitsForSplits({ kind, command }: RoutedRequest): boolean {
+  return kind !== "local-read" && (command === null || isRouted(command));
+}
+
+function unsplitError(): CremaError {
+  return new CremaError(
+    "CREMA_NO_LEADER",
+    "the shard did not finish its split within the deadline; nothing was changed",
+    {
+      retryable: true,
+    },
+  );
+}

@@ -1,0 +1,155 @@
+/** Where a request belongs that was addressed by fewer shards than there are now, and how the replies of several shards make one. */
+import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
+import { heirsOf } from "../../placement/shard-tree.ts";
+import type { Job } from "../../shard/cross-shard/trial.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { logOpSpec } from "../../shard/log-op-table.ts";
+import type { Query } from "../../shard/query.ts";
+import { querySpec } from "../../shard/query-table.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import type { TransactionStep } from "../../shard/shard-api.ts";
+import { heirOf } from "../../shard/split/split-routing.ts";
+
+/** Exactly one of `command` and `query` is set. */
+export interface Addressed {
+  readonly shard: ShardId;
+  readonly command: LogOp | null;
+  readonly query: Query | null;
+}
+
+export type Merge = (replies: readonly Reply[]) => Reply;
+
+export interface Plan<Request extends Addressed> {
+  /** At least one. A request whose keys are on several shards has `ANY_SHARD`. */
+  readonly requests: readonly Request[];
+  readonly merge: Merge;
+}
+
+const first: Merge = ([reply = null]) => reply;
+const sum: Merge = (replies) => replies.reduce<number>((total, reply) => total + Number(reply), 0);
+const max: Merge = (replies) => Math.max(...replies.map(Number));
+
+/** Merges lists by position. The last of `merges` serves all further positions. */
+function columns(...merges: readonly Merge[]): Merge {
+  return (replies) => {
+    const rows = replies as readonly (readonly Reply[])[];
+    const mergeAt = (at: number): Merge => merges[Math.min(at, merges.length - 1)] ?? first;
+    return (rows[0] ?? []).map((_, at) => mergeAt(at)(rows.map((row) => row[at] ?? null)));
+  };
+}
+
+/**
+ * The requests without keys that concern everything that their shard held. All others without keys stay with their shard: a scan, for
+ * example, reaches the children next.
+ */
+const MERGES: Readonly<Partial<Record<LogOp["type"] | Query["type"], Merge>>> = {
+  clear: sum,
+  "clear-all": sum,
+  "clear-database": sum,
+  "swap-databases": first,
+  "load-script": first,
+  "forget-scripts": first,
+  "change-libraries": first,
+  "raise-counters": first,
+  "renew-lock": max,
+  "release-lock": max,
+  count: sum,
+  "key-counts": columns(sum),
+  "expiry-counts": columns(columns(sum, sum, max)),
+  keys: (replies) => (replies as readonly (readonly Reply[])[]).flat(),
+  stats: columns(sum, sum, max, max, sum),
+};
+
+/** How to merge the replies to a request that concerns its whole shard; undefined for any other. */
+export function mergeOf({ command, query }: Omit<Addressed, "shard">): Merge | undefined {
+  const request = command ?? (query?.type === "of-database" ? query.query : query);
+  return request === null ? undefined : MERGES[request.type];
+}
+
+/** `request` was addressed by `formerCount` shards; 0: only its keys tell where it belongs. */
+export function replan<Request extends Addressed>(
+  request: Request,
+  formerCount: number,
+  map: ShardMap,
+  commands: ShardCommands,
+): Plan<Request> {
+  const merge = mergeOf(request);
+  if (merge === undefined)
+    return { requests: [readdress(request, formerCount, map, commands)], merge: first };
+  return {
+    requests: heirsOf(request.shard, formerCount || map.count, map.count).map((shard) => ({
+      ...request,
+      shard,
+    })),
+    merge: (replies) => replies.find((reply) => reply instanceof ErrorReply) ?? merge(replies),
+  };
+}
+
+/** `request` for the shard that has its keys now. */
+function readdress<Request extends Addressed>(
+  request: Request,
+  formerCount: number,
+  map: ShardMap,
+  commands: ShardCommands,
+): Request {
+  const { command } = request;
+  const shard = request.shard === ANY_SHARD ? ANY_SHARD : ownerOf(request, map, commands, formerCount);
+  if (command?.type === "run-script" || command?.type === "call-function") {
+    const { order } = command;
+    const own =
+      order.keys[0] === undefined ? order.shard : heirOf(map, order.shard as ShardId, order.keys[0]);
+    const moved = { ...command, order: { ...order, ...map.layout, shard: own } };
+    return { ...request, command: moved, shard };
+  }
+  return { ...request, shard };
+}
+
+/** As {@link replan} for a transaction. `merge` takes the replies of its new steps, and returns those of the former ones. */
+export function replanJob(
+  { steps, conditions }: Job,
+  formerCount: number,
+  map: ShardMap,
+  commands: ShardCommands,
+): { readonly job: Job; readonly merge: Merge } {
+  const plans = steps.map((step) => replan<TransactionStep>(step, formerCount, map, commands));
+  return {
+    job: {
+      steps: plans.flatMap(({ requests }) => requests),
+      conditions: conditions.map((each) => ({
+        ...each,
+        shard: heirOf(map, each.shard, each.key, formerCount),
+      })),
+    },
+    merge(replies) {
+      let end = 0;
+      return plans.map(({ requests, merge }) => {
+        end += requests.length;
+        return merge(replies.slice(end - requests.length, end));
+      });
+    },
+  };
+}
+
+/** The shard among the request's own and its descendants that has all its keys; `ANY_SHARD` if they are apart, or may be. */
+export function ownerOf(
+  { shard, command, query }: Addressed,
+  map: ShardMap,
+  commands: ShardCommands,
+  formerCount = 0,
+): ShardId {
+  const owners = new Set<ShardId>();
+  const payload = {
+    key: (key: string) => void owners.add(heirOf(map, shard, key, formerCount)),
+    value: () => {},
+  };
+  if (command?.type === "acquire-lock") payload.key(command.name);
+  else if (command !== null) logOpSpec(command).carry(command, payload, commands);
+  else if (query !== null) querySpec(query).carry(query, payload, commands);
+  const called = command ?? query;
+  const patterns =
+    called?.type === "call" ? commands.find(called.args[0] ?? "")?.findPatterns?.(called.args) : [];
+  const [owner = shard] = owners;
+  return owners.size > 1 || (patterns?.length ?? 0) > 0 ? ANY_SHARD : owner;
+}

@@ -1,0 +1,64 @@
+/** The log operations of a split; every export is one. Both need `SINCE.shardSplits`, and neither can be part of a transaction. */
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
+import { neverGrows } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
+import { readShardCount, readSplitOrder, type SplitOrder, writeSplitOrder } from "./split-state.ts";
+
+/**
+ * Proposed only by the leader. The shard splits at the end of the first entry after which no transaction holds keys, usually this one.
+ * Until then it prepares no further transaction. Reply: null.
+ */
+export interface SplitOp extends SplitOrder {
+  readonly type: "split";
+}
+
+/**
+ * Declares that the later commands of its session are routed by `shardCount` shards. Reply: the number of shards that this shard is
+ * one of, or 0 if it has never split.
+ */
+export interface FollowSplitOp {
+  readonly type: "follow-split";
+  readonly shardCount: number;
+}
+
+const SPLIT = 160;
+const FOLLOW_SPLIT = 161;
+
+const KEYLESS = {
+  carry: (): void => {},
+  growth: neverGrows,
+  ignoresKeyLocks: true,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
+} as const;
+
+export const splitOp: LogOpSpec<SplitOp> = {
+  ...KEYLESS,
+  type: "split",
+  tags: [SPLIT],
+  applied: "idempotent",
+  write(writer, order) {
+    writer.u8(SPLIT);
+    writeSplitOrder(writer, order);
+  },
+  read: (reader) => ({ type: "split", ...readSplitOrder(reader) }),
+  apply(shard, { placement, foundsChild }) {
+    if (shard.split.pending === null && placement.shardCount > shard.splitCount)
+      shard.split = { ...shard.split, pending: { placement, foundsChild } };
+    return null;
+  },
+};
+
+export const followSplitOp: LogOpSpec<FollowSplitOp> = {
+  ...KEYLESS,
+  type: "follow-split",
+  tags: [FOLLOW_SPLIT],
+  applied: "once",
+  write(writer, { shardCount }) {
+    writer.u8(FOLLOW_SPLIT);
+    writer.varint(shardCount);
+  },
+  read: (reader) => ({ type: "follow-split", shardCount: readShardCount(reader) }),
+  apply: (shard) => shard.splitCount,
+};

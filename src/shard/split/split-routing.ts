@@ -1,0 +1,54 @@
+/**
+ * Which commands a split shard refuses because their sender has routed them by fewer shards. It refuses all of them, whatever their
+ * keys, so that none overtakes an earlier command that the sender has to send again.
+ */
+import { guardedKeyOf } from "../../base/computed-keys.ts";
+import { SHARDS_MAX, type ShardId } from "../../base/ids.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
+import { countAtBirth } from "../../placement/shard-tree.ts";
+import type { LogOp } from "../log-op.ts";
+import type { Session } from "../sessions/session.ts";
+import type { ShardState } from "../shard-state.ts";
+
+/** The shard count of a session whose sender cannot follow splits. Only the keys of its commands are checked. */
+export const ANY_SHARD_COUNT = SHARDS_MAX + 1;
+
+/** They finish what was begun on this shard, and mean the same with any number of shards. */
+const UNROUTED: ReadonlySet<LogOp["type"]> = new Set([
+  "close-session",
+  "decide",
+  "end",
+  "end-waits",
+  "follow-split",
+  "forget",
+  "open-session",
+]);
+
+/** Whether the sender has chosen the shard of `op` by the number of shards. */
+export function isRouted(op: LogOp): boolean {
+  return !UNROUTED.has(op.type);
+}
+
+/**
+ * The one of `shard` and its descendants that has `key`; `shard` if none has. A load guard follows its key, although its name does not
+ * always hash to the same shard. With a `formerCount` of 1, every shard counts as a descendant.
+ */
+export function heirOf(map: ShardMap, shard: ShardId, key: string, formerCount = 0): ShardId {
+  if (formerCount === 1) return map.shardOf(guardedKeyOf(key) ?? key);
+  const modulus = countAtBirth(shard, map.layout.foundingShards ?? map.count);
+  const guarded = guardedKeyOf(key);
+  const ofGuarded = guarded === null ? null : map.shardOf(guarded);
+  if (ofGuarded !== null && ofGuarded % modulus === shard) return ofGuarded;
+  const owner = map.shardOf(key);
+  return owner % modulus === shard ? owner : shard;
+}
+
+/** With crc16, a client that cannot follow splits knows one shard only. What it asks of that whole shard concerns all. */
+export function concernsAllShards(shard: ShardState, session: Session, op: LogOp): boolean {
+  const isClearing = op.type === "clear" || op.type === "clear-all" || op.type === "clear-database";
+  return isClearing && session.shardCount === ANY_SHARD_COUNT && shard.fence?.map.hashName === "crc16";
+}
+
+export function isStale(shard: ShardState, session: Session, op: LogOp): boolean {
+  return session.shardCount < shard.splitCount && isRouted(op);
+}

@@ -79,6 +79,8 @@ export const FAULT_KINDS = [
   "cross-shard",
   // The replication factor changes.
   "reshard",
+  // The shards split.
+  "split",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

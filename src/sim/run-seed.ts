@@ -37,6 +37,7 @@ import { RefusalWorkload } from "./faults/refusal-workload.ts";
 import { ReplicaWorkload } from "./faults/replica-workload.ts";
 import { ReshardWorkload } from "./faults/reshard-faults.ts";
 import { ScriptWorkload } from "./faults/script-workload.ts";
+import { SplitWorkload } from "./faults/split-faults.ts";
 import { Storm } from "./faults/storm.ts";
 import { StreamBooks, streamFaults } from "./faults/stream-faults.ts";
 import { TransactionBooks, transactionFaults } from "./faults/transaction-faults.ts";
@@ -90,6 +91,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "read-replicas",
   "cross-shard",
   "reshard",
+  "split",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
@@ -115,6 +117,7 @@ class Run {
   readonly #workload: Workload;
   readonly #judge: Judge;
   readonly #reshards: ReshardWorkload;
+  readonly #splits: SplitWorkload;
   readonly #books = new LoadBooks();
   readonly #transactions = new TransactionBooks(() => this.#fleet.nowMs);
   readonly #collections = new CollectionBooks();
@@ -145,6 +148,7 @@ class Run {
   constructor(options: RunOptions, hooks: RunHooks) {
     this.#options = options;
     this.#reshards = new ReshardWorkload(options.replicationFactor);
+    this.#splits = new SplitWorkload(options.shards);
     this.#random = new Random(Number(options.seed & 0xffff_ffffn), Number(options.seed >> 32n));
     const random = this.#random;
     const hasDisks = random.nextBelow(2) === 0;
@@ -235,6 +239,7 @@ class Run {
     this.#workload.stop();
     if (this.#judge.failure !== null) return;
     await this.#becomeWhole("the cluster is healthy after the faults");
+    if (this.#judge.failure === null && this.#enabled.includes("split")) await this.#judgeSplits();
     if (this.#judge.failure === null && this.#enabled.includes("reshard")) await this.#judgeReshards();
     if (this.#judge.failure !== null) return;
     await this.#fleet.clock.runUntil(
@@ -279,6 +284,12 @@ class Run {
   async #becomeWhole(promise: string, limitMs?: number): Promise<void> {
     const missing = await becomesWhole(this.#fleet, limitMs);
     if (missing !== null) this.#judge.fail("liveness", promise, missing, this.#judge.everybody());
+  }
+
+  async #judgeSplits(): Promise<void> {
+    const wrong = await this.#splits.check(this.#fleet);
+    if (wrong === null) await this.#becomeWhole("the cluster is healthy after a split");
+    else this.#judge.fail("split", "a split completes by itself", wrong, this.#judge.everybody());
   }
 
   async #judgeReshards(): Promise<void> {
@@ -400,6 +411,7 @@ class Run {
       ...feedFaults(this.#feeds),
       AMPLIFYING_WRITES,
       this.#reshards.fault,
+      this.#splits.fault,
     ];
     return all.filter(({ kind }) => this.#enabled.includes(kind));
   }

@@ -141,7 +141,6 @@ export class ShardSplitter {
     shard.marksCompleteSinceMs = parent.marksCompleteSinceMs;
     shard.libraries = parent.libraries;
     for (const [name, source] of parent.scripts.entries()) shard.scripts.add(name, source);
-    shard.sessions.raiseLastId(parent.sessions.lastId);
     this.#restoreLocks(locks);
     this.#waits.restore(waits);
   }

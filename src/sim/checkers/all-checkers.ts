@@ -17,6 +17,7 @@ import { LogMatching } from "./log-matching.ts";
 import { MachinePlacement } from "./machine-placement.ts";
 import { Monotonic } from "./monotonic.ts";
 import { OneCluster } from "./one-cluster.ts";
+import { OneOwner } from "./one-owner.ts";
 import { OneVotePerTerm } from "./one-vote-per-term.ts";
 import { PresentLives } from "./present-lives.ts";
 import { ReplicasEqual, ReplicasEqualAtEnd } from "./replicas-equal.ts";
@@ -76,6 +77,7 @@ export function allCheckers(
     new JointConfigurationSafety(of("joint-configuration-safety")),
     new OneCluster(of("one-cluster"), { expectOne }),
     new KeysOnTheirShard(of("keys-on-their-shard")),
+    new OneOwner(of("one-owner")),
     new MachinePlacement(of("machine-placement")),
     new PresentLives(of("present-lives")),
     new SpokenVersions(of("spoken-versions")),

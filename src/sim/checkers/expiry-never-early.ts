@@ -7,8 +7,10 @@
  * @see docs/decisions/0007; src/host/machine-clock.ts
  */
 
+import { groupOfShard, shardOfGroup } from "../../base/ids.ts";
 import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
+import { parentOf } from "../../placement/shard-tree.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import type { Ready } from "../../raft/ready.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
@@ -40,6 +42,13 @@ export class ExpiryNeverEarly implements Checker {
   constructor(context: CheckerContext, options: ExpiryNeverEarlyOptions = {}) {
     this.#context = context;
     this.#rateMax = 1 + (options.clockDriftMax ?? 0);
+  }
+
+  opened(life: Life, { id, machine }: RaftGroup<unknown>): void {
+    const founding =
+      machine instanceof ShardMachine ? machine.cache.fence?.placement.foundingShards : undefined;
+    const parent = founding === undefined ? null : parentOf(shardOfGroup(id), founding);
+    if (parent !== null) this.#times.of(life, id).parent = this.#times.of(life, groupOfShard(parent));
   }
 
   /** Whoever proposes an entry is the first to persist it: followers get it in messages that leave afterwards. */
@@ -135,6 +144,8 @@ class GroupTime {
   forgottenToMs = 0;
   /** There were transactions: a write that waited for one counts its time from when it was done. */
   isDelayed = false;
+  /** Of the shard that this one was split from, which has set the expiries of its first keys. */
+  parent: GroupTime | null = null;
 
   isKnown({ index, term }: DataEntry): boolean {
     return this.#proposalOf(index, term) !== null;
@@ -154,7 +165,7 @@ class GroupTime {
 
   expiryOf(key: string, expiresAtMs: number): Expiry | undefined {
     const expiries = this.#expiries.get(key);
-    const exact = expiries?.get(expiresAtMs);
+    const exact = expiries?.get(expiresAtMs) ?? this.parent?.expiryOf(key, expiresAtMs);
     if (exact !== undefined || expiries === undefined || !this.isDelayed) return exact;
     const earlier = [...expiries.keys()].filter((eachMs) => eachMs < expiresAtMs);
     return expiries.get(Math.max(...earlier));
@@ -189,7 +200,7 @@ class GroupTime {
           this.#add(command.key, this.#machineTimeMs + command.ttlMs, atMs, command.ttlMs);
         return;
       case "rename":
-        for (const [expiresAtMs, { proposedAtMs, ttlMs }] of this.#expiries.get(command.from) ?? []) {
+        for (const [expiresAtMs, { proposedAtMs, ttlMs }] of this.#expiriesOf(command.from)) {
           if (expiresAtMs > this.#machineTimeMs) this.#add(command.to, expiresAtMs, proposedAtMs, ttlMs);
         }
         return;
@@ -199,6 +210,13 @@ class GroupTime {
       default:
         return;
     }
+  }
+
+  #expiriesOf(key: string): readonly (readonly [number, Expiry])[] {
+    return [
+      ...(this.#expiries.get(key) ?? []),
+      ...(this.parent === null ? [] : this.parent.#expiriesOf(key)),
+    ];
   }
 
   #add(key: string, expiresAtMs: number, proposedAtMs: number, ttlMs: number): void {

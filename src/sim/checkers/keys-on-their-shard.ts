@@ -1,4 +1,4 @@
-/** Every key of a replica belongs to its shard under the placement rules that the replica has applied. */
+/** Every key of a replica belongs to its shard under the placement rules and splits that the replica has applied. */
 
 import { guardedKeyOf } from "../../base/computed-keys.ts";
 import { shardOfGroup } from "../../base/ids.ts";
@@ -13,10 +13,15 @@ import { PerReplica } from "./per-replica.ts";
 export class KeysOnTheirShard implements Checker {
   readonly name = "keys-on-their-shard";
   readonly #context: CheckerContext;
-  readonly #checked = new PerReplica<{ readonly rules: string; readonly revision: number }>();
+  readonly #checked = new PerReplica<{ readonly layout: string; readonly revision: number }>();
 
   constructor(context: CheckerContext) {
     this.#context = context;
+  }
+
+  opened(life: Life, group: RaftGroup<unknown>): void {
+    this.#checked.delete(life, group.id);
+    this.applied(life, group);
   }
 
   applied(life: Life, { id, machine }: RaftGroup<unknown>): void {
@@ -24,8 +29,9 @@ export class KeysOnTheirShard implements Checker {
     const { cache } = machine;
     const { map, placement } = machine.cache.fence;
     const before = this.#checked.get(life, id);
-    this.#checked.set(life, id, { rules: placement.rules, revision: cache.revision });
-    const changes = before?.rules === placement.rules ? cache.changesSince(before.revision) : "compacted";
+    const layout = `${placement.shardCount} ${placement.rules}`;
+    this.#checked.set(life, id, { layout, revision: cache.revision });
+    const changes = before?.layout === layout ? cache.changesSince(before.revision) : "compacted";
     const keys =
       changes === "compacted"
         ? [...contentsOf(cache)].flatMap(([key, content]) => (content === "library" ? [] : key))

@@ -46,6 +46,15 @@ export class ReplicasEqual implements Checker {
     this.#everyIndexes = options.everyIndexes ?? 32;
   }
 
+  /** A child begins with the state of its parent's split entry. */
+  opened(life: Life, group: RaftGroup<unknown>): void {
+    const { applied } = group.raft;
+    const history = this.#histories.of(life, group.id);
+    if ((group.machine.splitCount ?? 0) === 0) return;
+    if (history.machineIndexes.last < 1) history.machineIndexes.set(applied, applied);
+    this.#sample(life, group, history, applied);
+  }
+
   rebuilt(life: Life, group: RaftGroup<unknown>): void {
     this.#sample(life, group, this.#histories.of(life, group.id), group.raft.applied);
   }
@@ -104,6 +113,7 @@ export class ReplicasEqual implements Checker {
 
 /** For runs in which a forced recovery gives one index to different entries. */
 export class ReplicasEqualAtEnd extends ReplicasEqual {
+  override opened(): void {}
   override rebuilt(): void {}
   override applied(): void {}
   override installed(): void {}

@@ -27,6 +27,7 @@ const LEADERS_OWN: ReadonlySet<string> = new Set([
   "record-changes",
   "sweep-locks",
   "begin-token-era",
+  "split",
 ]);
 
 /** What an entry does, in commands. */

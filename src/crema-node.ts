@@ -248,17 +248,32 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Changes the replication factor of the cluster, and resolves when every shard has its replicas. Rejects with
-   * CREMA_RESHARD_REFUSED if the cluster cannot hold them, or if another call replaces the factor during the wait. Once
-   * committed, the change continues after CREMA_TIMEOUT, CREMA_ABORTED or CREMA_CLOSED; repeat the call to wait again.
+   * Splits the shards, changes the replication factor, or both. Resolves when every new shard serves and, after a change
+   * of the factor, every shard has its replicas. A split cannot be undone; the present number of shards cancels its rest.
+   * Rejects with CREMA_RESHARD_REFUSED if `reshardPlan` lists obstacles, or if another call replaces the target during the
+   * wait. Once committed, the change continues after CREMA_TIMEOUT, CREMA_ABORTED or CREMA_CLOSED; repeat the call to
+   * wait again.
    */
   reshard(target: ReshardTarget, options: ReshardOptions = {}): Promise<ReshardPlan> {
     return this.#running.reshard(target, options);
   }
 
-  /** Returns the replication factor, and how many shards have their replicas. */
+  /** Returns the number of shards, the replication factor, and how far a change of either has come. */
   reshardStatus(): Promise<ReshardStatus> {
     return this.#running.node.resharding.status();
+  }
+
+  /**
+   * Pauses a split before its next doubling, and resolves once that is committed. A doubling that has begun finishes.
+   * Rejects with CREMA_RESHARD_REFUSED if no split is in progress.
+   */
+  pauseSplit(): Promise<void> {
+    return this.#running.setSplitPaused(true);
+  }
+
+  /** Undoes `pauseSplit`. It does not wait for the split to complete. */
+  resumeSplit(): Promise<void> {
+    return this.#running.setSplitPaused(false);
   }
 
   /** Returns why this node cannot serve, or null if it can. */

@@ -1,27 +1,29 @@
-/** `crema reshard`: changes the replication factor of a running cluster. */
-import { setTimeout as delay } from "node:timers/promises";
+/** `crema reshard`: splits the shards of a running cluster, or changes its replication factor. */
+import { SHARDS_MAX } from "../../src/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../src/base/limits.ts";
-import type { ReplicaAmount, ReshardPlan, ReshardStatus, ReshardTarget } from "../../src/index.ts";
-import { bytesText } from "../backup/transfer-view.ts";
-import { CommandFailed } from "../command-failed.ts";
-import { AnswerRefused, NodeUnreachable } from "../operator/answer-refused.ts";
-import type { ClusterHttp } from "../operator/cluster-http.ts";
-import { type CommandArguments, JSON_FLAG, type OperatorCommand } from "../operator/command.ts";
+import type { ReshardPlan, ReshardStatus, ReshardTarget } from "../../src/index.ts";
+import {
+  type CommandArguments,
+  type CommandContext,
+  JSON_FLAG,
+  type OperatorCommand,
+} from "../operator/command.ts";
 import { writeOutcome } from "../operator/outcome.ts";
-import { counted } from "../sim/figures.ts";
 import { ProgressScreen } from "../terminal/progress-screen.ts";
 import { UsageError } from "../usage-error.ts";
-
-const PATH = "/admin/reshard";
-const POLL_MS = 500;
-/** Long enough for the node to restart. */
-const UNREACHABLE_MS_MAX = 60_000;
+import { planLines, resultLines, stateLines } from "./reshard-view.ts";
+import { RESHARD_PATH, untilComplete } from "./reshard-wait.ts";
 
 export const reshardCommand: OperatorCommand = {
   name: "reshard",
   usage: "",
-  meaning: "change the replication factor while the cluster runs",
+  meaning: "split the shards or change the replication factor; without flags, show the progress",
   flags: [
+    {
+      name: "shards",
+      meaning: `the present number times 2, 4, 8, ..., up to ${SHARDS_MAX}; the present number cancels a split`,
+      placeholder: "n",
+    },
     {
       name: "replication-factor",
       meaning: `replicas per shard, 1 .. ${REPLICATION_FACTOR_MAX}`,
@@ -33,92 +35,93 @@ export const reshardCommand: OperatorCommand = {
       placeholder: null,
     },
     { name: "no-wait", meaning: "return once the change has started", placeholder: null },
+    { name: "pause", meaning: "pause a split before its next doubling", placeholder: null },
+    { name: "resume", meaning: "continue a paused split", placeholder: null },
     JSON_FLAG,
   ],
-  examples: [["$0 reshard --replication-factor 5", "keep five replicas of each shard"]],
+  examples: [
+    ["$0 reshard --shards 64", "split the shards until there are 64"],
+    ["$0 reshard --replication-factor 5", "keep five replicas of each shard"],
+  ],
   async run(given, context) {
     const { flags } = given;
-    const dryRun = flags["dry-run"] !== undefined;
-    const plan = await context.cluster.post<ReshardPlan>(PATH, { ...targetOf(given), dryRun, wait: false });
-    if (dryRun) {
-      const lines = [planText(plan), ...plan.obstacles.map((obstacle) => `Refused: ${obstacle}`)];
-      writeOutcome(given, context, plan, lines.join("\n"));
-      return plan.obstacles.length > 0 ? 1 : 0;
-    }
-    if (flags["no-wait"] !== undefined) {
-      writeOutcome(given, context, plan, `${planText(plan)}\n'crema rebalance status' shows the progress.`);
-      return 0;
-    }
-    await untilComplete(plan, context.cluster, new ProgressScreen(process.stderr, flags.json !== undefined));
-    writeOutcome(given, context, plan, `Every shard has ${counted(plan.to.replicationFactor, "replica")}.`);
+    const target = targetOf(given);
+    refuseBeside(given, "pause", ["resume", "shards", "replication-factor", "dry-run", "no-wait"]);
+    refuseBeside(given, "resume", ["shards", "replication-factor", "dry-run"]);
+    if (target !== null) return change(target, given, context);
+    if (flags.resume !== undefined) return resume(given, context);
+    for (const name of ["dry-run", "no-wait"])
+      if (flags[name] !== undefined) throw new UsageError(`--${name} needs --shards or --replication-factor`);
+    if (flags.pause !== undefined) await context.cluster.post(`${RESHARD_PATH}/pause`, {});
+    const status = await context.cluster.read<ReshardStatus>(RESHARD_PATH);
+    const isEnding = flags.pause !== undefined && status.split?.phase === "splitting";
+    const note = isEnding ? ["The split pauses when this doubling has ended."] : [];
+    writeOutcome(given, context, status, [...stateLines(status), ...note].join("\n"));
     return 0;
   },
 };
 
-function targetOf({ flags }: CommandArguments): ReshardTarget {
-  const text = flags["replication-factor"];
-  if (text === undefined) throw new UsageError("reshard needs --replication-factor");
-  const replicationFactor = /^\d+$/.test(text) ? Number(text) : 0;
-  if (replicationFactor >= 1 && replicationFactor <= REPLICATION_FACTOR_MAX) return { replicationFactor };
-  throw new UsageError(`--replication-factor: '${text}' is not an integer 1 .. ${REPLICATION_FACTOR_MAX}`);
-}
-
-function planText({ from, to, add, remove, paused }: ReshardPlan): string {
-  const amount = ({ replicas, bytes }: ReplicaAmount) =>
-    `${counted(replicas, "replica")} (${bytesText(bytes)})`;
-  const lines = [
-    `Replication factor ${from.replicationFactor} to ${to.replicationFactor}: add ${amount(add)}, remove ${amount(remove)}.`,
-  ];
-  if (to.replicationFactor < Math.min(3, from.replicationFactor))
-    lines.push("With fewer than 3 replicas, the failure of one node can stop shards or lose data.");
-  if (paused) lines.push("Rebalancing is paused: the replicas change after 'crema rebalance resume'.");
-  return lines.join("\n");
-}
-
-async function untilComplete(plan: ReshardPlan, cluster: ClusterHttp, screen: ProgressScreen): Promise<void> {
-  let text = "starting ...";
-  let respondedAtMs = performance.now();
-  screen.print(planText(plan).split("\n"));
-  screen.follow({ lines: () => [text], text: () => text });
-  try {
-    for (; ; await delay(POLL_MS)) {
-      const status = await cluster.read<ReshardStatus>(PATH).catch(transientFailure);
-      if (status instanceof CommandFailed) {
-        text = status.message;
-        if (performance.now() - respondedAtMs < UNREACHABLE_MS_MAX) continue;
-        throw new CommandFailed(`${text}\nThe change continues. Repeat the command to wait for it.`);
-      }
-      respondedAtMs = performance.now();
-      if (status.mapVersion < plan.mapVersion) continue;
-      if (status.replicationFactor !== plan.to.replicationFactor)
-        throw new CommandFailed(
-          `another request has changed the replication factor to ${status.replicationFactor}`,
-        );
-      if (status.shardsDone === status.shardCount) return;
-      text = progressText(status);
-    }
-  } finally {
-    screen.end();
-    screen.draw([]);
+async function change(
+  target: ReshardTarget,
+  given: CommandArguments,
+  context: CommandContext,
+): Promise<number> {
+  const dryRun = given.flags["dry-run"] !== undefined;
+  const plan = await context.cluster.post<ReshardPlan>(RESHARD_PATH, { ...target, dryRun, wait: false });
+  const write = (lines: readonly string[]): void => writeOutcome(given, context, plan, lines.join("\n"));
+  const lines = planLines(target, plan);
+  if (dryRun) {
+    write([...lines, ...plan.obstacles.map((obstacle) => `Refused: ${obstacle}`)]);
+    return plan.obstacles.length > 0 ? 1 : 0;
   }
+  if (given.flags["no-wait"] !== undefined) {
+    write([...lines, "'crema reshard' shows the progress."]);
+    return 0;
+  }
+  const screen = screenFor(given);
+  screen.print(lines);
+  write(resultLines(target, await untilComplete(target, plan.mapVersion, context.cluster, screen)));
+  return 0;
 }
 
-/** Returns `error` if a later request may succeed, and throws it otherwise. */
-function transientFailure(error: unknown): CommandFailed {
-  if (error instanceof NodeUnreachable || (error instanceof AnswerRefused && error.status === 503))
-    return error;
-  throw error;
+async function resume(given: CommandArguments, context: CommandContext): Promise<number> {
+  const { cluster } = context;
+  await cluster.post(`${RESHARD_PATH}/resume`, {});
+  const status = await cluster.read<ReshardStatus>(RESHARD_PATH);
+  if (given.flags["no-wait"] !== undefined) {
+    writeOutcome(given, context, status, stateLines(status).join("\n"));
+    return 0;
+  }
+  const target = { shards: status.split?.target ?? status.shardCount };
+  const last = await untilComplete(target, status.mapVersion, cluster, screenFor(given));
+  writeOutcome(given, context, last, resultLines(target, last).join("\n"));
+  return 0;
 }
 
-function progressText({
-  replicationFactor,
-  shardCount,
-  shardsDone,
-  eligibleMembers,
-  paused,
-}: ReshardStatus): string {
-  const done = `${shardsDone} of ${counted(shardCount, "shard")} done`;
-  if (paused) return `${done}; rebalancing is paused`;
-  const missing = replicationFactor - eligibleMembers;
-  return missing > 0 ? `${done}; waiting for ${counted(missing, "more member")}` : done;
+function screenFor({ flags }: CommandArguments): ProgressScreen {
+  return new ProgressScreen(process.stderr, flags.json !== undefined);
+}
+
+function refuseBeside({ flags }: CommandArguments, name: string, others: readonly string[]): void {
+  const other = others.find((each) => flags[each] !== undefined);
+  if (flags[name] !== undefined && other !== undefined)
+    throw new UsageError(`--${name} cannot be combined with --${other}`);
+}
+
+/** null if the flags name no change. */
+function targetOf({ flags }: CommandArguments): ReshardTarget | null {
+  if (flags.shards === "auto")
+    throw new UsageError("--shards auto is an option of the nodes: start crema-node with it");
+  const field = (key: keyof ReshardTarget, flag: string, most: number): ReshardTarget => {
+    const text = flags[flag];
+    if (text === undefined) return {};
+    const value = /^\d+$/.test(text) ? Number(text) : 0;
+    if (value >= 1 && value <= most) return { [key]: value };
+    throw new UsageError(`--${flag}: '${text}' is not an integer 1 .. ${most}`);
+  };
+  const target = {
+    ...field("shards", "shards", SHARDS_MAX),
+    ...field("replicationFactor", "replication-factor", REPLICATION_FACTOR_MAX),
+  };
+  return Object.keys(target).length === 0 ? null : target;
 }

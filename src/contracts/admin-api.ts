@@ -117,6 +117,8 @@ export interface AdminApi {
   /** @see CremaNode.reshard */
   reshard(target: ReshardTarget, options: ReshardOptions, by: string): Promise<ReshardPlan>;
   reshardStatus(): Promise<ReshardStatus>;
+  /** @see CremaNode.pauseSplit */
+  setSplitPaused(paused: boolean, by: string): Promise<void>;
   /** Whether shards remove expired keys before somebody asks for them. @see switchExpiry */
   setExpiring(isOn: boolean): Promise<void>;
   /** Has a node with a disk write its replicas there, so that a restart begins with them; false: it has none. */

@@ -18,6 +18,7 @@ export const ORDERS = Object.freeze({
   skip: ({ shard, index, step }: SkipOrder) => `skip step ${step} of log entry ${index} of shard ${shard}`,
   upgrade: () => "finalize the cluster upgrade",
   reshard: reshardText,
+  split: (paused: boolean) => `${paused ? "pause" : "resume"} the split`,
   rebalancing: (paused: boolean) => `${paused ? "pause" : "resume"} rebalancing`,
 });
 

@@ -223,6 +223,11 @@ export class RunningNode {
     return this.#orders.follow(by, order, () => this.node.resharding.run(target, options));
   }
 
+  /** @see CremaNode.pauseSplit */
+  setSplitPaused(paused: boolean, by = BY_PROGRAM): Promise<void> {
+    return this.#orders.follow(by, ORDERS.split(paused), () => this.node.resharding.setSplitPaused(paused));
+  }
+
   /** @see CremaNode.pauseRebalancing */
   setRebalancePaused(paused: boolean, by = BY_PROGRAM): Promise<void> {
     const { rebalancing } = this.node;
@@ -388,6 +393,7 @@ export class RunningNode {
       reshardPlan: (target) => this.node.resharding.plan(target),
       reshard: (target, options, by) => this.reshard(target, options, by),
       reshardStatus: () => this.node.resharding.status(),
+      setSplitPaused: (paused, by) => this.setSplitPaused(paused, by),
       setExpiring: (isOn) => switchExpiry(this.node, isOn),
       saves: this.node.groups.durable ? new BackgroundSaves(current) : null,
       takeCheckpoints: () => {

@@ -50,6 +50,8 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "POST /admin/upgrade",
       "GET /admin/reshard",
       "POST /admin/reshard",
+      "POST /admin/reshard/pause",
+      "POST /admin/reshard/resume",
       "GET /rebalance",
       "POST /rebalance/pause",
       "POST /rebalance/resume",

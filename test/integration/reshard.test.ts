@@ -80,3 +80,65 @@ test("closing a node ends its wait for a change", async () => {
   await node.terminate();
   expect(await waiting).toBe("CREMA_CLOSED");
 });
+
+test("a split is previewed, paused, cancelled and resumed, and the command outlasts a restart of its node", async () => {
+  const cluster = new TestCluster();
+  const [first, second] = await cluster.start(3, { shards: "2" });
+  const reshard = (...words) => crema(first, "reshard", ...words);
+  const load = new WriteLoad({
+    ports: [second.respPort],
+    workers: 2,
+    depth: 8,
+    resend: false,
+    pauseMs: 50,
+  }).start();
+  onTestFinished(() => load.stop());
+
+  expect(await reshard()).toMatchObject({ code: 0, stdout: "2 shards, replication factor 3.\n" });
+  for (const [code, text, ...words] of [
+    [2, "not an integer 1 .. 4096", "--shards", "many"],
+    [2, "option of the nodes", "--shards", "auto"],
+    [2, "cannot be combined with --shards", "--pause", "--shards", "4"],
+    [2, "--dry-run needs --shards", "--dry-run"],
+    [1, "can only be doubled", "--shards", "6"],
+    [1, "cannot be merged", "--shards", "1"],
+    [1, "no split is in progress", "--pause"],
+  ])
+    expect(await reshard(...words)).toMatchObject({ code, stderr: expect.stringContaining(text) });
+  expect(await reshard("--shards", "4", "--dry-run")).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^Shards 2 to 4: add 0 replicas/),
+  });
+  expect((await first.status()).shardCount).toBe(2);
+  expect(await reshard("--shards", "4")).toMatchObject({ code: 0, stdout: "The cluster has 4 shards.\n" });
+
+  const order = async (path, body) => {
+    const init = {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(body),
+    };
+    expect((await fetch(`http://${second.ready.http}${path}`, init)).status).toBe(200);
+  };
+  const startPaused = async (shards) => {
+    await order("/admin/reshard", { shards, wait: false });
+    await order("/admin/reshard/pause", {});
+    await expect
+      .poll(async () => (await reshard()).stdout)
+      .toContain(`of ${shards} shards; the split is paused`);
+  };
+  await startPaused(128);
+  const { shardCount } = await first.status();
+  expect(await reshard("--shards", String(shardCount))).toMatchObject({ code: 0 });
+  expect(JSON.parse((await reshard("--json")).stdout)).toMatchObject({ shardCount, split: null });
+
+  await startPaused(64);
+  const resumed = reshard("--resume");
+  await expect.poll(async () => (await second.status()).shardCount).toBeGreaterThan(2 * shardCount);
+  await first.kill();
+  const port = (address) => address.split(":").at(-1);
+  await cluster.add({ shards: "2", "http-port": port(first.ready.http) });
+  expect(await resumed).toMatchObject({ code: 0, stdout: "The cluster has 64 shards.\n" });
+  await load.stop();
+  expect(await load.verify(second.respPort)).toEqual([]);
+});

@@ -598,6 +598,10 @@ export class FakeAdmin implements AdminApi {
     return { to: target };
   }
 
+  async setSplitPaused(_paused: boolean, by: string): Promise<void> {
+    this.orderedBy.push(by);
+  }
+
   /** What was ordered last; null: nothing. */
   rebalancePaused: boolean | null = null;
 

@@ -12,7 +12,7 @@ import type { HttpServices } from "../http-services.ts";
 /** Bytes of an order. */
 const BODY_BYTES_MAX = 64 * 1024;
 const SEEDS_MAX = 1_000;
-/** Longest wait of one request for the replicas. Repeating the request waits again. */
+/** Longest wait of one request for a change to complete. Repeating the request waits again. */
 const RESHARD_WAIT_MS = 60_000;
 
 /** What an order says; empty when it has no body. */
@@ -66,6 +66,12 @@ export function adminRoutes({ admin }: HttpServices): readonly Route[] {
         ? admin.reshardPlan(target)
         : admin.reshard(target, { wait, timeoutMs: RESHARD_WAIT_MS }, by);
     }),
+    ...[true, false].map((paused) =>
+      order(`/admin/reshard/${paused ? "pause" : "resume"}`, async (_given, by) => {
+        await admin.setSplitPaused(paused, by);
+        return { paused };
+      }),
+    ),
   ];
 }
 
@@ -114,12 +120,20 @@ function skipIn({ shard, index, step }: Order): SkipOrder {
 }
 
 /** Unknown fields are refused: a misspelled `dryRun` must not start a change. */
-function targetIn({ replicationFactor, ...others }: Order): ReshardTarget {
+function targetIn({ shards, replicationFactor, ...others }: Order): ReshardTarget {
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) throw badRequest(`unknown field ${JSON.stringify(unknown)}`);
-  if (isInteger(replicationFactor) && replicationFactor >= 1 && replicationFactor <= REPLICATION_FACTOR_MAX)
-    return { replicationFactor };
-  throw badRequest(`replicationFactor must be an integer from 1 to ${REPLICATION_FACTOR_MAX}`);
+  if (shards === undefined && replicationFactor === undefined)
+    throw badRequest("the body must have shards, replicationFactor or both");
+  const field = (name: keyof ReshardTarget, value: unknown, most: number): ReshardTarget => {
+    if (value === undefined) return {};
+    if (isInteger(value) && value >= 1 && value <= most) return { [name]: value };
+    throw badRequest(`${name} must be an integer from 1 to ${most}`);
+  };
+  return {
+    ...field("shards", shards, SHARDS_MAX),
+    ...field("replicationFactor", replicationFactor, REPLICATION_FACTOR_MAX),
+  };
 }
 
 function isInteger(value: unknown): value is number {

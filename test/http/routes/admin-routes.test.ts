@@ -79,6 +79,9 @@ test("every order is passed on with the address that it came from", async () => 
     ["/admin/skip", '{"shard":0,"index":5,"step":0}'],
     ["/admin/upgrade", "{}"],
     ["/admin/reshard", '{"replicationFactor":5}'],
+    ["/admin/reshard", '{"shards":64}'],
+    ["/admin/reshard/pause", "{}"],
+    ["/admin/reshard/resume", "{}"],
     ["/rebalance/pause", "{}"],
     ["/rebalance/resume", "{}"],
   ] as const;
@@ -145,6 +148,10 @@ test("upgrade tells the plan, and does it when it is ordered as JSON", async () 
 
 test.each([
   "",
+  '{"shards":0}',
+  '{"shards":8192}',
+  '{"shards":"auto"}',
+  '{"shards":64,"replicationFactor":null}',
   '{"replicationFactor":0}',
   '{"replicationFactor":8}',
   '{"replicationFactor":2.5}',

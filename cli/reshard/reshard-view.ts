@@ -1,0 +1,43 @@
+/** The texts of `crema reshard`: a plan, the present state, and the result. */
+import { splitText } from "../../src/contracts/reshard-progress.ts";
+import type { ReplicaAmount, ReshardPlan, ReshardStatus, ReshardTarget } from "../../src/index.ts";
+import { bytesText } from "../backup/transfer-view.ts";
+import { counted } from "../sim/figures.ts";
+
+export function planLines(target: ReshardTarget, plan: ReshardPlan): readonly string[] {
+  const { from, to, add, remove, paused } = plan;
+  const amount = ({ replicas, bytes }: ReplicaAmount) =>
+    `${counted(replicas, "replica")} (${bytesText(bytes)})`;
+  const factors = `${from.replicationFactor} to ${to.replicationFactor}`;
+  const shards = `Shards ${from.shards} to ${to.shards}`;
+  const change =
+    target.shards === undefined
+      ? `Replication factor ${factors}`
+      : `${shards}${target.replicationFactor === undefined ? "" : `, replication factor ${factors}`}`;
+  const lines = [`${change}: add ${amount(add)}, remove ${amount(remove)}.`];
+  if (target.shards !== undefined && to.shards > from.shards)
+    lines.push("A split cannot be undone. It copies no data; rebalancing then spreads the new shards.");
+  if (to.replicationFactor < Math.min(3, from.replicationFactor))
+    lines.push("With fewer than 3 replicas, the failure of one node can stop shards or lose data.");
+  if (paused) lines.push("Rebalancing is paused: the replicas change after 'crema rebalance resume'.");
+  return lines;
+}
+
+export function stateLines(status: ReshardStatus): readonly string[] {
+  const { shardCount, replicationFactor, shardsDone, split } = status;
+  const lines = [`${counted(shardCount, "shard")}, replication factor ${replicationFactor}.`];
+  if (split !== null) lines.push(`Split: ${splitText(shardCount, split)}.`);
+  if (split?.phase === "paused") lines.push("'crema reshard --resume' continues it.");
+  if (split === null && shardsDone < shardCount)
+    lines.push(`${shardsDone} of them have their planned replicas; see 'crema rebalance status'.`);
+  return lines;
+}
+
+export function resultLines(target: ReshardTarget, status: ReshardStatus): readonly string[] {
+  return [
+    ...(target.shards === undefined ? [] : [`The cluster has ${counted(status.shardCount, "shard")}.`]),
+    ...(target.replicationFactor === undefined
+      ? []
+      : [`Every shard has ${counted(status.replicationFactor, "replica")}.`]),
+  ];
+}

@@ -37,13 +37,13 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
     `cli/operator/move-text.ts cli/operator/node-labels.ts cli/operator/status-trouble.ts index
-     cli/event-level.ts contracts/recorded-event.ts http/history-answer.ts http/key-answers.ts node/logging/event-text.ts`,
+     cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts node/logging/event-text.ts`,
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
     `index sim import shard/rdb/rdb-records.ts run/followed-files.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts wire/backup/backup-codec.ts
-     wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts base`,
+     wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
 

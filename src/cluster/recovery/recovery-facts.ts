@@ -14,6 +14,8 @@ export interface ReplicaFacts {
   readonly lastTerm: number;
   readonly voters: readonly NodeId[];
   readonly votersOutgoing: readonly NodeId[];
+  /** @see StateMachine.splitCount. Absent rather than 0, which keeps the report readable for nodes that predate splits. */
+  readonly splitCount?: number;
 }
 
 export interface RecoveryFacts {
@@ -26,17 +28,20 @@ export interface RecoveryFacts {
 export function replicaFacts(group: RaftGroup<unknown>): ReplicaFacts {
   const { lastIndex, lastTerm, configuration } = group.raft.status();
   const { voters, votersOutgoing } = configuration;
-  return { group: group.id, leads: group.isLeader, lastIndex, lastTerm, voters, votersOutgoing };
+  const facts = { group: group.id, leads: group.isLeader, lastIndex, lastTerm, voters, votersOutgoing };
+  const { splitCount = 0 } = group.machine;
+  return splitCount === 0 ? facts : { ...facts, splitCount };
 }
 
 export function encodeFacts({ mapVersion, hears, replicas }: RecoveryFacts): unknown {
-  const rows = replicas.map(({ group, leads, lastIndex, lastTerm, voters, votersOutgoing }) => [
+  const rows = replicas.map(({ group, leads, lastIndex, lastTerm, voters, votersOutgoing, splitCount }) => [
     group,
     leads,
     lastIndex,
     lastTerm,
     voters,
     votersOutgoing,
+    ...(splitCount === undefined ? [] : [splitCount]),
   ]);
   return [mapVersion, hears, rows];
 }
@@ -50,7 +55,10 @@ export function decodeFacts(value: unknown): RecoveryFacts {
 }
 
 function decodeReplica(row: unknown): ReplicaFacts {
-  const [group, leads, lastIndex, lastTerm, voters, votersOutgoing] = tuple(row, 6);
+  const [group, leads, lastIndex, lastTerm, voters, votersOutgoing, splitCount] = tuple(
+    row,
+    Array.isArray(row) && row.length === 7 ? 7 : 6,
+  );
   return {
     group: groupId(natural(group, SHARDS_MAX)),
     leads: leads === true,
@@ -58,6 +66,7 @@ function decodeReplica(row: unknown): ReplicaFacts {
     lastTerm: natural(lastTerm),
     voters: nodes(voters),
     votersOutgoing: nodes(votersOutgoing),
+    ...(splitCount === undefined ? {} : { splitCount: natural(splitCount, SHARDS_MAX) }),
   };
 }
 

@@ -49,7 +49,9 @@ export function planRecovery(map: ClusterMap, answers: ReadonlyMap<NodeId, Recov
   const lost = map.members.map(({ nodeId }) => nodeId).filter((node) => !answers.has(node));
   const hasLostMembers = lost.length > 0 || map.removed.length > 0;
   const steps: RecoveryStep[] = [];
-  for (const [group, replicas] of replicasByGroup(map, answers)) {
+  const groups = replicasByGroup(map, answers);
+  for (const [group, replicas] of groups) {
+    if (unsplitParentOf(group, map, groups) !== null) continue;
     const step = stepFor(group, replicas, wantedOf(map, group), answers, hasLostMembers);
     if (step !== null) steps.push(step);
   }
@@ -64,9 +66,11 @@ export function removalOf(
 ): RemoveLost {
   const shards: WantedReplicas[] = [];
   const steps = new Map(plan.steps.map((step) => [step.group, step]));
+  const groups = replicasByGroup(map, answers);
   for (const [shard, { wanted }] of map.shards.entries()) {
     if (wanted.some((node) => answers.has(node))) continue;
-    const group = groupOfShard(shardId(shard));
+    const own = groupOfShard(shardId(shard));
+    const group = unsplitParentOf(own, map, groups) ?? own;
     const step = steps.get(group);
     const left = step === undefined ? livingVoters(group, answers) : [step.node];
     shards.push({ shard: shardId(shard), wanted: left.slice(0, map.replicationFactor) });
@@ -85,6 +89,20 @@ function replicasByGroup(
   for (const [node, { replicas }] of answers)
     for (const replica of replicas) groups.get(replica.group)?.push({ ...replica, node });
   return groups;
+}
+
+/** The parent of a child that has no replica yet, if a replica of that parent is left which will still split it off with its keys. */
+function unsplitParentOf(
+  group: GroupId,
+  { split, shardCount }: ClusterMap,
+  groups: ReadonlyMap<GroupId, readonly HeldReplica[]>,
+): GroupId | null {
+  if (split?.isDoubling !== true || group === SYSTEM_GROUP || 2 * shardOfGroup(group) < shardCount)
+    return null;
+  if (furthestOf(groups.get(group) ?? []) !== null) return null;
+  const parent = groupOfShard(shardId(shardOfGroup(group) - shardCount / 2));
+  const furthest = furthestOf(groups.get(parent) ?? []);
+  return furthest !== null && (furthest.splitCount ?? 0) < shardCount ? parent : null;
 }
 
 function stepFor(

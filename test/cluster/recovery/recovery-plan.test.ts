@@ -122,3 +122,32 @@ it("facts survive the way, and anything else is refused", () => {
   ])
     expect(() => decodeFacts(bad)).toThrow(WireError);
 });
+
+describe("a plan of recovery while the shards double", () => {
+  const single = mapOfFive();
+  const map: ClusterMap = {
+    ...single,
+    shardCount: 2,
+    foundingShards: 1,
+    split: { target: 2, isPaused: false, isDoubling: true },
+    shards: [...single.shards, { founding: [], wanted: single.systemVoters }],
+  };
+  const unsplit = facts({ 0: [1, 5], 1: [1, 40] }, [1, 2, 3]);
+
+  it("leaves a child to the parent that still has its keys", () => {
+    const answers = answersOf([4, unsplit]);
+    const plan = planRecovery(map, answers);
+    expect(plan.steps.map(({ group }) => group)).toEqual([SYSTEM_GROUP, 1]);
+    expect(removalOf(map, plan, answers).shards).toEqual([
+      { shard: 0, wanted: [idOf(4)] },
+      { shard: 1, wanted: [idOf(4)] },
+    ]);
+  });
+
+  it("restarts a child empty if its parent has split and no replica of it is left", () => {
+    const split = { ...unsplit, replicas: unsplit.replicas.map((each) => ({ ...each, splitCount: 2 })) };
+    expect(decodeFacts(encodeFacts(split))).toEqual(split);
+    const { steps } = planRecovery(map, answersOf([4, split]));
+    expect(steps.at(-1)).toMatchObject({ group: 2, lastIndex: 0 });
+  });
+});

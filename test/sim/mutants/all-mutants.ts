@@ -23,6 +23,7 @@ import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
+import { SPLIT_MUTANTS } from "./split-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { WORKER_MUTANTS } from "./worker-mutants.ts";
 
@@ -47,6 +48,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...REPLICA_MUTANTS,
   ...PLACEMENT_MUTANTS,
   ...RESHARD_MUTANTS,
+  ...SPLIT_MUTANTS,
   ...WORKER_MUTANTS,
   ...FOUND_BUGS,
 ]);

@@ -241,6 +241,17 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
     patience: 2,
     options: { ...SMALL, nodes: 5, shards: 4, clients: 1, chaosMs: 15_000, faults: ["reshard", "crash"] },
   },
+  /** Shards split while nodes crash and links break. */
+  split: {
+    patience: 2,
+    options: {
+      ...SMALL,
+      nodes: 4,
+      shards: 1,
+      chaosMs: 12_000,
+      faults: ["split", "crash", "pause", "heavy-tail"],
+    },
+  },
   /** Programs share locks while nodes evict, clocks are wrong, links break and processes stand still. */
   locks: {
     patience: 3,

@@ -88,9 +88,9 @@ export function keyspaceSuite(name: string, create: () => Keyspace): void {
     });
 
     test("a closed snapshot keeps nothing", () => {
-      const keyspace = filled("a", "b");
+      const keyspace = filled("a", "b", "c");
       const snapshot = keyspace.snapshot();
-      keyspace.remove("a", keyspace.get("a"));
+      keyspace.remove("c", keyspace.get("c"));
       expect(snapshot.keptCount).toBe(1);
       snapshot.close();
       keyspace.remove("b", keyspace.get("b"));
@@ -134,7 +134,7 @@ const VALUE_BYTES = [0, 3, 8, 20, 64, 64, 64, 100, 250, 900];
 const RARE_VALUE_BYTES = [3_000, 20_000, 300_000, 1_100_000];
 
 /** Applies random operations to a keyspace and to a `Map` of immutable records, which keeps the order of creation too. */
-class Model {
+export class Model {
   records = new Map();
   revision = 0;
   snapshots = [];

@@ -139,7 +139,7 @@ export function createMembershipLayer({
   const automaticBackups = resources.add(new AutomaticBackups(node, calls, stores));
   const serving = { ...node, otherClusters, membership, automaticBackups };
   const view = new ClusterView({ ...serving, releases, settings, suggestions, problems }, calls);
-  const oldClients = new OldClientRequests(node);
+  const oldClients = new OldClientRequests(node, calls);
   const splits = new SplitDriver(node, calls, () => oldClients.connections > 0 && oldClients.mayBeOutdated);
   return {
     membership,

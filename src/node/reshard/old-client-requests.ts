@@ -2,11 +2,10 @@
  * Stands between a client of release 0.2.0 and the replicas of this node. Such a client learns of a split only with its next cluster map,
  * and cannot address a refused request again. So this node relays what a shard refuses to the shard that has the keys now.
  *
- * A write is relayed at most once: only the node that receives the shard's first refusal does it.
  * @see docs/decisions/0062-shard-splits.md
  */
 import type { CremaError } from "../../base/errors.ts";
-import type { ShardId } from "../../base/ids.ts";
+import type { NodeId, ShardId } from "../../base/ids.ts";
 import { shardCountForOldClients } from "../../cluster/client-map.ts";
 import type { AttemptSink, BatchSink, EncodedCommands } from "../../contracts/attempt.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -28,55 +27,43 @@ import {
   refusal,
 } from "../../shard/reply.ts";
 import { ANY_SHARD_COUNT } from "../../shard/split/split-routing.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { decodeSessionOp, encodeSessionOp } from "../../wire/log-op-codec.ts";
+import { type Outcome, RelayedWrites } from "./relayed-writes.ts";
 
 /** Such a client fetches the map every 5 s. */
 const MAP_REFRESH_MS = 6_000;
 /** A relayed blocking command that finds nothing is answered after this time, and the client sends it again. */
 const POLL_MS = 100;
-/** The outcome of a relayed write is kept for so long, for a client that repeats it. */
-const OUTCOME_KEPT_MS = 10_000;
 
 const SPLITTING = refusal(
   "TRYAGAIN the shards have just been split, and this client may not know yet: nothing was changed",
 );
-/** Release 0.2.0 reports it as an ambiguous error. */
-const OUTCOME_UNKNOWN = FAULTS["already-acknowledged"];
 
-export interface RelayingNode extends Pick<Member, "clock" | "control" | "options"> {
+export interface RelayingNode extends Pick<Member, "clock" | "control" | "nodeId" | "options"> {
   readonly shards: Replicas;
   readonly router: Router;
-}
-
-/** A relayed write. */
-interface Relay {
-  readonly sinks: AttemptSink[];
-  outcome: { readonly reply: Reply; readonly atMs: number } | null;
 }
 
 export class OldClientRequests implements RequestTarget {
   /** Open connections of such clients. */
   connections = 0;
   readonly #node: RelayingNode;
-  /** By shard, session and sequence, the oldest first. */
-  readonly #relays = new Map<string, Relay>();
+  readonly #writes: RelayedWrites;
   #doublingSeenMs = Number.NEGATIVE_INFINITY;
   #shardCount = 0;
 
-  constructor(node: RelayingNode) {
+  constructor(node: RelayingNode, calls: Rpc) {
     this.#node = node;
+    this.#writes = new RelayedWrites(node.clock, calls);
   }
 
   /** Called ten times a second. */
   look(): void {
-    const nowMs = this.#node.clock.nowMs();
     this.#noteLayout();
-    for (const [name, { outcome }] of this.#relays) {
-      if (outcome === null || nowMs - outcome.atMs < OUTCOME_KEPT_MS) break;
-      this.#relays.delete(name);
-    }
+    this.#writes.forgetOld();
   }
 
   /** Whether such a client may still route by fewer shards than there are, or by more than exist. */
@@ -145,7 +132,7 @@ export class OldClientRequests implements RequestTarget {
       if (isWhole && this.mayBeOutdated) answer(SPLITTING);
       else if (query.type === "scan" && this.#hasOneShard) this.#scanAll(query, answer);
       else if (isWhole ? this.#hasOneShard : isMisplaced(reply) && this.#hasMoved(shard, null, query))
-        this.#relay(shard, null, query, answer);
+        this.#relay(shard, null, query, (outcome) => answer(outcome === undefined ? SPLITTING : outcome));
       else answer(reply);
     });
   }
@@ -160,30 +147,34 @@ export class OldClientRequests implements RequestTarget {
     const name = `${shard}:${session}:${sequence}`;
     const isRepeated = reply instanceof ErrorReply && reply.text === MISPLACED_BEFORE.text;
     const isStep = command.type === "prepare" || command.type === "commit";
-    const known = this.#relays.get(name);
     // After `session-expired` the client opens a new session, and sends the command again.
     if (isShardSplit(reply)) sink.answered(FAULTS["session-expired"], index);
     else if (!(isRepeated || isMisplaced(reply)) || isStep || !this.#hasMoved(shard, command, null))
       sink.answered(reply, index);
-    else if (!isRepeated) this.#relayWrite(name, shard, command, index, sink);
-    else if (known?.outcome === null) known.sinks.push(sink);
-    else sink.answered(known === undefined ? OUTCOME_UNKNOWN : known.outcome.reply, index);
+    else {
+      const outcome = isRepeated
+        ? this.#writes.find(name, this.#formerLeaders(shard))
+        : this.#writes.run(name, (ended) => this.#relayWrite(shard, command, ended));
+      // Without a reply the client repeats the write, and reports an ambiguous error at its deadline.
+      void outcome.then((relayed) =>
+        relayed === undefined ? sink.dropped("unknown") : sink.answered(relayed, index),
+      );
+    }
   }
 
-  #relayWrite(name: string, shard: ShardId, command: LogOp, index: number, sink: AttemptSink): void {
-    const { clock } = this.#node;
-    const relay: Relay = { sinks: [sink], outcome: null };
-    this.#relays.set(name, relay);
-    const answer = (reply: Reply): void => {
-      relay.outcome = { reply, atMs: clock.nowMs() };
-      for (const each of relay.sinks.splice(0)) each.answered(reply, index);
-    };
+  #formerLeaders(shard: ShardId): readonly NodeId[] {
+    const { shards, nodeId } = this.#node;
+    const { voters = [], votersOutgoing = [] } = shards.group(shard)?.raft.configuration ?? {};
+    return [...new Set([...voters, ...votersOutgoing])].filter((node) => node !== nodeId);
+  }
+
+  #relayWrite(shard: ShardId, command: LogOp, ended: (outcome: Outcome) => void): void {
     if (command.type === "wait") {
       const { owner: _, ticket: __, ...call } = command;
-      const answerOrPause = (reply: Reply): unknown =>
-        reply === null ? clock.setTimer(POLL_MS, () => answer(null)) : answer(reply);
-      this.#relay(shard, { ...call, type: "call" }, null, answerOrPause);
-    } else this.#relay(shard, command, null, answer);
+      const endOrPause = (outcome: Outcome): unknown =>
+        outcome === null ? this.#node.clock.setTimer(POLL_MS, () => ended(null)) : ended(outcome);
+      this.#relay(shard, { ...call, type: "call" }, null, endOrPause);
+    } else this.#relay(shard, command, null, ended);
   }
 
   /** False for a key that a placement rule has put elsewhere. */
@@ -193,11 +184,16 @@ export class OldClientRequests implements RequestTarget {
     return ownerOf({ shard, command, query }, router.shardMap, router.commands) !== shard;
   }
 
-  #relay(shard: ShardId, command: LogOp | null, query: Query | null, answer: (reply: Reply) => void): void {
+  #relay(
+    shard: ShardId,
+    command: LogOp | null,
+    query: Query | null,
+    answer: (outcome: Outcome) => void,
+  ): void {
     const { router, clock, options } = this.#node;
     const kind = command === null ? "read" : "write";
     const fail = (error: CremaError): void =>
-      answer(error.ambiguous ? OUTCOME_UNKNOWN : refusal(`TRYAGAIN ${error.message}`));
+      answer(error.ambiguous ? undefined : refusal(`TRYAGAIN ${error.message}`));
     const deadlineMs = clock.nowMs() + options.requestTimeoutMs;
     const request = { kind, shard, command, query, deadlineMs, sink: { reply: answer, fail } } as const;
     router.relay(request, this.#hasOneShard ? 1 : 0);

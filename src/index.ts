@@ -70,6 +70,7 @@ export type {
   ChangeValue,
   DataChange,
   ShardNotice,
+  ShardSplit,
 } from "./contracts/change-feed.ts";
 export type { NodeEvent } from "./contracts/node-events.ts";
 export type { PlacementSuggestion } from "./contracts/placement-api.ts";

@@ -2,6 +2,7 @@
 import { findArchivedState } from "../../src/backup/archive/archive-reader.ts";
 import { stateFile } from "../../src/backup/history/state-file.ts";
 import { openLocation } from "../../src/buckets/open-location.ts";
+import { loadKeyHash } from "../../src/placement/key-hash.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupKeys } from "./key-file.ts";
 import { reasonOf } from "./take-backup.ts";
@@ -29,7 +30,7 @@ export async function openArchivedBackup(
     const { history, point, damages } = state;
     async function* bytes(): AsyncGenerator<Uint8Array> {
       try {
-        yield* stateFile(history, point);
+        yield* stateFile(history, point, (await loadKeyHash()).modulo);
       } catch (cause) {
         throw failed(cause);
       }

@@ -6,6 +6,7 @@ import { decodeItem, isBatchFrame } from "../../src/backup/history/history-item.
 import { findRestorePoint, type History } from "../../src/backup/history/restore-point.ts";
 import { stateFile } from "../../src/backup/history/state-file.ts";
 import { HistorySpool } from "../../src/buckets/history-spool.ts";
+import { loadKeyHash } from "../../src/placement/key-hash.ts";
 import { FrameSplitter } from "../../src/wire/changes/change-frame.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { NodeUnreachable } from "../operator/answer-refused.ts";
@@ -76,7 +77,7 @@ export class CutRun {
       );
     const totals = { entries: 0, bytes: 0 };
     let settledBytes = 0;
-    for await (const part of stateFile(history, point, totals)) {
+    for await (const part of stateFile(history, point, (await loadKeyHash()).modulo, totals)) {
       await this.#file.write(part);
       this.keys = totals.entries;
       this.shardsDone = Math.floor(point.shardCount * Math.min(1, this.keys / (this.#contents.keys + 1)));

@@ -82,11 +82,12 @@ export async function* readEventual({ eventual }: BackupNode): AsyncGenerator<Hi
   }
 }
 
-async function highestRevision({ router, options }: BackupNode): Promise<number> {
+async function highestRevision(node: BackupNode): Promise<number> {
+  const { router, options } = node;
+  const { ids } = router.shardMap;
   const replies = await Promise.all(
-    router.shardMap.ids.map((shard) =>
-      promisedReply((sink) => router.readStats(shard, options.requestTimeoutMs, sink)),
-    ),
+    ids.map((shard) => promisedReply((sink) => router.readStats(shard, options.requestTimeoutMs, sink))),
   );
+  if (router.shardMap.count !== ids.length) return highestRevision(node);
   return Math.max(...replies.map((reply) => Number(replyArray(reply)[2])));
 }

@@ -86,7 +86,7 @@ export class FoundingRestore {
 
   async #load({ history, point }: ArchivedState): Promise<number> {
     let keys = 0;
-    for await (const piece of restoredState(history, point)) {
+    for await (const piece of restoredState(history, point, this.#node.changes.hashModulo)) {
       if (piece.type === "eventual") await restoreEventual(this.#node, piece.records);
       if (piece.type === "libraries")
         await this.#onAllShards({

@@ -140,6 +140,7 @@ export class ClusterClient {
           clock,
           version: this.#version,
           replicas: surroundings.replicas,
+          hashModulo: ports.keyHash.modulo,
           cluster: () => this.#follower.map,
           leaderOf: (shard) => this.#leaders.get(groupOfShard(shard)).leader,
           ask: (node, request, timeoutMs) => {

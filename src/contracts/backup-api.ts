@@ -3,6 +3,10 @@ import type { SettingKind } from "../cluster/settings/shared-settings.ts";
 
 /** Where the bytes of a backup go. */
 export interface BackupSink {
+  /** For a shard that continues the section of an ancestor: the time from which times to live count. */
+  readonly takenAtMs?: number | null;
+  /** Called before the first write of a shard, with the number of shards that it is one of; 0 if it has never split. */
+  onSplitCount?(count: number): void;
   /** `chunk` is valid during the call only. A promise delays what comes next; a throw or rejection ends the backup. */
   write(chunk: Uint8Array): void | Promise<void>;
 }

@@ -94,8 +94,26 @@ export type ShardNotice =
     }
   | { readonly op: "snapshot-end"; readonly shard: number };
 
+/**
+ * A shard has split. No key changes, but some belong to one of `children` from here on. A consumer that stores each key's shard asks
+ * {@link ChangeFeed.shardAfter} which.
+ */
+export interface ShardSplit {
+  readonly op: "split";
+  readonly shard: number;
+  readonly sequence: number;
+  readonly children: readonly number[];
+  /** The number of shards that `shard` is one of from here on. */
+  readonly shardCount: number;
+  /** The number of shards that the cluster was founded with. */
+  readonly foundingShards: number;
+  readonly keyHash: "xxhash64" | "crc16";
+  /** The placement rules, as a binary string. */
+  readonly rules: string;
+}
+
 /** An element of a {@link ChangeBatch}. */
-export type Change = DataChange | ShardNotice;
+export type Change = DataChange | ShardNotice | ShardSplit;
 
 /** Changes that are applied together. */
 export interface ChangeBatch {
@@ -115,6 +133,8 @@ export interface ChangeFeed extends AsyncIterableIterator<ChangeBatch>, AsyncDis
   readonly started: Promise<void>;
   /** How far the last batch is behind the cluster at most, in milliseconds; infinite until a batch has an `asOfMs`. */
   readonly lagMs: number;
+  /** The shard of `key` after `split`, for a key that the split shard had before. */
+  shardAfter(split: ShardSplit, key: string | Uint8Array): number;
   /** Ends the iteration. Idempotent. */
   close(): void;
 }

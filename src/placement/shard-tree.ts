@@ -35,3 +35,10 @@ export function treeOrder(founding: number, count: number): readonly ShardId[] {
     order = order.flatMap((shard) => [shard, shardId(shard + half)]);
   return order;
 }
+
+/** The shards that split off `shard` itself while its number of shards grows from `formerCount` to `count`, the oldest first. */
+export function childrenOf(shard: ShardId, formerCount: number, count: number): ShardId[] {
+  const children: ShardId[] = [];
+  for (let half = formerCount; half < count; half *= 2) children.push(shardId(shard + half));
+  return children;
+}

@@ -1,9 +1,12 @@
 /** What a new cluster takes over from a read replica: the state of each shard, as the snapshot that its Raft group begins with. */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
+import type { ShardMap } from "../placement/shard-map.ts";
 import type { SnapshotRecord } from "../shard/snapshot/snapshot-record.ts";
+import { heirOf } from "../shard/split/split-routing.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { encodeSnapshotChunk } from "../wire/snapshot-codec.ts";
+import { PartialShardMap } from "./partial-shard-map.ts";
 import type { ReadReplica } from "./read-replica.ts";
 import type { ReplicaCopy, SourceFacts } from "./replica-copy.ts";
 
@@ -36,21 +39,40 @@ export function revisionFloor(copy: ReplicaCopy): number {
   return copy.versionMax + UNSEEN_VERSIONS_MAX;
 }
 
-/** The slices of the snapshot of `shard`. The copy's expiry times count from 1970, so the shard's clock begins at `wallMs`. */
+/** The number of shards that the new cluster is founded with. */
+export function promotedShardCount(copy: ReplicaCopy): number {
+  return copy.shardMap?.count ?? 0;
+}
+
+/**
+ * The slices of the snapshot of `shard` in the new cluster, which has never split. The copy's expiry times count from 1970, so the shard's
+ * clock begins at `wallMs`.
+ */
 export function* foundingSnapshot(copy: ReplicaCopy, shard: ShardId, wallMs: number): Generator<Uint8Array> {
-  const source = copy.shard(shard).beginSnapshot("plain");
+  const { machine, holds } = originOf(copy, shard);
+  const source = machine.beginSnapshot("plain");
   const writer = new ByteWriter();
   let keys = 0;
+  let isHeld = false;
   const { placement } = copy;
+  const layout = { shard, shardCount: promotedShardCount(copy), foundingShards: undefined };
   // Every shard begins with the newest rules. The new cluster's map adopts them from there.
   const rules: readonly SnapshotRecord[] =
     placement === null
       ? []
-      : [{ type: "placement", placement: { ...placement, shard, next: null, epoch: placement.epoch + 1 } }];
+      : [
+          {
+            type: "placement",
+            placement: { ...placement, ...layout, next: null, epoch: placement.epoch + 1 },
+          },
+        ];
   const convert = (record: SnapshotRecord): SnapshotRecord | readonly SnapshotRecord[] => {
     if (record.type === "header")
       return [{ ...record, revision: revisionFloor(copy), machineTimeMs: wallMs }, ...rules];
     if (record.type === "placement") return [];
+    if (record.type === "end") return { ...record, entries: keys };
+    if (record.type === "entry") isHeld = holds(record.key);
+    if ((record.type === "entry" || record.type === "more") && !isHeld) return [];
     // The copy's own revisions only order its keys.
     return record.type === "entry" ? { ...record, createdRevision: ++keys } : record;
   };
@@ -62,4 +84,18 @@ export function* foundingSnapshot(copy: ReplicaCopy, shard: ShardId, wallMs: num
   } finally {
     source.close();
   }
+}
+
+/** The shard of the copy that has the keys of the new cluster's `shard`, and perhaps others because it has not split yet. */
+function originOf(copy: ReplicaCopy, shard: ShardId) {
+  const map = copy.shardMap as ShardMap;
+  // A cluster that has never split has its slots in the order of its shards.
+  const original = map.hashName === "crc16" ? (map.ordered[shard] as ShardId) : shard;
+  if (!(map instanceof PartialShardMap)) return { machine: copy.shard(original), holds: () => true };
+  const holder = map.holderOf(original);
+  const holds = (key: string): boolean => {
+    const heir = heirOf(map.whole, holder, key);
+    return (map.holderOf(heir) === holder ? heir : holder) === original;
+  };
+  return { machine: copy.shard(holder), holds };
 }

@@ -21,6 +21,7 @@ import type { Files } from "../ports/files.ts";
 import type { DataBounds } from "../ports/machine.ts";
 import { LuaScripts } from "../scripts/lua-scripts.ts";
 import { CacheMachine } from "../shard/cache-machine.ts";
+import { isSplit } from "../shard/changes/change-record.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { Conditions } from "./conditions.ts";
 import { ReplicaCopy } from "./replica-copy.ts";
@@ -104,7 +105,10 @@ export class ReadReplica {
     const { clock, random, keyHash, files, log } = ports;
     const scripts = new LuaScripts(keyHash.modulo);
     const options = { changeHistoryMax: 1, hashSeed: [random.nextU32(), random.nextU32()] } as const;
-    const copy = new ReplicaCopy(() => new CacheMachine(options, null, scripts, SHARD_COMMANDS));
+    const copy = new ReplicaCopy(
+      () => new CacheMachine(options, null, scripts, SHARD_COMMANDS),
+      keyHash.modulo,
+    );
     const prefixes =
       settings.prefixes.length === 0 ? null : [...new Set(settings.prefixes)].sort().map(binaryFromText);
     const { checkpointLogBytes } = settings;
@@ -120,7 +124,6 @@ export class ReadReplica {
       scripts,
       clock,
       random: random.fork(),
-      hashModulo: keyHash.modulo,
       copy,
       prefixes,
       conditions: this.#conditions,
@@ -323,13 +326,26 @@ export class ReadReplica {
   async #read(client: ClusterClient, stream: ChangeStream): Promise<void> {
     let map: ClusterMap | null = null;
     for await (const batch of stream) {
+      await this.#prepareSplits(batch);
       if (this.#isSuspended) return;
       if (client.map !== map) this.copy.source = factsOf(client.map as ClusterMap);
       map = client.map;
       this.#take(batch, stream);
       // The stream reads far ahead, and clients must be served in between.
-      if (batch.events.length > 0) await new Promise<void>((resolve) => this.#ports.clock.defer(resolve));
+      if (batch.events.length > 0) await this.#nextTurn();
     }
+  }
+
+  /** Divides the keys of the shards that `batch` splits, while reads go on. */
+  async #prepareSplits({ events }: StreamBatch): Promise<void> {
+    // A split ends its batch.
+    const last = events.at(-1);
+    for (const split of last?.type === "commit" ? last.records.filter(isSplit) : [])
+      while (!this.#isSuspended && !this.copy.prepareSplit(split)) await this.#nextTurn();
+  }
+
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#ports.clock.defer(resolve));
   }
 
   #take(batch: StreamBatch, stream: ChangeStream): void {

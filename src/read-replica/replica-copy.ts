@@ -7,18 +7,20 @@
 
 import type { ClusterId, ShardId } from "../base/ids.ts";
 import { Mirror } from "../changes/stream/mirror.ts";
-import type { Position } from "../changes/stream/position.ts";
+import { INHERITED, type Position } from "../changes/stream/position.ts";
 import type { StreamBatch, StreamEvent } from "../changes/stream/stream-batch.ts";
-import { type ShardLayout, shardsOf } from "../placement/shard-map.ts";
+import { type HashModulo, type ShardLayout, ShardMap, shardsOf } from "../placement/shard-map.ts";
+import { childrenOf } from "../placement/shard-tree.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
-import type { ChangeRecord } from "../shard/changes/change-record.ts";
+import type { ChangeRecord, SplitRecord } from "../shard/changes/change-record.ts";
 import type { ShardPlacement } from "../shard/placement/shard-placement.ts";
 import { plainBytesOf } from "../store/value-table.ts";
+import { PartialShardMap } from "./partial-shard-map.ts";
 
 /** Memory of a waiting record besides its text. */
 const RECORD_BYTES = 128;
 
-/** The cluster that a copy was made of. */
+/** The cluster that a copy was made of. Its map may have more or fewer shards than the copy. */
 export interface SourceFacts extends ShardLayout {
   readonly clusterId: ClusterId;
   readonly replicationFactor: number;
@@ -50,10 +52,14 @@ export class ReplicaCopy {
   readonly #createShard: () => CacheMachine;
   #mirror: Mirror;
   #staged: Staged | null = null;
-  /** The newest placement rules, and the position at which they were looked up. */
-  #placement: { readonly at: Position | null; readonly newest: ShardPlacement | null } | null = null;
+  /** Of the position that {@link #mirror} stands at. */
+  #watermarks: Position["shards"] = [];
+  readonly #hashModulo: HashModulo;
+  /** The shard map, and the position at which it was last found to be right. */
+  #routing: { at: Position | null; readonly name: string; readonly map: ShardMap } | null = null;
 
-  constructor(createShard: () => CacheMachine) {
+  constructor(createShard: () => CacheMachine, hashModulo: HashModulo) {
+    this.#hashModulo = hashModulo;
     this.#createShard = createShard;
     this.#mirror = new Mirror(createShard);
   }
@@ -64,18 +70,42 @@ export class ReplicaCopy {
   }
 
   get shards(): readonly CacheMachine[] {
-    return shardsOf(this.source).ids.map((shard) => this.#mirror.shard(shard));
+    return shardsOf(this.layout).ids.map((shard) => this.#mirror.shard(shard));
   }
 
-  /** The placement rules by which the served keys are found. They come with the data, since the source's map may be older or newer. */
+  /** The shards of the copy, without placement rules; null until the source is known. */
+  get layout(): ShardLayout | null {
+    if (this.source === null) return null;
+    const { keyHash, shardCount: sourceCount, foundingShards = sourceCount } = this.source;
+    const shardCount = Math.max(this.#watermarks.length, foundingShards);
+    return { shardCount, foundingShards: shardCount > foundingShards ? foundingShards : undefined, keyHash };
+  }
+
+  /** The newest placement rules. They come with the data, since the source's map may be older or newer. */
   get placement(): ShardPlacement | null {
-    if (this.served === null || this.#placement?.at !== this.served) {
-      let newest: ShardPlacement | null = null;
-      for (const { fence } of this.shards)
-        if (fence !== null && fence.placement.epoch > (newest?.epoch ?? 0)) newest = fence.placement;
-      this.#placement = { at: this.served, newest };
+    let newest: ShardPlacement | null = null;
+    for (const { fence } of this.shards)
+      if (fence !== null && fence.placement.epoch > (newest?.epoch ?? 0)) newest = fence.placement;
+    return newest;
+  }
+
+  /** Where the served keys are found; null until the source is known. It is another object after each split. */
+  get shardMap(): ShardMap | null {
+    const { served } = this;
+    if (served !== null && this.#routing?.at === served) return this.#routing.map;
+    if (this.layout === null) return null;
+    const layout = { ...this.layout, keyRules: this.placement?.rules };
+    const inherited = this.#watermarks.flatMap((mark, shard) => (mark === INHERITED ? [shard] : []));
+    const name = JSON.stringify([layout, inherited]);
+    if (this.#routing?.name !== name) {
+      const map =
+        inherited.length === 0
+          ? new ShardMap(layout, this.#hashModulo)
+          : new PartialShardMap(layout, this.#hashModulo, this.#watermarks);
+      this.#routing = { at: null, name, map };
     }
-    return this.#placement.newest;
+    this.#routing.at = served;
+    return this.#routing.map;
   }
 
   get isStaging(): boolean {
@@ -120,8 +150,16 @@ export class ReplicaCopy {
       this.served = position;
       this.wasComplete = true;
     }
+    if (this.#staged === null) this.#watermarks = position.shards;
     this.position = position;
     return continues;
+  }
+
+  /** One short step of the work that `split`, which is in the next batch, would otherwise cause at once. Returns true when none is left. */
+  prepareSplit(split: SplitRecord): boolean {
+    const staged = this.#staged;
+    if (staged?.resent.has(split.shard) === true) return staged.mirror.prepareSplit(split);
+    return this.#mirror.prepareSplit(split);
   }
 
   /** Applies what is staged, which frees the old shards. Nothing is served until the next consistent position. */
@@ -132,9 +170,10 @@ export class ReplicaCopy {
     this.#staged = null;
     this.served = null;
     this.position = null;
+    // Also those of a shard that was sent again later: a child may have split off it before.
+    for (const record of staged.waiting) this.#mirror.applyRecord(record);
     for (const shard of staged.resent) this.#mirror.replace(shard, staged.mirror.shard(shard));
-    for (const record of staged.waiting)
-      if (!staged.resent.has(record.shard)) this.shard(record.shard).applyRecord(record);
+    this.#watermarks = position?.shards ?? this.#watermarks;
     this.position = position;
   }
 
@@ -144,6 +183,7 @@ export class ReplicaCopy {
     this.position = null;
     this.served = null;
     this.#staged = null;
+    this.#watermarks = [];
     this.#mirror = new Mirror(this.#createShard);
   }
 
@@ -155,8 +195,12 @@ export class ReplicaCopy {
       staged.mirror.shard(event.shard).raiseRevision(this.shard(event.shard).revision);
     }
     for (const record of "records" in event ? event.records : []) {
-      if (staged.resent.has(record.shard)) staged.mirror.shard(record.shard).applyRecord(record);
-      else {
+      if (staged.resent.has(record.shard)) {
+        staged.mirror.applyRecord(record);
+        if (record.type !== "split") continue;
+        const children = childrenOf(record.shard, record.formerCount, record.placement.shardCount);
+        for (const child of children) staged.resent.add(child);
+      } else {
         staged.waiting.push(record);
         staged.waitingBytes += bytesOf(record);
       }

@@ -7,7 +7,7 @@ import { CremaError } from "../base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../base/ids.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { EmbeddedApi } from "../contracts/request-api.ts";
-import { type HashModulo, type ShardMap, ShardMapCache } from "../placement/shard-map.ts";
+import type { ShardMap } from "../placement/shard-map.ts";
 import type { Clock } from "../ports/clock.ts";
 import { IncrementalQueries } from "../replica/incremental-queries.ts";
 import { queryLimitError } from "../replica/request-limits.ts";
@@ -35,7 +35,6 @@ import { refusalOfKeys } from "./held-keys.ts";
 
 export interface RequestDeps extends CrossShardReadDeps {
   readonly clock: Clock;
-  readonly hashModulo: HashModulo;
   readonly prefixes: readonly string[] | null;
   readonly conditions: Conditions;
   /** What every read fails with now, or null. */
@@ -51,9 +50,8 @@ export function readOnlyError(): CremaError {
 export class ReplicaRequests implements EmbeddedApi {
   readonly counters = { reads: 0, failures: 0 };
   readonly #deps: RequestDeps;
-  readonly #shardMaps: ShardMapCache;
   readonly #longAnswers: IncrementalQueries;
-  readonly #scriptRules: CopyRules = {
+  readonly #scriptRules: Omit<CopyRules, "shardMap"> = {
     writeRefusal: `READONLY ${readOnlyError().message}`,
     refusalOf: (query: Query) => {
       const error = this.#keyRefusal(query);
@@ -63,14 +61,12 @@ export class ReplicaRequests implements EmbeddedApi {
 
   constructor(deps: RequestDeps) {
     this.#deps = deps;
-    this.#shardMaps = new ShardMapCache(deps.hashModulo);
     this.#longAnswers = new IncrementalQueries(deps.clock, NO_TURN_NOTES);
   }
 
   get shardMap(): ShardMap {
-    const { source, placement } = this.#deps.copy;
-    if (source !== null)
-      return this.#shardMaps.of(placement === null ? source : { ...placement, keyRules: placement.rules });
+    const { shardMap } = this.#deps.copy;
+    if (shardMap !== null) return shardMap;
     throw new CremaError("CREMA_NOT_READY", "the replica has not reached its source yet", {
       retryable: true,
     });
@@ -155,8 +151,9 @@ export class ReplicaRequests implements EmbeddedApi {
       return;
     }
     const nowMs = this.#nowMs;
-    const holds = conditions.every(({ shard, version, expiresAtMs }, at) => {
-      const found = this.#answer(shard, checks[at] as Query, nowMs) as readonly Reply[];
+    const holds = conditions.every(({ key, version, expiresAtMs }, at) => {
+      // The shard may have split since the key was watched.
+      const found = this.#answer(this.shardOf(key), checks[at] as Query, nowMs) as readonly Reply[];
       return found[0] === version && (expiresAtMs === undefined || found[1] === expiresAtMs);
     });
     let replies: Reply = null;
@@ -203,13 +200,19 @@ export class ReplicaRequests implements EmbeddedApi {
         sink,
       );
     const query: Query = { type: "call", args: this.#withLastIds(shard, args) };
+    const { shardMap } = this;
     let reply: Reply = null;
     let revision = -1;
     let isLeft = false;
     const isDone = (): boolean => {
-      if (copy.served === null || copy.shard(shard).revision === revision) return false;
-      revision = copy.shard(shard).revision;
-      reply = this.#answer(shard, query, this.#nowMs);
+      if (copy.served === null) return false;
+      // After a split the streams may be on any shards.
+      const isMoved = copy.shardMap !== shardMap;
+      const watched = isMoved ? copy.shards : [copy.shard(shard)];
+      const latest = watched.reduce((sum, each) => sum + each.revision, 0);
+      if (latest === revision) return false;
+      revision = latest;
+      reply = isMoved ? this.#readAnywhere(query) : this.#answer(shard, query, this.#nowMs);
       return reply !== null || forMs === NO_WAIT;
     };
     const timer = forMs > 0 ? clock.setTimer(forMs, () => end(null)) : null;
@@ -225,6 +228,17 @@ export class ReplicaRequests implements EmbeddedApi {
       return true;
     };
     return { stop: () => end(null), leave };
+  }
+
+  /** A limit of cross-shard reads gives an error reply. */
+  #readAnywhere(query: Query): Reply {
+    try {
+      const replies = this.#run([{ shard: ANY_SHARD, command: null, query }], this.#nowMs);
+      return (replies as readonly Reply[])[0] ?? null;
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      return refusal(`ERR ${error.message}`);
+    }
   }
 
   get #nowMs(): number {
@@ -248,7 +262,8 @@ export class ReplicaRequests implements EmbeddedApi {
     const { command } = step;
     if (command === null || command.type === "load-script" || command.type === "forget-scripts") return step;
     if (command.type !== "run-script" && command.type !== "call-function") return null;
-    return { ...step, command: { ...command, order: { ...command.order, onCopy: this.#scriptRules } } };
+    const onCopy = { ...this.#scriptRules, shardMap: this.shardMap };
+    return { ...step, command: { ...command, order: { ...command.order, onCopy } } };
   }
 
   #answer(shard: ShardId, query: Query, nowMs: number): Reply {

@@ -76,11 +76,12 @@ export class SourceLink {
 export function factsOf({
   clusterId,
   shardCount,
+  foundingShards,
   keyHash,
   replicationFactor,
   members,
 }: ClusterMap): SourceFacts {
   const living = members.filter(({ state }) => state !== "dead").slice(0, ADDRESSES_MAX);
   const addresses = living.map(({ address }) => formatAddress(address));
-  return { clusterId, shardCount, keyHash, replicationFactor, addresses };
+  return { clusterId, shardCount, foundingShards, keyHash, replicationFactor, addresses };
 }

@@ -33,6 +33,8 @@ export interface BackupMoment {
 
 /** One running backup of a shard. Close it, or read it to its end: until then it costs every change a look. */
 export class BackupSource implements BulkSource {
+  /** @see ShardState.splitCount */
+  readonly splitCount: number;
   readonly #shard: ShardId;
   readonly #snapshot: ShardSnapshotSource;
   readonly #machineNowMs: number;
@@ -51,6 +53,7 @@ export class BackupSource implements BulkSource {
 
   /** Begins at this very moment: call it in the turn in which the read barrier was granted. */
   constructor(shard: ShardId, cache: CacheMachine, { clusterId, machineNowMs, wallMs }: BackupMoment) {
+    this.splitCount = cache.splitter.count;
     this.#shard = shard;
     this.#machineNowMs = machineNowMs;
     this.#frame = encodeBackupBegin({

@@ -94,7 +94,8 @@ export class Backups {
    * the sink threw; after a failure what was written is worth nothing.
    */
   async send(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void> {
-    this.#checkShard(shard);
+    // The map may not have a child yet that its parent has named.
+    if (sink.takenAtMs == null) this.#checkShard(shard);
     if (this.#reading >= BACKUP_STREAMS_MAX) throw tooMany(this.#reading);
     this.#reading++;
     const counted = new CountingSink(sink);
@@ -125,6 +126,7 @@ export class Backups {
       return new CremaError("CREMA_ABORTED", "the backup is no longer requested");
     }
     awaited.opened = true;
+    awaited.sink.onSplitCount?.(typeof header.splitCount === "number" ? header.splitCount : 0);
     return {
       isImpatient: true,
       write: (chunk) => {
@@ -151,8 +153,9 @@ export class Backups {
 
   /** Reads a shard led here straight into `sink`, slice by slice in the background. */
   async #readHere(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void> {
-    const source = await this.#begin(shard);
+    const source = await this.#begin(shard, sink.takenAtMs ?? null);
     try {
+      sink.onSplitCount?.(source.splitCount);
       for (;;) {
         if (signal.aborted) throw aborted();
         const piece = source.next(BULK_CHUNK_BYTES_MAX);
@@ -184,7 +187,9 @@ export class Backups {
       this.#awaited.set(ticket, awaited);
       signal.addEventListener("abort", onAbort);
       this.#parts.calls
-        .call(leader, METHOD_BACKUP, [shard, ticket], { timeoutMs: BARRIER_TIMEOUT_MS + OPEN_TIMEOUT_MS })
+        .call(leader, METHOD_BACKUP, [shard, ticket, sink.takenAtMs ?? null], {
+          timeoutMs: BARRIER_TIMEOUT_MS + OPEN_TIMEOUT_MS,
+        })
         .catch((error: Error) => {
           // Once the stream is here, it says itself how it ends.
           if (!awaited.opened) awaited.end(error);
@@ -194,12 +199,12 @@ export class Backups {
 
   /** Another node wants a shard that it believes is led here. Answers once that node has taken the stream. */
   async #serve(params: unknown, from: Identity): Promise<null> {
-    const { shard, ticket } = readRequest(params);
+    const { shard, ticket, takenAtMs } = readRequest(params);
     if (this.#serving >= BACKUP_STREAMS_MAX) throw tooMany(this.#serving);
     this.#serving++;
     let source: BackupSource;
     try {
-      source = await this.#begin(shard);
+      source = await this.#begin(shard, takenAtMs);
     } catch (error) {
       this.#serving--;
       throw error;
@@ -213,7 +218,7 @@ export class Backups {
         },
       };
       this.#parts.bulk
-        .send(from.node, from.address, { backup: ticket }, watched)
+        .send(from.node, from.address, { backup: ticket, splitCount: source.splitCount }, watched)
         .catch((error: unknown) => {
           this.#parts.onFailed(shard, from.node, error);
           reject(error);
@@ -226,15 +231,17 @@ export class Backups {
   }
 
   /** A snapshot of `shard` behind a read barrier. Rejects with CREMA_NOT_LEADER or CREMA_TIMEOUT. */
-  #begin(shard: ShardId): Promise<BackupSource> {
+  #begin(shard: ShardId, takenAtMs: number | null): Promise<BackupSource> {
     const { shards, clock } = this.#parts;
     return atReadBarrier(shards, clock, shard, ({ machineClock }, cache) => {
       const clusterId = this.#parts.clusterId();
       if (clusterId === null) throw notLeader(shard);
+      const nowMs = clock.wallMs();
+      const wallMs = takenAtMs ?? nowMs;
       return new BackupSource(shard, cache, {
         clusterId,
-        machineNowMs: machineClock.nowMs(),
-        wallMs: clock.wallMs(),
+        machineNowMs: machineClock.nowMs() - (nowMs - wallMs),
+        wallMs,
       });
     });
   }
@@ -258,6 +265,14 @@ class CountingSink implements BackupSink {
     this.#sink = sink;
   }
 
+  get takenAtMs(): number | null {
+    return this.#sink.takenAtMs ?? null;
+  }
+
+  onSplitCount(count: number): void {
+    this.#sink.onSplitCount?.(count);
+  }
+
   write(chunk: Uint8Array): void | Promise<void> {
     assert(chunk.length > 0, "a backup comes in pieces that are not empty");
     this.written = true;
@@ -265,19 +280,29 @@ class CountingSink implements BackupSink {
   }
 }
 
-function isBackupHeader(header: unknown): header is { readonly backup: number } {
+function isBackupHeader(
+  header: unknown,
+): header is { readonly backup: number; readonly splitCount?: unknown } {
   return (
     typeof header === "object" && header !== null && "backup" in header && typeof header.backup === "number"
   );
 }
 
 /** Throws `WireError` when the parameters are not what `#fetch` sends. */
-function readRequest(params: unknown): { readonly shard: ShardId; readonly ticket: number } {
-  const [shard, ticket] = Array.isArray(params) ? (params as readonly unknown[]) : [];
+function readRequest(params: unknown): {
+  readonly shard: ShardId;
+  readonly ticket: number;
+  readonly takenAtMs: number | null;
+} {
+  const [shard, ticket, takenAtMs] = Array.isArray(params) ? (params as readonly unknown[]) : [];
   if (typeof shard !== "number" || !Number.isSafeInteger(ticket)) {
     throw new WireError("malformed backup request: expected a shard and a ticket", 0);
   }
-  return { shard: shardId(shard), ticket: Number(ticket) };
+  return {
+    shard: shardId(shard),
+    ticket: Number(ticket),
+    takenAtMs: Number.isFinite(takenAtMs) ? Number(takenAtMs) : null,
+  };
 }
 
 function tooMany(streams: number): CremaError {

@@ -52,11 +52,7 @@ export class CutFeed implements Feed {
       stream.close();
       const { point } = await findRestorePoint(() => spool.read());
       assert(point !== null, "a cut ends with a consistent batch");
-      yield* rdbState(
-        () => spool.read(),
-        point,
-        (key) => node.router.shardOf(key),
-      );
+      yield* rdbState(() => spool.read(), point, node.changes.hashModulo);
     } finally {
       stream.close();
       await spool.close();

@@ -33,7 +33,7 @@ export function promotionOf(
   handOver: (founded: { readonly clusterId: ClusterId; readonly address: Address }) => Promise<void>,
 ): Promotion {
   const startMs = Math.floor(clock.wallMs());
-  const shards = shardsOf(copy.source).ids;
+  const shards = shardsOf(copy.layout).ids;
   return {
     directory,
     async prepare(store) {

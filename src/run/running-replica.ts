@@ -16,7 +16,7 @@ import type { NodeMetrics } from "../contracts/status.ts";
 import type { CacheSource } from "../crema-cache.ts";
 import type { DataDirectory } from "../disk/data-directory.ts";
 import type { Files } from "../ports/files.ts";
-import { checkPromotion, refused } from "../read-replica/promotion.ts";
+import { checkPromotion, promotedShardCount, refused } from "../read-replica/promotion.ts";
 import { ReadReplica } from "../read-replica/read-replica.ts";
 import { openClientPorts } from "./open-client.ts";
 import { promotionOf } from "./promotion.ts";
@@ -153,7 +153,7 @@ export class RunningReplica {
       ...(advertise === undefined ? {} : { advertise }),
       dataDir: this.options.dataDir,
       bootstrap: "force",
-      shards: source.shardCount,
+      shards: promotedShardCount(replica.copy),
       keyHash: source.keyHash ?? "xxhash64",
     } as const;
     resolveNodeOptions(options);
@@ -175,7 +175,9 @@ export class RunningReplica {
       });
       const { signal: _signal, ...lasting } = hooks;
       await directory?.discardMemberData();
-      return await RunningNode.open(options, { ...lasting, promotion });
+      // The copy may have split since the options were checked.
+      const shards = promotedShardCount(replica.copy);
+      return await RunningNode.open({ ...options, shards }, { ...lasting, promotion });
     } catch (cause) {
       const error =
         cause instanceof CremaError ? cause : new CremaError("CREMA_INTERNAL", String(cause), { cause });

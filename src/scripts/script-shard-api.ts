@@ -71,7 +71,7 @@ export class ScriptShardApi implements ShardApi {
 
   /** Built from the script's log entry and the shard's rules, so that every replica uses the same map whatever its node knows. */
   get shardMap(): ShardMap {
-    return this.#fence?.map ?? this.#shardMaps.of(this.#layout);
+    return this.#onCopy?.shardMap ?? this.#fence?.map ?? this.#shardMaps.of(this.#layout);
   }
 
   /** A read replica passes its rules with the script. */

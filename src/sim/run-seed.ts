@@ -134,7 +134,7 @@ class Run {
     new ComputedWorkload(),
     new PlacementWorkload(),
     new ReplicaWorkload(() => this.#fleet),
-    new ChangeWorkload(() => this.#fleet.lives),
+    new ChangeWorkload(() => this.#fleet.lives, keyHash.modulo),
     new CrossShardWorkload(() => this.#fleet.nowMs),
   ];
   /** null: nodes hold whatever comes. */

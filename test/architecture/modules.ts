@@ -42,7 +42,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `index sim import shard/rdb/rdb-records.ts run/followed-files.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts wire/backup/backup-codec.ts
+    `index sim import shard/rdb/rdb-records.ts run/followed-files.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
@@ -81,7 +81,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
   http: system(
     `server changes/stream/read-rights.ts node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
-     net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} placement/shard-map.ts base`,
+     net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} placement/shard-map.ts placement/shard-tree.ts base`,
     "node:* prom-client",
   ),
   // Servers know the requests and replies of a shard, never its state.
@@ -108,7 +108,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   backup: deterministic(
     `changes routing contracts config cluster eventual transport ports commands/command-table.ts commands/replies/reply-forms.ts wire
-     shard store crdt base`,
+     shard store crdt placement/shard-map.ts placement/shard-tree.ts base`,
     "node:buffer",
   ),
   api: deterministic(
@@ -116,7 +116,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:async_hooks lru-cache",
   ),
   changes: deterministic(
-    "routing replica contracts config pubsub transport scheduler ports wire shard store placement/shard-map.ts base",
+    "routing replica contracts config pubsub transport scheduler ports wire shard store placement/shard-map.ts placement/shard-tree.ts base",
     "node:buffer",
   ),
   routing: deterministic(
@@ -146,7 +146,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   access: system("wire/credential-lines.ts base", "node:crypto"),
   // `node:zlib` provides CRC-32.
   wire: deterministic(
-    "shard store raft swim base",
+    "shard store raft swim placement/shard-tree.ts base",
     "node:buffer node:module node:util node:zlib msgpackr lz4-wasm-nodejs",
   ),
   shard: pure("store placement/shard-map.ts placement/key-rules.ts base"),

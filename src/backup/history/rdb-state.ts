@@ -1,5 +1,6 @@
 /** The state at a restore point as an RDB file, in pieces. */
 import type { ShardId } from "../../base/ids.ts";
+import type { HashModulo } from "../../placement/shard-map.ts";
 import { restoring } from "../../shard/ops/restore.ts";
 import { Crc64 } from "../../shard/rdb/crc64.ts";
 import { libraryText } from "../../shard/rdb/libraries-dump.ts";
@@ -13,7 +14,7 @@ import { restoredState } from "./restored-state.ts";
 export async function* rdbState(
   history: History,
   point: RestorePoint,
-  shardOf: (key: string) => ShardId,
+  hashModulo: HashModulo,
 ): AsyncGenerator<string, void> {
   const checksum = new Crc64();
   const summed = (text: string): string => {
@@ -30,7 +31,7 @@ export async function* rdbState(
   }
 
   yield summed(RDB_HEADER);
-  for await (const piece of restoredState(history, point)) {
+  for await (const piece of restoredState(history, point, hashModulo)) {
     if (piece.type === "libraries") yield summed(piece.sources.map(libraryText).join(""));
     if (piece.type !== "keys") continue;
     for (const entry of piece.entries) {
@@ -38,7 +39,7 @@ export async function* rdbState(
         yield* add(entry);
         continue;
       }
-      const shard = shardOf(entry.key);
+      const { shard } = piece;
       const before = open.get(shard);
       if (entry.from === undefined || before === undefined) {
         yield* add(before);

@@ -6,8 +6,10 @@
 import type { ClusterId, ShardId } from "../../base/ids.ts";
 import type { StreamBatch, StreamEvent } from "../../changes/stream/stream-batch.ts";
 import type { SettingChange } from "../../cluster/settings/shared-settings.ts";
-import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import { childrenOf } from "../../placement/shard-tree.ts";
+import { isSplit } from "../../shard/changes/change-record.ts";
 import type { HistoryItem } from "./history-item.ts";
+import { ShardSpans } from "./shard-spans.ts";
 
 /** Reads the same items each time. */
 export type History = () => AsyncIterable<HistoryItem>;
@@ -15,15 +17,6 @@ export type History = () => AsyncIterable<HistoryItem>;
 /** A stored part of a history is missing, truncated or changed. The items before it are valid. */
 export class HistoryDamage extends Error {
   override readonly name = "HistoryDamage";
-}
-
-/** What happens to a shard after its last snapshot. */
-export interface ShardChanges {
-  /** The event that begins that snapshot, counted from 1 over the selected events. */
-  readonly fromEvent: number;
-  readonly keys: Set<string>;
-  /** null stands for all databases. */
-  readonly cleared: Set<number | null>;
 }
 
 export interface RestorePoint {
@@ -37,7 +30,7 @@ export interface RestorePoint {
   readonly items: number;
   /** The requested time; infinite for the latest state. */
   readonly atMs: number;
-  readonly shards: ReadonlyMap<ShardId, ShardChanges>;
+  readonly spans: ShardSpans;
   /** The cluster's users and configuration values. */
   readonly settings: readonly SettingChange[];
   readonly hasEventual: boolean;
@@ -48,7 +41,7 @@ const CLOCK_SKEW_MS = 5_000;
 
 /**
  * Selects the events up to a time. Commits are in causal order, not by time. So a commit is skipped if it is too late or touches a
- * shard that has stopped, and all its shards stop.
+ * shard that has stopped, and all its shards stop, with the children that it splits off.
  */
 export class EventSelection {
   readonly #atMs: number;
@@ -71,6 +64,8 @@ export class EventSelection {
       const records = "records" in event ? event.records : [];
       if (!isLate(event) && !records.some(({ shard }) => this.#stopped.has(shard))) return true;
       for (const { shard } of records) this.#stopped.add(shard);
+      for (const { shard, formerCount, placement } of records.filter(isSplit))
+        for (const child of childrenOf(shard, formerCount, placement.shardCount)) this.#stopped.add(child);
       return false;
     });
   }
@@ -90,15 +85,14 @@ export async function findRestorePoint(
 
 class Scan {
   point: RestorePoint | null = null;
-  /** Events after {@link point} have changed its `shards`. */
+  /** Events after {@link point} have changed its `spans`. */
   isPastPoint = false;
   readonly #atMs: number;
   readonly #selection: EventSelection;
-  readonly #shards = new Map<ShardId, ShardChanges>();
+  readonly #spans = new ShardSpans();
   #settings: readonly SettingChange[] = [];
   #hasEventual = false;
   #items = 0;
-  #events = 0;
   #revision = 0;
 
   constructor(atMs: number) {
@@ -137,7 +131,7 @@ class Scan {
       revision: this.#revision,
       items: this.#items,
       atMs: this.#atMs,
-      shards: this.#shards,
+      spans: this.#spans,
       // Settings have no time of their own.
       settings: this.point !== null && asOfMs > this.#atMs ? this.point.settings : this.#settings,
       hasEventual: this.#hasEventual,
@@ -146,19 +140,11 @@ class Scan {
   }
 
   #note(event: StreamEvent): void {
-    this.#events++;
-    if (event.type === "snapshot-begin")
-      this.#shards.set(event.shard, { fromEvent: this.#events, keys: new Set(), cleared: new Set() });
+    if (event.type === "snapshot-begin") this.#spans.beginSnapshot(event.shard);
     if (event.type !== "commit" && event.type !== "snapshot") return;
     for (const record of event.records) {
       if ("version" in record) this.#revision = Math.max(this.#revision, record.version);
-      if (event.type === "commit") this.#noteChange(record);
+      if (event.type === "commit") this.#spans.note(record);
     }
-  }
-
-  #noteChange(record: ChangeRecord): void {
-    const changes = this.#shards.get(record.shard);
-    if (record.type === "clear") changes?.cleared.add(record.database);
-    else if ("key" in record) changes?.keys.add(record.key);
   }
 }

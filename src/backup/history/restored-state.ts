@@ -5,28 +5,38 @@
 import { databaseOf } from "../../base/databases.ts";
 import { bootNonce, type ShardId } from "../../base/ids.ts";
 import { Mirror } from "../../changes/stream/mirror.ts";
+import { SHARD_WITH_LIBRARIES } from "../../changes/stream/record-filter.ts";
 import type { StreamEvent } from "../../changes/stream/stream-batch.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { SETTINGS_ID } from "../../eventual/collection.ts";
 import { type KeyedRecord, Replica } from "../../eventual/replica.ts";
+import { type HashModulo, ShardMap } from "../../placement/shard-map.ts";
 import { CacheMachine } from "../../shard/cache-machine.ts";
 import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import { NO_RUNNER } from "../../shard/scripts/script-runner.ts";
+import { heirAfter } from "../../shard/split/split-routing.ts";
 import { type Collection, collectionKindOf, type StoredValue } from "../../store/value-table.ts";
 import type { BackupEntry } from "../../wire/backup/backup-codec.ts";
 import { type EventualItem, eventualItems, type SettingsItem } from "./history-item.ts";
 import { EventSelection, type History, type RestorePoint } from "./restore-point.ts";
+import type { Span } from "./shard-spans.ts";
 
 /** Times to live count from `RestorePoint.asOfMs`. The settings come last. */
 export type StatePiece =
-  | { readonly type: "keys"; readonly entries: readonly BackupEntry[] }
+  /** Further members of a collection follow it among the entries of the same `shard`. */
+  | { readonly type: "keys"; readonly shard: ShardId; readonly entries: readonly BackupEntry[] }
   | { readonly type: "libraries"; readonly sources: readonly string[] }
   | EventualItem
   | SettingsItem;
 
 const SLICE_BYTES = 64 * 1024;
 
-export async function* restoredState(history: History, point: RestorePoint): AsyncGenerator<StatePiece> {
-  const replay = new Replay(point);
+export async function* restoredState(
+  history: History,
+  point: RestorePoint,
+  hashModulo: HashModulo,
+): AsyncGenerator<StatePiece> {
+  const replay = new Replay(point, hashModulo);
   const selection = new EventSelection(point.atMs);
   const eventual = new Replica(bootNonce("0".repeat(16)));
   let items = 0;
@@ -36,8 +46,11 @@ export async function* restoredState(history: History, point: RestorePoint): Asy
       for (const keyed of item.records)
         if (keyed.record.stamp.ms <= point.atMs) eventual.merge(keyed, point.asOfMs);
     if (item.type === "batch") {
-      const entries = (selection.select(item.batch) ?? []).flatMap((event) => replay.take(event));
-      if (entries.length > 0) yield { type: "keys", entries };
+      for (const event of selection.select(item.batch) ?? []) {
+        const entries = replay.take(event);
+        if (event.type === "snapshot" && entries.length > 0)
+          yield { type: "keys", shard: event.shard, entries };
+      }
       isLate ||= item.batch.asOfMs > point.atMs;
     }
     if (++items === point.items) break;
@@ -61,38 +74,53 @@ class Replay {
   /** Of shard 0; every shard has the same ones. */
   libraries: readonly string[] = [];
   readonly #point: RestorePoint;
-  readonly #mirror = new Mirror(() => new CacheMachine({}, null, undefined, SHARD_COMMANDS));
+  readonly #hashModulo: HashModulo;
+  readonly #mirror: Mirror;
+  /** By shard, the span that the history has reached. */
+  readonly #spans = new Map<ShardId, Span>();
+  /** By the span that it ends, the map of a split. */
+  readonly #maps = new Map<Span, ShardMap>();
   /** The collection that each shard's `more` records continue; absent if it has expired. */
   readonly #open = new Map<ShardId, { key: string; remainingMs: number | null; from: number }>();
-  #events = 0;
+  #snapshots = 0;
 
-  constructor(point: RestorePoint) {
+  constructor(point: RestorePoint, hashModulo: HashModulo) {
+    const runner = { ...NO_RUNNER, hashModulo };
     this.#point = point;
+    this.#hashModulo = hashModulo;
+    this.#mirror = new Mirror(() => new CacheMachine({}, null, runner, SHARD_COMMANDS));
   }
 
-  /** Returns the entries of `event` that are final. */
+  /** Returns the entries of `event` that are final. Only a snapshot has any. */
   take(event: StreamEvent): BackupEntry[] {
-    this.#events++;
+    if (event.type === "snapshot-begin") {
+      this.#beginSnapshot(event.shard);
+      this.#mirror.applyEvent(event);
+    }
     const entries: BackupEntry[] = [];
     for (const record of "records" in event ? event.records : []) {
       const { shard } = record;
-      const changes = this.#point.shards.get(shard);
-      if (changes === undefined || this.#events < changes.fromEvent) continue;
+      const span = this.#spans.get(shard);
+      if (span === undefined || span.isReplaced) continue;
       if (record.type === "libraries") {
-        if (shard === 0) this.libraries = record.sources;
-      } else if (!isValue(record) || changes.keys.has(record.key)) {
-        this.#mirror.shard(shard).applyRecord(record);
-      } else if (!changes.cleared.has(null) && !changes.cleared.has(databaseOf(record.key))) {
-        if (record.type === "more") this.#addMore(entries, shard, record.value);
+        if (shard === SHARD_WITH_LIBRARIES) this.libraries = record.sources;
+      } else if (event.type === "snapshot" && isValue(record)) {
+        const fate = this.#fateOf(span, record.key);
+        if (fate === "changed") this.#mirror.applyRecord(record);
+        else if (fate === "removed") continue;
+        else if (record.type === "more") this.#addMore(entries, shard, record.value);
         else this.#add(entries, shard, record.key, record.value, record.expiresAtMs);
+      } else {
+        this.#mirror.applyRecord(record);
+        if (record.type === "split")
+          for (const [heir, next] of span.split?.heirs ?? []) this.#spans.set(heir, next);
       }
     }
     return entries;
   }
 
   *changedKeys(): Generator<StatePiece, void> {
-    for (const [shard, { keys }] of this.#point.shards) {
-      if (keys.size === 0) continue;
+    for (const shard of this.#spans.keys()) {
       const snapshot = this.#mirror.shard(shard).beginSnapshot("plain");
       for (let chunk = snapshot.next(SLICE_BYTES); chunk !== null; chunk = snapshot.next(SLICE_BYTES)) {
         const entries: BackupEntry[] = [];
@@ -101,9 +129,32 @@ class Replay {
             this.#add(entries, shard, record.key, record.value, record.expiresAtMs ?? 0);
           if (record.type === "more") this.#addMore(entries, shard, record.value);
         }
-        if (entries.length > 0) yield { type: "keys", entries };
+        if (entries.length > 0) yield { type: "keys", shard, entries };
       }
     }
+  }
+
+  #beginSnapshot(shard: ShardId): void {
+    this.#spans.set(shard, this.#point.spans.snapshots[this.#snapshots++] as Span);
+    if (shard === SHARD_WITH_LIBRARIES) this.libraries = [];
+  }
+
+  /** What becomes of `key`, which is in the snapshot that opens `first`. */
+  #fateOf(first: Span, key: string): "final" | "changed" | "removed" {
+    for (let span = first; ; span = this.#heirOf(span, key)) {
+      if (span.keys.has(key)) return "changed";
+      if (span.isReplaced || span.cleared.has(null) || span.cleared.has(databaseOf(key))) return "removed";
+      if (span.split === null) return "final";
+    }
+  }
+
+  #heirOf(span: Span, key: string): Span {
+    const { record, heirs } = span.split as NonNullable<Span["split"]>;
+    const { shard, formerCount, placement } = record;
+    const map =
+      this.#maps.get(span) ?? new ShardMap({ ...placement, keyRules: placement.rules }, this.#hashModulo);
+    this.#maps.set(span, map);
+    return heirs.get(heirAfter(map, shard, formerCount, key)) as Span;
   }
 
   #add(to: BackupEntry[], shard: ShardId, key: string, value: StoredValue, expiresAtMs: number): void {

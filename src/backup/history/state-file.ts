@@ -1,5 +1,6 @@
 /** The state at a restore point as a backup file. @see wire/backup/backup-codec.ts */
 import { shardId } from "../../base/ids.ts";
+import type { HashModulo } from "../../placement/shard-map.ts";
 import {
   BackupEntriesWriter,
   BLOCK_BYTES_AIM,
@@ -19,6 +20,7 @@ import { restoredState } from "./restored-state.ts";
 export async function* stateFile(
   history: History,
   point: RestorePoint,
+  hashModulo: HashModulo,
   totals = { entries: 0, bytes: 0 },
 ): AsyncGenerator<Uint8Array, void> {
   const { clusterId, shardCount, revision, asOfMs } = point;
@@ -33,7 +35,7 @@ export async function* stateFile(
   const hasExtras = point.hasEventual || point.settings.length > 0;
   yield encodeBackupHeader({ clusterId, shardCount, createdAtMs: asOfMs, hasExtras });
   yield encodeBackupBegin({ ...begin, shard });
-  for await (const piece of restoredState(history, point)) {
+  for await (const piece of restoredState(history, point, hashModulo)) {
     if (piece.type !== "keys") {
       if (!writer.isEmpty) yield pack();
       yield piece.type === "libraries"

@@ -1,17 +1,26 @@
 /** What `changes()` returns: the batches of one consumer as plain data. */
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { ChangeBatch, ChangeFeed, ChangeOptions, ReadRights } from "../../contracts/change-feed.ts";
+import type {
+  ChangeBatch,
+  ChangeFeed,
+  ChangeOptions,
+  ReadRights,
+  ShardSplit,
+} from "../../contracts/change-feed.ts";
+import { type HashModulo, ShardMapCache } from "../../placement/shard-map.ts";
 import type { ChangeStream } from "../stream/change-stream.ts";
 import { formatPosition } from "../stream/position.ts";
 import { type RecordFilter, recordFilter } from "../stream/record-filter.ts";
 import type { StreamOptions } from "../stream/stream-options.ts";
 import { resolveChangeOptions } from "./change-options.ts";
 import { plainChanges } from "./plain-change.ts";
+import { shardAfter } from "./plain-split.ts";
 
 const DONE = Object.freeze({ done: true, value: undefined });
 
 interface StreamOpener {
+  readonly hashModulo: HashModulo;
   open(options: Partial<StreamOptions>): ChangeStream;
 }
 
@@ -19,6 +28,7 @@ export class ChangeReader implements ChangeFeed {
   readonly started: Promise<void>;
   readonly #stream: ChangeStream;
   readonly #filter: RecordFilter | null;
+  readonly #shardMaps: ShardMapCache;
   readonly #signal: AbortSignalLike | undefined;
   readonly #onAbort = (): void =>
     this.#stream.close(new CremaError("CREMA_ABORTED", "the change feed was aborted"));
@@ -29,6 +39,7 @@ export class ChangeReader implements ChangeFeed {
   constructor(changes: StreamOpener, options: ChangeOptions = {}, rights: ReadRights | null = null) {
     this.#stream = changes.open(resolveChangeOptions(options));
     this.#filter = recordFilter(null, rights);
+    this.#shardMaps = new ShardMapCache(changes.hashModulo);
     this.#signal = options.signal;
     const ignore = (): void => {};
     this.started = this.#stream.opened.then(ignore, ignore);
@@ -38,6 +49,10 @@ export class ChangeReader implements ChangeFeed {
 
   get lagMs(): number {
     return this.#stream.lagMs;
+  }
+
+  shardAfter(split: ShardSplit, key: string | Uint8Array): number {
+    return shardAfter(this.#shardMaps, split, key);
   }
 
   async next(): Promise<IteratorResult<ChangeBatch>> {

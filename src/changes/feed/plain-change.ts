@@ -11,8 +11,9 @@ import type { StoredValue } from "../../store/value-table.ts";
 import { listKind, sortedSetKind } from "../../store/values/all-values.ts";
 import { type RecordFilter, SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import type { CommitEvent, StreamEvent } from "../stream/stream-batch.ts";
+import { plainSplit } from "./plain-split.ts";
 
-type DataRecord = Exclude<ChangeRecord, RedisFormRecord | { readonly type: "placement" }>;
+type DataRecord = Exclude<ChangeRecord, RedisFormRecord | { readonly type: "placement" | "split" }>;
 type Convert = (binary: string) => string;
 
 export function plainChanges(events: readonly StreamEvent[], filter: RecordFilter | null): Change[] {
@@ -24,6 +25,7 @@ export function plainChanges(events: readonly StreamEvent[], filter: RecordFilte
       const commit = event.type === "commit" ? event : null;
       for (const record of records)
         if (isShown(record)) changes.push(plainChange(record, commit, commit !== null && record === last));
+        else if (record.type === "split") changes.push(plainSplit(record));
     } else if (event.type === "snapshot-end") changes.push({ op: event.type, shard: event.shard });
     else changes.push({ op: event.type, shard: event.shard, reason: event.reason });
   }
@@ -31,7 +33,7 @@ export function plainChanges(events: readonly StreamEvent[], filter: RecordFilte
 }
 
 function isShown(record: ChangeRecord): record is DataRecord {
-  if (record.type === "redis" || record.type === "placement") return false;
+  if (record.type === "redis" || "placement" in record) return false;
   return record.type !== "libraries" || record.shard === SHARD_WITH_LIBRARIES;
 }
 

@@ -51,6 +51,7 @@ function effectsOf(record: ChangeRecord, isOnlyShard: boolean): readonly Effect[
       if (record.shard !== SHARD_WITH_LIBRARIES) return [];
       return [{ database: 0, args: ["FUNCTION", "RESTORE", dumpOfLibraries(record.sources), "FLUSH"] }];
     case "placement":
+    case "split":
       return [];
     case "more":
       throw new CremaError("CREMA_PROTOCOL", "a commit holds a part of a collection");

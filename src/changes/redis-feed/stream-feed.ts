@@ -6,7 +6,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { Feed, FeedOptions } from "../../contracts/feed.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { ChangeRecord, SetRecord } from "../../shard/changes/change-record.ts";
+import { type ChangeRecord, isSplit, type SetRecord } from "../../shard/changes/change-record.ts";
 import { Crc64 } from "../../shard/rdb/crc64.ts";
 import { libraryText } from "../../shard/rdb/libraries-dump.ts";
 import { RDB_EOF, RDB_HEADER, RdbKeys } from "../../shard/rdb/rdb-file.ts";
@@ -40,8 +40,8 @@ export class StreamFeed implements Feed {
   readonly #keys: RdbKeys;
   /** By shard whose snapshot has begun: its last key if that is a collection, of which more may follow. */
   readonly #collections = new Map<ShardId, SetRecord | null>();
-  #shardCount = 0;
-  #loadedShards = 0;
+  /** Whether the cluster has had one shard up to the last event. */
+  #hasOneShard = false;
   /** Of the streams in the backlog that were left out of the file. */
   #deferredBytes = 0;
 
@@ -60,11 +60,13 @@ export class StreamFeed implements Feed {
     const checksum = new Crc64();
     let text = RDB_HEADER;
     try {
-      this.#shardCount = (await this.#stream.opened).shards.length;
-      while (this.#options.content !== "effects" && this.#loadedShards < this.#shardCount) {
+      let position = await this.#stream.opened;
+      this.#hasOneShard = position.shards.length === 1;
+      while (position.shards.includes(null)) {
         const batch = await this.#stream.next();
         // A file that lacks something must not get its end.
         if (batch === null) return;
+        position = batch.position;
         for (const event of batch.events)
           for (const piece of this.#take(event)) {
             text += piece;
@@ -117,14 +119,15 @@ export class StreamFeed implements Feed {
     } else if (event.type === "snapshot-end") {
       yield* this.#endCollection(event.shard);
       yield this.#keys.take();
-      this.#loadedShards++;
     } else if (this.#collections.has(event.shard))
       throw lagged(`the snapshot of shard ${event.shard} was interrupted`);
     else this.#collections.set(event.shard, null);
   }
 
   *#addRecord(record: ChangeRecord): Generator<string, void> {
-    if (record.type === "more") {
+    if (record.type === "placement") {
+      this.#hasOneShard &&= record.placement.shardCount === 1;
+    } else if (record.type === "more") {
       collectionKindOf(record.value).join(
         this.#collections.get(record.shard)?.value as Collection,
         record.value,
@@ -166,7 +169,8 @@ export class StreamFeed implements Feed {
   }
 
   #queue(records: readonly ChangeRecord[]): void {
-    for (const effects of redisCommandsOf(records, this.#shardCount === 1)) this.#backlog.add(effects);
+    this.#hasOneShard &&= !records.some(isSplit);
+    for (const effects of redisCommandsOf(records, this.#hasOneShard)) this.#backlog.add(effects);
   }
 
   #nextTurn(): Promise<void> {

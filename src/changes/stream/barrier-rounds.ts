@@ -3,16 +3,17 @@
  * They give cuts and heartbeats, keep the shards recording, and show which pieces of transactions will never arrive.
  */
 import type { NodeId, ShardId } from "../../base/ids.ts";
-import type { Mark } from "../../wire/changes/entry-frame.ts";
-import { readResponses } from "./protocol.ts";
+import { childrenOf, countAtBirth } from "../../placement/shard-tree.ts";
+import { type Barrier, readResponses } from "./protocol.ts";
 import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 
 /** While some shard has no leader, the others are asked again after this time, so that they go on recording. */
 const ROUND_MS_MAX = 2_000;
 
-export type Barrier = Mark & { readonly timeMs: number };
-
-/** One round. Calls `onBarrier` for each shard as it responds, and returns whether all did. `holdOf`: null unless writers are to wait. */
+/**
+ * One round, over `shards` and all children that their responses reveal. Calls `onBarrier` for each shard as it responds, and returns
+ * whether all did. `holdOf`: null unless writers are to wait.
+ */
 export async function askBarriers(
   session: StreamSession,
   shards: readonly ShardId[],
@@ -22,7 +23,16 @@ export async function askBarriers(
   const { clock } = session.source;
   const deadlineMs = clock.nowMs() + ROUND_MS_MAX;
   const left = new Set(shards);
+  const included = new Set(shards);
+  const take = (shard: ShardId, barrier: Barrier): void => {
+    for (const child of childrenOf(shard, countAtBirth(shard, session.founding), barrier.splitCount)) {
+      if (!included.has(child)) left.add(child);
+      included.add(child);
+    }
+    onBarrier(shard, barrier);
+  };
   for (;;) {
+    const includedBefore = included.size;
     const byNode = new Map<NodeId, ShardId[]>();
     for (const shard of left) {
       const node = session.routes.nodeOf(shard);
@@ -42,13 +52,12 @@ export async function askBarriers(
       else
         for (const response of readResponses(result)) {
           if (response.status === "elsewhere") session.routes.refused(response.shard, node, response.leader);
-          else if (response.status === "mark" && left.delete(response.shard))
-            onBarrier(response.shard, response);
+          else if (response.status === "mark" && left.delete(response.shard)) take(response.shard, response);
         }
     });
     await Promise.all(asked);
     if (left.size === 0) return true;
-    await session.sleep(RETRY_MS);
+    if (included.size === includedBefore) await session.sleep(RETRY_MS);
     if (session.isClosed || clock.nowMs() > deadlineMs) return false;
   }
 }

@@ -11,6 +11,7 @@ import type { ChangeNotes, SetSpans } from "../../shard/changes/change-notes.ts"
 import { Aftermath, type Effect, onKeyWith } from "../../shard/effects/effect.ts";
 import { replicationOf } from "../../shard/effects/effect-recorder.ts";
 import type { LogOp } from "../../shard/log-op.ts";
+import type { KeyFence } from "../../shard/placement/key-fence.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { LibraryStore } from "../../shard/scripts/library-store.ts";
 import type { EffectNotes, ShardState } from "../../shard/shard-state.ts";
@@ -62,6 +63,7 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
   #isByValue = false;
   #libraries: LibraryStore;
   #fence: ShardState["fence"];
+  #splitCount: number;
 
   constructor(state: ShardState, settings: RecorderSettings) {
     this.#state = state;
@@ -69,11 +71,13 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     this.#after = new Aftermath(state, settings.wallMsOf);
     this.#libraries = state.libraries;
     this.#fence = state.fence;
+    this.#splitCount = state.splitCount;
   }
 
   /** Ends an entry and returns its groups, as a view that is valid until the next entry. null: they are too large. */
   takeGroups(): Uint8Array | null {
     this.ended();
+    if (this.#state.splitCount > this.#splitCount) this.#writeSplit();
     const groups = this.#hasRoom(0) ? this.#writer.view() : null;
     this.#isTooLarge = false;
     if (this.#writer.roomBytes > WRITER_BYTES_KEPT) this.#writer = new ByteWriter(WRITER_BYTES);
@@ -123,7 +127,8 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     }
     if (this.#fence !== this.#state.fence && this.#state.fence !== null) {
       this.#fence = this.#state.fence;
-      this.#write({ type: "placement", placement: this.#fence.placement });
+      if (this.#state.splitCount === this.#splitCount)
+        this.#write({ type: "placement", placement: this.#fence.placement });
     }
     if (this.#changed.size === 0) return;
     const changed = this.#changed;
@@ -169,6 +174,14 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
 
   beginPart(id: TransactionId): void {
     this.#beginTagged({ role: "part", id, participants: [] });
+  }
+
+  #writeSplit(): void {
+    const { placement } = this.#state.fence as KeyFence;
+    const formerCount = this.#splitCount || (placement.foundingShards as number);
+    this.#splitCount = placement.shardCount;
+    this.#write({ type: "split", formerCount, placement });
+    this.ended();
   }
 
   #beginTagged(tag: TransactionTag): void {

@@ -17,6 +17,7 @@ import type { CacheMachine } from "../../shard/cache-machine.ts";
 import { BacklogMemory, type ChangeLog } from "./change-log.ts";
 import {
   type ChangeRequest,
+  HOLD_ALL,
   READ_WAIT_MS,
   type ReadRequest,
   type ShardRead,
@@ -83,6 +84,12 @@ export class ChangeServer {
     });
     this.#taps.set(shard, tap);
     return tap;
+  }
+
+  /** The consumers that slow the writers of `parent` need all frames of the child that its entry at `sequence` has split off. */
+  inheritHolds(parent: ShardId, child: ShardId, sequence: number): void {
+    for (const { holds } of this.consumers.values()) if (holds.has(parent)) holds.set(child, sequence);
+    this.#brake.update(child);
   }
 
   replicaClosed(shard: ShardId): void {
@@ -214,7 +221,7 @@ export class ChangeServer {
         const [log, tap] = [this.#logOf(shard), this.#taps.get(shard)];
         if (log === null || tap === undefined) return this.#elsewhere(shard);
         begin(tap, log, cache);
-        return { status: "mark", ...tap.head() };
+        return { status: "mark", ...tap.head(), splitCount: cache.splitter.count };
       });
     } catch (error) {
       if (!(error instanceof CremaError) || error.code === "CREMA_BUSY") throw error;
@@ -223,7 +230,8 @@ export class ChangeServer {
   }
 
   #hold(consumer: ServedConsumer, shard: ShardId, sequence: number): void {
-    consumer.holds.set(shard, sequence);
+    const oldest = this.#logOf(shard)?.base.sequence ?? sequence;
+    consumer.holds.set(shard, sequence === HOLD_ALL ? oldest : sequence);
     this.#brake.update(shard);
   }
 

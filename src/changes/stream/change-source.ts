@@ -1,15 +1,17 @@
 /** How a consumer reaches the cluster. A node and a client each provide one. */
 import type { VersionGate } from "../../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../base/errors.ts";
-import type { ClusterId, NodeId, ShardId } from "../../base/ids.ts";
+import { type ClusterId, type NodeId, type ShardId, shardId } from "../../base/ids.ts";
+import type { HashModulo, ShardLayout } from "../../placement/shard-map.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ChangeRequest } from "./protocol.ts";
 
 export interface ChangeSource {
   readonly clock: Clock;
   readonly version: VersionGate;
+  readonly hashModulo: HashModulo;
   /** null until a cluster map is known. */
-  cluster(): { readonly clusterId: ClusterId; readonly shardCount: number } | null;
+  cluster(): (ShardLayout & { readonly clusterId: ClusterId }) | null;
   /** A hint. */
   leaderOf(shard: ShardId): NodeId | null;
   replicas(shard: ShardId): readonly NodeId[];
@@ -48,10 +50,15 @@ export class ShardRoutes {
     if (hint !== route.hint && hint !== null) route.node = hint;
     route.hint = hint;
     if (route.node === null) {
-      const replicas = this.#source.replicas(shard);
+      const replicas = this.replicasOf(shard);
       route.node = replicas[route.tries++ % replicas.length] ?? null;
     }
     return route.node;
+  }
+
+  /** A child that the cluster map does not have yet is on the nodes of its parent. */
+  replicasOf(shard: ShardId): readonly NodeId[] {
+    return this.#source.replicas(shardId(shard % (this.#source.cluster()?.shardCount ?? 1)));
   }
 
   /** `node` could not serve `shard`, and named `leader` or nobody. */

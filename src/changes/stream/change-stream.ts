@@ -8,7 +8,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { ClusterId } from "../../base/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { ChangeSource } from "./change-source.ts";
-import type { Position } from "./position.ts";
+import { descendsFrom, type Position } from "./position.ts";
 import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
 import { StreamIntake } from "./stream-intake.ts";
 import type { StreamOptions } from "./stream-options.ts";
@@ -52,11 +52,16 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
       const message = `the position belongs to cluster ${from.cluster}, but this is cluster ${cluster.clusterId}`;
       throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
     }
+    const founding = cluster.foundingShards ?? cluster.shardCount;
+    if (typeof from !== "string" && !descendsFrom(from.shards, founding)) {
+      const message = `the position has other shards than cluster ${cluster.clusterId} can have had`;
+      throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
+    }
     this.#options = options;
     this.#cluster = cluster.clusterId;
     this.#onClosed = onClosed;
-    this.#session = new StreamSession(source, name, (error) => this.close(error));
-    this.#intake = new StreamIntake(this.#session, options, cluster.shardCount, () => this.#wake?.());
+    this.#session = new StreamSession(source, name, founding, (error) => this.close(error));
+    this.#intake = new StreamIntake(this.#session, options, () => this.#wake?.());
     this.opened = from === "now" ? this.#skipToConsistent() : Promise.resolve(this.#position);
     this.#session.run(this.opened);
   }
@@ -155,15 +160,16 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     return { events: [], startBytes: this.#intake.merger.deliveredBytes, records: 0 };
   }
 
-  /** Adds what can be delivered. Returns whether the batch must end: it is full, or the state has just become consistent. */
+  /** Adds what can be delivered. Returns whether the batch must end: it is full, a shard has split, or the state has just become consistent. */
   #fill(draft: Draft): boolean {
     const { merger, cuts } = this.#intake;
     const { events, startBytes } = draft;
     const { recordsMax, bytesMax } = this.#options;
     const wasConsistent = cuts.isConsistent;
+    const { deliveredSplits } = merger;
     for (;;) {
       cuts.update();
-      if (cuts.isConsistent && !wasConsistent) return true;
+      if ((cuts.isConsistent && !wasConsistent) || merger.deliveredSplits !== deliveredSplits) return true;
       if (
         events.length > 0 &&
         (draft.records >= recordsMax || merger.deliveredBytes - startBytes >= bytesMax)

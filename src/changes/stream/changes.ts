@@ -5,6 +5,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { BootNonce, NodeId } from "../../base/ids.ts";
 import type { CallOptions } from "../../contracts/call-options.ts";
 import type { ChangeFeed, ChangeOptions } from "../../contracts/change-feed.ts";
+import type { HashModulo } from "../../placement/shard-map.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { ChangeReader } from "../feed/change-reader.ts";
 import type { ChangeSource } from "./change-source.ts";
@@ -23,6 +24,10 @@ export class Changes {
   constructor(source: ChangeSource, boot: BootNonce) {
     this.#source = source;
     this.#boot = boot;
+  }
+
+  get hashModulo(): HashModulo {
+    return this.#source.hashModulo;
   }
 
   /** Whether the cluster version allows the change stream. */

@@ -16,7 +16,7 @@ export interface Round {
   /** When it began, on the consumer's monotonic and wall clocks. */
   readonly nowMs: number;
   readonly wallMs: number;
-  /** By shard. */
+  /** By shard, with holes for the shards that had not split off when their ancestors responded. */
   readonly sequences: number[];
 }
 
@@ -71,8 +71,10 @@ export class Cuts {
   update(): void {
     for (let [round] = this.#pending; round !== undefined; [round] = this.#pending) {
       const { sequences } = round;
-      for (; this.#passed < sequences.length; this.#passed++)
-        if (!this.#merger.hasDelivered(this.#passed as ShardId, sequences[this.#passed] as number)) return;
+      for (; this.#passed < sequences.length; this.#passed++) {
+        const sequence = sequences[this.#passed];
+        if (sequence !== undefined && !this.#merger.hasDelivered(this.#passed as ShardId, sequence)) return;
+      }
       this.#passed = 0;
       this.#pending.shift();
       if (this.#phase === "catching-up") {

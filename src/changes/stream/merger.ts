@@ -4,23 +4,30 @@
  * Waiting until every shard has passed its part could take for ever under load, because some transaction is always half applied.
  * So a commit is delivered together with its parts, which are taken from further back in their queues. A part overtakes only groups
  * that came after its locks were taken and that change none of its keys.
+ *
+ * The child of a split is read as soon as its parent's split is received, and delivered only after that split.
  * @see docs/decisions/0055-change-stream.md
  */
-import { type ShardId, shardId } from "../../base/ids.ts";
+import type { ShardId } from "../../base/ids.ts";
 import type { ChangeRecord } from "../../shard/changes/change-record.ts";
 import { nameOfTransaction } from "../../shard/transactions/transaction-id.ts";
-import type { EntryFrame, Mark, RecordGroup } from "../../wire/changes/entry-frame.ts";
+import type { EntryFrame, RecordGroup } from "../../wire/changes/entry-frame.ts";
 import { type OpenTransaction, OpenTransactions } from "./open-transactions.ts";
-import type { Watermark } from "./position.ts";
-import { type Notice, ShardQueue } from "./shard-queue.ts";
+import type { ShardPosition } from "./position.ts";
+import type { Notice, ShardQueue } from "./shard-queue.ts";
+import { ShardQueues } from "./shard-queues.ts";
 import type { CommitEvent, StreamEvent } from "./stream-batch.ts";
+
+const NO_SHARDS: readonly ShardId[] = [];
 
 export class Merger {
   /** The newest round of barriers that has begun. */
   round = 0;
   /** The size of all that was delivered, as it was on the wire. */
   deliveredBytes = 0;
-  readonly #queues: ShardQueue[];
+  /** The number of splits that were delivered. */
+  deliveredSplits = 0;
+  readonly #queues: ShardQueues;
   /** The queues that hold something. */
   readonly #filled = new Set<ShardQueue>();
   /** Shards whose next entries a transaction waits for. */
@@ -28,12 +35,18 @@ export class Merger {
   /** null: transactions are not held together, because snapshots hide some of their pieces. */
   #open: OpenTransactions | null = null;
 
-  constructor(watermarks: readonly (Watermark | null)[]) {
-    this.#queues = watermarks.map((watermark, shard) => new ShardQueue(shardId(shard), watermark));
+  /** `founding`: the number of shards before all splits. */
+  constructor(start: readonly ShardPosition[], founding: number) {
+    this.#queues = new ShardQueues(start, founding);
   }
 
-  get watermarks(): readonly (Watermark | null)[] {
-    return this.#queues.map((queue) => queue.watermark);
+  get watermarks(): readonly ShardPosition[] {
+    return this.#queues.watermarks;
+  }
+
+  /** The number of shards that `shard` is one of, after all that was received. */
+  shardCountOf(shard: ShardId): number {
+    return this.#queueOf(shard).shardCount;
   }
 
   get queuedBytes(): number {
@@ -47,8 +60,9 @@ export class Merger {
     return this.#queueOf(shard).bytes < bytesMax || this.#wanted.has(shard);
   }
 
+  /** True for an unknown shard, so ask about its ancestors first. */
   hasDelivered(shard: ShardId, sequence: number): boolean {
-    return this.#queueOf(shard).hasDelivered(sequence);
+    return this.#queues.find(shard)?.hasDelivered(sequence) ?? true;
   }
 
   /** From now on, holds the pieces of a transaction back until all are there. No queue may hold a notice. */
@@ -65,19 +79,35 @@ export class Merger {
     this.#wanted.clear();
   }
 
-  /** Drops what is queued for `shard`, which continues at `mark`; null: with notices. Releases the transactions. */
-  restart(shard: ShardId, mark: Mark | null): void {
+  /**
+   * Drops what is queued for `shard`, which continues with notices, and releases the transactions. Returns the children whose split is
+   * dropped with it. They must be restarted too.
+   */
+  restart(shard: ShardId): readonly ShardId[] {
     this.releaseTransactions();
     this.#filled.delete(this.#queueOf(shard));
-    this.#queues[shard] = new ShardQueue(shard, mark && { ...mark, ahead: null });
+    this.#queues.restart(shard);
+    const { birth } = this.#queueOf(shard);
+    return this.#queues.unbornOf(shard).map((child) => {
+      child.birth = birth;
+      return child.shard;
+    });
   }
 
-  addEntry(entry: EntryFrame): void {
+  /** The restarted `shard` continues as one of `shardCount`. Returns the children that it has had meanwhile, which need notices too. */
+  resize(shard: ShardId, shardCount: number): readonly ShardId[] {
+    return this.#grow(this.#queueOf(shard), shardCount, null);
+  }
+
+  /** Returns the shards that `entry` splits off. They continue after its mark. */
+  addEntry(entry: EntryFrame): readonly ShardId[] {
     const queue = this.#queueOf(entry.shard);
     queue.addEntry(entry);
     this.#filled.add(queue);
     this.#wanted.delete(entry.shard);
     this.#open?.index(queue, queue.entries.length - 1, this.round);
+    const last = entry.groups.at(-1)?.records[0];
+    return last?.type === "split" ? this.#grow(queue, last.placement.shardCount, entry) : NO_SHARDS;
   }
 
   addNotice(shard: ShardId, notice: Notice): void {
@@ -95,7 +125,7 @@ export class Merger {
   step(events: StreamEvent[]): boolean {
     for (const queue of this.#filled) if (this.#stepQueue(queue, events)) return true;
     for (const queue of this.#filled) {
-      const cut = this.#closureOf(queue);
+      const cut = queue.birth === null ? this.#closureOf(queue) : null;
       if (cut === null) continue;
       this.#deliverTogether(cut, events);
       return true;
@@ -103,9 +133,18 @@ export class Merger {
     return false;
   }
 
+  #grow(parent: ShardQueue, shardCount: number, split: EntryFrame | null): readonly ShardId[] {
+    const children = this.#queues.grow(parent, shardCount, split);
+    // A shard that a forced recovery has undone may return before its end was delivered.
+    for (const queue of this.#filled) if (children.includes(queue.shard)) this.#filled.delete(queue);
+    return children;
+  }
+
   #stepQueue(queue: ShardQueue, events: StreamEvent[]): boolean {
+    if (queue.birth !== null) return false;
     const notice = queue.takeNotice();
     if (notice !== undefined) {
+      if (notice.isLast === true) this.#queues.remove(queue.shard);
       events.push(notice.event);
       this.deliveredBytes += notice.bytes;
       this.#rotate(queue);
@@ -136,8 +175,9 @@ export class Merger {
 
   /** Whether the missing piece on `shard` lies before the start or in a snapshot, or was lost in a forced recovery. If not, it is wanted. */
   #isAbsent(open: OpenTransaction, shard: ShardId): boolean {
-    if (this.#queueOf(shard).passedRound > open.round) return true;
-    this.#wanted.add(shard);
+    const queue = this.#queues.nearest(shard);
+    if (queue.passedRound > open.round) return true;
+    this.#wanted.add(queue.shard);
     return false;
   }
 
@@ -154,8 +194,15 @@ export class Merger {
     }
     this.deliveredBytes += entry.bytes / Math.max(1, entry.groups.length);
     queue.advance();
+    if (group?.records[0]?.type === "split") this.#releaseChildren(queue.shard, entry.sequence);
     if (queue.offset === 0) this.#rotate(queue);
     return group === undefined || wasDelivered ? [] : group.records;
+  }
+
+  #releaseChildren(parent: ShardId, sequence: number): void {
+    this.deliveredSplits++;
+    for (const child of this.#queues.unbornOf(parent))
+      if (child.birth?.sequence === sequence) child.birth = null;
   }
 
   /** The records of the parts that their queues have not reached, which are marked as delivered. */
@@ -180,6 +227,7 @@ export class Merger {
     const entries: EntryFrame[] = [];
     const include = (shard: ShardId, sequence: number): boolean => {
       const queue = this.#queueOf(shard);
+      if (queue.birth !== null) include(queue.birth.parent, queue.birth.sequence);
       for (let at = counts.get(queue) ?? 0; (queue.entries[at]?.sequence ?? Infinity) <= sequence; at++) {
         entries.push(queue.entries[at] as EntryFrame);
         counts.set(queue, at + 1);
@@ -222,7 +270,7 @@ export class Merger {
   }
 
   #queueOf(shard: ShardId): ShardQueue {
-    return this.#queues[shard] as ShardQueue;
+    return this.#queues.find(shard) as ShardQueue;
   }
 }
 

@@ -1,7 +1,7 @@
 /** A local copy of a cluster's shards that batches of the change stream keep up to date: values, versions, expiries and libraries. */
-import type { ShardId } from "../../base/ids.ts";
+import { type ShardId, shardId } from "../../base/ids.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
-import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import type { ChangeRecord, SplitRecord } from "../../shard/changes/change-record.ts";
 import type { Position } from "./position.ts";
 import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
 
@@ -11,7 +11,7 @@ export class Mirror {
   readonly #createShard: (shard: ShardId) => CacheMachine;
   readonly #shards = new Map<ShardId, CacheMachine>();
 
-  /** `createShard` returns an empty machine with the command table and, for function libraries, a script runner. */
+  /** `createShard` returns an empty machine with the command table and a script runner, which reads libraries and hashes the keys of a split. */
   constructor(createShard: (shard: ShardId) => CacheMachine) {
     this.#createShard = createShard;
   }
@@ -41,10 +41,31 @@ export class Mirror {
   /** For a caller that selects events, such as a restore to a point in time. It leaves {@link position} as it is. */
   applyEvent(event: StreamEvent): void {
     if (event.type === "snapshot-begin") this.#shards.delete(event.shard);
-    else if (event.type === "commit" || event.type === "snapshot") this.#applyRecords(event.records);
+    else if (event.type === "commit" || event.type === "snapshot")
+      for (const record of event.records) this.applyRecord(record);
   }
 
-  #applyRecords(records: readonly ChangeRecord[]): void {
-    for (const record of records) this.shard(record.shard).applyRecord(record);
+  applyRecord(record: ChangeRecord): void {
+    if (record.type === "split") this.#split(record);
+    else this.shard(record.shard).applyRecord(record);
+  }
+
+  /** Divides the keys of a shard for `split` in a step of under a millisecond. Returns true once applying `split` takes no time. */
+  prepareSplit({ shard, formerCount, placement }: SplitRecord): boolean {
+    const { splitter } = this.shard(shard);
+    // An earlier split has not been applied yet.
+    if ((splitter.count || placement.foundingShards) !== formerCount) return true;
+    const doubled = { ...placement, shardCount: 2 * formerCount };
+    splitter.divide(doubled);
+    return splitter.isDividedFor(doubled);
+  }
+
+  #split({ shard, formerCount, placement }: SplitRecord): void {
+    for (let shardCount = 2 * formerCount; shardCount <= placement.shardCount; shardCount *= 2) {
+      const half = this.shard(shard).splitter.splitCopy({ ...placement, shardCount });
+      const child = shardId(half.placement.shard);
+      this.#shards.delete(child);
+      this.shard(child).splitter.adopt(half);
+    }
   }
 }

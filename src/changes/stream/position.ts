@@ -1,7 +1,8 @@
 /** How far a consumer has come: one watermark for each shard of one cluster. @see docs/reference/change-format.md */
 import { Buffer } from "node:buffer";
 import { readList } from "../../base/field-codec.ts";
-import { type ClusterId, SHARDS_MAX } from "../../base/ids.ts";
+import { type ClusterId, SHARDS_MAX, shardId } from "../../base/ids.ts";
+import { isDoubled, parentOf } from "../../placement/shard-tree.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import type { Mark } from "../../wire/changes/entry-frame.ts";
@@ -23,12 +24,37 @@ export interface Watermark extends Mark {
   readonly ahead: Ahead | null;
 }
 
+/** Stands for a shard that has not split off yet at this position. Its keys are still those of an ancestor. */
+export const INHERITED = "inherited";
+
+/** null: the shard needs a snapshot. */
+export type ShardPosition = Watermark | typeof INHERITED | null;
+
 export interface Position {
   readonly cluster: ClusterId;
   /** Whether everything up to here contains each transaction wholly or not at all. */
   readonly isConsistent: boolean;
-  /** By shard id, so the length names the layout. null: the shard needs a snapshot. */
-  readonly shards: readonly (Watermark | null)[];
+  /** By shard id, so the length names the layout. */
+  readonly shards: readonly ShardPosition[];
+}
+
+/** The number of shards that `shard`, which is not inherited, is one of at this position. */
+export function shardCountAt(shards: readonly ShardPosition[], shard: number): number {
+  let count = shards.length;
+  while (2 * shard < count && shards[shard + count / 2] === INHERITED) count /= 2;
+  return count;
+}
+
+/** Whether `shards` can result from splits of `founding` shards. */
+export function descendsFrom(shards: readonly ShardPosition[], founding: number): boolean {
+  if (!isDoubled(founding, shards.length)) return false;
+  return shards.every((mark, shard) => {
+    const parent = parentOf(shardId(shard), founding);
+    if (parent === null) return mark !== INHERITED;
+    const half = shard - parent;
+    const elder = half > founding && 2 * parent < half ? parent + half / 2 : parent;
+    return mark === INHERITED || shards[elder] !== INHERITED;
+  });
 }
 
 /** Whether `position` is consistent and includes everything up to the watermarks of `target`. */
@@ -36,7 +62,8 @@ export function reaches(position: Position, target: Position): boolean {
   if (!position.isConsistent || position.cluster !== target.cluster) return false;
   return target.shards.every((mark, shard) => {
     const own = position.shards[shard] ?? null;
-    return mark === null || (own !== null && own.sequence >= (mark.ahead ?? mark).sequence);
+    if (mark === null || mark === INHERITED) return true;
+    return own !== null && own !== INHERITED && own.sequence >= (mark.ahead ?? mark).sequence;
   });
 }
 
@@ -48,9 +75,13 @@ export function formatPosition({ cluster, isConsistent, shards }: Position): str
   writer.bool(isConsistent);
   writer.varint(shards.length);
   for (const mark of shards) {
-    writer.u8(mark === null ? 0 : mark.ahead === null ? 1 : 2);
-    if (mark !== null) writeMark(writer, mark);
-    if (mark?.ahead == null) continue;
+    if (mark === null || mark === INHERITED) {
+      writer.u8(mark === null ? 0 : 3);
+      continue;
+    }
+    writer.u8(mark.ahead === null ? 1 : 2);
+    writeMark(writer, mark);
+    if (mark.ahead === null) continue;
     writeMark(writer, mark.ahead);
     writer.varint(mark.ahead.groups);
     writer.varint(mark.ahead.transactions.length);
@@ -92,10 +123,11 @@ function readMark(reader: ByteReader): Mark {
   return { sequence: reader.varint(), check: reader.u32() };
 }
 
-function readWatermark(reader: ByteReader): Watermark | null {
+function readWatermark(reader: ByteReader): ShardPosition {
   const form = reader.u8();
-  if (form > 2) reader.fail(`watermark of unknown form ${form}`);
+  if (form > 3) reader.fail(`watermark of unknown form ${form}`);
   if (form === 0) return null;
+  if (form === 3) return INHERITED;
   const mark = readMark(reader);
   if (form === 1) return { ...mark, ahead: null };
   const ahead = { ...readMark(reader), groups: reader.varint() };

@@ -53,10 +53,20 @@ export type RequestBody =
 /** `consumer`: a name that the consumer chose, and no other has. */
 export type ChangeRequest = RequestBody & { readonly consumer: string };
 
+/** The state of a shard when it passed a barrier. */
+export interface Barrier extends Mark {
+  readonly timeMs: number;
+  /** The number of shards that it is one of; 0 in a shard of the founding that has never split. */
+  readonly splitCount: number;
+}
+
+/** The hold of a consumer on a shard whose birth it has not received yet: on all frames that are left. */
+export const HOLD_ALL = 0;
+
 /** What a node responds about one shard. A read leaves out the shards that have nothing new. */
 export type ShardResponse = { readonly shard: ShardId } & (
   | { readonly status: "frames"; readonly bytes: Uint8Array }
-  | { readonly status: "mark"; readonly sequence: number; readonly check: number; readonly timeMs: number }
+  | ({ readonly status: "mark" } & Barrier)
   | { readonly status: "elsewhere"; readonly leader: NodeId | null }
   | { readonly status: "compacted" | "forked" }
 );
@@ -109,9 +119,10 @@ function isShardRead(read: unknown): boolean {
 
 function isResponse(response: unknown): boolean {
   if (!isFields(response) || !isShard(response.shard)) return false;
-  const { status, bytes, leader, timeMs } = response;
+  const { status, bytes, leader, timeMs, splitCount } = response;
   if (status === "frames") return bytes instanceof Uint8Array;
-  if (status === "mark") return isMark(response) && isNatural(timeMs);
+  if (status === "mark")
+    return isMark(response) && isNatural(timeMs) && isNatural(splitCount) && splitCount <= SHARDS_MAX;
   if (status === "elsewhere") return leader === null || (typeof leader === "string" && isHex64(leader));
   return status === "compacted" || status === "forked";
 }

@@ -26,8 +26,7 @@ export function recordFilter(
       if (record.type === "clear") kept.push({ ...record, keys: record.keys?.filter(passes) ?? null });
       else if (record.type === "libraries") {
         if (rights?.mayReadLibraries ?? true) kept.push(record);
-      } else if (record.type === "placement" || (record.type !== "redis" && passes(record.key)))
-        kept.push(record);
+      } else if ("placement" in record || (record.type !== "redis" && passes(record.key))) kept.push(record);
     }
     return kept;
   };

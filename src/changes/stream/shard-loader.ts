@@ -4,7 +4,7 @@ import { FRAME_KINDS, FrameSplitter } from "../../wire/changes/change-frame.ts";
 import { type Mark, readEntryFrame } from "../../wire/changes/entry-frame.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import type { Merger } from "./merger.ts";
-import { readResponses } from "./protocol.ts";
+import { type Barrier, readResponses } from "./protocol.ts";
 import type { GapReason } from "./stream-batch.ts";
 import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 
@@ -16,14 +16,23 @@ export interface LoaderDeps {
   readonly merger: Merger;
   readonly prefixes: readonly string[] | null;
   readonly slowsWriters: boolean;
+  /** A snapshot begins. Its notices are queued after this call. */
+  onBegun(shard: ShardId, reason: GapReason, barrier: Barrier): void;
   onRecords(): void;
   /** The whole snapshot is queued. The shard's entries continue after `mark`. */
   onLoaded(shard: ShardId, mark: Mark): void;
 }
 
+interface Load {
+  readonly shard: ShardId;
+  readonly reason: GapReason;
+}
+
 export class ShardLoader {
   readonly #deps: LoaderDeps;
-  readonly #waiting = new Map<ShardId, GapReason>();
+  /** Waiting or running. */
+  readonly #loads = new Map<ShardId, Load>();
+  readonly #waiting = new Set<Load>();
   #running = 0;
   #paused: (() => void)[] = [];
 
@@ -32,8 +41,15 @@ export class ShardLoader {
   }
 
   load(shard: ShardId, reason: GapReason): void {
-    this.#waiting.set(shard, reason);
+    const load = { shard, reason };
+    this.#loads.set(shard, load);
+    this.#waiting.add(load);
     if (this.#running < AT_ONCE) this.#deps.session.run(this.#work());
+  }
+
+  /** Nothing more of the snapshot of `shard` is queued. */
+  cancel(shard: ShardId): void {
+    if (this.#loads.delete(shard)) this.resume();
   }
 
   /** Queues may have room again, or the stream has ended. */
@@ -44,20 +60,25 @@ export class ShardLoader {
   async #work(): Promise<void> {
     const { session } = this.#deps;
     this.#running++;
-    for (const [shard, reason] of this.#waiting) {
+    for (const load of this.#waiting) {
       if (session.isClosed) break;
-      this.#waiting.delete(shard);
-      if (await this.#transfer(shard, reason)) continue;
+      this.#waiting.delete(load);
+      if (!this.#isWanted(load) || (await this.#transfer(load))) continue;
       await session.sleep(RETRY_MS);
       // Behind the others, which may have a leader.
-      this.#waiting.set(shard, reason);
+      this.#waiting.add(load);
     }
     this.#running--;
   }
 
+  #isWanted(load: Load): boolean {
+    return this.#loads.get(load.shard) === load && !this.#deps.session.isClosed;
+  }
+
   /** Returns false if the transfer has to start again. */
-  async #transfer(shard: ShardId, reason: GapReason): Promise<boolean> {
-    const { session, merger, prefixes, slowsWriters, onLoaded } = this.#deps;
+  async #transfer(load: Load): Promise<boolean> {
+    const { shard, reason } = load;
+    const { session, merger, prefixes, slowsWriters, onBegun, onLoaded } = this.#deps;
     const node = session.routes.nodeOf(shard);
     if (node === null) return false;
     const result = await session.ask(node, { type: "begin-snapshot", shard, prefixes, slowsWriters });
@@ -66,13 +87,15 @@ export class ShardLoader {
       session.routes.refused(shard, node, begun?.status === "elsewhere" ? begun.leader : null);
       return false;
     }
-    merger.restart(shard, null);
+    if (!this.#isWanted(load)) return false;
+    onBegun(shard, reason, begun);
     merger.addNotice(shard, {
       event: { type: "snapshot-begin", shard, reason, timeMs: begun.timeMs },
       bytes: 0,
       mark: null,
     });
-    if (!(await this.#readRecords(shard, node))) return false;
+    if (!(await this.#readRecords(load, node)) || !this.#isWanted(load)) return false;
+    this.#loads.delete(shard);
     const mark = { sequence: begun.sequence, check: begun.check };
     merger.addNotice(shard, { event: { type: "snapshot-end", shard }, bytes: 0, mark });
     onLoaded(shard, mark);
@@ -80,15 +103,17 @@ export class ShardLoader {
   }
 
   /** A request is never repeated, because the node may have sent its response. */
-  async #readRecords(shard: ShardId, node: NodeId): Promise<boolean> {
+  async #readRecords(load: Load, node: NodeId): Promise<boolean> {
+    const { shard } = load;
     const { session, merger, onRecords } = this.#deps;
     const frames = new FrameSplitter();
     for (;;) {
       onRecords();
-      while (!session.isClosed && !merger.wants(shard, QUEUE_BYTES_MAX))
+      while (this.#isWanted(load) && !merger.wants(shard, QUEUE_BYTES_MAX))
         await new Promise<void>((resolve) => this.#paused.push(resolve));
+      if (!this.#isWanted(load)) return false;
       const bytes = await session.ask(node, { type: "snapshot", shard });
-      if (bytes === FAILED) return false;
+      if (bytes === FAILED || !this.#isWanted(load)) return false;
       if (bytes === null && frames.pendingBytes === 0) return true;
       if (!(bytes instanceof Uint8Array))
         throw new WireError(`the snapshot of shard ${shard} is truncated`, 0);

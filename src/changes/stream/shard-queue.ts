@@ -9,10 +9,22 @@ export interface Notice {
   readonly event: StreamEvent;
   readonly bytes: number;
   readonly mark: Mark | null;
+  /** The shard no longer exists once this is delivered. */
+  readonly isLast?: boolean;
+}
+
+/** The entry of its parent at which a shard begins. */
+export interface Birth {
+  readonly parent: ShardId;
+  readonly sequence: number;
 }
 
 export class ShardQueue {
   readonly shard: ShardId;
+  /** The number of shards that this one is one of, after all that was received. */
+  shardCount: number;
+  /** Nothing of this queue may be delivered before this entry; null once that has happened. */
+  birth: Birth | null;
   /** These come before all entries. */
   notices: Notice[] = [];
   entries: EntryFrame[] = [];
@@ -31,8 +43,10 @@ export class ShardQueue {
   /** The newest round whose barrier the received entries have reached. */
   passedRound = 0;
 
-  constructor(shard: ShardId, watermark: Watermark | null) {
+  constructor(shard: ShardId, watermark: Watermark | null, shardCount: number, birth: Birth | null = null) {
     this.shard = shard;
+    this.shardCount = shardCount;
+    this.birth = birth;
     this.delivered = watermark;
     this.offset = watermark?.ahead?.groups ?? 0;
     this.early = new Set(watermark?.ahead?.transactions);
@@ -49,7 +63,7 @@ export class ShardQueue {
   }
 
   hasDelivered(sequence: number): boolean {
-    return this.delivered !== null && this.delivered.sequence >= sequence;
+    return this.birth === null && this.delivered !== null && this.delivered.sequence >= sequence;
   }
 
   addEntry(entry: EntryFrame): void {

@@ -11,13 +11,15 @@ import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 /** A smaller response shows that the consumer keeps up. */
 const SMALL_RESPONSE_BYTES = 256 * 1024;
 
+/** What is read ahead of the consumer, for all shards together and for one. */
+const READ_AHEAD_BYTES = 16 * 1024 * 1024;
+const QUEUE_BYTES = Object.freeze({ min: 16 * 1024, max: 512 * 1024 });
+
 export interface ReaderDeps {
   readonly session: StreamSession;
   readonly merger: Merger;
   readonly prefixes: readonly string[] | null;
   readonly slowsWriters: boolean;
-  /** Of each shard's queue. */
-  readonly queueBytesMax: number;
   /** The least time between two requests to a node that has sent little, so that a busy node is not asked in each of its turns. */
   readonly intervalMs: number;
   onEntries(): void;
@@ -73,6 +75,10 @@ export class ShardReaders {
     this.#cursors.delete(shard);
   }
 
+  get shards(): Iterable<ShardId> {
+    return this.#cursors.keys();
+  }
+
   /** The furthest entry of `shard` that the consumer knows of; null while the shard is not read. */
   furthest(shard: ShardId): Mark | null {
     const cursor = this.#cursors.get(shard);
@@ -86,7 +92,8 @@ export class ShardReaders {
 
   /** Sends a request for every shard that has none and has room in its queue. */
   dispatch(): void {
-    const { session, merger, queueBytesMax } = this.#deps;
+    const { session, merger } = this.#deps;
+    const queueBytesMax = this.#queueBytesMax;
     if (session.isClosed) return;
     const byNode = new Map<NodeId, Cursor[]>();
     for (const cursor of this.#cursors.values()) {
@@ -107,8 +114,14 @@ export class ShardReaders {
     }
   }
 
+  get #queueBytesMax(): number {
+    const share = Math.floor(READ_AHEAD_BYTES / this.#cursors.size);
+    return Math.min(QUEUE_BYTES.max, Math.max(QUEUE_BYTES.min, share));
+  }
+
   async #read(node: NodeId, cursors: readonly Cursor[]): Promise<void> {
-    const { session, prefixes, slowsWriters, queueBytesMax: bytesMax } = this.#deps;
+    const { session, prefixes, slowsWriters } = this.#deps;
+    const bytesMax = this.#queueBytesMax;
     const { clock } = session.source;
     const nextAtMs = clock.nowMs() + this.#deps.intervalMs;
     const request = { isWoken: false };
@@ -159,7 +172,7 @@ export class ShardReaders {
       return false;
     }
     if (response.status !== "forked") {
-      cursor.fallbacks = (cursor.fallbacks ?? session.source.replicas(shard)).filter(
+      cursor.fallbacks = (cursor.fallbacks ?? session.routes.replicasOf(shard)).filter(
         (other) => other !== node,
       );
       if (cursor.fallbacks.length > 0) return true;
@@ -176,7 +189,7 @@ export class ShardReaders {
         throw new WireError(`entry ${entry.sequence} of shard ${entry.shard} is out of order`, 0);
       cursor.mark = { sequence: entry.sequence, check: entry.check };
       if (cursor.witness !== null && cursor.witness.sequence <= entry.sequence) cursor.witness = null;
-      this.#deps.merger.addEntry(entry);
+      for (const child of this.#deps.merger.addEntry(entry)) this.follow(child, cursor.mark, null);
     }
     // The leader's backlog may begin early enough by now.
     if (cursor.frames.pendingBytes === 0) cursor.fallbacks = null;

@@ -1,21 +1,19 @@
 /** Everything that fills a consumer's merger: entries, snapshots and barriers, and what happens at a gap. */
 import { CremaError } from "../../base/errors.ts";
-import type { ShardId } from "../../base/ids.ts";
-import { shardsOf } from "../../placement/shard-map.ts";
+import { type ShardId, shardId } from "../../base/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Mark } from "../../wire/changes/entry-frame.ts";
-import { askBarriers, type Barrier } from "./barrier-rounds.ts";
+import { askBarriers } from "./barrier-rounds.ts";
 import { Cuts, type Round } from "./cuts.ts";
 import { Merger } from "./merger.ts";
+import { INHERITED } from "./position.ts";
+import { type Barrier, HOLD_ALL } from "./protocol.ts";
 import { ShardLoader } from "./shard-loader.ts";
 import { ShardReaders } from "./shard-readers.ts";
 import type { GapReason } from "./stream-batch.ts";
 import type { StreamOptions } from "./stream-options.ts";
 import { RETRY_MS, type StreamSession } from "./stream-session.ts";
 
-/** What is read ahead of the consumer, for all shards together and for one. */
-const READ_AHEAD_BYTES = 16 * 1024 * 1024;
-const QUEUE_BYTES = Object.freeze({ min: 16 * 1024, max: 512 * 1024 });
 /** Under load, a node is read at most this often; less often if batches may wait anyway. */
 const READ_INTERVAL_MS = Object.freeze({ min: 8, max: 100 });
 
@@ -26,7 +24,6 @@ export class StreamIntake {
   gap: CremaError | null = null;
   readonly #session: StreamSession;
   readonly #options: StreamOptions;
-  readonly #shards: readonly ShardId[];
   readonly #readers: ShardReaders;
   readonly #loader: ShardLoader;
   readonly #onNews: () => void;
@@ -36,16 +33,14 @@ export class StreamIntake {
   #isRoundWanted = false;
 
   /** `onNews`: the merger may be able to deliver something. */
-  constructor(session: StreamSession, options: StreamOptions, shardCount: number, onNews: () => void) {
+  constructor(session: StreamSession, options: StreamOptions, onNews: () => void) {
     const { from, prefixes, slowsWriters } = options;
     this.#session = session;
     this.#options = options;
     this.#onNews = onNews;
-    this.#shards = shardsOf({ shardCount }).ids;
-    // Watermarks of another layout describe other sets of keys.
-    const start = typeof from === "string" || from.shards.length !== shardCount ? null : from;
-    const watermarks = this.#shards.map((shard) => start?.shards[shard] ?? null);
-    const merger = new Merger(watermarks);
+    const start = typeof from === "string" ? null : from;
+    const watermarks = start?.shards ?? Array.from({ length: session.founding }, () => null);
+    const merger = new Merger(watermarks, session.founding);
     this.merger = merger;
     this.cuts = new Cuts(merger, start?.isConsistent === true, () => this.requestRound());
     this.#readers = new ShardReaders({
@@ -53,20 +48,29 @@ export class StreamIntake {
       merger,
       prefixes,
       slowsWriters,
-      queueBytesMax: Math.floor(
-        Math.min(QUEUE_BYTES.max, Math.max(QUEUE_BYTES.min, READ_AHEAD_BYTES / shardCount)),
-      ),
       intervalMs: Math.min(READ_INTERVAL_MS.max, Math.max(READ_INTERVAL_MS.min, options.delayMs / 2)),
       onEntries: onNews,
       onGap: (shard, reason) => this.#detach(shard, reason),
     });
-    const onLoaded = (shard: ShardId, mark: Mark): void => this.#attach(shard, mark);
-    this.#loader = new ShardLoader({ session, merger, prefixes, slowsWriters, onRecords: onNews, onLoaded });
-    for (const shard of this.#shards) {
-      const watermark = watermarks[shard] ?? null;
+    this.#loader = new ShardLoader({
+      session,
+      merger,
+      prefixes,
+      slowsWriters,
+      onBegun: (shard, reason, barrier) => this.#continueAt(shard, reason, barrier),
+      onRecords: onNews,
+      onLoaded: (shard, mark) => this.#attach(shard, mark),
+    });
+    for (const [id, watermark] of watermarks.entries()) {
+      if (watermark === INHERITED) continue;
       const ahead = watermark?.ahead ?? null;
-      if (watermark === null) this.#detach(shard, "start");
-      else this.#readers.follow(shard, watermark, ahead && { sequence: ahead.sequence, check: ahead.check });
+      if (watermark === null) this.#detach(shardId(id), "start");
+      else
+        this.#readers.follow(
+          shardId(id),
+          watermark,
+          ahead && { sequence: ahead.sequence, check: ahead.check },
+        );
     }
     if (this.#detached.size === 0 && !this.cuts.isConsistent) this.cuts.beginCatchingUp();
     this.#isRoundWanted = false;
@@ -103,18 +107,54 @@ export class StreamIntake {
       this.#onNews();
       return;
     }
-    this.merger.restart(shard, null);
+    const children = this.merger.restart(shard);
     this.cuts.beginLoading();
     this.#detached.set(shard, policy === "skip" ? reason : null);
     if (policy === "skip") this.requestRound();
     else this.#loader.load(shard, reason);
+    for (const child of children) if (!this.#detached.has(child)) this.#detach(child, reason);
   }
 
-  /** For a shard without a watermark. Under `fail`, only an interrupted first snapshot leaves one so, unless the layout has changed. */
+  /** For a shard without a watermark. Under `fail`, only an interrupted first snapshot leaves one so. */
   get #startPolicy(): StreamOptions["onGap"] {
     const { from, onGap } = this.#options;
     if (typeof from === "string") return from === "now" ? "skip" : "snapshot";
-    return onGap === "fail" && from.shards.length === this.#shards.length ? "snapshot" : onGap;
+    return onGap === "fail" ? "snapshot" : onGap;
+  }
+
+  /** The known shards. */
+  get #shards(): readonly ShardId[] {
+    return [...this.#readers.shards, ...this.#detached.keys()];
+  }
+
+  /** The detached `shard` continues with the keys that it has at `barrier`. Returns the children that have the others. */
+  #continueAt(shard: ShardId, reason: GapReason, { splitCount, timeMs }: Barrier): readonly ShardId[] {
+    const shardCount = splitCount || this.#session.founding;
+    if (shardCount < this.merger.shardCountOf(shard)) {
+      const undone = this.#shards.filter((other) => other !== shard && other % shardCount === shard);
+      for (const other of undone.sort((one, another) => another - one)) this.#retire(other, timeMs);
+    }
+    this.merger.restart(shard);
+    const children = this.merger.resize(shard, shardCount);
+    for (const child of children) this.#detach(child, reason);
+    return children;
+  }
+
+  /** A forced recovery has undone the split that made `shard`, so an ancestor has its keys again. */
+  #retire(shard: ShardId, timeMs: number): void {
+    const { merger } = this;
+    const last = { bytes: 0, mark: null, isLast: true };
+    this.#readers.drop(shard);
+    this.#loader.cancel(shard);
+    this.#detached.delete(shard);
+    merger.restart(shard);
+    if (this.#options.onGap === "skip") {
+      merger.addNotice(shard, { ...last, event: { type: "gap", shard, reason: "forked", timeMs } });
+      return;
+    }
+    const begin = { type: "snapshot-begin", shard, reason: "forked", timeMs } as const;
+    merger.addNotice(shard, { event: begin, bytes: 0, mark: null });
+    merger.addNotice(shard, { ...last, event: { type: "snapshot-end", shard } });
   }
 
   #attach(shard: ShardId, mark: Mark): void {
@@ -142,14 +182,15 @@ export class StreamIntake {
       wallMs: clock.wallMs(),
       sequences: [],
     };
-    const known = this.#shards.map((shard) => this.#readers.furthest(shard));
-    const skipping = new Map(this.#detached);
-    const holdOf = this.#options.slowsWriters ? (shard: ShardId) => this.#readers.received(shard) : null;
-    const isComplete = await askBarriers(this.#session, this.#shards, holdOf, (shard, barrier) => {
+    const shards = this.#shards;
+    const known = new Map(shards.map((shard) => [shard, this.#readers.furthest(shard)]));
+    const skipping = new Set(this.#detached.keys());
+    const holdOf = this.#options.slowsWriters ? (shard: ShardId) => this.#holdOf(shard) : null;
+    const isComplete = await askBarriers(this.#session, shards, holdOf, (shard, barrier) => {
       round.sequences[shard] = barrier.sequence;
-      const reason = skipping.get(shard) ?? null;
-      if (reason !== null) this.#skipTo(shard, reason, barrier);
-      else this.#takeBarrier(shard, round.id, barrier, known[shard] ?? null);
+      const reason = skipping.has(shard) ? (this.#detached.get(shard) ?? null) : null;
+      if (reason === null) this.#takeBarrier(shard, round.id, barrier, known.get(shard) ?? null);
+      else for (const child of this.#skipTo(shard, reason, barrier)) skipping.add(child);
     });
     if (this.#session.isClosed) return;
     if (isComplete && this.gap === null) this.cuts.add(round);
@@ -159,9 +200,13 @@ export class StreamIntake {
     this.#onNews();
   }
 
+  #holdOf(shard: ShardId): number | null {
+    return this.#readers.received(shard) ?? (this.#detached.has(shard) ? null : HOLD_ALL);
+  }
+
   /** `known`: the furthest entry that the consumer knew when the round began. The barrier of its own history cannot be older. */
   #takeBarrier(shard: ShardId, round: number, barrier: Barrier, known: Mark | null): void {
-    if (known === null || this.#detached.has(shard)) return;
+    if (known === null || this.#readers.received(shard) === null) return;
     const isLost =
       barrier.sequence === known.sequence ? barrier.check !== known.check : barrier.sequence < known.sequence;
     if (isLost) this.#detach(shard, "forked");
@@ -169,9 +214,13 @@ export class StreamIntake {
     this.#onNews();
   }
 
-  #skipTo(shard: ShardId, reason: GapReason, { sequence, check, timeMs }: Barrier): void {
+  /** Returns the children that the shard has had meanwhile. */
+  #skipTo(shard: ShardId, reason: GapReason, barrier: Barrier): readonly ShardId[] {
+    const { sequence, check, timeMs } = barrier;
     const mark = { sequence, check };
+    const children = this.#continueAt(shard, reason, barrier);
     this.merger.addNotice(shard, { event: { type: "gap", shard, reason, timeMs }, bytes: 0, mark });
     this.#attach(shard, mark);
+    return children;
   }
 }

@@ -15,6 +15,8 @@ export const FAILED = Symbol("failed");
 export class StreamSession {
   readonly source: ChangeSource;
   readonly routes: ShardRoutes;
+  /** The number of shards before all splits. */
+  readonly founding: number;
   /** Why the latest failed request failed. */
   lastFailure: Error | null = null;
   isClosed = false;
@@ -23,7 +25,8 @@ export class StreamSession {
   readonly #asked = new Set<NodeId>();
   readonly #sleepers = new Map<Timer, () => void>();
 
-  constructor(source: ChangeSource, name: string, onFatal: (error: Error) => void) {
+  constructor(source: ChangeSource, name: string, founding: number, onFatal: (error: Error) => void) {
+    this.founding = founding;
     this.source = source;
     this.routes = new ShardRoutes(source);
     this.#name = name;

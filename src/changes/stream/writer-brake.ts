@@ -16,6 +16,8 @@ export class WriterBrake {
   readonly #deps: BrakeDeps;
   /** The logs in which some consumer holds frames. */
   readonly #held = new Map<ShardId, ChangeLog>();
+  /** Shards with a hold that takes effect when this node leads them, such as the child of a split. */
+  readonly #notLed = new Set<ShardId>();
 
   constructor(deps: BrakeDeps) {
     this.#deps = deps;
@@ -23,7 +25,7 @@ export class WriterBrake {
 
   /** The log of `shard` has changed. */
   advanced(shard: ShardId): void {
-    if (this.#held.has(shard)) this.update(shard);
+    if (this.#held.has(shard) || this.#notLed.has(shard)) this.update(shard);
   }
 
   /** A consumer's hold on `shard` has changed. All held frames together may take half of the backlog. */
@@ -34,7 +36,11 @@ export class WriterBrake {
     this.#held.delete(shard);
     slowed.delete(shard);
     const log = ledLog(shard);
-    if (log === null) return;
+    this.#notLed.delete(shard);
+    if (log === null) {
+      for (const { holds } of consumers.values()) if (holds.has(shard)) this.#notLed.add(shard);
+      return;
+    }
     let oldest = Number.POSITIVE_INFINITY;
     for (const { holds } of consumers.values()) {
       const sequence = holds.get(shard) ?? -1;

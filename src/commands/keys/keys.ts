@@ -5,6 +5,7 @@
 
 import type { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -64,13 +65,13 @@ class KeysWalk implements ReplySink {
   /** null once the last shard has been read. */
   #shard: ShardId | null;
   #position = 0;
-  #shardCount: number;
+  #shardMap: ShardMap;
 
   constructor(context: CommandContext, pattern: string) {
     this.#context = context;
     this.#pattern = pattern;
     this.#shard = context.shardApi.shardMap.first;
-    this.#shardCount = context.shardApi.shardMap.count;
+    this.#shardMap = context.shardApi.shardMap;
   }
 
   begin(): void {
@@ -94,7 +95,7 @@ class KeysWalk implements ReplySink {
       return;
     }
     const [position, keys] = replyArray(value);
-    if (this.#context.shardApi.shardMap.count !== this.#shardCount) this.#restart();
+    if (this.#context.shardApi.shardMap !== this.#shardMap) this.#restart();
     else this.#take(replyArray(keys ?? []) as readonly string[], replyNumber(position));
     if (this.#keys.length > KEYS_REPLY_MAX) this.refuse();
     else if (this.#bytes > KEYS_REPLY_BYTES_MAX)
@@ -110,7 +111,7 @@ class KeysWalk implements ReplySink {
   /** After a split the walk would meet keys twice. */
   #restart(): void {
     const { shardMap } = this.#context.shardApi;
-    this.#shardCount = shardMap.count;
+    this.#shardMap = shardMap;
     this.#shard = shardMap.first;
     this.#position = 0;
     this.#bytes = 0;

@@ -10,7 +10,7 @@ import type { ClusterId, ShardId } from "../../base/ids.ts";
 import { replyArray } from "../../commands/replies/reply-forms.ts";
 import { allShards } from "../../commands/shared/scatter-gather.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
-import type { ShardMap } from "../../placement/shard-map.ts";
+import { type ShardSet, shardsOf } from "../../placement/shard-map.ts";
 import {
   BACKUP_FRAME_BYTES_MAX,
   type BackupBlock,
@@ -20,6 +20,7 @@ import {
 } from "../../wire/backup/backup-codec.ts";
 import { decodeBackupLibraries } from "../../wire/backup/backup-libraries.ts";
 import { WireError } from "../../wire/wire-error.ts";
+import { BackupSection, sectionCount } from "../backup-section.ts";
 import { type PutBackOptions, putBack } from "../block-restore.ts";
 import type { Caller } from "../caller.ts";
 import { badRequest, failureAnswer, HttpFailure, INTERNAL_FAILURE } from "../http-failure.ts";
@@ -45,7 +46,7 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       run: async ({ caller }) => ({
         body: {
           clusterId: admin.clusterId,
-          shardCount: shardApi.shardMap.count,
+          shardCount: sectionCount(services),
           ...(await contents(services)),
           ...(shardApi.allows(SINCE.changeStream) ? { cut: cutRights(caller) } : {}),
         },
@@ -130,12 +131,13 @@ async function restoreExtra(
   }
 }
 
-async function streamShard({ shardApi, admin, logger }: HttpServices, request: HttpRequest): Promise<null> {
-  const shard = shardOf(request, shardApi.shardMap);
+async function streamShard(services: HttpServices, request: HttpRequest): Promise<null> {
+  const { logger } = services;
+  const shard = shardOf(request, shardsOf({ shardCount: sectionCount(services) }));
   const reader = new AbortController();
   const sink = new ResponseSink(request.response, () => reader.abort());
   try {
-    await admin.backupShard(shard, sink, reader.signal);
+    await new BackupSection(services, shard, sink).send(reader.signal);
   } catch (error) {
     // Until the first byte is sent the answer can still be a failure with a status.
     if (!sink.begun) throw error;
@@ -234,7 +236,7 @@ async function contents({
   return { keys, bytes };
 }
 
-function shardOf(request: HttpRequest, shards: ShardMap): ShardId {
+function shardOf(request: HttpRequest, shards: ShardSet): ShardId {
   const text = request.parameter;
   const shard = Number(text);
   if (/^[0-9]+$/.test(text) && shards.has(shard)) return shard;

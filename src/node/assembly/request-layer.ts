@@ -99,6 +99,7 @@ export function createRequestLayer({
         clock,
         version,
         replicas,
+        hashModulo: ports.keyHash.modulo,
         cluster: () => control.map,
         leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
         ask: (peer, request, timeoutMs) =>

@@ -66,5 +66,7 @@ function openChild(node: HoldingNode, parent: ShardId, half: ShardHalf): void {
     machine.cache.splitter.adopt(half);
     return machine;
   });
-  if (isOpened) node.shards.machine(child)?.onHolding?.();
+  if (!isOpened) return;
+  node.shards.machine(child)?.onHolding?.();
+  node.changeServer.inheritHolds(parent, child, index);
 }

@@ -77,6 +77,8 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
     case "placement":
       shard.place(record.placement);
       return;
+    case "split":
+      throw misfit(record, "it concerns more than one shard");
     case "redis":
       return;
     default:

@@ -78,6 +78,21 @@ export interface PlacementRecord extends RecordOrigin {
   readonly placement: ShardPlacement;
 }
 
+/**
+ * The shard has split, and has `placement` now. Later changes of the keys that have left come from its children. This record is alone in
+ * the last group of its entry.
+ */
+export interface SplitRecord extends RecordOrigin {
+  readonly type: "split";
+  /** The number of shards before. Only after a forced recovery is it less than half of the new one. */
+  readonly formerCount: number;
+  readonly placement: ShardPlacement;
+}
+
+export function isSplit(record: ChangeRecord): record is SplitRecord {
+  return record.type === "split";
+}
+
 /** What a Redis replica is sent instead of the next `covers` records. Other consumers ignore it. */
 export interface RedisFormRecord extends RecordOrigin {
   readonly type: "redis";
@@ -94,4 +109,5 @@ export type ChangeRecord =
   | ClearRecord
   | LibrariesRecord
   | PlacementRecord
+  | SplitRecord
   | RedisFormRecord;

@@ -2,7 +2,7 @@
 
 import { InvariantError } from "../../base/assert.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { HashModulo } from "../../placement/shard-map.ts";
+import type { HashModulo, ShardMap } from "../../placement/shard-map.ts";
 import type { EntryMeter } from "../metering/entry-meter.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
 
@@ -46,6 +46,8 @@ export interface ScriptStep {
 
 /** The limits of a script that runs on a read replica's copy of a shard. */
 export interface CopyRules {
+  /** Where the copy has its keys. While shards split, no layout describes that. */
+  readonly shardMap: ShardMap;
   /** The error of every command that writes. */
   readonly writeRefusal: string;
   /** Why the copy cannot answer `query`; null if it can. */

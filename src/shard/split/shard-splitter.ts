@@ -19,7 +19,7 @@ import { EncodedSet } from "../ops/encoded-set.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
 import type { ShardState } from "../shard-state.ts";
 import { heirOf } from "./split-routing.ts";
-import { childOf, type SplitOrder, type SplitState } from "./split-state.ts";
+import { childOf, NO_SPLITS, type SplitOrder, type SplitState } from "./split-state.ts";
 
 /** One step of the division takes well under a millisecond. */
 const STEP_BYTES = 64 * 1024;
@@ -117,6 +117,14 @@ export class ShardSplitter {
       locks: locks.filter((record) => record.type === "tokens" || lockLeaves(record)),
       waits,
     };
+  }
+
+  /** For a copy of a shard, which applies no entries: splits it now, and returns the state of its child. */
+  splitCopy(placement: ShardPlacement): ShardHalf {
+    this.#shard.split = { ...NO_SPLITS, pending: { placement, foundsChild: true } };
+    this.endEntry();
+    this.#shard.split = NO_SPLITS;
+    return this.takeHalf() as ShardHalf;
   }
 
   /** The state of the child that the last entry has split off, once. */

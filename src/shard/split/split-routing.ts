@@ -3,7 +3,7 @@
  * keys, so that none overtakes an earlier command that the sender has to send again.
  */
 import { guardedKeyOf } from "../../base/computed-keys.ts";
-import { SHARDS_MAX, type ShardId } from "../../base/ids.ts";
+import { SHARDS_MAX, type ShardId, shardId } from "../../base/ids.ts";
 import type { ShardMap } from "../../placement/shard-map.ts";
 import { countAtBirth } from "../../placement/shard-tree.ts";
 import type { LogOp } from "../log-op.ts";
@@ -41,6 +41,14 @@ export function heirOf(map: ShardMap, shard: ShardId, key: string, formerCount =
   if (ofGuarded !== null && ofGuarded % modulus === shard) return ofGuarded;
   const owner = map.shardOf(key);
   return owner % modulus === shard ? owner : shard;
+}
+
+/** The one of `shard` and its own children that has `key` once `shard`, one of `formerCount`, has split to the shards of `map`. */
+export function heirAfter(map: ShardMap, shard: ShardId, formerCount: number, key: string): ShardId {
+  const heir = heirOf(map, shard, key);
+  for (let count = 2 * formerCount; count <= map.count; count *= 2)
+    if (heir % count !== shard) return heir % (count / 2) === shard ? shardId(heir % count) : shard;
+  return shard;
 }
 
 /** With crc16, a client that cannot follow splits knows one shard only. What it asks of that whole shard concerns all. */

@@ -8,10 +8,11 @@ import { shardId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { ChangeStream } from "../../changes/stream/change-stream.ts";
 import { Mirror } from "../../changes/stream/mirror.ts";
-import { formatPosition, parsePosition } from "../../changes/stream/position.ts";
+import { formatPosition, INHERITED, parsePosition } from "../../changes/stream/position.ts";
 import type { StreamBatch, StreamEvent } from "../../changes/stream/stream-batch.ts";
 import type { StreamOptions } from "../../changes/stream/stream-options.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
+import type { HashModulo } from "../../placement/shard-map.ts";
 import { LuaScripts } from "../../scripts/lua-scripts.ts";
 import { CacheMachine } from "../../shard/cache-machine.ts";
 import type { FleetLife } from "../machine.ts";
@@ -27,20 +28,27 @@ const CALL = Object.freeze({ timeoutMs: 3_000 });
 const FINAL_MS = 20_000;
 
 class Copy {
-  mirror = newMirror();
+  mirror: Mirror;
   /** Only this consumer may change the mirror. */
   stream: ChangeStream | null = null;
   /** Of the last change of each account, since the last snapshot. */
   readonly versions = new Map<string, number>();
 
+  readonly #hashModulo: HashModulo;
+
+  constructor(hashModulo: HashModulo) {
+    this.#hashModulo = hashModulo;
+    this.mirror = newMirror(hashModulo);
+  }
+
   discard(): void {
-    this.mirror = newMirror();
+    this.mirror = newMirror(this.#hashModulo);
     this.stream = null;
   }
 }
 
-function newMirror(): Mirror {
-  return new Mirror(() => new CacheMachine({}, null, new LuaScripts(() => 0), SHARD_COMMANDS));
+function newMirror(hashModulo: HashModulo): Mirror {
+  return new Mirror(() => new CacheMachine({}, null, new LuaScripts(hashModulo), SHARD_COMMANDS));
 }
 
 export class ChangeWorkload implements CheckedWorkload {
@@ -53,12 +61,13 @@ export class ChangeWorkload implements CheckedWorkload {
   });
   readonly promise = "a consumer of the change stream equals its source, and sees no half of a transaction";
   readonly #lives: () => readonly FleetLife[];
-  readonly #copies = [new Copy(), new Copy(), new Copy()];
+  readonly #copies: readonly Copy[];
   #acknowledged = 0;
   #wrong: string | null = null;
   #isVoid = false;
 
-  constructor(lives: () => readonly FleetLife[]) {
+  constructor(lives: () => readonly FleetLife[], hashModulo: HashModulo) {
+    this.#copies = Array.from({ length: 3 }, () => new Copy(hashModulo));
     this.#lives = lives;
   }
 
@@ -220,6 +229,7 @@ export class ChangeWorkload implements CheckedWorkload {
   #compare({ mirror }: Copy): readonly number[] {
     const { cluster, shards = [] } = mirror.position ?? {};
     return [...shards.entries()].flatMap(([number, mark]) => {
+      if (mark === INHERITED) return [];
       const shard = shardId(number);
       const source = this.#lives()
         .map(({ node }) => (node.clusterId === cluster ? node.shards.machine(shard)?.cache : undefined))

@@ -5,6 +5,7 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
+import { INHERITED } from "../../changes/stream/position.ts";
 import { ReadReplica } from "../../read-replica/read-replica.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Program } from "../program.ts";
@@ -196,6 +197,7 @@ export class ReplicaWorkload implements CheckedWorkload {
         return null;
       for (const shard of unchecked) {
         const mark = copy.served?.shards[shard];
+        if (mark === INHERITED) continue;
         const original = lives
           .map(({ node }) => node.shards.machine(shard)?.cache)
           .find((cache) => mark?.ahead === null && cache?.appliedIndex === mark.sequence);

@@ -4,6 +4,7 @@ import { unreachable } from "../../base/assert.ts";
 import { NAME_BYTES_MAX } from "../../base/databases.ts";
 import { readDatabase, readList } from "../../base/field-codec.ts";
 import type { ShardId } from "../../base/ids.ts";
+import { isDoubled } from "../../placement/shard-tree.ts";
 import type { SetSpans } from "../../shard/changes/change-notes.ts";
 import { type ChangeRecord, DELETE_REASONS } from "../../shard/changes/change-record.ts";
 import { readPlacement, writePlacement } from "../../shard/placement/shard-placement.ts";
@@ -21,6 +22,7 @@ const CLEAR = 6;
 const LIBRARIES = 7;
 const REDIS = 8;
 const PLACEMENT = 20;
+const SPLIT = 21;
 
 const STRING_TAG = kindOf("").tags[0];
 
@@ -66,6 +68,11 @@ export function writeRecord(writer: ByteWriter, record: RecordBody): void {
       return;
     case "placement":
       writer.u8(PLACEMENT);
+      writePlacement(writer, record.placement);
+      return;
+    case "split":
+      writer.u8(SPLIT);
+      writer.varint(record.formerCount);
       writePlacement(writer, record.placement);
       return;
     case "redis":
@@ -140,6 +147,14 @@ function readRecord(reader: ByteReader, tag: number, shard: ShardId, sequence: n
 function readKeyless(reader: ByteReader, tag: number, shard: ShardId, sequence: number): ChangeRecord {
   if (tag === LIBRARIES) return { type: "libraries", shard, sequence, sources: readStrings(reader) };
   if (tag === PLACEMENT) return { type: "placement", shard, sequence, placement: readPlacement(reader) };
+  if (tag === SPLIT) {
+    const [formerCount, placement] = [reader.varint(), readPlacement(reader)];
+    const { foundingShards = 0, shardCount } = placement;
+    const isGrowth =
+      isDoubled(foundingShards, formerCount) && shard < formerCount && formerCount < shardCount;
+    if (!isGrowth || placement.shard !== shard) reader.fail("invalid split of a shard");
+    return { type: "split", shard, sequence, formerCount, placement };
+  }
   if (tag === CLEAR) {
     const database = reader.bool() ? readDatabase(reader) : null;
     return { type: "clear", shard, sequence, database, keys: reader.bool() ? readStrings(reader) : null };

@@ -9,13 +9,17 @@ import type { StreamBatch, StreamEvent } from "../../../src/changes/stream/strea
 import type { StreamOptions } from "../../../src/changes/stream/stream-options.ts";
 import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import type { NodeOptions } from "../../../src/config/options.ts";
+import { loadKeyHash } from "../../../src/placement/key-hash.ts";
 import type { Router } from "../../../src/routing/router.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
+import { NO_RUNNER } from "../../../src/shard/scripts/script-runner.ts";
 import { differenceOf } from "../../../src/sim/shard-contents.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
+const RUNNER = { ...NO_RUNNER, hashModulo: (await loadKeyHash()).modulo };
+
 export const SHARDS = 4;
-const ACCOUNTS = Array.from({ length: 40 }, (_, number) => `account${number}`);
+export const ACCOUNTS = Array.from({ length: 40 }, (_, number) => `account${number}`);
 
 export async function startCluster(
   seed: number,
@@ -49,8 +53,9 @@ export function transfer(cluster: VirtualCluster, router: Router, clients = 8): 
 }
 
 export class Follower {
-  readonly mirror = new Mirror(() => new CacheMachine({}, null, undefined, SHARD_COMMANDS));
+  readonly mirror = new Mirror(() => new CacheMachine({}, null, RUNNER, SHARD_COMMANDS));
   readonly events: StreamEvent[] = [];
+  readonly batches: StreamBatch[] = [];
   last: StreamBatch | null = null;
   /** States in which the total was checked. */
   checks = 0;
@@ -68,6 +73,16 @@ export class Follower {
     return this;
   }
 
+  /** A new follower that stands where this one stood after `count` batches. */
+  after(count: number): Follower {
+    const other = new Follower();
+    for (const batch of this.batches.slice(0, count)) {
+      other.mirror.apply(batch);
+      other.events.push(...batch.events);
+    }
+    return other;
+  }
+
   snapshots(): string[] {
     return this.events.flatMap((event) => (event.type === "snapshot-begin" ? [event.reason] : []));
   }
@@ -82,8 +97,9 @@ export class Follower {
 
   async expectEqual(cluster: VirtualCluster): Promise<void> {
     await this.reachCut(cluster);
-    for (let number = 0; number < SHARDS; number++) {
-      const shard = shardId(number);
+    const { ids } = cluster.living[0].node.router.shardMap;
+    expect(this.mirror.position.shards).toHaveLength(ids.length);
+    for (const shard of ids) {
       const leader = cluster.living.find(({ node }) => node.shards.group(shard)?.isReadyLeader);
       expect(differenceOf(leader.node.shards.machine(shard).cache, this.mirror.shard(shard))).toBeNull();
     }
@@ -95,20 +111,21 @@ export class Follower {
       const batch = decodeBatch(encodeBatch(received, received.cut % 2 === 0));
       const { events, position } = batch;
       const isWhole = this.mirror.position?.isConsistent && position.isConsistent;
+      this.mirror.position = position;
       for (const event of events) {
         this.mirror.applyEvent(event);
         this.events.push(event);
         if (isWhole) this.#check();
       }
-      this.mirror.position = position;
       if (position.isConsistent) this.#check();
       this.last = batch;
+      this.batches.push(batch);
     }
   }
 
   #check(): void {
     let total = 0;
-    for (let shard = 0; shard < SHARDS; shard++)
+    for (const shard of this.mirror.position.shards.keys())
       for (const value of this.mirror
         .shard(shardId(shard))
         .query({ type: "get-many", keys: ACCOUNTS }, null) as string[])

@@ -20,7 +20,10 @@ function entry(shard: number, sequence: number, ...texts: string[]) {
 }
 
 function mergerOf(...entries): Merger {
-  const merger = new Merger([0, 1].map(() => ({ sequence: 0, check: 0, ahead: null })));
+  const merger = new Merger(
+    [0, 1].map(() => ({ sequence: 0, check: 0, ahead: null })),
+    2,
+  );
   merger.holdTransactions();
   for (const each of entries) merger.addEntry(each);
   return merger;
@@ -71,6 +74,49 @@ test("a part that was lost is given up only at a barrier of a later round", () =
   expect(drain(merger)).toEqual([]);
   merger.addEntry(entry(1, 1));
   expect(drain(merger)).toEqual(["a1"]);
+});
+
+/** Shard 1 splits off shard 3 at entry 5. */
+const SPLIT = {
+  ...entry(1, 5),
+  groups: [
+    { tag: null, records: [{ type: "split", key: "split", sequence: 5, placement: { shardCount: 4 } }] },
+  ],
+};
+
+function withChild(frame) {
+  for (const { tag } of frame.groups) if (tag?.role === "commit") tag.participants = [3];
+  return frame;
+}
+
+test("a child is delivered after the split, and is inherited in positions before it", () => {
+  const merger = mergerOf(entry(1, 1, "prepare 1"), entry(1, 2, "part 1 b"), SPLIT, entry(3, 6, "child"));
+  expect([drain(merger), merger.watermarks.length]).toEqual([[], 2]);
+  merger.addEntry(entry(0, 1, "commit 1 a"));
+  expect(drain(merger)).toEqual(["a1 b2", "split5", "child6"]);
+  expect(merger.watermarks.map((mark) => mark.sequence ?? mark)).toEqual([1, 5, "inherited", 6]);
+});
+
+test("a commit with a part on an unknown shard waits, and has the shard's parent read on", () => {
+  const merger = mergerOf(withChild(entry(0, 1, "commit 1 a")));
+  expect([drain(merger), merger.wants(1, 0)]).toEqual([[], true]);
+  expect(merger.addEntry(SPLIT)).toEqual([3]);
+  merger.addEntry(entry(3, 6, "prepare 1", "part 1 b"));
+  expect(drain(merger)).toEqual(["split5", "a1 b6"]);
+});
+
+test("shards that wait for each other across a split are delivered together, the parent before its child", () => {
+  const merger = mergerOf(
+    entry(0, 1, "prepare 3"),
+    withChild(entry(0, 2, "commit 2 a")),
+    entry(0, 3, "commit 1 b"),
+    entry(1, 1, "prepare 1", "part 1 c"),
+    SPLIT,
+    entry(3, 6, "prepare 2", "part 2 d"),
+  );
+  const order = drain(merger).join(" ").split(" ");
+  expect(order.toSorted()).toEqual(["a2", "b3", "c1", "d6", "split5"]);
+  expect(order.indexOf("split5")).toBeLessThan(order.indexOf("d6"));
 });
 
 test("a damaged batch is refused, and one with a matching checksum never crashes the decoder", () => {

@@ -11,8 +11,8 @@ export const CHANGE_MUTANTS: readonly Mutant[] = Object.freeze([
     "commit-without-its-parts",
     "A commit is delivered before the parts on other shards have arrived: a consumer sees half of a transaction.",
     "merger.ts",
-    "if (this.#queueOf(shard).passedRound > open.round) return true;",
-    "if (this.#queueOf(shard).passedRound > open.round || open.commit !== null) return true;",
+    "if (queue.passedRound > open.round) return true;",
+    "if (queue.passedRound > open.round || open.commit !== null) return true;",
   ),
   mutant(
     "position-forgets-early-parts",

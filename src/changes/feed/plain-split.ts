@@ -1,0 +1,23 @@
+/** A split as programs and exports see it, and how they follow it. */
+import { shardId } from "../../base/ids.ts";
+import type { ShardSplit } from "../../contracts/change-feed.ts";
+import type { ShardMapCache } from "../../placement/shard-map.ts";
+import { childrenOf } from "../../placement/shard-tree.ts";
+import type { SplitRecord } from "../../shard/changes/change-record.ts";
+import { heirAfter } from "../../shard/split/split-routing.ts";
+import { binaryFromBytes, binaryFromText } from "../../wire/binary-text.ts";
+
+export function plainSplit({ shard, sequence, formerCount, placement }: SplitRecord): ShardSplit {
+  const { shardCount, foundingShards = formerCount, keyHash = "xxhash64", rules } = placement;
+  const children = childrenOf(shard, formerCount, shardCount);
+  return { op: "split", shard, sequence, children, shardCount, foundingShards, keyHash, rules };
+}
+
+/** @see ChangeFeed.shardAfter */
+export function shardAfter(maps: ShardMapCache, split: ShardSplit, key: string | Uint8Array): number {
+  const { shard, children, shardCount, foundingShards, rules } = split;
+  const keyHash = split.keyHash === "crc16" ? "crc16" : undefined;
+  const map = maps.of({ shardCount, foundingShards, keyHash, keyRules: rules });
+  const name = typeof key === "string" ? binaryFromText(key) : binaryFromBytes(key);
+  return heirAfter(map, shardId(shard), shardCount / 2 ** children.length, name);
+}

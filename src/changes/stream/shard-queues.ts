@@ -1,0 +1,78 @@
+/**
+ * The queues of the shards that a consumer knows. It begins with the shards of its position or of the founding, and learns of others
+ * only from their parents, never from the cluster map. So the known shards always hold each key exactly once.
+ */
+import type { ShardId } from "../../base/ids.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
+import { childrenOf, countAtBirth, parentOf } from "../../placement/shard-tree.ts";
+import type { Mark } from "../../wire/changes/entry-frame.ts";
+import { INHERITED, type ShardPosition, shardCountAt } from "./position.ts";
+import { ShardQueue } from "./shard-queue.ts";
+
+export class ShardQueues {
+  readonly #founding: number;
+  /** By shard, with holes. */
+  readonly #queues: (ShardQueue | undefined)[] = [];
+
+  constructor(start: readonly ShardPosition[], founding: number) {
+    this.#founding = founding;
+    for (const shard of shardsOf({ shardCount: start.length }).ids) {
+      const watermark = start[shard] ?? null;
+      if (watermark !== INHERITED)
+        this.#queues[shard] = new ShardQueue(shard, watermark, shardCountAt(start, shard));
+    }
+  }
+
+  /** In ascending order. */
+  get all(): readonly ShardQueue[] {
+    return this.#queues.filter((queue) => queue !== undefined);
+  }
+
+  /** In the smallest layout that has every shard whose birth was delivered. */
+  get watermarks(): readonly ShardPosition[] {
+    const last = this.#queues.findLast((queue) => queue?.birth === null) as ShardQueue;
+    return Array.from({ length: countAtBirth(last.shard, this.#founding) }, (_, shard) => {
+      const queue = this.#queues[shard];
+      return queue?.birth === null ? queue.watermark : INHERITED;
+    });
+  }
+
+  find(shard: ShardId): ShardQueue | undefined {
+    return this.#queues[shard];
+  }
+
+  /** The queue of `shard`; for an unknown shard, that of the ancestor whose entries will announce it. */
+  nearest(shard: ShardId): ShardQueue {
+    return this.#queues[shard] ?? this.nearest(parentOf(shard, this.#founding) as ShardId);
+  }
+
+  /** Replaces the queue of `shard` by an empty one without a watermark. */
+  restart(shard: ShardId): void {
+    const { shardCount, birth } = this.nearest(shard);
+    this.#queues[shard] = new ShardQueue(shard, null, shardCount, birth);
+  }
+
+  /**
+   * `parent` is one of `shardCount` shards now. Adds and returns the children that this implies. They continue after the entry at
+   * `split`, once that is delivered; with null they have no watermark, and wait only for the birth of `parent`.
+   */
+  grow(parent: ShardQueue, shardCount: number, split: Mark | null): readonly ShardId[] {
+    const children = childrenOf(parent.shard, parent.shardCount, shardCount);
+    parent.shardCount = shardCount;
+    for (const child of children) {
+      const watermark = split && { sequence: split.sequence, check: split.check, ahead: null };
+      const birth = split === null ? parent.birth : { parent: parent.shard, sequence: split.sequence };
+      this.#queues[child] = new ShardQueue(child, watermark, countAtBirth(child, this.#founding), birth);
+    }
+    return children;
+  }
+
+  /** The children of `parent` whose birth has not been delivered. */
+  unbornOf(parent: ShardId): readonly ShardQueue[] {
+    return this.all.filter(({ birth }) => birth?.parent === parent);
+  }
+
+  remove(shard: ShardId): void {
+    this.#queues[shard] = undefined;
+  }
+}

@@ -12,6 +12,7 @@ import { dispatchFrames, type LinkedMember } from "./frame-dispatch.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
 import type { EventualSource } from "./keyspaces/local-keyspaces.ts";
 import type { OldClientRequests } from "./reshard/old-client-requests.ts";
+import { OldClientWatches } from "./reshard/old-client-watches.ts";
 import { serveServices } from "./services/service.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
 import { type UserServingNode, userFrames } from "./user-clients/serve-user.ts";
@@ -51,8 +52,11 @@ export function serveClients(node: ServingNode): void {
     const { login } = channel.terms;
     const oldClients = channel.terms.protocol < SINCE.shardSplits ? node.oldClients : undefined;
     if (oldClients !== undefined) oldClients.connections++;
+    const mergedWatches = new OldClientWatches(watches, channel);
     const serve =
-      login === undefined ? trustedFrames(node, channel, oldClients) : userFrames(node, channel, login);
+      login === undefined
+        ? trustedFrames(node, channel, oldClients, mergedWatches)
+        : userFrames(node, channel, login);
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
@@ -67,6 +71,7 @@ export function serveClients(node: ServingNode): void {
       if (oldClients !== undefined) oldClients.connections--;
       forwarding.channelClosed(channel);
       watches.channelClosed(channel);
+      mergedWatches.close();
     };
   });
 }
@@ -76,10 +81,13 @@ function trustedFrames(
   { forwarding, watches, calls }: ServingNode,
   channel: Channel,
   oldClients: OldClientRequests | undefined,
+  mergedWatches: OldClientWatches,
 ): Channel["onFrame"] {
-  const screenWatch = (): string | null => (oldClients?.canWatch === false ? "the shards have split" : null);
+  const screenWatch = (): string | null =>
+    oldClients?.mayBeOutdated === true ? "the shards have split" : null;
   return (type, body) => {
     if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body, oldClients);
+    else if (type === FRAME_WATCH && oldClients?.hasOneShard === true) mergedWatches.onFrame(body);
     else if (type === FRAME_WATCH && oldClients !== undefined)
       watches.onUserFrame(channel, body, screenWatch);
     else if (type === FRAME_WATCH) watches.onFrame(channel, body);

@@ -72,9 +72,10 @@ export class OldClientRequests implements RequestTarget {
     return this.#node.clock.nowMs() - this.#doublingSeenMs < MAP_REFRESH_MS;
   }
 
-  /** Whether a watch over the shards that such a client knows would see all keys. */
-  get canWatch(): boolean {
-    return !this.mayBeOutdated && !this.#hasOneShard;
+  /** @see shardCountForOldClients */
+  get hasOneShard(): boolean {
+    const { map } = this.#node.control;
+    return map !== null && shardCountForOldClients(map) !== map.shardCount;
   }
 
   propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
@@ -111,12 +112,6 @@ export class OldClientRequests implements RequestTarget {
     this.#node.shards.answerHere(shard, query, floor, this.#readSink(shard, query, sink));
   }
 
-  /** @see shardCountForOldClients */
-  get #hasOneShard(): boolean {
-    const { map } = this.#node.control;
-    return map !== null && shardCountForOldClients(map) !== map.shardCount;
-  }
-
   #noteLayout(): void {
     const { clock, control, shards } = this.#node;
     const count = Math.max(control.map?.shardCount ?? 0, shards.newestShardCount);
@@ -130,8 +125,8 @@ export class OldClientRequests implements RequestTarget {
       const isWhole = concernsShard(null, query);
       const answer = (relayed: Reply): void => sink.answered(relayed, index);
       if (isWhole && this.mayBeOutdated) answer(SPLITTING);
-      else if (query.type === "scan" && this.#hasOneShard) this.#scanAll(query, answer);
-      else if (isWhole ? this.#hasOneShard : isMisplaced(reply) && this.#hasMoved(shard, null, query))
+      else if (query.type === "scan" && this.hasOneShard) this.#scanAll(query, answer);
+      else if (isWhole ? this.hasOneShard : isMisplaced(reply) && this.#hasMoved(shard, null, query))
         this.#relay(shard, null, query, (outcome) => answer(outcome === undefined ? SPLITTING : outcome));
       else answer(reply);
     });
@@ -180,7 +175,7 @@ export class OldClientRequests implements RequestTarget {
   /** False for a key that a placement rule has put elsewhere. */
   #hasMoved(shard: ShardId, command: LogOp | null, query: Query | null): boolean {
     const { router } = this.#node;
-    if (this.#hasOneShard) return true;
+    if (this.hasOneShard) return true;
     return ownerOf({ shard, command, query }, router.shardMap, router.commands) !== shard;
   }
 
@@ -196,7 +191,7 @@ export class OldClientRequests implements RequestTarget {
       answer(error.ambiguous ? undefined : refusal(`TRYAGAIN ${error.message}`));
     const deadlineMs = clock.nowMs() + options.requestTimeoutMs;
     const request = { kind, shard, command, query, deadlineMs, sink: { reply: answer, fail } } as const;
-    router.relay(request, this.#hasOneShard ? 1 : 0);
+    router.relay(request, this.hasOneShard ? 1 : 0);
   }
 
   /** The position of the client's scan is a cursor over all shards. */

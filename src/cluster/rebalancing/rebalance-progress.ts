@@ -20,7 +20,7 @@ import { intended, placementPlan } from "./placement-moves.ts";
 import { sameSet } from "./replica-lists.ts";
 
 /**
- * `moving`: in progress. `waiting`: the limit of concurrent moves is reached, or the nodes are busy with other copies.
+ * `moving`: in progress. `waiting`: the limit of concurrent moves is reached, the nodes are busy with other copies, or shards split.
  * `paused`: the move only improves balance, and rebalancing is paused. `stuck`: the group has lost its majority.
  */
 export type MoveState = "moving" | "waiting" | "paused" | "stuck";
@@ -114,7 +114,8 @@ function moveOf(
   if (movement === "moving")
     return { ...told, state: "moving", phase: phaseOf(report, wanted, facts), to: wanted };
   if (!sameSet(wanted, planned)) {
-    const state = sameSet(wanted, intended(wanted, planned, map, facts)) ? "paused" : "waiting";
+    const isHeld = map.settings.rebalancePaused && sameSet(wanted, intended(wanted, planned, map, facts));
+    const state = isHeld ? "paused" : "waiting";
     return { ...told, state, phase: null, to: planned };
   }
   const [preferred] = wanted;

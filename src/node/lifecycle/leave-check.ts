@@ -2,7 +2,14 @@
  * Whether a node may be told to leave: not where that would lose data or a majority, unless the loss is accepted.
  */
 import { CremaError } from "../../base/errors.ts";
-import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
+import {
+  type GroupId,
+  groupOfShard,
+  type NodeId,
+  SYSTEM_GROUP,
+  shardId,
+  shardOfGroup,
+} from "../../base/ids.ts";
 import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
 import { type Loss, type LossSituation, lossByGoing, lossByLeaving, lossText } from "../../cluster/loss.ts";
@@ -97,7 +104,12 @@ function unheardOf(
 ): readonly GroupId[] {
   const placed = new Map<GroupId, readonly NodeId[]>([[SYSTEM_GROUP, map.systemVoters]]);
   for (const [shard, { wanted }] of map.shards.entries()) placed.set(groupOfShard(shardId(shard)), wanted);
+  // The keys of a shard that a split has not created yet are still in its parent.
+  const isInParent = (group: GroupId): boolean => {
+    const parent = group === SYSTEM_GROUP ? -1 : shardOfGroup(group) - map.shardCount / 2;
+    return map.split?.isDoubling === true && parent >= 0 && reports.has(groupOfShard(shardId(parent)));
+  };
   return [...placed]
-    .filter(([group, wanted]) => wanted.includes(target) && !reports.has(group))
+    .filter(([group, wanted]) => wanted.includes(target) && !reports.has(group) && !isInParent(group))
     .map(([group]) => group);
 }

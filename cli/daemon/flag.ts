@@ -62,6 +62,8 @@ export function flagOfOption(spec: OptionDescription, defaultText?: string): Fla
       return hostFlag(words);
     case "integer":
       return integerFlag(type.least, type.most, words);
+    case "integer-or-auto":
+      return integerOrAutoFlag(type.least, type.most, words);
     case "number":
       return numberFlag(type.least, type.most, words);
     case "duration":
@@ -133,6 +135,14 @@ export function integerFlag(least: number, most: number, words: FlagWords): Flag
       throw new UsageError(`${origin}: '${text}' is not an integer ${least} .. ${most}`);
     }
     return value;
+  });
+}
+
+function integerOrAutoFlag(least: number, most: number, words: FlagWords): Flag<number | "auto"> {
+  return singleValue(described(words, "n|auto"), (text, origin) => {
+    if (text === "auto") return text;
+    if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+    throw new UsageError(`${origin}: '${text}' is not an integer ${least} .. ${most}, or auto`);
   });
 }
 

@@ -30,6 +30,7 @@ export function memberState({ state, trouble }: MemberStatus): string {
 export function groupState(group: GroupStatus, members: readonly MemberStatus[]): string {
   if (group.quarantined !== undefined) return "quarantined";
   const { leader, voters, wanted } = group;
+  if (group.splitting === true) return "splitting";
   if (leader === null) return hasQuorum(group, members) ? "no leader" : "no quorum";
   if (group.joint) return "changing";
   const gone = [...new Set([...voters, ...wanted])].filter((node) => isGone(node, members));
@@ -116,7 +117,7 @@ function troubledGroups({ system, shards, members, shardCount }: ClusterStatus):
 
 /** It passes by itself, or is as it should be. */
 function isTrouble(groupState: string): boolean {
-  return !["ok", "moving", "changing"].includes(groupState);
+  return !["ok", "moving", "changing", "splitting"].includes(groupState);
 }
 
 function isGone(node: string, members: readonly MemberStatus[]): boolean {

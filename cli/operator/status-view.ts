@@ -18,6 +18,7 @@ export function statusLines(status: ClusterStatus, colours: Colours): readonly s
   return [
     ...headlines(status, colours),
     ...warnings(troublesIn(status), colours),
+    ...splitLines(status),
     ...differenceLines(status),
     ...suggestionLines(status),
     "",
@@ -60,6 +61,14 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     String(status.shards.filter((shard) => holds(shard, member.nodeId)).length),
   ]);
   return textTable(columns, rows, colours.dim);
+}
+
+function splitLines({ shardCount, split }: ClusterStatus): readonly string[] {
+  if (split === undefined) return [];
+  const reached = `${shardCount} of ${split.target} shards`;
+  return split.paused
+    ? [`note: a split is paused at ${reached}; 'crema reshard --resume' continues it`]
+    : [`note: a split has reached ${reached}; 'crema reshard' shows its progress`];
 }
 
 /** Differences may be intended, so they are no warnings and do not fail `--check`. */
@@ -137,7 +146,7 @@ function votersText({ voters, standby }: GroupStatus, labels: NodeLabels): strin
 function groupCell(group: GroupStatus, members: readonly MemberStatus[], colours: Colours): Cell {
   const text = groupState(group, members);
   if (text === "ok") return { text, paint: colours.dim };
-  return { text, paint: group.leader === null ? colours.red : colours.yellow };
+  return { text, paint: group.leader === null && group.splitting !== true ? colours.red : colours.yellow };
 }
 
 export function holds(group: GroupStatus, nodeId: string): boolean {

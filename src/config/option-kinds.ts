@@ -49,7 +49,7 @@ export type OptionKind =
         | "switch"
         | "fsync";
     }
-  | { readonly kind: "integer" | "number"; readonly least: number; readonly most: number }
+  | { readonly kind: "integer" | "integer-or-auto" | "number"; readonly least: number; readonly most: number }
   /** In milliseconds or bytes. `zeroIsNone`: 0 is allowed too, and means that there is no limit or that nothing is done. */
   | {
       readonly kind: "duration" | "bytes";
@@ -165,6 +165,19 @@ export function integer<const Flag extends string | null>(
 ): OptionSpec<number, Flag> {
   const check = (name: string, value: number): void => checkInteger(name, value, least, most);
   return { ...words, type: { kind: "integer", least, most }, default: byDefault, check };
+}
+
+export function integerOrAuto<const Flag extends string | null>(
+  byDefault: number,
+  [least, most]: readonly [least: number, most: number],
+  words: OptionWords<Flag>,
+): OptionSpec<number | "auto", Flag> {
+  const check = (name: string, value: number | "auto"): void => {
+    if (value === "auto") return;
+    if (typeof value === "string") throw new TypeError(`option ${name} must be a number or "auto"`);
+    checkInteger(name, value, least, most);
+  };
+  return { ...words, type: { kind: "integer-or-auto", least, most }, default: byDefault, check };
 }
 
 /** A port; 0 = any free one. */

@@ -29,6 +29,7 @@ import {
   toggle,
 } from "./option-kinds.ts";
 import { REPLICA_OPTIONS } from "./replica-option-table.ts";
+import { SHARD_OPTIONS } from "./shard-options.ts";
 
 /** The smallest memory limit, in bytes. A lower value is probably a mistake of units. */
 export const MEMORY_BYTES_MIN = 1024 * 1024;
@@ -232,12 +233,7 @@ export const NODE_OPTIONS = Object.freeze({
   }),
   ...EXPORT_OPTIONS,
 
-  /** Number of shards, fixed when the cluster is founded. */
-  shards: integer(16, [1, SHARDS_MAX], {
-    flag: "shards",
-    group: "cluster",
-    meaning: "number of shards; fixed when the cluster is founded",
-  }),
+  ...SHARD_OPTIONS,
   /** Hash function that maps keys to shards, fixed when the cluster is founded. */
   keyHash: choice(["xxhash64", "crc16"], {
     flag: "key-hash",

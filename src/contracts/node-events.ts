@@ -71,6 +71,12 @@ export type NodeEvent =
       readonly from: readonly NodeId[];
       readonly to: readonly NodeId[];
     }
+  /** The cluster begins to split its shards, or has raised the target of a split. */
+  | { readonly type: "split-started"; readonly target: number }
+  /** The cluster has `shardCount` shards now. The split continues until it has `target`. */
+  | { readonly type: "shards-doubled"; readonly shardCount: number; readonly target: number }
+  /** All shards of a split serve, or the rest of the split was cancelled. */
+  | { readonly type: "split-completed"; readonly shardCount: number }
   | { readonly type: "founded" | "joined"; readonly clusterId: ClusterId }
   /** Nodes with seeds founded a new, empty cluster, where an older one with data may have been expected. */
   | { readonly type: "cold-start"; readonly clusterId: ClusterId }

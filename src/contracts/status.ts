@@ -74,6 +74,8 @@ export interface GroupStatus {
   readonly wanted: readonly NodeId[];
   /** Replicas that cannot apply a log entry. Absent if there are none. */
   readonly quarantined?: readonly QuarantinedReplica[];
+  /** Present if the shard has no leader because the shards have just doubled, which is no problem. */
+  readonly splitting?: true;
 }
 
 /** The status of a shard's Raft group. */
@@ -97,6 +99,8 @@ export interface ClusterStatus {
   readonly clusterVersion: number;
   readonly mapVersion: number;
   readonly shardCount: number;
+  /** Absent unless a split is in progress. {@link CremaNode.reshardStatus} has the details. */
+  readonly split?: { readonly target: number; readonly paused: boolean };
   readonly replicationFactor: number;
   readonly members: readonly MemberStatus[];
   readonly system: GroupStatus;

@@ -14,6 +14,7 @@ import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { isLiving } from "../swim/member.ts";
 import type { NodeHooks } from "./assembly/base-layer.ts";
 import { RuleSweep } from "./placement/rule-sweep.ts";
+import type { AutoSplit } from "./reshard/auto-split.ts";
 import type { OldClientRequests } from "./reshard/old-client-requests.ts";
 import type { SplitDriver } from "./reshard/split-driver.ts";
 import type { ServingMember } from "./status/member-health.ts";
@@ -34,6 +35,7 @@ export interface SweepingNode extends ServingMember {
   readonly knownLeaders: KnownLeaders;
   readonly outages: OutageWatch;
   readonly splits: SplitDriver;
+  readonly autoSplit: AutoSplit;
   readonly oldClients: OldClientRequests;
   readonly hooks: Pick<NodeHooks, "onGiveUp">;
 }
@@ -97,6 +99,7 @@ export class NodeSweep {
     this.#tags.look();
     this.#rules.look();
     this.#node.splits.look();
+    this.#node.autoSplit.look();
     this.#node.oldClients.look();
     moves.look();
     this.checkReadiness();

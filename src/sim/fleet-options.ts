@@ -28,6 +28,7 @@ export interface BootOptions
       | "zone"
       | "weight"
       | "shards"
+      | "splitAfterMs"
       | "autoRecoverMs"
       | keyof typeof BACKUP_OPTIONS
       | "deadGraceMs"

@@ -53,7 +53,7 @@ describe("crema-node settings", () => {
   it("reach the node from every flag", () => {
     const { node, logLevel, logFormat, exitWithParent } = settings(
       "--seed a:1,b:2 --seed c:3 --host 0.0.0.0 --insecure --port 1 --advertise x.example:9 --resp-port 2 " +
-        "--http-port 3 --shards 8 --replication-factor 5 --bootstrap never --bootstrap-expect 2 --zone east --name n1 " +
+        "--http-port 3 --shards auto --replication-factor 5 --bootstrap never --bootstrap-expect 2 --zone east --name n1 " +
         "--weight 2.5 --max-memory 1.5gb --max-entries 1000 --eviction lfu --idle-ttl 10m " +
         "--dead-grace 1500ms --drain-timeout 0 --snapshot-bandwidth 10mb --rebalance-moves 4 --gossip wan --log-level debug " +
         "--log-format pretty --exit-with-parent --data-dir /var/lib/crema --fsync interval:50 " +
@@ -67,7 +67,7 @@ describe("crema-node settings", () => {
       advertise: "x.example:9",
       respPort: 2,
       httpPort: 3,
-      shards: 8,
+      shards: "auto",
       replicationFactor: 5,
       bootstrap: "never",
       bootstrapExpect: 2,
@@ -176,8 +176,8 @@ describe("crema-node settings", () => {
     ["--port --seed a:1", "--port needs a value: port"],
     ["--port 70000", "--port: '70000' is not an integer 0 .. 65535"],
     ["--port 1 --port 2", "--port was given 2 times; it takes one value"],
-    ["--shards 0", "--shards: '0' is not an integer 1 .. 4096"],
-    ["--shards 1.5", "--shards: '1.5' is not an integer 1 .. 4096"],
+    ["--shards 0", "--shards: '0' is not an integer 1 .. 4096, or auto"],
+    ["--shards 1.5", "--shards: '1.5' is not an integer 1 .. 4096, or auto"],
     ["--replication-factor 8", "--replication-factor: '8' is not an integer 1 .. 7"],
     ["--weight 0", "--weight: '0' is not a number 0.1 .. 100"],
     ["--drain-timeout soon", "--drain-timeout: 'soon' is not a duration 0 .. 1h, like 250ms, 25s or 10m"],

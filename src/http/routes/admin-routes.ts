@@ -56,7 +56,9 @@ export function adminRoutes({ admin }: HttpServices): readonly Route[] {
       method: "GET",
       path: "/admin/reshard",
       right: "crema|status",
-      run: async () => ({ body: await admin.reshardStatus() }),
+      run: async ({ caller }) => ({
+        body: { ...(await admin.reshardStatus()), mayChange: caller.may("crema|manage", "") },
+      }),
     },
     order("/admin/reshard", ({ dryRun = false, wait = true, ...given }, by) => {
       if (typeof dryRun !== "boolean" || typeof wait !== "boolean")

@@ -93,6 +93,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     formerBoots: () => membership.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
+      node.splitWatch.mapChanged(map, previous);
       node.router.followLayout();
       node.splits.replicas.look();
       node.automaticBackups.mapChanged();

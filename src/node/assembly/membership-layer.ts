@@ -17,9 +17,11 @@ import type { NodePorts } from "../node-ports.ts";
 import { NodeSweep } from "../node-sweep.ts";
 import { RuleChanges } from "../placement/rule-changes.ts";
 import { RuleSuggestions } from "../placement/rule-suggestions.ts";
+import { AutoSplit } from "../reshard/auto-split.ts";
 import { OldClientRequests } from "../reshard/old-client-requests.ts";
 import { Resharding } from "../reshard/resharding.ts";
 import { SplitDriver } from "../reshard/split-driver.ts";
+import { SplitWatch } from "../reshard/split-watch.ts";
 import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
 import { MemberClients } from "../status/member-clients.ts";
@@ -57,6 +59,7 @@ export interface MembershipLayer {
   readonly rebalancing: Rebalancing;
   readonly resharding: Resharding;
   readonly splits: SplitDriver;
+  readonly splitWatch: SplitWatch;
   readonly oldClients: OldClientRequests;
   readonly sweep: NodeSweep;
   readonly shutdown: Shutdown;
@@ -137,10 +140,13 @@ export function createMembershipLayer({
   const suggestions = new RuleSuggestions(node, calls);
   const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
   const automaticBackups = resources.add(new AutomaticBackups(node, calls, stores));
-  const serving = { ...node, otherClusters, membership, automaticBackups };
+  const splitWatch = new SplitWatch(node);
+  const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
   const view = new ClusterView({ ...serving, releases, settings, suggestions, problems }, calls);
   const oldClients = new OldClientRequests(node, calls);
   const splits = new SplitDriver(node, calls, () => oldClients.connections > 0 && oldClients.mayBeOutdated);
+  const resharding = new Resharding({ ...node, view, splits }, calls);
+  const autoSplit = new AutoSplit(node, calls, resharding);
   return {
     membership,
     memberAddresses,
@@ -161,10 +167,11 @@ export function createMembershipLayer({
     view,
     placement: new RuleChanges(node),
     rebalancing: new Rebalancing(node, calls),
-    resharding: new Resharding({ ...node, view, splits }, calls),
+    resharding,
     splits,
+    splitWatch,
     oldClients,
-    sweep: resources.add(new NodeSweep({ ...serving, moves, outages, splits, oldClients })),
+    sweep: resources.add(new NodeSweep({ ...serving, moves, outages, splits, autoSplit, oldClients })),
     shutdown: new Shutdown(serving),
     automaticBackups,
     problems,

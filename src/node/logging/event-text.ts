@@ -31,6 +31,12 @@ export function describeEvent(event: NodeEvent): string {
       return `cluster map is at version ${event.version}`;
     case "shard-moved":
       return `shard ${event.shard} moved from ${event.from.join(" ")} to ${event.to.join(" ")}`;
+    case "split-started":
+      return `splitting the shards into ${event.target}`;
+    case "shards-doubled":
+      return `shards doubled to ${event.shardCount} of ${event.target}`;
+    case "split-completed":
+      return `split complete: the cluster has ${event.shardCount} shards`;
     case "founded":
       return `founded cluster ${event.clusterId}`;
     case "cold-start":

@@ -6,7 +6,8 @@ import type { NodeOptions } from "../../config/options.ts";
 /** A warning for each such option that differs both from its default and from the cluster. */
 export function ignoredFoundingOptions(options: NodeOptions, map: ClusterMap): readonly string[] {
   const founded = {
-    shards: options.shards === map.foundingShards ? options.shards : map.shardCount,
+    shards:
+      options.shards === "auto" || options.shards === map.foundingShards ? options.shards : map.shardCount,
     replicationFactor: map.replicationFactor,
     keyHash: map.keyHash ?? "xxhash64",
   };

@@ -5,7 +5,7 @@
 
 import { formatAddress } from "../../base/address.ts";
 import type { ClusterVersion } from "../../base/cluster-version.ts";
-import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
+import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
 import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
 import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
@@ -86,12 +86,17 @@ export class ClusterView {
     const { map } = this.#node.control;
     const problems = this.#node.problems();
     const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
+    const isSplitting = (group: GroupId) =>
+      reports.get(group)?.leader == null && this.#node.splitWatch.excuses(group);
     return {
       nodeId: this.#node.nodeId,
       clusterId: this.#node.control.clusterId,
       clusterVersion: this.#node.version.current,
       mapVersion: map?.version ?? 0,
       shardCount: map?.shardCount ?? 0,
+      ...(map?.split === undefined
+        ? {}
+        : { split: { target: map.split.target, paused: map.split.isPaused } }),
       replicationFactor: map?.replicationFactor ?? 0,
       members: this.members().map((member) => {
         const trouble = troubles.get(member.nodeId);
@@ -101,6 +106,7 @@ export class ClusterView {
       shards: (map?.shards ?? []).map(({ wanted }, shard) => ({
         shard: shardId(shard),
         ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),
+        ...(isSplitting(groupOfShard(shardId(shard))) ? { splitting: true as const } : {}),
         ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
       })),
       ...(problems.length === 0 ? {} : { problems }),

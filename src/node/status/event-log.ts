@@ -55,6 +55,9 @@ function subjectOf({ nodeId, event }: RecordedEvent): string {
       return event.nodeId;
     case "leader-changed":
     case "shard-moved":
+    case "split-started":
+    case "shards-doubled":
+    case "split-completed":
       return JSON.stringify(event);
     case "outage":
     case "outage-over":

@@ -10,12 +10,14 @@ import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../
 import type { Rpc } from "../../transport/rpc.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
 import type { OtherClusters } from "../membership/other-clusters.ts";
+import type { SplitWatch } from "../reshard/split-watch.ts";
 
 /** A member, and what may keep it from serving. */
 export interface ServingMember extends Member {
   readonly standing: NodeStanding;
   readonly membership: { readonly waitingFor: string };
   readonly otherClusters: OtherClusters;
+  readonly splitWatch: SplitWatch;
   readonly router?: { readonly refusal: string | null };
 }
 

@@ -17,6 +17,7 @@ import type { Router } from "../../routing/router.ts";
 import type { TurnWatch } from "../../scheduler/turn-watch.ts";
 import type { Bulk } from "../../transport/bulk.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
+import type { SplitWatch } from "../reshard/split-watch.ts";
 import type { CacheCounters } from "./cache-counters.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { PortWatch } from "./port-watch.ts";
@@ -39,6 +40,7 @@ export interface MeteredNode extends Member {
   readonly backups: Backups;
   readonly automaticBackups: AutomaticBackups;
   readonly moves: ShardMoves;
+  readonly splitWatch: SplitWatch;
   readonly portWatch: PortWatch;
   readonly standing: NodeStanding;
   readonly turns: TurnWatch;
@@ -169,6 +171,9 @@ function gauges(node: MeteredNode): Record<string, number> {
     cluster_members: node.control.map?.members.length ?? 0,
     ...memberGauges(node),
     cluster_map_version: node.control.map?.version ?? 0,
+    cluster_shards: node.control.map?.shardCount ?? 0,
+    split_target_shards: node.control.map?.split?.target ?? 0,
+    split_paused: node.control.map?.split?.isPaused === true ? 1 : 0,
     ...shardGauges(node),
     members_without_udp: node.portWatch.blocked("udp").length,
     members_without_tcp: node.portWatch.blocked("tcp").length,
@@ -196,7 +201,7 @@ function shardGauges(node: MeteredNode): Record<string, number> {
   let withoutLeader = 0;
   let withoutQuorum = 0;
   for (const group of shardsOf(node.control.map).groups) {
-    if (node.leaderOf(group) !== null) continue;
+    if (node.leaderOf(group) !== null || node.splitWatch.excuses(group)) continue;
     withoutLeader++;
     if (quorumLoss(node, group) !== null) withoutQuorum++;
   }

@@ -47,7 +47,7 @@ export class ReadinessWatch {
       // Where one is missing it is looked at first the next time.
       if (this.#nextShard >= groups.length) this.#nextShard = 0;
       const group = groups[this.#nextShard] as GroupId;
-      if (this.#node.leaderOf(group) === null || isReplaying(this.#node, group)) return false;
+      if (lacksLeader(this.#node, group) || isReplaying(this.#node, group)) return false;
       this.#nextShard++;
     }
     return true;
@@ -58,15 +58,20 @@ function reasonOfNode(node: ServingMember): string | null {
   return ownHindrance(node)?.reason ?? null;
 }
 
+/** The elections of a split do not count: all nodes would report not ready at the same moment. */
+function lacksLeader(node: ServingMember, group: GroupId): boolean {
+  return node.leaderOf(group) === null && !node.splitWatch.excuses(group);
+}
+
 function isReplaying(node: ServingMember, group: GroupId): boolean {
-  return node.groups.get(group)?.isReplayingLeader === true;
+  return node.groups.get(group)?.isReplayingLeader === true && !node.splitWatch.excuses(group);
 }
 
 function reasonOfShards(node: ServingMember, shards: ShardSet): string | null {
   let without = 0;
   let lost = 0;
   for (const group of shards.groups) {
-    if (node.leaderOf(group) !== null) continue;
+    if (!lacksLeader(node, group)) continue;
     without++;
     if (quorumLoss(node, group) !== null) lost++;
   }

@@ -116,6 +116,14 @@ function optionValues(options: NodeOptions): Pairs {
     ["--idle-ttl", `${options.idleTtlMs} ms`],
     ["--pipeline-order", options.pipelineOrder],
     ["--rebalance-moves", String(options.rebalanceMovesMax)],
+    ["--shards auto", options.shards === "auto" ? "on" : "off"],
+    ...(options.shards === "auto"
+      ? ([
+          ["--shards-max", String(options.shardsMax)],
+          ["--split-after", `${options.splitAfterMs} ms`],
+          ["--split-size", `${options.splitSizeBytes} bytes`],
+        ] as const)
+      : []),
   ];
 }
 

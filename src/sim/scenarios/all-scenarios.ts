@@ -13,6 +13,7 @@ import { failingEntry } from "./failing-entry.ts";
 import { fieldExpiry } from "./field-expiry.ts";
 import { fleetFromBucket } from "./fleet-from-bucket.ts";
 import { freshFleet } from "./fresh-fleet.ts";
+import { growingFleet } from "./growing-fleet.ts";
 import { lastMachines } from "./last-machines.ts";
 import { leaderReturns } from "./leader-returns.ts";
 import { lopsidedPartitions } from "./lopsided-partitions.ts";
@@ -55,6 +56,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   safeToStop,
   silentLeaver,
   scaleOutAndIn,
+  growingFleet,
   loseSixOfNine,
   minorityPartition,
   lopsidedPartitions,

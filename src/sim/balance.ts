@@ -1,0 +1,24 @@
+/** Whether a fleet has finished rebalancing: no split is in progress, and every shard has its planned replicas and leader. */
+import { groupOfShard, shardId } from "../base/ids.ts";
+import { placementPlan } from "../cluster/rebalancing/placement-moves.ts";
+import { sameSet } from "../cluster/rebalancing/replica-lists.ts";
+import { whatIsMissing } from "./calm.ts";
+import type { Fleet } from "./fleet.ts";
+
+/** What is still to be done, for people; null when nothing is. */
+export function whatIsUneven(fleet: Fleet): string | null {
+  const missing = whatIsMissing(fleet);
+  const map = fleet.lives[0]?.node.control.map;
+  if (missing !== null || map == null) return missing;
+  if (map.split !== undefined) return "shards are splitting";
+  const nodes = new Map(fleet.lives.map(({ node }) => [node.nodeId, node]));
+  for (const [shard, planned] of placementPlan(map).shards.entries()) {
+    const [leader] = planned;
+    const replica =
+      leader === undefined ? undefined : nodes.get(leader)?.groups.get(groupOfShard(shardId(shard)));
+    if (replica?.isReadyLeader !== true) return `shard ${shard} lacks its planned leader`;
+    const { voters, learners } = replica.raft.configuration;
+    if (!sameSet([...voters, ...learners], planned)) return `shard ${shard} lacks its planned replicas`;
+  }
+  return null;
+}

@@ -17,7 +17,7 @@ const isBuilt = process.env.CREMA_BUILT === "1" || /^test(:|$)/.test(process.env
 const LONG_ONLY = [
   // The simulator plays these scenarios in every run.
   "test/chaos/!(bank).test.ts",
-  "test/integration/{bulk-clients,reshard}.test.ts",
+  "test/integration/{bulk-clients,dashboard-resharding,reshard}.test.ts",
   "test/integration/durability/{foreign-disk,quarantine}.test.ts",
   "test/integration/membership/{endings,two-machines}.test.ts",
   // These exhaust a resource of the machine, or build and roll out an image.

@@ -5,7 +5,8 @@
 import type { RecentEvents } from "../src/contracts/recorded-event.ts";
 import type { HistoryAnswer } from "../src/http/history-answer.ts";
 import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/http/key-answers.ts";
-import type { ClusterStatus, NodeEvent, RebalanceStatus } from "../src/index.ts";
+import type { ClusterStatus, NodeEvent, RebalanceStatus, ReshardPlan, ReshardTarget } from "../src/index.ts";
+import type { ReshardAnswer } from "./picture.ts";
 
 const TIMEOUT_MS = 8_000;
 
@@ -23,6 +24,9 @@ export class Refused extends Error {
 export const node = Object.freeze({
   status: (): Promise<ClusterStatus> => ask("/status"),
   rebalance: (): Promise<RebalanceStatus> => ask("/rebalance"),
+  reshard: (): Promise<ReshardAnswer> => ask("/admin/reshard"),
+  reshardPlan: (target: ReshardTarget): Promise<ReshardPlan> =>
+    post("/admin/reshard", { ...target, dryRun: true }),
   /** `of`: a node id, or `all`. */
   history: (of: string): Promise<HistoryAnswer> => ask(`/history?of=${of}`),
   recentEvents: (): Promise<RecentEvents> => ask("/events/recent"),
@@ -42,17 +46,20 @@ export const node = Object.freeze({
   deleteKey: (database: number, shown: KeyValue): Promise<void> =>
     ask(keyPath(database, shown.key), { method: "DELETE", headers: { "if-match": `"${shown.version}"` } }),
   /** Resolves when it is carried out, which may take minutes. */
-  order: (path: string, given: object): Promise<unknown> =>
-    ask(path, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify(given),
-    }),
+  order: (path: string, given: object): Promise<unknown> => post(path, given),
 });
 
 /** The text of a failed request. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+function post<Answer>(path: string, given: object): Promise<Answer> {
+  return ask(path, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify(given),
+  });
 }
 
 function keyPath(database: number, key: string): string {

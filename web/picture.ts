@@ -5,7 +5,13 @@
 import type { RecentEvents } from "../src/contracts/recorded-event.ts";
 import type { HistoryAnswer } from "../src/http/history-answer.ts";
 import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/http/key-answers.ts";
-import type { ClusterStatus, RebalanceStatus } from "../src/index.ts";
+import type {
+  ClusterStatus,
+  RebalanceStatus,
+  ReshardPlan,
+  ReshardStatus,
+  ReshardTarget,
+} from "../src/index.ts";
 
 export type View = "cluster" | "load" | "keys" | "memory";
 
@@ -28,10 +34,22 @@ export interface Question {
   readonly order: () => Promise<unknown>;
 }
 
+/** The response of `GET /admin/reshard`. `mayChange`: the user has the right to reshard. */
+export type ReshardAnswer = ReshardStatus & { readonly mayChange: boolean };
+
+/** A change of the shards or of the replication factor that is chosen, but not started. */
+export interface ReshardDraft {
+  readonly target: ReshardTarget;
+  /** null during the dry run; a string: why it failed. */
+  readonly plan: ReshardPlan | string | null;
+}
+
 export interface Picture {
   readonly view: View;
   readonly status: ClusterStatus | null;
   readonly rebalance: RebalanceStatus | null;
+  readonly reshard: ReshardAnswer | null;
+  readonly reshardDraft: ReshardDraft | null;
   /** Of the whole fleet. */
   readonly fleet: HistoryAnswer | null;
   /** The member whose load is shown; null: that of the fleet. */
@@ -74,6 +92,8 @@ const BEGINNING: Picture = {
   view: "cluster",
   status: null,
   rebalance: null,
+  reshard: null,
+  reshardDraft: null,
   fleet: null,
   loadOf: null,
   load: null,

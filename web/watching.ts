@@ -37,15 +37,31 @@ export async function watchStatus(): Promise<never> {
       failures = 0;
       keepKnown(status);
       change({ status, rebalance, isLost: false, refused: null });
+      if (isReshardOutdated(status)) await askResharding();
     } catch (error) {
       // It is there: a node that waits for its cluster refuses, or its users have changed.
       if (error instanceof Refused) change({ isLost: false, refused: error.message });
       else if (++failures >= FAILURES_MAX) await lookForAnother();
     }
     const tookMs = performance.now() - begunMs;
-    const isBusy = failures > 0 || picture().status === null || (picture().rebalance?.moves.length ?? 0) > 0;
+    const { status, rebalance } = picture();
+    const isBusy =
+      failures > 0 || status === null || status.split?.paused === false || (rebalance?.moves.length ?? 0) > 0;
     await pause(tookMs * PAUSE_PER_ANSWER + SOON_MS, isBusy ? BUSY_MS : CALM_MS);
   }
+}
+
+/** The request asks every member, so it is repeated only while something changes. */
+function isReshardOutdated({ mapVersion }: ClusterStatus): boolean {
+  const { reshard } = picture();
+  if (reshard?.mapVersion !== mapVersion) return true;
+  return (
+    reshard.shardsDone < reshard.shardCount || (reshard.split !== null && reshard.split.phase !== "paused")
+  );
+}
+
+export function askResharding(): Promise<void> {
+  return node.reshard().then((reshard) => change({ reshard }), leaveAsItWas);
 }
 
 export async function watchHistory(): Promise<never> {
@@ -168,8 +184,8 @@ function othersIn({ members }: ClusterStatus): readonly string[] {
 function keepKnown(status: ClusterStatus): void {
   const others = othersIn(status).map(portOf);
   known ??= new Set(status.members.map(({ httpPort }) => String(httpPort)));
-  const { view, question, member } = picture();
-  const isAtWork = view === "keys" || view === "memory" || question !== null || member !== null;
+  const { view, question, member, reshardDraft } = picture();
+  const isAtWork = view === "keys" || view === "memory" || (question ?? member ?? reshardDraft) !== null;
   if (others.length > 0 && !others.some((port) => known?.has(port)) && !isAtWork) location.reload();
 }
 

@@ -37,7 +37,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
     `cli/operator/move-text.ts cli/operator/node-labels.ts cli/operator/status-trouble.ts index
-     cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts node/logging/event-text.ts`,
+     base/ids.ts base/limits.ts cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts node/logging/event-text.ts`,
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.

@@ -31,7 +31,10 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   [/^npx crema .*--server-ca/, "test/integration/security/https.test.ts runs it"],
   [/^npx crema-node --eventual-keys/, "test/integration/eventual.test.ts runs it"],
   [/^npx crema-node .*--print-config/, "test/cli/config-formats.test.ts prints and loads each format"],
-  [/^npx crema reshard/, "needs five nodes; test/integration/reshard.test.ts runs it"],
+  [
+    /^npx crema reshard/,
+    "needs five nodes, or a split in progress; test/integration/reshard.test.ts runs it",
+  ],
   [/^npx crema promote/, "test/integration/read-replica.test.ts runs it"],
   [/^npx crema(-node)? .*--(backup-to|from) s3:/, "needs an S3 server; npm run test:s3 runs it"],
   [/^npx crema import/, "needs a Redis or its file; the tests in test/import run each mode"],

@@ -598,6 +598,12 @@ export class FakeAdmin implements AdminApi {
     return { to: target };
   }
 
+  async reshardStatus(): Promise<object> {
+    const { shardCount, replicationFactor, mapVersion, members } = await this.clusterStatus();
+    const progress = { split: null, shardsDone: shardCount, eligibleMembers: members.length, paused: false };
+    return { shardCount, replicationFactor, mapVersion, ...progress };
+  }
+
   async setSplitPaused(_paused: boolean, by: string): Promise<void> {
     this.orderedBy.push(by);
   }

@@ -11,6 +11,7 @@ import { machines, memberDialog } from "./machines.ts";
 import { memoryView } from "./memory.ts";
 import { rebalancing } from "./moves.ts";
 import { questionDialog } from "./question.ts";
+import { resharding } from "./resharding.ts";
 import { shards } from "./shards.ts";
 import { troubles } from "./troubles.ts";
 
@@ -94,6 +95,7 @@ function content(picture: Picture): Content {
         shards(picture),
         eventList(picture),
         rebalancing(picture),
+        resharding(picture),
       ];
     case "load":
       return loadView(picture);

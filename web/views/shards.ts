@@ -100,6 +100,7 @@ function markOf(state: string): string {
       return "";
     case "moving":
     case "changing":
+    case "splitting":
       return "moving";
     case "no leader":
     case "no quorum":

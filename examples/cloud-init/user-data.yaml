@@ -33,6 +33,8 @@ write_files:
       CREMA_SEED=aws:tag=crema=production
       # No cluster is founded before this many machines have met. Keep it above half of the machines that start while there is no cluster.
       CREMA_BOOTSTRAP_EXPECT=3
+      # The shards split as the group grows.
+      CREMA_SHARDS=auto
       CREMA_HOST=0.0.0.0
       # Leaves time for a gigabyte of replicas to move away when a machine is taken out. TimeoutStopSec of the unit is longer.
       CREMA_DRAIN_TIMEOUT=60s

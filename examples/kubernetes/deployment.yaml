@@ -157,6 +157,9 @@ spec:
             # No cluster is founded before this many pods have met. Keep it above half of the pods that start while there is no cluster.
             - name: CREMA_BOOTSTRAP_EXPECT
               value: "3"
+            # The shards split as the Deployment grows.
+            - name: CREMA_SHARDS
+              value: auto
             - name: CREMA_HOST
               value: "0.0.0.0"
             - name: CREMA_SECRET_FILE

@@ -81,6 +81,17 @@ export function removalOf(
   return { type: "remove-lost", lost: plan.lost, shards, systemVoters };
 }
 
+/** The children that the shards of `steps` may still split off in the present doubling. */
+export function childrenToCome(
+  { split, shardCount }: ClusterMap,
+  steps: readonly RecoveryStep[],
+): readonly GroupId[] {
+  if (split?.isDoubling !== true) return [];
+  const shards = steps.map(({ group }) => shardOfGroup(group));
+  const children = shards.map((shard) => shardId(shard + shardCount / 2));
+  return children.filter((child) => child < shardCount && !shards.includes(child)).map(groupOfShard);
+}
+
 function replicasByGroup(
   map: ClusterMap,
   answers: ReadonlyMap<NodeId, RecoveryFacts>,

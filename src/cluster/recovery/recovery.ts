@@ -29,7 +29,13 @@ import type { MapSpread } from "../map-spread.ts";
 import { sameSet } from "../rebalancing/replica-lists.ts";
 import type { SystemGroup } from "../system-group.ts";
 import { decodeFacts, encodeFacts, type RecoveryFacts, replicaFacts } from "./recovery-facts.ts";
-import { planRecovery, type RecoveryPlan, type RecoveryStep, removalOf } from "./recovery-plan.ts";
+import {
+  childrenToCome,
+  planRecovery,
+  type RecoveryPlan,
+  type RecoveryStep,
+  removalOf,
+} from "./recovery-plan.ts";
 
 const METHOD_FACTS = "cluster.recovery-facts";
 const METHOD_FORCE = "cluster.recovery-force";
@@ -123,6 +129,7 @@ export class Recovery {
       const shards = fenced.plan.steps.filter(({ group }) => group !== SYSTEM_GROUP);
       await Promise.all(shards.map((step) => this.#force(step, ballot)));
       await this.#untilLed(shards);
+      await this.#recoverChildren(childrenToCome(fenced.map, shards), ballot);
     });
   }
 
@@ -158,7 +165,26 @@ export class Recovery {
       );
     await Promise.all(shards.map((step) => this.#force(step, null)));
     await this.#untilLed(plan.steps);
+    await this.#recoverChildren(childrenToCome(map, shards), null);
     return plan;
+  }
+
+  /** A split that was in the log of a forced shard gives the child the voters that have been lost. */
+  async #recoverChildren(children: readonly GroupId[], ballot: number | null): Promise<void> {
+    const forced = new Set<GroupId>();
+    const forceStuck = async (open: readonly GroupId[]): Promise<void> => {
+      const { plan } = await this.survey();
+      const isDue = ({ group }: RecoveryStep): boolean => open.includes(group) && !forced.has(group);
+      for (const step of plan.lost.length === 0 ? plan.steps.filter(isDue) : []) {
+        forced.add(step.group);
+        await this.#force(step, ballot);
+      }
+    };
+    if (children.length > 0)
+      await this.#untilLed(
+        children.map((group) => ({ group })),
+        forceStuck,
+      );
   }
 
   /** Asks all members. CREMA_NOT_READY; CREMA_RECOVERY_REFUSED if this node's map is outdated. */
@@ -234,8 +260,11 @@ export class Recovery {
     if (group !== SYSTEM_GROUP) onRecovered(shardOfGroup(group), lastIndex);
   }
 
-  /** Until every group of `steps` is led, and says so. */
-  async #untilLed(steps: readonly RecoveryStep[]): Promise<void> {
+  /** Until every group of `steps` is led, and says so. `onWaiting` gets the others. */
+  async #untilLed(
+    steps: readonly Pick<RecoveryStep, "group">[],
+    onWaiting?: (open: readonly GroupId[]) => Promise<void>,
+  ): Promise<void> {
     const { clock } = this.#parts;
     const deadlineMs = clock.nowMs() + SETTLE_MS;
     for (;;) {
@@ -246,10 +275,11 @@ export class Recovery {
           retryable: true,
         });
       await new Promise<void>((resolve) => clock.setTimer(LOOK_EVERY_MS, resolve));
+      await onWaiting?.(open);
     }
   }
 
-  async #notLed(steps: readonly RecoveryStep[]): Promise<readonly GroupId[]> {
+  async #notLed(steps: readonly Pick<RecoveryStep, "group">[]): Promise<readonly GroupId[]> {
     const map = this.#parts.map();
     const led = new Set<GroupId>();
     const answers = map === null ? [] : (await this.#ask(map)).values();

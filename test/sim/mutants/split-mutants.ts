@@ -44,7 +44,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "split",
-    caughtBy: ["linearizability", "counters"],
+    caughtBy: ["group-alive", "linearizability"],
   },
   {
     name: "write-in-flight-is-sent-to-the-child",

@@ -1,0 +1,103 @@
+/** Splits of whole nodes in virtual time, interrupted at every step. */
+import { expect, test } from "vitest";
+import { groupOfShard } from "../../../src/base/ids.ts";
+import { expectKeys, fleet, KEYS } from "./split-fleet.ts";
+
+const CHILD = groupOfShard(2);
+const some = (cluster, holds) => cluster.living.some(({ node }) => holds(node));
+const isSplit = (cluster, shards) =>
+  cluster.ready &&
+  cluster.living.every(
+    ({ node }) => node.control.map?.shardCount === shards && node.control.map.split === undefined,
+  );
+
+const STEPS = {
+  "the target is set": (node) => node.control.map.split !== undefined,
+  "the map has doubled": (node) => node.control.map.shardCount === 4,
+  "one replica has split": (node) => node.groups.get(CHILD) !== undefined,
+  "a child has a leader": (node) => node.groups.get(CHILD)?.isLeader === true,
+  "a child has committed": (node) => node.groups.get(CHILD)?.isReadyLeader === true,
+  "a grandchild is open": (node) => node.groups.get(groupOfShard(6)) !== undefined,
+  "the last doubling has ended": (node) =>
+    node.control.map.shardCount === 8 && node.control.map.split === undefined,
+};
+
+test.each(Object.keys(STEPS))(
+  "all nodes crash when %s, and then finish the split with every acknowledged write",
+  async (step) => {
+    const { cluster, node, start } = await fleet(2, { durable: true });
+    const acknowledged = [0, 0, 0, 0, 0, 0];
+    const count = async (at) => {
+      for (;;) acknowledged[at] = Number(await node.cache.increment(`count-${at}`));
+    };
+    for (const at of acknowledged.keys()) void count(at);
+    void node.resharding.run({ shards: 8 }, { wait: false });
+    expect(await cluster.until(() => some(cluster, STEPS[step]), 30_000)).toBe(true);
+    for (const member of cluster.living) cluster.kill(member);
+    for (const machine of [1, 2, 3]) await start(machine);
+    expect(await cluster.until(() => isSplit(cluster, 8), 60_000)).toBe(true);
+    for (const [at, least] of acknowledged.entries()) {
+      const next = Number(await cluster.settle(cluster.living[0].node.cache.increment(`count-${at}`)));
+      expect([least + 1, least + 2]).toContain(next);
+    }
+    await expectKeys(cluster, acknowledged.length);
+  },
+);
+
+test.each([
+  ["its log", 0],
+  ["snapshots", 600],
+])("a node that was down during two doublings catches up by %s", async (_, writes) => {
+  const { cluster, node, start } = await fleet(3, {
+    durable: true,
+    options: { deadGraceMs: 600_000 },
+    host: writes > 0 ? { logEntriesMax: 20, logBytesMin: 1_000 } : {},
+  });
+  void node.resharding.run({ shards: 8 }, { wait: false });
+  await cluster.until(() => node.control.map.split !== undefined, 10_000);
+  cluster.kill(cluster.members[2]);
+  await cluster.until(() => isSplit(cluster, 8), 60_000);
+  for (let at = 0; at < writes; at++)
+    await cluster.settle(node.cache.put(KEYS[at % KEYS.length], KEYS[at % KEYS.length]));
+  const late = await start(3);
+  const keysOf = (member) =>
+    node.router.shardMap.ids.map((shard) => member.node.shards.machine(shard)?.cache.entryCount);
+  expect(await cluster.until(() => `${keysOf(late)}` === `${keysOf(cluster.members[0])}`, 60_000)).toBe(true);
+  await cluster.run(5_000);
+  cluster.kill(cluster.members[0]);
+  await cluster.until(() => !cluster.leaders().includes(null), 30_000);
+  await expectKeys(cluster);
+});
+
+test("a cluster that evicts splits, and stays within its limit", async () => {
+  const { cluster, node, split } = await fleet(4, { options: { maxEntries: 400 } });
+  let isDone = false;
+  const fill = async () => {
+    for (let at = 0; !isDone || at < 3_000; at++) await node.cache.put(`new-${at}`, "value");
+  };
+  const filling = fill();
+  await cluster.run(1_000);
+  await split(8);
+  isDone = true;
+  await cluster.settle(filling, 120_000);
+  await cluster.run(3_000);
+  const keys = await cluster.settle(node.cache.entryCount());
+  expect(keys).toBeGreaterThan(300);
+  expect(keys).toBeLessThanOrEqual(400);
+});
+
+test("a forced recovery between the doubling of the map and the split of a shard keeps the keys of both halves", async () => {
+  const { cluster, node } = await fleet(5);
+  const [survivor, ...lost] = [...cluster.members].sort(
+    (one, other) => Number(other.node.control.system.isLeader) - Number(one.node.control.system.isLeader),
+  );
+  void node.resharding.run({ shards: 4 }, { wait: false });
+  await cluster.until(() => survivor.node.control.map.shardCount === 4, 30_000);
+  for (const member of lost) cluster.kill(member);
+  await cluster.run(20_000);
+  const { recovery } = survivor.node.control;
+  await cluster.settle(recovery.run((await cluster.settle(recovery.plan())).lost));
+  expect(await cluster.until(() => isSplit(cluster, 4), 60_000)).toBe(true);
+  const values = await cluster.settle(Promise.all(KEYS.map((key) => survivor.node.cache.consistentGet(key))));
+  expect(values).toEqual(KEYS);
+});

@@ -6,10 +6,11 @@
 import { assert } from "../base/assert.ts";
 import { GUARD_PREFIX, guardedKeyOf } from "../base/computed-keys.ts";
 import { keyOf, keyStart } from "../base/databases.ts";
-import { type GroupId, groupOfShard, SHARDS_MAX, type ShardId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
+import { type GroupId, SHARDS_MAX, type ShardId, shardId } from "../base/ids.ts";
 import { type KeyHashName, SLOTS, slotOf } from "../base/slots.ts";
 import { KeyRules } from "./key-rules.ts";
-import { isDoubled, treeOrder } from "./shard-tree.ts";
+import { shardLists } from "./shard-lists.ts";
+import { isDoubled } from "./shard-tree.ts";
 
 /** The stored form of a shard map: fields of the cluster map, and of a script's log entry. */
 export interface ShardLayout {
@@ -36,10 +37,11 @@ export class ShardSet {
   readonly allGroups: readonly GroupId[];
   readonly count: number;
 
-  constructor(count: number) {
-    this.ids = Array.from({ length: count }, (_, shard) => shardId(shard));
-    this.groups = this.ids.map(groupOfShard);
-    this.allGroups = [SYSTEM_GROUP, ...this.groups];
+  constructor(count: number, founding = count) {
+    const lists = shardLists(founding, count);
+    this.ids = lists.ids;
+    this.groups = lists.groups;
+    this.allGroups = lists.allGroups;
     this.count = count;
   }
 
@@ -71,7 +73,7 @@ export class ShardMap extends ShardSet {
   /** The shards in the order of their slots, and of walks. */
   readonly ordered: readonly ShardId[];
   /** By shard, its position in {@link ordered}. */
-  readonly #ranks: number[] = [];
+  readonly #ranks: readonly number[];
   readonly #hashModulo: HashModulo;
   readonly #rules: KeyRules | null;
 
@@ -79,10 +81,11 @@ export class ShardMap extends ShardSet {
     const isValid = Number.isInteger(shardCount) && shardCount >= 1 && shardCount <= SHARDS_MAX;
     assert(isValid, "there are 1..4096 shards", { shards: shardCount });
     assert(isDoubled(foundingShards ?? shardCount, shardCount), "shards split by doubling");
-    super(shardCount);
+    super(shardCount, foundingShards);
     this.layout = { shardCount, foundingShards, keyHash, keyRules };
-    this.ordered = treeOrder(foundingShards ?? shardCount, shardCount);
-    for (const [rank, shard] of this.ordered.entries()) this.#ranks[shard] = rank;
+    const { ordered, ranks } = shardLists(foundingShards ?? shardCount, shardCount);
+    this.ordered = ordered;
+    this.#ranks = ranks;
     this.#rules = keyRules ? new KeyRules(keyRules) : null;
     this.hashName = keyHash ?? "xxhash64";
     this.#hashModulo = hashModulo;

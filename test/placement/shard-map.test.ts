@@ -83,3 +83,8 @@ describe("a shard map", () => {
 test("a node without a cluster map has only the system group", () => {
   expect(shardsOf(null)).toMatchObject({ count: 0, ids: [], groups: [], allGroups: [0] });
 });
+
+test("maps of one layout share their lists, because every replica has a map", () => {
+  const [one, other] = [1, 2].map(() => new ShardMap({ shardCount: 4_096, foundingShards: 16 }, () => 0));
+  expect([one.ids === other.ids, one.ordered === other.ordered]).toEqual([true, true]);
+});

@@ -88,6 +88,7 @@ export class ReplicaSplits {
     if (map === null || shard >= map.shardCount) return null;
     const own = splitter.count || (map.foundingShards ?? map.shardCount);
     const isBehind = map.foundingShards !== undefined && own < map.shardCount;
+    if (!isBehind && map.split === undefined) return null;
     const isDue = isBehind
       ? map.split?.isDoubling === true
       : map.split?.isDoubling === false && isSplitting(map);

@@ -20,6 +20,7 @@ const LONG_ONLY = [
   "test/integration/{bulk-clients,dashboard-resharding,reshard}.test.ts",
   "test/integration/durability/{foreign-disk,quarantine}.test.ts",
   "test/integration/membership/{endings,two-machines}.test.ts",
+  "test/integration/workers/{combinations,lifecycle}.test.ts",
   // These exhaust a resource of the machine, or build and roll out an image.
   "test/integration/{descriptors,full-heap}.test.ts",
   "test/integration/durability/full-disk.test.ts",

@@ -1,13 +1,13 @@
 #!/usr/bin/env node
 /**
- * The server: one node of a crema cluster in one process. `crema-node --help` tells the rest.
+ * The server: one node of a crema cluster, in one process or as the parent of workers. `crema-node --help` tells the rest.
  */
 import { configText } from "./daemon/config-output.ts";
-import { runDaemon } from "./daemon/daemon.ts";
 import { resolveDaemonSettings } from "./daemon/settings.ts";
 import { lastWords } from "./last-words.ts";
 import { escapeLines, escapeOutput } from "./terminal/escaping.ts";
 import { UsageError } from "./usage-error.ts";
+import { planWorkers } from "./workers/worker-plan.ts";
 
 escapeOutput(process.stderr);
 try {
@@ -17,7 +17,12 @@ try {
     onTerminal: process.stdout.isTTY === true,
   });
   if (settings.printFormat !== null) process.stdout.write(escapeLines(configText(settings)));
-  else await runDaemon(settings);
+  else {
+    const plan = await planWorkers(settings);
+    // Each loads only what it runs: the parent needs no node.
+    if (plan === null) await (await import("./daemon/daemon.ts")).runDaemon(settings);
+    else await (await import("./workers/parent-process.ts")).runParent(settings, plan);
+  }
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
   process.exitCode = 2;

@@ -2,3 +2,4 @@
 import { fileURLToPath } from "node:url";
 
 export const DAEMON_PROGRAM = fileURLToPath(new URL("./crema-node.js", import.meta.url));
+export const WORKER_PROGRAM = fileURLToPath(new URL("./crema-worker.js", import.meta.url));

@@ -10,6 +10,7 @@ import { earlyTimers, inlineLz4, PORTABLE_GLOBALS } from "./portable.ts";
 
 const PROGRAMS = {
   "crema-node": "cli/crema-node.ts",
+  "crema-worker": "cli/crema-worker.ts",
   crema: "cli/crema.ts",
   "seed-worker": "cli/sim/seed-worker.ts",
   "scenario-worker": "cli/sim/scenario-worker.ts",

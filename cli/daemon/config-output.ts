@@ -35,6 +35,7 @@ export function configText(settings: DaemonSettings): string {
   if (options.respPort === null) fields["no-resp"] = true;
   if (options.httpPort === null) fields["no-http"] = true;
   Object.assign(fields, {
+    workers: settings.workers,
     "log-level": logLevel,
     "log-format": logFormat,
     "exit-with-parent": exitWithParent,

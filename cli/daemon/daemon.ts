@@ -4,16 +4,9 @@
  */
 
 import { withoutArguments } from "../../src/config/seed-source.ts";
-import {
-  CremaError,
-  type CremaErrorCode,
-  CremaNode,
-  describeEvent,
-  formatAddress,
-  type NodeEvent,
-  type OpenHooks,
-} from "../../src/index.ts";
+import { CremaNode, describeEvent, formatAddress, type NodeEvent, type OpenHooks } from "../../src/index.ts";
 import { eventLevel } from "../event-level.ts";
+import { errorFields, exitOnFailures, startFailed } from "./failures.ts";
 import { HeapGrowth } from "./heap-growth.ts";
 import { inlineMore } from "./inlining.ts";
 import { type Logger, openLog } from "./log.ts";
@@ -21,14 +14,7 @@ import { MemoryWatch } from "./memory-watch.ts";
 import { READY_MESSAGE } from "./ready-line.ts";
 import { runReplica } from "./replica-daemon.ts";
 import type { DaemonSettings } from "./settings.ts";
-
-/** Another start with the same settings ends the same way. */
-const SETTINGS_AT_FAULT: ReadonlySet<CremaErrorCode> = new Set([
-  "CREMA_CERTIFICATE_INVALID",
-  "CREMA_INSECURE_HOST",
-  "CREMA_SECRET_INVALID",
-  "CREMA_USERS_INVALID",
-]);
+import { StopRequest } from "./stop-request.ts";
 
 /** Most starts take no longer. */
 const SOON_MS = 2_000;
@@ -37,12 +23,7 @@ const SOON_MS = 2_000;
 export async function runDaemon(settings: DaemonSettings): Promise<never> {
   const log = openLog(settings.logFormat, settings.logLevel);
   for (const warning of settings.warnings) log.warn(warning);
-  const die = (error: unknown): never => {
-    log.fatal(errorFields(error), "crema-node failed");
-    process.exit(1);
-  };
-  process.on("uncaughtException", die);
-  process.on("unhandledRejection", die);
+  const onFatal = exitOnFailures(log);
 
   inlineMore();
   const growth = new HeapGrowth();
@@ -61,19 +42,12 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
     if (event.type === "leaving") stop.request();
   };
   const onLog: OpenHooks["onLog"] = (level, message) => log[level](message);
-  const onFatal: OpenHooks["onFatal"] = (error) => {
-    log.fatal(errorFields(error), `crema-node cannot continue: ${error.message}`);
-    process.exit(1);
-  };
   const hooks = { onEvent, onLog, onFatal };
   const opening =
     replicaOf.length > 0
       ? runReplica({ ...settings.node, replicaOf }, hooks, log, stop.requested)
       : Promise.race([CremaNode.open(settings.node, hooks), stop.requested]);
-  const node = await opening.catch((error: unknown) => {
-    log.fatal(errorFields(error), startFailure(error));
-    process.exit(error instanceof CremaError && SETTINGS_AT_FAULT.has(error.code) ? 2 : 1);
-  });
+  const node = await opening.catch((error: unknown) => startFailed(log, error));
   if (node === undefined) {
     log.info(replicaOf.length > 0 ? "stopped" : "stopped before joining a cluster");
     process.exit(0);
@@ -92,68 +66,6 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   }
   log.info("stopped");
   process.exit(0);
-}
-
-/** Tells once that the node shall stop; a second signal ends the process at once. */
-class StopRequest {
-  readonly requested: Promise<void>;
-  /** The process has to end, whoever asked before. */
-  readonly signalled: Promise<void>;
-  readonly #log: Logger;
-  #resolve: () => void = () => {};
-  #resolveSignalled: () => void = () => {};
-  #signal: NodeJS.Signals | null = null;
-
-  constructor(log: Logger) {
-    this.#log = log;
-    this.requested = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-    this.signalled = new Promise((resolve) => {
-      this.#resolveSignalled = resolve;
-    });
-  }
-
-  get isSignalled(): boolean {
-    return this.#signal !== null;
-  }
-
-  /** SIGHUP, too: the terminal was closed, and whoever started the node there wants it to end as well. */
-  watchSignals(): void {
-    for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const)
-      process.on(signal, () => this.#take(signal));
-  }
-
-  #take(signal: NodeJS.Signals): void {
-    // A terminal that closes may say so more than once, and be followed by the shell's own word.
-    if (this.#signal !== null && signal === "SIGHUP") return;
-    if (this.#signal !== null && this.#signal !== "SIGHUP") {
-      this.#log.warn(`${signal} received again: exiting immediately`);
-      process.exit(1);
-    }
-    const isFirst = this.#signal === null;
-    this.#signal = signal;
-    if (!isFirst) return;
-    this.#log.info(`${signal} received: shutting down gracefully; a second signal exits immediately`);
-    this.request();
-    this.#resolveSignalled();
-  }
-
-  request(): void {
-    this.#resolve();
-  }
-
-  /** Nobody is left who could look after this process: no time for manners. */
-  watchParent(): void {
-    if (!process.connected) {
-      this.#log.warn("--exit-with-parent has no effect: this process was not started over an IPC channel");
-      return;
-    }
-    process.on("disconnect", () => {
-      this.#log.warn("the parent process exited: exiting immediately");
-      process.exit(1);
-    });
-  }
 }
 
 /** A member may still be told to wait: for the leaders of its shards, or because its data belongs to another cluster. */
@@ -177,13 +89,4 @@ function announce(log: Logger, node: CremaNode, https: boolean): void {
     ...(https && node.httpAddress !== null ? { https } : {}),
   };
   log.info(line, READY_MESSAGE);
-}
-
-function startFailure(error: unknown): string {
-  return `crema-node cannot start: ${error instanceof Error ? error.message : String(error)}`;
-}
-
-function errorFields(error: unknown): Readonly<Record<string, unknown>> {
-  if (error instanceof CremaError) return { code: error.code };
-  return { err: error };
 }

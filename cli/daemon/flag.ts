@@ -217,6 +217,15 @@ export function choiceFlag<Choice extends string>(
   });
 }
 
+/** A count from 1 to `most`, or `auto`. */
+export function countFlag(most: number, words: FlagWords): Flag<number | "auto"> {
+  return singleValue(described(words, "auto|n"), (text, origin) => {
+    if (text === "auto") return text;
+    if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= most) return Number(text);
+    throw new UsageError(`${origin}: '${text}' is neither auto nor an integer 1 .. ${most}`);
+  });
+}
+
 /** True when named on the command line; `true` or `false` elsewhere. */
 export function switchFlag(words: FlagWords): Flag<boolean> {
   const flag = singleValue(described(words, ""), (text, origin) => {

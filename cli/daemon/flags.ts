@@ -3,14 +3,19 @@
  * The command line, the environment and the configuration file all read this table: setting `resp-port` is `--resp-port`,
  * `CREMA_RESP_PORT` and the field "resp-port".
  */
+import { WORKERS_MAX } from "../../src/base/limits.ts";
 import type { OptionDescription, OptionGroup, OptionValue } from "../../src/config/option-kinds.ts";
 import { NODE_OPTIONS } from "../../src/config/option-table.ts";
 import { DEFAULT_HTTP_PORT, DEFAULT_RESP_PORT } from "../../src/config/options.ts";
-import { choiceFlag, type Flag, flagOfOption, formatFlag, switchFlag, textFlag } from "./flag.ts";
+import { choiceFlag, countFlag, type Flag, flagOfOption, formatFlag, switchFlag, textFlag } from "./flag.ts";
 
 const PROCESS_FLAGS = Object.freeze({
   "no-resp": switchFlag({ meaning: "disable the Redis port" }),
   "no-http": switchFlag({ meaning: "disable the HTTP port" }),
+  workers: countFlag(WORKERS_MAX, {
+    meaning: "processes behind the same ports; auto = one per core",
+    defaultText: "1",
+  }),
   config: textFlag(4_096, {
     meaning: "JSON, TOML or YAML file with any of these settings",
     placeholder: "file",
@@ -65,7 +70,15 @@ export const FLAG_GROUPS: readonly FlagGroup[] = Object.freeze([
   { title: "Limits", flags: nodeFlags("holding") },
   {
     title: "Process",
-    flags: [...nodeFlags("process"), "config", "print-config", "log-level", "log-format", "exit-with-parent"],
+    flags: [
+      "workers",
+      ...nodeFlags("process"),
+      "config",
+      "print-config",
+      "log-level",
+      "log-format",
+      "exit-with-parent",
+    ],
   },
 ]);
 

@@ -23,6 +23,7 @@ export type LogFormat = NonNullable<FlagValues["log-format"]>;
 
 export interface DaemonSettings {
   readonly node: Partial<NodeOptions>;
+  readonly workers: number | "auto";
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
   /** Stop when the IPC channel to the starting process closes. */
@@ -48,6 +49,7 @@ export function resolveDaemonSettings(sources: SettingSources): DaemonSettings {
   const values: FlagValues = { ...file, ...environment.values, ...commandLine };
   return {
     node: nodeOptions(values),
+    workers: values.workers ?? 1,
     logLevel: values["log-level"] ?? "info",
     logFormat: values["log-format"] ?? (sources.onTerminal ? "pretty" : "json"),
     exitWithParent: values["exit-with-parent"] ?? false,
@@ -68,6 +70,8 @@ function nodeOptions(values: FlagValues): Partial<NodeOptions> {
         "node with --secret-file, or add --insecure if the network is trusted",
     );
   }
+  if (isReplica && (values.workers ?? 1) !== 1)
+    throw new UsageError("--workers does not apply to a read replica");
   const options: Record<string, unknown> = {};
   for (const [name, { flag, group }] of Object.entries(NODE_OPTIONS)) {
     if (flag === null || values[flag] === undefined) continue;

@@ -5,6 +5,7 @@
 import type { ClusterStatus, MemberStatus } from "../../src/index.ts";
 import { packageVersion } from "../package-version.ts";
 import { PLAIN } from "../terminal/colours.ts";
+import { machineIdOf, machinesIn, workersWith } from "../workers/machine-status.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
 import { examineNode, httpAddressOf, jsonFile, textFile } from "./debug-node.ts";
 import { labelsOf } from "./node-labels.ts";
@@ -48,13 +49,15 @@ export async function* debugArchive(
   yield entry(textFile("status.txt", statusLines(status, PLAIN)));
   yield entry(jsonFile("status.json", status));
   const examine = async (member: MemberStatus) => {
-    const isAsked = member.nodeId === status.nodeId;
+    const isAsked = workersWith(status.members, member.nodeId).includes(status.nodeId);
     const address = isAsked ? cluster.address : httpAddressOf(member);
     return { member, ...(await examineNode(member, address, cluster.credentials, cluster.trust)) };
   };
-  for await (const { member, files, missing } of inOrder(status.members, AT_ONCE_MAX, examine)) {
+  const firsts = machinesIn(status.members).map(({ first }) => first);
+  const machines = status.members.filter((member) => member.worker === undefined || firsts.includes(member));
+  for await (const { member, files, missing } of inOrder(machines, AT_ONCE_MAX, examine)) {
     const { nodeId, name } = member;
-    const folder = `${fileName(name === "" ? member.address : name)}-${labels.of(nodeId)}`;
+    const folder = `${fileName(name === "" ? member.address : name)}-${labels.of(machineIdOf(member))}`;
     const gaps = missing.length === 0 ? [] : [textFile("missing.txt", missing)];
     for (const file of [...files, ...gaps]) yield entry({ ...file, path: `${folder}/${file.path}` });
     const node = { nodeId, name, address: member.address, folder, missing, answered: files.length > 0 };

@@ -10,6 +10,7 @@ import {
   parseAddress,
 } from "../../src/index.ts";
 import { eventLevel } from "../event-level.ts";
+import { workersWith } from "../workers/machine-status.ts";
 import type { Credentials } from "./credentials.ts";
 import { failureText } from "./first-living.ts";
 import { ExchangeFailed, exchange, type HttpRequest } from "./http-exchange.ts";
@@ -28,6 +29,8 @@ export interface NodeFindings {
 /** `GET /debug`. A newer node may tell more. */
 interface ProcessFacts {
   readonly nodeId: string;
+  readonly worker?: number;
+  readonly otherWorkers?: readonly ProcessFacts[];
   readonly log?: readonly LogLine[];
   readonly events?: readonly ({ readonly time: string } & NodeEvent)[];
   readonly slowRequests?: readonly SlowRequest[];
@@ -67,7 +70,8 @@ export async function examineNode(
     ask(endpoint, "/metrics", String),
   ]);
   const answering = status.answer?.nodeId ?? facts.answer?.nodeId;
-  if (answering !== member.nodeId) {
+  // Any worker of the member's machine may have responded.
+  if (!workersWith(status.answer?.members ?? [], member.nodeId).includes(answering ?? "")) {
     // Whatever a problem has said has no place here.
     const problem = answering === undefined ? status.failure : `now belongs to node ${answering}`;
     return { files: [], missing: [`${address} ${problem ?? NOT_CREMA}`] };
@@ -113,7 +117,17 @@ async function ask<Answer>(
 
 /** Throws for what is no answer to `GET /debug`. */
 function readFacts(text: string): { readonly nodeId: string; readonly files: readonly ArchivedFile[] } {
-  const { log = [], events = [], slowRequests = [], ...facts }: ProcessFacts = JSON.parse(text);
+  const { otherWorkers = [], ...facts }: ProcessFacts = JSON.parse(text);
+  return { nodeId: facts.nodeId, files: [facts, ...otherWorkers].flatMap(filesOf) };
+}
+
+function filesOf({
+  log = [],
+  events = [],
+  slowRequests = [],
+  ...facts
+}: ProcessFacts): readonly ArchivedFile[] {
+  const prefix = facts.worker === undefined ? "" : `worker-${Number(facts.worker)}-`;
   const told = events.map((event) => ({
     time: event.time,
     level: eventLevel(event),
@@ -127,7 +141,9 @@ function readFacts(text: string): { readonly nodeId: string; readonly files: rea
     textFile("details.txt", told.filter(({ level }) => level === "debug").map(logLine)),
     textFile("slow-requests.txt", slowRequests.map(slowRequestLine)),
   ];
-  return { nodeId: facts.nodeId, files: files.filter(({ contents }) => contents !== "") };
+  return files
+    .filter(({ contents }) => contents !== "")
+    .map((file) => ({ ...file, path: prefix + file.path }));
 }
 
 function byTime(one: LogLine, other: LogLine): number {

@@ -4,6 +4,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { CommandFailed } from "../command-failed.ts";
 import { ProgressScreen } from "../terminal/progress-screen.ts";
+import { workersWith } from "../workers/machine-status.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
 import { holds } from "./status-view.ts";
 
@@ -42,8 +43,9 @@ export async function whileLeaving<Result>(
 /** Groups with a replica there; null when nobody says. Who leaves need not answer: the outcome comes from elsewhere. */
 async function heldBy(nodeId: string, cluster: ClusterHttp, signal: AbortSignal): Promise<number | null> {
   try {
-    const { system, shards } = await cluster.status(ANSWER_TIMEOUT_MS, signal);
-    return [system, ...shards].filter((group) => holds(group, nodeId)).length;
+    const { system, shards, members } = await cluster.status(ANSWER_TIMEOUT_MS, signal);
+    const workers = workersWith(members, nodeId);
+    return [system, ...shards].filter((group) => workers.some((worker) => holds(group, worker))).length;
   } catch (error) {
     if (error instanceof CommandFailed) return null;
     throw error;

@@ -5,6 +5,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type ClusterStatus, formatAddress, parseAddress } from "../../src/index.ts";
 import { CommandFailed } from "../command-failed.ts";
+import { workersWith } from "../workers/machine-status.ts";
 import { NodeUnreachable } from "./answer-refused.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
 
@@ -19,8 +20,10 @@ export async function untilLeft(
   before: ClusterStatus,
   deadlineMs: number,
 ): Promise<void> {
-  const witnesses = witnessesOf(nodeId, cluster, before);
-  while (!(await hasLeft(nodeId, cluster, witnesses))) {
+  const isDead = before.members.some((member) => member.nodeId === nodeId && member.state === "dead");
+  const leaving = isDead ? [nodeId] : workersWith(before.members, nodeId);
+  const witnesses = witnessesOf(leaving, cluster, before);
+  while (!(await hasLeft(leaving, cluster, witnesses))) {
     if (Date.now() >= deadlineMs)
       throw new CommandFailed(
         `node ${nodeId} is still draining; 'crema status' shows its remaining replicas`,
@@ -31,11 +34,11 @@ export async function untilLeft(
 
 /** The HTTP doors of all members but the one that leaves, the asked one first. */
 function witnessesOf(
-  nodeId: string,
+  leaving: readonly string[],
   cluster: ClusterHttp,
   { members }: ClusterStatus,
 ): readonly ClusterHttp[] {
-  const others = members.filter((member) => member.nodeId !== nodeId && member.state !== "dead");
+  const others = members.filter((member) => !leaving.includes(member.nodeId) && member.state !== "dead");
   const isOther = others.some(({ self }) => self);
   const doors = others
     .filter(({ self, httpPort }) => !self && httpPort !== 0)
@@ -47,13 +50,13 @@ function witnessesOf(
 }
 
 async function hasLeft(
-  nodeId: string,
+  leaving: readonly string[],
   cluster: ClusterHttp,
   witnesses: readonly ClusterHttp[],
 ): Promise<boolean> {
   for (const witness of witnesses) {
     const status = await statusOf(witness);
-    if (status !== null) return status.members.every((member) => member.nodeId !== nodeId);
+    if (status !== null) return status.members.every(({ nodeId }) => !leaving.includes(nodeId));
   }
   // Nobody else has a door, or lives: the node closes its own when it has drained, and not before.
   return witnesses.length === 0 && (await statusOf(cluster)) === null;

@@ -1,9 +1,16 @@
 /**
  * `crema join` and `crema leave`: changing who belongs to the cluster, by hand.
  */
-import { type ClusterStatus, DEFAULT_NODE_OPTIONS, formatAddress, parseAddress } from "../../src/index.ts";
+import {
+  type ClusterStatus,
+  DEFAULT_NODE_OPTIONS,
+  formatAddress,
+  type MemberStatus,
+  parseAddress,
+} from "../../src/index.ts";
 import { parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
+import { machineIdOf, machinesIn } from "../workers/machine-status.ts";
 import { AnswerRefused } from "./answer-refused.ts";
 import { type CommandFlag, JSON_FLAG, type OperatorCommand } from "./command.ts";
 import { whileLeaving } from "./leave-progress.ts";
@@ -94,13 +101,15 @@ function waitTime(text: string): number {
   return waitMs;
 }
 
-/** The full id of the one member whose id begins with `text`, or whose name or address it is. */
+/** The full id of the one member whose id begins with `text`, or whose name or address it is. Any worker stands for its machine. */
 function resolveNode(text: string, { members }: ClusterStatus): string {
   const named = members.filter((member) => member.name === text || member.address === text);
-  const found = named.length > 0 ? named : members.filter((member) => member.nodeId.startsWith(text));
+  const begins = (member: MemberStatus): boolean =>
+    [member.nodeId, machineIdOf(member)].some((id) => id.startsWith(text));
+  const found = machinesIn(named.length > 0 ? named : members.filter(begins));
   const [only] = found;
   if (only === undefined) throw new UsageError(`no member matches '${text}'; 'crema members' lists them`);
   if (found.length > 1)
     throw new UsageError(`'${text}' matches ${found.length} members; use a longer id prefix`);
-  return only.nodeId;
+  return only.first.nodeId;
 }

@@ -1,15 +1,18 @@
 /**
- * Short names for nodes: the shortest beginning of the id that is unique among all ids in sight, as git does it.
+ * Short names for nodes: the shortest beginning of the id that is unique among all ids in sight, as git does it. A worker is called by
+ * its machine and its number, as `5f3a/2`.
  */
-import type { ClusterStatus } from "../../src/index.ts";
+import type { ClusterStatus, MemberStatus } from "../../src/index.ts";
 
 const LABEL_CHARACTERS_MIN = 4;
 
 export class NodeLabels {
   readonly #characters: number;
+  readonly #workers: ReadonlyMap<string, MemberStatus["worker"]>;
 
-  constructor(nodeIds: Iterable<string>) {
-    const ids = [...new Set(nodeIds)];
+  constructor(nodeIds: Iterable<string>, members: readonly MemberStatus[] = []) {
+    this.#workers = new Map(members.map(({ nodeId, worker }) => [nodeId, worker]));
+    const ids = [...new Set([...nodeIds].map((id) => this.#workers.get(id)?.machine ?? id))];
     let characters = LABEL_CHARACTERS_MIN;
     while (characters < 16 && new Set(ids.map((id) => id.slice(0, characters))).size < ids.length)
       characters++;
@@ -17,7 +20,9 @@ export class NodeLabels {
   }
 
   of(nodeId: string): string {
-    return nodeId.slice(0, this.#characters);
+    const worker = this.#workers.get(nodeId);
+    if (worker === undefined) return nodeId.slice(0, this.#characters);
+    return `${worker.machine.slice(0, this.#characters)}/${worker.number}`;
   }
 
   all(nodeIds: readonly string[]): string {
@@ -28,12 +33,15 @@ export class NodeLabels {
 /** Labels for every node the status mentions. */
 export function labelsOf(status: ClusterStatus): NodeLabels {
   const groups = [status.system, ...status.shards];
-  return new NodeLabels([
-    ...status.members.map((member) => member.nodeId),
-    ...groups.flatMap((group) => [
-      ...group.voters,
-      ...group.learners,
-      ...(group.leader === null ? [] : [group.leader]),
-    ]),
-  ]);
+  return new NodeLabels(
+    [
+      ...status.members.map((member) => member.nodeId),
+      ...groups.flatMap((group) => [
+        ...group.voters,
+        ...group.learners,
+        ...(group.leader === null ? [] : [group.leader]),
+      ]),
+    ],
+    status.members,
+  );
 }

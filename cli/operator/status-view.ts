@@ -5,6 +5,7 @@
 import type { ClusterStatus, GroupStatus, MemberStatus } from "../../src/index.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
+import { type MachineStatus, machinesIn } from "../workers/machine-status.ts";
 import { labelsOf, type NodeLabels } from "./node-labels.ts";
 import { replicaLines } from "./promote.ts";
 import { groupState, memberState, memberTroubles, troublesIn } from "./status-trouble.ts";
@@ -36,10 +37,12 @@ export function memberLines(status: ClusterStatus, colours: Colours): readonly s
 function memberTable(status: ClusterStatus, colours: Colours): readonly string[] {
   const labels = labelsOf(status);
   const hasZones = status.members.some(({ zone }) => zone !== "");
+  const hasWorkers = status.members.some(({ worker }) => worker !== undefined);
   const columns = [
     { title: "NODE" },
     { title: "NAME" },
     { title: "STATE" },
+    ...(hasWorkers ? [{ title: "WORKERS" }] : []),
     { title: "RELEASE" },
     ...(hasZones ? [{ title: "ZONE" }] : []),
     { title: "CLUSTER" },
@@ -48,17 +51,18 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     { title: "LEADS", align: "right" },
     { title: "HOLDS", align: "right" },
   ] as const;
-  const rows = status.members.map((member): readonly Cell[] => [
-    labels.of(member.nodeId),
+  const rows = machinesIn(status.members).map(({ id, first: member, workers }): readonly Cell[] => [
+    labels.of(id),
     member.name === "" || member.name === member.address ? "-" : member.name,
     { text: memberState(member), paint: statePaint(member, colours) },
+    ...(hasWorkers ? [workersText(workers)] : []),
     member.release ?? "-",
     ...(hasZones ? [member.zone === "" ? "-" : member.zone] : []),
     member.address,
     portText(member.respPort),
     portText(member.httpPort),
-    String(status.shards.filter((shard) => shard.leader === member.nodeId).length),
-    String(status.shards.filter((shard) => holds(shard, member.nodeId)).length),
+    String(status.shards.filter((shard) => workers.some(({ nodeId }) => shard.leader === nodeId)).length),
+    String(status.shards.filter((shard) => workers.some(({ nodeId }) => holds(shard, nodeId))).length),
   ]);
   return textTable(columns, rows, colours.dim);
 }
@@ -69,6 +73,14 @@ function splitLines({ shardCount, split }: ClusterStatus): readonly string[] {
   return split.paused
     ? [`note: a split is paused at ${reached}; 'crema reshard --resume' continues it`]
     : [`note: a split has reached ${reached}; 'crema reshard' shows its progress`];
+}
+
+/** Their number, or "1/2" if only some are alive. A replaced worker and its successor count once. */
+function workersText(workers: MachineStatus["workers"]): string {
+  const count = (some: readonly MemberStatus[]): number =>
+    new Set(some.map(({ worker }) => worker?.number)).size;
+  const alive = count(workers.filter(({ state }) => state === "alive"));
+  return alive === count(workers) ? String(alive) : `${alive}/${count(workers)}`;
 }
 
 /** Differences may be intended, so they are no warnings and do not fail `--check`. */
@@ -127,13 +139,14 @@ export function shardLines(status: ClusterStatus, colours: Colours): readonly st
 
 function headlines(status: ClusterStatus, colours: Colours): readonly string[] {
   const led = status.shards.filter((shard) => shard.leader !== null).length;
-  const alive = status.members.filter((member) => member.state === "alive").length;
+  const machines = machinesIn(status.members);
+  const alive = machines.filter(({ first }) => first.state === "alive").length;
   const paint = led === status.shardCount ? colours.green : colours.yellow;
   // A node of 0.1.0 does not say the version, nor the releases of the members.
   const cluster = `cluster ${status.clusterId ?? "none yet"} at version ${status.clusterVersion ?? 1}`;
   return [
     `${cluster}   map version ${status.mapVersion}   as seen by ${labelsOf(status).of(status.nodeId)}`,
-    `${alive} of ${status.members.length} members alive   ${paint(`${led} of ${status.shardCount} shards led`)}`,
+    `${alive} of ${machines.length} members alive   ${paint(`${led} of ${status.shardCount} shards led`)}`,
   ];
 }
 

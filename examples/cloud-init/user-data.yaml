@@ -38,6 +38,8 @@ write_files:
       CREMA_HOST=0.0.0.0
       # Leaves time for a gigabyte of replicas to move away when a machine is taken out. TimeoutStopSec of the unit is longer.
       CREMA_DRAIN_TIMEOUT=60s
+      # One process per core: allow TCP and UDP 7946-7977 between the machines.
+      CREMA_WORKERS=auto
       CREMA_MAX_MEMORY=1gb
   - path: /etc/systemd/system/crema-node.service
     permissions: "0644"

@@ -33,7 +33,7 @@ RUN chmod 755 lib/crema-node.js lib/crema.js \
 # The image's user `node`, by number: so Kubernetes can see that it is not root.
 USER 1000:1000
 
-# Gossip and links between nodes, Redis clients, HTTP.
+# Gossip and links between nodes, Redis clients, HTTP. With CREMA_WORKERS, each further worker uses the next port after 7946.
 EXPOSE 7946/tcp 7946/udp 6380/tcp 7980/tcp
 
 # SIGTERM drains within CREMA_DRAIN_TIMEOUT (25 s): give `docker stop --time`, or its like, more than that.

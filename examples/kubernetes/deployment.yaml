@@ -183,6 +183,9 @@ spec:
             # SIGTERM moves what the pod holds to the others. A gigabyte needs about a quarter of a minute.
             - name: CREMA_DRAIN_TIMEOUT
               value: 60s
+            # As many as the cores requested below. Without a CPU limit, auto would count all cores of the machine.
+            - name: CREMA_WORKERS
+              value: "2"
             - name: CREMA_MAX_MEMORY
               value: 512mb
           ports:
@@ -227,7 +230,7 @@ spec:
           # No limit of processor time: a throttled process looks to the others like one that is about to die.
           resources:
             requests:
-              cpu: "1"
+              cpu: "2"
               memory: 2Gi
             limits:
               memory: 2Gi

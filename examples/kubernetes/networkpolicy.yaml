@@ -19,9 +19,12 @@ spec:
                 operator: In
                 values: ["crema", "crema-memory"]
       ports:
+        # One for each worker.
         - port: 7946
+          endPort: 7977
           protocol: TCP
         - port: 7946
+          endPort: 7977
           protocol: UDP
     # Clients, from anywhere in the cluster. Narrow this to those who should: they send passwords as they are.
     - ports:

@@ -145,6 +145,9 @@ spec:
             # A pod needs longer to come back than a process: its replicas are not made anew elsewhere meanwhile.
             - name: CREMA_DEAD_GRACE
               value: 5m
+            # As many as the cores requested below. Without a CPU limit, auto would count all cores of the machine.
+            - name: CREMA_WORKERS
+              value: "2"
             - name: CREMA_MAX_MEMORY
               value: 512mb
           ports:
@@ -190,7 +193,7 @@ spec:
           # No limit of processor time: a throttled process looks to the others like one that is about to die.
           resources:
             requests:
-              cpu: "1"
+              cpu: "2"
               memory: 2Gi
             limits:
               memory: 2Gi

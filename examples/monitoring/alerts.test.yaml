@@ -37,13 +37,13 @@ tests:
         values: _x2 1+0x7 3+0x733
       - series: crema_cluster_map_version{instance="d:7980", job="crema"}
         values: _x10 3+0x733
-      - series: crema_cluster_members{instance="a:7980", job="crema"}
+      - series: crema_cluster_machines{instance="a:7980", job="crema"}
         values: _x2 3+0x7 4+0x733
-      - series: crema_cluster_members{instance="b:7980", job="crema"}
+      - series: crema_cluster_machines{instance="b:7980", job="crema"}
         values: _x2 3+0x7 4+0x733
-      - series: crema_cluster_members{instance="c:7980", job="crema"}
+      - series: crema_cluster_machines{instance="c:7980", job="crema"}
         values: _x2 3+0x7 4+0x733
-      - series: crema_cluster_members{instance="d:7980", job="crema"}
+      - series: crema_cluster_machines{instance="d:7980", job="crema"}
         values: _x10 4+0x733
       - series: crema_disk_full{instance="a:7980", job="crema"}
         values: _x2 0+0x741
@@ -245,13 +245,13 @@ tests:
         values: 3+0x5 stale _x740
       - series: crema_cluster_map_version{instance="d:7980", job="crema"}
         values: 3+0x746
-      - series: crema_cluster_members{instance="a:7980", job="crema"}
+      - series: crema_cluster_machines{instance="a:7980", job="crema"}
         values: 4+0x746
-      - series: crema_cluster_members{instance="b:7980", job="crema"}
+      - series: crema_cluster_machines{instance="b:7980", job="crema"}
         values: 4+0x5 stale _x740
-      - series: crema_cluster_members{instance="c:7980", job="crema"}
+      - series: crema_cluster_machines{instance="c:7980", job="crema"}
         values: 4+0x5 stale _x740
-      - series: crema_cluster_members{instance="d:7980", job="crema"}
+      - series: crema_cluster_machines{instance="d:7980", job="crema"}
         values: 4+0x746
       - series: crema_disk_full{instance="a:7980", job="crema"}
         values: 0+0x746

@@ -65,7 +65,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} confirms no writes for a second and more, again or still. Others lead its shards meanwhile."
 
       - alert: CremaMemberMissing
-        expr: max(crema_cluster_members{job="crema"}) > count(up{job="crema"} == 1)
+        expr: max(crema_cluster_machines{job="crema"}) > count(up{job="crema"} == 1)
         for: 10m
         labels:
           severity: warning

@@ -13,7 +13,7 @@ export const BRANCHES = FANOUT;
 
 export interface EventualMember {
   readonly id: NodeId;
-  /** Of a worker. A machine holds each part once, on one of its workers. */
+  /** Of a worker. A number of replicas counts machines. */
   readonly machine?: NodeId;
   readonly zone: string;
   /** Share of what there is to hold, relative to the others. */
@@ -46,15 +46,14 @@ export class Owners {
     // It has to be somewhere.
     const candidates = inZones.some(({ isLiving }) => isLiving) ? inZones : members;
     const count = settings.replicas;
-    const workers = byMachine(candidates);
-    if (count === "all" && workers.size === candidates.length) {
+    // Local reads and watches need every record in every process, so `all` includes each worker.
+    if (count === "all") {
       this.#places = [placeOf(candidates, self)];
       return;
     }
+    const workers = byMachine(candidates);
     const machines = [...workers].map(([id, [first]]) => ({ ...first, id }));
-    const owners =
-      count === "all" ? Array.from({ length: BRANCHES }, () => machines) : chosen(machines, count);
-    this.#places = owners.map((ofBranch, branch) =>
+    this.#places = chosen(machines, count).map((ofBranch, branch) =>
       placeOf(
         ofBranch.flatMap(({ id }) => ownerAmong(workers.get(id) ?? [], branch)),
         self,

@@ -3,7 +3,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { Address } from "../base/address.ts";
 import type { AdminApi } from "../contracts/admin-api.ts";
 import { Accepting } from "../net/accepting.ts";
-import { listen } from "../server/listen.ts";
+import { listen, type SharedListen } from "../server/listen.ts";
 import type { Logger } from "../server/logger.ts";
 import { type TlsCertificate, TlsListener } from "../server/resp-tls.ts";
 import type { ExportAccess } from "./export-access.ts";
@@ -38,7 +38,8 @@ export class ExportListener {
   }
 
   /** Resolves with the address that was bound. */
-  async listen(wanted: Address): Promise<Address> {
+  async listen(wanted: Address, shared?: SharedListen): Promise<Address> {
+    if (shared !== undefined) return shared(this.#server, wanted, "--changes-port");
     const address = await listen(this.#server, wanted, "--changes-port");
     this.#accepting = new Accepting(this.#server, (message) => this.#deps.logger.warn({}, message));
     return address;

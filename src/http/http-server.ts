@@ -8,13 +8,14 @@ import { Users } from "../access/users.ts";
 import type { Address } from "../base/address.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
 import type { AdminApi } from "../contracts/admin-api.ts";
+import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import { Accepting } from "../net/accepting.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import { NO_REQUEST_NOTES, type RequestNotes } from "../node/logging/request-log.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import type { LoginCounters } from "../server/client-logins.ts";
-import { listen } from "../server/listen.ts";
+import { listen, type SharedListen } from "../server/listen.ts";
 import type { Logger } from "../server/logger.ts";
 import type { RespStats } from "../server/resp-stats.ts";
 import { strangerText } from "../server/sign-in.ts";
@@ -49,6 +50,9 @@ export interface HttpServerOptions {
   readonly host: string;
   /** 0 binds any free port. */
   readonly port: number;
+  /** Both are set in a worker of `crema-node --workers`. */
+  readonly listen?: SharedListen;
+  readonly workers?: OtherWorkers;
   /** If set, the port accepts only HTTPS. */
   readonly certificate?: RenewedCertificate | null;
   /** What the logins of `CremaClient` programs count. Default: there are none. */
@@ -110,7 +114,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     shardApi: options.shardApi,
     admin: options.admin,
     keyspaces: options.keyspaces ?? null,
-    metrics: new MetricsPage(options.admin, options.respStats, options.logins),
+    metrics: new MetricsPage(options.admin, options.respStats, options.logins, options.workers),
     events: new EventStreams(options.admin, options.logger, options.heartbeatMs ?? HEARTBEAT_MS),
     changeFeeds: new Set(),
     history: new FleetHistory(
@@ -124,7 +128,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     ),
     logger: options.logger,
     requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
-    processFacts: options.processFacts ?? (() => ({})),
+    processFacts: machineFacts(options),
   };
   const requests = options.requests ?? NO_REQUEST_NOTES;
   const server = createListener({
@@ -150,16 +154,34 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
   });
   const connections = new HttpConnections(server);
   if (options.connectionsMax !== undefined) server.maxConnections = options.connectionsMax;
-  const address = await listen(server, options, "--http-port");
-  const accepting = new Accepting(server, (message) => options.logger.warn({}, message));
+  const address = await (options.listen ?? listen)(server, options, "--http-port");
+  const accepting =
+    options.listen === undefined
+      ? new Accepting(server, (message) => options.logger.warn({}, message))
+      : null;
   let closing: Promise<void> | null = null;
   const close = (): Promise<void> => {
-    accepting.end();
+    accepting?.end();
     closing ??= closeServer(server, connections, services);
     return closing;
   };
   const figures = (question: unknown): unknown => services.history.tell(question);
   return { address, figures, close, [Symbol.asyncDispose]: close };
+}
+
+/** A worker adds the facts of the machine's other workers to its own. */
+function machineFacts({
+  processFacts = () => ({}),
+  workers,
+  admin,
+}: HttpServerOptions): HttpServices["processFacts"] {
+  if (workers === undefined) return processFacts;
+  const own = (): object => ({ nodeId: admin.nodeId, worker: workers.number, ...processFacts() });
+  workers.handle("debug", own);
+  return async () => ({
+    ...own(),
+    otherWorkers: (await workers.ask("debug", null)).map(([, facts]) => facts),
+  });
 }
 
 async function closeServer(

@@ -25,5 +25,5 @@ export interface HttpServices {
   /** One deadline for everything a request on keys sets in motion. */
   readonly requestTimeoutMs: number;
   /** What runs here, for maintainers. */
-  readonly processFacts: () => object;
+  readonly processFacts: () => object | Promise<object>;
 }

@@ -65,6 +65,7 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     shards_without_quorum:
       "Shards whose majority does not respond. They accept no writes until nodes return.",
     cluster_members: "Members in the cluster map, in any state.",
+    cluster_machines: "The same, with the workers of a machine counted as one.",
     cluster_map_version:
       "Version of this node's cluster map. A node that stays behind the others is partitioned.",
     members_joining: "Nodes that gossip has found and the cluster map does not list yet.",
@@ -254,6 +255,11 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     swim_exchanges_failed_total: "Exchanges of the member list that got no response.",
     swim_pauses_total:
       "Pauses of this process that it detected, caused by a processor quota, swapping or a suspended machine.",
+  },
+  Workers: {
+    workers: "Workers that this machine is to run. With --workers, all other metrics have the label worker.",
+    workers_serving:
+      "Workers that accept connections. Fewer than crema_workers while one restarts, or until crema upgrade.",
   },
   "Read replicas": {
     read_replica_lag_seconds:

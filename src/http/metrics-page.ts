@@ -5,9 +5,11 @@
  */
 
 import type { AdminApi } from "../contracts/admin-api.ts";
+import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { LoginCounters } from "../server/client-logins.ts";
 import { LatencyBuckets } from "../server/latency-buckets.ts";
 import type { RespStats } from "../server/resp-stats.ts";
+import { machineMetricsText, workerCountsText } from "./machine-metrics.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 import { latencyLines, metricHeader, respMetricsText } from "./resp-metrics-text.ts";
 
@@ -19,13 +21,21 @@ export class MetricsPage {
   readonly #admin: AdminApi;
   readonly #resp: RespStats | null;
   readonly #logins: LoginCounters | null;
+  readonly #workers: OtherWorkers | null;
   /** By labels. */
   readonly #httpDurations = new Map<string, LatencyBuckets>();
   #httpStrangers = 0;
   #node: Promise<NodeMetrics> | null = null;
 
   /** `resp` is null when the Redis door is closed. */
-  constructor(admin: AdminApi, resp: RespStats | null, logins: LoginCounters | null = null) {
+  constructor(
+    admin: AdminApi,
+    resp: RespStats | null,
+    logins: LoginCounters | null = null,
+    workers: OtherWorkers | null = null,
+  ) {
+    this.#workers = workers;
+    workers?.handle("metrics", () => this.#ownText());
     this.#logins = logins;
     this.#admin = admin;
     this.#resp = resp;
@@ -48,6 +58,15 @@ export class MetricsPage {
   }
 
   async text(): Promise<string> {
+    const workers = this.#workers;
+    const page =
+      workers === null
+        ? await this.#ownText()
+        : machineMetricsText(await workers.ask("metrics", null, "all"));
+    return `${page}\n${workerCountsText(workers?.counts ?? { wanted: 1, running: 1 }, PREFIX)}`;
+  }
+
+  async #ownText(): Promise<string> {
     this.#node ??= import("./node-metrics.ts").then(({ openNodeMetrics }) => openNodeMetrics(PREFIX));
     const node = await this.#node;
     const own = `${await node.text(this.#admin.metrics())}\n${this.#httpText()}`;

@@ -30,12 +30,13 @@ export interface MemoryLimits {
   readonly machine: number;
 }
 
-export function boundsOfData(limits: MemoryLimits = limitsOfProcess()): DataBounds {
+/** `allBytes` is for all of the machine's `workers` together. */
+export function boundsOfData(limits: MemoryLimits = limitsOfProcess(), workers = 1): DataBounds {
   const { heap, container, machine } = limits;
   const memory = container > 0 ? Math.min(container, machine) : machine;
   const heapBytes = Math.floor(Math.max(heap * HEAP_SHARE - HEAP_RESERVE_BYTES, heap * HEAP_SHARE_MIN));
   // The heap may grow to its limit, however little of that is data.
-  const besideData = heap - heapBytes + OUTSIDE_RESERVE_BYTES;
+  const besideData = (heap - heapBytes + OUTSIDE_RESERVE_BYTES) * workers;
   return {
     heapBytes,
     allBytes: Math.floor(Math.max((memory - besideData) / OVERHEAD_FACTOR, memory * MEMORY_SHARE_MIN)),

@@ -10,6 +10,7 @@ import { ExportAccess } from "../export/export-access.ts";
 import { ExportListener } from "../export/export-listener.ts";
 import { ExportPusher, type PusherDeps } from "../export/export-pusher.ts";
 import type { RequestLog } from "../node/logging/request-log.ts";
+import type { SharedListen } from "../server/listen.ts";
 import { lineLogger } from "../server/logger.ts";
 import { CertificateFiles } from "./certificate-files.ts";
 import type { NodeLog } from "./node-log.ts";
@@ -22,6 +23,7 @@ export interface ChangeExportDeps {
   readonly usersKnown: Promise<void>;
   readonly requests: RequestLog;
   readonly lock: PusherDeps["lock"];
+  readonly listen?: SharedListen;
   readonly log: NodeLog;
   readonly resources: CloseStack;
 }
@@ -55,7 +57,7 @@ export async function openChangeExport(deps: ChangeExportDeps): Promise<Address 
   const onRefused = (describe: () => string): void => requests.notLetIn(describe);
   const listener = resources.add(new ExportListener({ ...shared, onRefused }, certificate?.current ?? null));
   certificate?.onChange(() => listener.renewCertificate(certificate.current));
-  const address = await listener.listen({ host, port });
+  const address = await listener.listen({ host, port }, deps.listen);
   log("info", `the change stream is exported on port ${address.port}`);
   return address;
 }

@@ -99,6 +99,7 @@ async function open(
       ...(whereabouts === null ? {} : { whereabouts }),
       ...(memory === null ? {} : { memory }),
       ...(processMemory === null ? {} : { processMemory }),
+      ...(world.worker === undefined ? {} : { worker: world.worker }),
       store,
       past,
       keyHash,
@@ -142,7 +143,8 @@ async function openMemory(world: World, options: NodeOptions): Promise<Memory> {
   } catch (error) {
     if (!(error instanceof CremaError) || error.code !== "CREMA_STORE_DAMAGED") throw error;
     const next = optionsAfterDamage(options);
-    if (next === null) throw error;
+    // The other workers of its machine hold no copy of its shards.
+    if (next === null || world.worker?.launch.hasSeeds === false) throw error;
     log("error", error.message);
     const archive = await directory.archive("damaged");
     log("warn", `the damaged store was moved to ${archive}; this node rejoins its cluster under a new id`);

@@ -26,6 +26,7 @@ import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
 import { LocalKeyspaces } from "../node/keyspaces/local-keyspaces.ts";
+import { goingWith } from "../node/lifecycle/going-together.ts";
 import { Lifecycle } from "../node/lifecycle/lifecycle.ts";
 import { NodeSupervisor } from "../node/lifecycle/node-supervisor.ts";
 import { drainOther, ShutdownRequests } from "../node/lifecycle/shutdown-requests.ts";
@@ -58,6 +59,8 @@ const EXPORT_LOCK_MS = 5_000;
 export interface RunningNodeHooks extends WorldHooks {
   /** Gives up waiting for a cluster. */
   readonly signal?: AbortSignal;
+  /** Called when the node has its servers, and has not looked for a cluster yet. */
+  readonly onCreated?: (running: RunningNode) => void;
 }
 
 export class RunningNode {
@@ -146,6 +149,7 @@ export class RunningNode {
       onFailure.add(running.#lifecycle);
       running.#listen(running.node);
       if (promotion === undefined) await running.#openServers();
+      hooks.onCreated?.(running);
       running.#lifecycle.enter("joining");
       resources.defer(running.settings.limitWait());
       running.node.start();
@@ -261,6 +265,8 @@ export class RunningNode {
 
   #listen(node: ClusterNode): void {
     node.hooks.onDrainAsked = () => {
+      // A surplus worker leaves when it has handed over its replicas, or when its parent says so.
+      if (node.worker !== undefined && node.worker.number > node.worker.count) return;
       if (!this.#isToldToLeave && !this.#lifecycle.isEnding) this.#orders.leavesOnOrderOfOthers();
       this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
     };
@@ -354,6 +360,11 @@ export class RunningNode {
 
   #adminApi(): AdminApi {
     const current = (): ClusterNode => this.node;
+    const { worker } = this.#world;
+    const problems = (): readonly string[] => [
+      ...this.node.problems(),
+      ...(worker?.machineState.problems ?? []),
+    ];
     return {
       get nodeId() {
         return current().nodeId;
@@ -366,10 +377,13 @@ export class RunningNode {
       placement: placementApi(current),
       position: (timeoutMs) => this.node.changes.position({ timeoutMs }),
       backups: backupApi(() => this.#restored(), this.settings),
-      notReadyReason: () => this.node.notReadyReason(),
-      problems: () => this.node.problems(),
+      notReadyReason: () => this.node.notReadyReason() ?? worker?.machineState.notReadyReason ?? null,
+      problems,
       unsafeToStopReason: () => this.node.view.unsafeToStopReason(),
-      clusterStatus: () => this.node.view.status(),
+      clusterStatus: async () => {
+        const status = await this.node.view.status();
+        return problems().length === 0 ? status : { ...status, problems: problems() };
+      },
       members: () => this.node.view.members(),
       leaders: () => shardsOf(this.node.control.map).groups.map((group) => this.node.leaderOf(group)),
       metrics: () => this.node.metrics(),
@@ -405,8 +419,9 @@ export class RunningNode {
     };
   }
 
-  async #leaveByCommand(target: NodeId, options: LeaveOptions, by: string): Promise<void> {
-    const isSelf = target === this.node.nodeId;
+  async #leaveByCommand(named: NodeId, options: LeaveOptions, by: string): Promise<void> {
+    const isSelf = goingWith(this.node, named).includes(this.node.nodeId);
+    const target = isSelf ? this.node.nodeId : named;
     await this.#drain(target, REMOTE_LEAVE_TIMEOUT_MS, options, by);
     if (isSelf) this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
   }

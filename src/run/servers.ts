@@ -96,6 +96,7 @@ export class Servers {
       requests,
       slowRequestMs,
       usersKnown: settings.known,
+      ...(world.worker === undefined ? {} : { workers: world.worker, listen: world.worker.listen }),
     };
     if (respPort !== null) {
       const { pipelineOrder, fsync } = options;
@@ -127,6 +128,7 @@ export class Servers {
       certificate?.follow(this.#resp);
     }
     settings.attach(access.users, this.#resp?.settings ?? null);
+    await this.copySettings();
     if (httpPort !== null) {
       const { openHttpServer } = await import("../http/http-server.ts");
       this.#http = await openHttpServer({
@@ -160,6 +162,11 @@ export class Servers {
         resources,
       });
     }
+  }
+
+  /** @see WorkerCallHandlers.copySettings */
+  async copySettings(): Promise<void> {
+    await this.#resp?.copySettings();
   }
 
   /** What other members hear of the last hour; null: the HTTP door is closed. */

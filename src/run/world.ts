@@ -4,7 +4,7 @@
 
 import { isLoopbackHost } from "../base/address.ts";
 import type { CloseStack } from "../base/close-stack.ts";
-import type { CremaError } from "../base/errors.ts";
+import { CremaError } from "../base/errors.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import {
   DEFAULT_CLUSTER_PORT,
@@ -41,6 +41,7 @@ import { openBackupStores } from "./open-backup-stores.ts";
 import { openReplica } from "./open-replica.ts";
 import type { Promotion } from "./promotion.ts";
 import { RecentPast } from "./recent-past.ts";
+import type { WorkerLink } from "./workers/worker-link.ts";
 
 /** Who is told about the node, beside its listeners. */
 export interface WorldHooks {
@@ -51,6 +52,8 @@ export interface WorldHooks {
   readonly eventualStorage?: EventualStorage;
   /** Set if the node takes over from a read replica. */
   readonly promotion?: Promotion;
+  /** Set if the node is a worker of `crema-node --workers`. */
+  readonly worker?: WorkerLink;
 }
 
 /** What a node keeps when it comes back under a new id. */
@@ -83,6 +86,8 @@ export interface World {
   readonly directory: DataDirectory | null;
   /** null: the cluster has none. */
   readonly secret: FollowedSecret | null;
+  /** undefined: the node is alone on its machine. */
+  readonly worker: WorkerLink | undefined;
   /** For HTTPS and user logins; null: both are off. */
   readonly serverCertificate: CertificateFiles | null;
 }
@@ -127,6 +132,10 @@ export async function openWorld(
   const directory = hooks.promotion?.directory ?? (await openDirectory(options.dataDir));
   // Until a promotion is committed, the directory belongs to the replica.
   resources.defer(() => (directory?.role === "member" ? directory.close() : undefined));
+  const { worker } = hooks;
+  if (worker !== undefined) await worker.identifyMachine(directory?.path ?? null);
+  else if (directory !== null) await refuseStoredWorkers(directory.path);
+  const bounds = boundsOfData(undefined, worker?.count);
   const replica = await openReplica(clock, directory, hooks.eventualStorage ?? null, log);
   resources.defer(() => replica.keeping?.close());
   const world: World = {
@@ -145,8 +154,9 @@ export async function openWorld(
     recent,
     onFatal: hooks.onFatal ?? (() => {}),
     connections: sharesOfProcess(DEFAULT_RESP_LIMITS.clientsMax, (message) => log("warn", message)),
-    memory: boundsUnlessLimited(given.maxMemoryBytes, (message) => log("warn", message)),
-    processMemory: given.maxMemoryBytes === 0 ? null : boundsOfData(),
+    memory: boundsUnlessLimited(given.maxMemoryBytes, (message) => log("warn", message), bounds),
+    processMemory: given.maxMemoryBytes === 0 ? null : bounds,
+    worker,
     directory,
     secret,
     serverCertificate,
@@ -189,6 +199,16 @@ async function openDirectory(path: string | null): Promise<DataDirectory | null>
   if (path === null) return null;
   const { DataDirectory } = await import("../disk/data-directory.ts");
   return DataDirectory.open(path);
+}
+
+/** Without the further workers, a part of the machine's replicas would be missing. */
+async function refuseStoredWorkers(path: string): Promise<void> {
+  const { storedWorkers } = await import("../disk/worker-folders.ts");
+  if ((await storedWorkers(path)).length === 0) return;
+  throw new CremaError(
+    "CREMA_STORE_FORMAT",
+    `${path} holds the data of several workers: run 'crema-node --workers 1' on it until they have handed it over`,
+  );
 }
 
 function watchTurns(clock: SystemClock, limitMs: number, log: World["log"]): WatchedTurns {

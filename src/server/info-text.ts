@@ -199,6 +199,7 @@ function serverFields(services: RespServices): readonly Field[] {
     ["redis_mode", "standalone"],
     ["crema_version", services.cremaVersion],
     ["crema_node_id", services.admin.nodeId],
+    ...workerFields(services),
     ["node_version", process.version],
     ["os", `${process.platform} ${process.arch}`],
     ["arch_bits", 64],
@@ -207,6 +208,14 @@ function serverFields(services: RespServices): readonly Field[] {
     ["server_time_usec", Math.floor(services.shardApi.wallMs() * 1_000)],
     ["uptime_in_seconds", uptimeSeconds],
     ["uptime_in_days", Math.floor(uptimeSeconds / 86_400)],
+  ];
+}
+
+function workerFields({ workers }: RespServices): readonly Field[] {
+  if (workers === null) return [];
+  return [
+    ["crema_worker", workers.number],
+    ["crema_workers", workers.counts.wanted],
   ];
 }
 
@@ -321,7 +330,7 @@ function failedOf({ stats }: RespServices): number {
   return stats.commands.reduce((sum, { failed }) => sum + failed, 0);
 }
 
-function human(bytes: number): string {
+export function human(bytes: number): string {
   const units = ["B", "K", "M", "G", "T"];
   let value = bytes;
   let unit = 0;

@@ -5,6 +5,9 @@ import type { Server } from "node:net";
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 
+/** Takes the place of {@link listen} for a port that the workers of a machine share. Their parent accepts the connections. */
+export type SharedListen = typeof listen;
+
 /** Makes `server` listen; answers the address bound, with the real port. `flag` is the option that names the port. */
 export function listen(server: Server, wanted: Address, flag: string): Promise<Address> {
   return new Promise((resolve, reject) => {

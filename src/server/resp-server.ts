@@ -12,6 +12,7 @@ import type { ChangeApi } from "../changes/change-tap.ts";
 import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import { AbsoluteExpiries } from "../commands/keys/absolute-expiries.ts";
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import { Accepting } from "../net/accepting.ts";
 import { SharedInput } from "../net/shared-input.ts";
@@ -26,7 +27,7 @@ import { COMMAND_SPECS } from "./command-specs.ts";
 import { CommandTable } from "./command-table.ts";
 import { CommandTimes } from "./command-times.ts";
 import { LatencyEvents } from "./latency-events.ts";
-import { listen } from "./listen.ts";
+import { listen, type SharedListen } from "./listen.ts";
 import type { Logger } from "./logger.ts";
 import { MessageTexts } from "./messages/message-texts.ts";
 import { Monitors } from "./monitors.ts";
@@ -42,11 +43,16 @@ import { enforceUsers } from "./sign-out.ts";
 import { type SlowCommand, SlowLog } from "./slow-log.ts";
 import { TrackingTable } from "./tracking/tracking-table.ts";
 import { TurnAllowance, WRITE_STEPS } from "./turn-allowance.ts";
+import { clientId } from "./workers/local-clients.ts";
+import { WorkerCallHandlers } from "./workers/worker-calls.ts";
 
 export interface RespServerOptions {
   readonly host: string;
   /** 0 binds any free port. */
   readonly port: number;
+  /** Both are set in a worker of `crema-node --workers`. */
+  readonly listen?: SharedListen;
+  readonly workers?: OtherWorkers;
   readonly shardApi: RequestApi;
   readonly admin: AdminApi;
   readonly messages: PubSubApi;
@@ -92,6 +98,8 @@ export interface RespServer {
   slowCommands(): readonly SlowCommand[];
   /** @see namedClientLines */
   namedClients(user: string, type: string | null): readonly string[];
+  /** @see WorkerCallHandlers.copySettings */
+  copySettings(): Promise<void>;
   /** New connections are encrypted with `certificate`. Throws when it is none; only for a server that was opened with one. */
   renewCertificate(certificate: TlsCertificate): void;
   /**
@@ -120,7 +128,7 @@ const SOCKETS = Object.freeze({
 /** Opens the door. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken. */
 export async function openRespServer(options: RespServerOptions): Promise<RespServer> {
   const shardApi = new RedisServer(options);
-  await shardApi.open(options.host, options.port);
+  await shardApi.open(options);
   return shardApi;
 }
 
@@ -134,6 +142,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   readonly #server: Server;
   /** null: nothing is encrypted. */
   readonly #tls: TlsListener | null;
+  readonly #workerCalls: WorkerCallHandlers | null;
   #accepting: Accepting | null = null;
   readonly #clients = new Map<number, Client>();
   readonly #connections = new Set<RespConnection>();
@@ -164,6 +173,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     this.services = {
       shardApi: options.shardApi,
       admin: options.admin,
+      workers: options.workers ?? null,
       tuning: options.tuning,
       messages: options.messages,
       messageTexts: new MessageTexts(),
@@ -203,6 +213,8 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       cremaVersion: options.cremaVersion,
       port: () => this.#address.port,
     };
+    this.#workerCalls =
+      options.workers === undefined ? null : new WorkerCallHandlers(this.services, options.workers);
     this.#stopEnforcing = users.onChange((signedOut) => enforceUsers(this.#clients.values(), signedOut));
     if (options.usersKnown !== undefined) {
       this.#held = new Set();
@@ -233,9 +245,14 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     return this.services.slowLog.commands();
   }
 
-  async open(host: string, port: number): Promise<void> {
-    this.#address = await listen(this.#server, { host, port }, "--resp-port");
-    this.#accepting = new Accepting(this.#server, (message) => this.logger.warn({}, message));
+  async copySettings(): Promise<void> {
+    await this.#workerCalls?.copySettings();
+  }
+
+  async open({ host, port, listen: shared }: RespServerOptions): Promise<void> {
+    this.#address = await (shared ?? listen)(this.#server, { host, port }, "--resp-port");
+    if (shared === undefined)
+      this.#accepting = new Accepting(this.#server, (message) => this.logger.warn({}, message));
   }
 
   close(options: RespCloseOptions = {}): Promise<void> {
@@ -298,7 +315,11 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     }
     this.stats.connectionsAccepted++;
     this.stats.connectionsOpen++;
-    const connection = new RespConnection(++this.#lastClientId, socket, this);
+    const connection = new RespConnection(
+      clientId(this.services.workers, ++this.#lastClientId),
+      socket,
+      this,
+    );
     this.#connections.add(connection);
     this.#clients.set(connection.client.id, connection.client);
   }

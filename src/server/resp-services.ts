@@ -7,6 +7,7 @@ import type { Users } from "../access/users.ts";
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import type { AbsoluteExpiries } from "../commands/keys/absolute-expiries.ts";
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { RequestNotes } from "../node/logging/request-log.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
@@ -35,6 +36,8 @@ export function redisVersionOf(gate: VersionGate): string {
 export interface RespServices {
   readonly shardApi: RequestApi;
   readonly admin: AdminApi;
+  /** null: this process is alone behind its port. */
+  readonly workers: OtherWorkers | null;
   readonly tuning: RuntimeConfig;
   readonly messages: PubSubApi;
   readonly messageTexts: MessageTexts;

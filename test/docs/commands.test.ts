@@ -29,6 +29,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
     "test/integration/security/users.test.ts and redis-tls.test.ts run it",
   ],
   [/^npx crema .*--server-ca/, "test/integration/security/https.test.ts runs it"],
+  [/^npx crema-node --workers/, "the tests in test/integration/workers run it"],
   [/^npx crema-node --eventual-keys/, "test/integration/eventual.test.ts runs it"],
   [/^npx crema-node .*--print-config/, "test/cli/config-formats.test.ts prints and loads each format"],
   [

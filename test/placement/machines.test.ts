@@ -106,19 +106,20 @@ describe("placement over machines", () => {
     expect(workerShare(map, worker(1, 1), map.shards.keys())).toBe(1);
   });
 
-  it.each(["all", 2])(
-    "holds each part of an eventual keyspace with %s replicas once per machine",
-    (replicas) => {
-      const members = membersOf([2, 3]).map(({ nodeId, worker }) => {
-        return { id: nodeId, machine: worker.machine, zone: "", weight: 1, isLiving: true };
-      });
-      const owners = new Owners(members, { ...members[0], id: idOf(999) }, { ...DEFAULT_SETTINGS, replicas });
-      const places = Array.from({ length: BRANCHES }, (_, branch) => owners.at(branch));
-      for (const { living } of places)
-        expect(living.map(({ machine }) => machine).toSorted()).toEqual([idOf(1_000), idOf(1_001)]);
-      expect(new Set(places.flatMap(({ others }) => others)).size).toBe(5);
-    },
-  );
+  it("holds each part of an eventual keyspace with two replicas once per machine", () => {
+    const members = membersOf([2, 3]).map(({ nodeId, worker }) => {
+      return { id: nodeId, machine: worker.machine, zone: "", weight: 1, isLiving: true };
+    });
+    const owners = new Owners(
+      members,
+      { ...members[0], id: idOf(999) },
+      { ...DEFAULT_SETTINGS, replicas: 2 },
+    );
+    const places = Array.from({ length: BRANCHES }, (_, branch) => owners.at(branch));
+    for (const { living } of places)
+      expect(living.map(({ machine }) => machine).toSorted()).toEqual([idOf(1_000), idOf(1_001)]);
+    expect(new Set(places.flatMap(({ others }) => others)).size).toBe(5);
+  });
 
   it("is written only at cluster version 3", () => {
     const map = planned(mapOf(1), [...mapOf(1).members, ...membersOf([2])]);

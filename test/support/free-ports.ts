@@ -3,12 +3,14 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";
 
-/** Free for TCP and UDP now, below the range from which the system takes ports for outgoing connections. */
-export async function freePorts(count: number): Promise<readonly number[]> {
+/** Free for TCP and UDP now, below the range from which the system takes ports for outgoing connections. `span`: so are the ports that follow each. */
+export async function freePorts(count: number, span = 1): Promise<readonly number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
     const port = 12_000 + Math.floor(Math.random() * 18_000);
-    if (!ports.includes(port) && (await isFree(port))) ports.push(port);
+    if (ports.some((other) => Math.abs(other - port) < span)) continue;
+    const free = await Promise.all(Array.from({ length: span }, (_, at) => isFree(port + at)));
+    if (!free.includes(false)) ports.push(port);
   }
   return ports;
 }

@@ -194,7 +194,7 @@ export function debugRoutes({ admin, processFacts }: HttpServices): readonly Rou
       method: "GET",
       path: "/debug",
       right: "crema|status",
-      run: () => ({ body: { nodeId: admin.nodeId, ...processFacts() } }),
+      run: async () => ({ body: { nodeId: admin.nodeId, ...(await processFacts()) } }),
     },
   ];
 }

@@ -38,6 +38,8 @@ export class Drain {
   #deadlineMs: number;
   #policy: DrainPolicy;
   #isLeaveGossiped = false;
+  /** The map no longer lists the node, and other members have confirmed its eventual records. */
+  hasHandedOver = false;
 
   constructor(node: DrainingMember, policy: DrainPolicy) {
     this.#node = node;
@@ -74,7 +76,8 @@ export class Drain {
     await logLoss(node);
     await releaseClients();
     const untilMs = (): number => (acceptsLoss(this.#policy) ? this.#deadlineMs : Number.POSITIVE_INFINITY);
-    await handOverEventual(node, { keepsDisk: false, untilMs });
+    this.hasHandedOver =
+      (await handOverEventual(node, { keepsDisk: false, untilMs })) && !node.control.isListed;
     node.gossip.leave();
     await node.waitFor(() => this.#isLeaveGossiped, Math.max(0, Math.min(LEAVE_GOSSIP_MS, this.#leftMs)));
   }

@@ -8,11 +8,11 @@ import { otherMembers } from "./whole-stop.ts";
 /** Time for the hand-over even if the drain has used up the budget. */
 const HAND_OVER_MS_MIN = 2_000;
 
-/** Resolves when the records are confirmed, the time is over, or no member is left that could take them. Logs a warning if some are unconfirmed. */
+/** Resolves when the records are confirmed, the time is over, or no member is left that could take them. If some are unconfirmed, logs a warning and resolves with false. */
 export async function handOverEventual(
   node: Member & { readonly eventual: Pick<Eventual, "beforeLeaving" | "seal"> },
   { keepsDisk, untilMs }: Omit<FarewellTerms, "retries">,
-): Promise<void> {
+): Promise<boolean> {
   node.eventual.seal();
   const earliestEndMs = node.clock.nowMs() + HAND_OVER_MS_MIN;
   const isConfirmed = await node.eventual.beforeLeaving({
@@ -25,6 +25,7 @@ export async function handOverEventual(
       "warn",
       "some records of eventual keyspaces were not confirmed by another member; those held only by this node will be lost",
     );
+  return isConfirmed;
 }
 
 /** False for a member that is gone or is ending too, so that a fleet which stops as a whole does not wait for itself. */

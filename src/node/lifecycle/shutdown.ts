@@ -90,6 +90,11 @@ export class Shutdown {
     await this.#close();
   }
 
+  /** @see Drain.hasHandedOver */
+  get hasHandedOver(): boolean {
+    return this.#drain?.hasHandedOver === true;
+  }
+
   /** The running drain, or a later one, waits no longer than `policy` allows. */
   limitDrain(policy: DrainPolicy): void {
     this.#policyLimit = shorterPolicy(this.#policyLimit, policy);

@@ -4,7 +4,7 @@
  * continues from its standby if it has one, and otherwise starts empty. Nothing is done while any other member is unreachable.
  */
 import { CremaError } from "../../base/errors.ts";
-import type { NodeId } from "../../base/ids.ts";
+import { type NodeId, SYSTEM_GROUP } from "../../base/ids.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 import type { Member } from "../../contracts/member.ts";
 
@@ -52,10 +52,11 @@ export class LostWorkers {
     const { lost, steps, obstacle } = await control.recovery.plan();
     if (steps.length === 0) this.#isIncomplete = false;
     if (steps.length === 0 || obstacle !== null || !lost.every((node) => this.#lost.includes(node))) return;
-    const empty = steps.filter(({ lastIndex }) => lastIndex === 0).length;
+    const shards = steps.filter(({ group }) => group !== SYSTEM_GROUP);
+    const empty = shards.filter(({ lastIndex }) => lastIndex === 0).length;
     log(
       "warn",
-      `recovering ${steps.length} groups of a worker that died without a disk; ${empty} start empty`,
+      `recovering ${shards.length} shards of a worker that died without a disk; ${empty} start empty`,
     );
     this.#isIncomplete = true;
     await control.recovery.run(lost);

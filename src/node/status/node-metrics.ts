@@ -1,6 +1,7 @@
 import type { AutomaticBackups } from "../../backup/automatic-backups.ts";
 import type { ChangeServer } from "../../changes/stream/change-server.ts";
 import type { Watches } from "../../changes/watches.ts";
+import { machineCount } from "../../cluster/machine-members.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { MemberState, NodeMetrics } from "../../contracts/status.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
@@ -169,6 +170,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     message_channels: node.messages.topics("channel") + node.messages.topics("shard-channel"),
     message_patterns: node.messages.topics("pattern"),
     cluster_members: node.control.map?.members.length ?? 0,
+    cluster_machines: machineCount(node.control.map?.members ?? []),
     ...memberGauges(node),
     cluster_map_version: node.control.map?.version ?? 0,
     cluster_shards: node.control.map?.shardCount ?? 0,

@@ -1,5 +1,6 @@
 /** Which member cluster clients are sent to for each slot, and the part of a SCAN that follows from it. */
 import { keyOf } from "../../base/databases.ts";
+import { type NodeId, nodeId } from "../../base/ids.ts";
 import { slotOf } from "../../base/slots.ts";
 import type { AdminApi } from "../../contracts/admin-api.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
@@ -19,19 +20,50 @@ interface ScanningClient {
   scannedSlots: readonly { readonly first: number; readonly last: number }[];
 }
 
+/** This member, and the other workers of its machine. */
+export function workersOfSelf(members: readonly MemberStatus[]): readonly NodeId[] {
+  const machine = members.find(({ self }) => self)?.worker?.machine;
+  const own = members.filter(
+    ({ self, worker }) => self || (machine !== undefined && worker?.machine === machine),
+  );
+  return own.map(({ nodeId }) => nodeId);
+}
+
+/** By node id, the node that cluster clients see. The workers of a machine share its Redis port, so they are one node with the machine's id. */
+export function asMachines(members: readonly MemberStatus[]): ReadonlyMap<NodeId, MemberStatus> {
+  const own = workersOfSelf(members);
+  const machines = new Map<string, MemberStatus>();
+  const machineOf = (member: MemberStatus): MemberStatus => {
+    if (member.worker === undefined) return member;
+    const { machine } = member.worker;
+    const found = machines.get(machine) ?? {
+      ...member,
+      nodeId: nodeId(machine),
+      self: own.includes(member.nodeId),
+    };
+    machines.set(machine, found);
+    return found;
+  };
+  const byNumber = members.toSorted(
+    (left, right) => (left.worker?.number ?? 0) - (right.worker?.number ?? 0),
+  );
+  return new Map(byNumber.map((member) => [member.nodeId, machineOf(member)]));
+}
+
 /**
  * Living members with an open Redis port, and the slots for which they are asked. Where shards are ranges of slots it is the leader of each; while nobody
  * knows it, any other.
  */
 export function rangesOf({ admin, shardApi }: Services): readonly SlotRange<MemberStatus>[] {
-  const living = admin
-    .members()
-    .filter(({ state, respPort }) => respPort !== 0 && (state === "alive" || state === "suspect"))
-    .sort((left, right) => (left.nodeId < right.nodeId ? -1 : 1));
+  const byId = asMachines(
+    admin
+      .members()
+      .filter(({ state, respPort }) => respPort !== 0 && (state === "alive" || state === "suspect")),
+  );
+  const living = [...new Set(byId.values())].sort((left, right) => (left.nodeId < right.nodeId ? -1 : 1));
   // There are no leaders, and no shard map, until the node belongs to a cluster.
   const leaders = living.length === 0 ? [] : admin.leaders();
   if (leaders.length === 0 || shardApi.shardMap.hashName === "xxhash64") return spreadSlots(living);
-  const byId = new Map(living.map((member) => [member.nodeId, member]));
   return rangesOfShards(shardApi.shardMap, (shard) => {
     const leader = leaders[shard] ?? null;
     return (

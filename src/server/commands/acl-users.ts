@@ -2,6 +2,7 @@
 import { DEFAULT_USER } from "../../access/user.ts";
 import { bulkForm, integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
+import { shareChange } from "../workers/share-change.ts";
 import { changeCluster } from "./cluster-wide.ts";
 
 const NO_FILE =
@@ -20,7 +21,7 @@ export function setUser(request: Request): void {
   else if (users.isClusterUser(name)) request.refuse(belongsToCluster(name, "set"));
   else {
     const refusal = changingUsersNow(request, () => users.set(name, rules));
-    if (refusal === null) request.ok();
+    if (refusal === null) shareChange(request, { type: "set-user", name, rules }, () => request.ok());
     else request.refuse(`ERR Error in ACL SETUSER modifier '${refusal.rule}': ${refusal.error}`);
   }
 }
@@ -29,6 +30,8 @@ export function removeUsers(request: Request): void {
   const { admin, users } = request.client.services;
   const names = request.args.slice(2);
   const removeLocal = (): readonly string[] => names.filter((name) => users.remove(name) !== null);
+  const reply = (count: number): void =>
+    shareChange(request, { type: "remove-users", names }, () => request.answer(integerForm, count));
   const ofCluster = names.find((name) => users.isClusterUser(name));
   if (names.includes(DEFAULT_USER)) request.refuse("ERR The 'default' user cannot be removed");
   else if (admin.settings.sharesCommands)
@@ -39,10 +42,10 @@ export function removeUsers(request: Request): void {
           ...(await cluster.deleteUsers(names, by)).deleted,
           ...removeLocal(),
         ]),
-      (removed) => request.answer(integerForm, new Set(removed).size),
+      (removed) => reply(new Set(removed).size),
     );
   else if (ofCluster !== undefined) request.refuse(belongsToCluster(ofCluster, "delete"));
-  else request.answer(integerForm, changingUsersNow(request, removeLocal).length);
+  else reply(changingUsersNow(request, removeLocal).length);
 }
 
 export function answerUser(request: Request): void {
@@ -79,7 +82,7 @@ export function loadUsers(request: Request): void {
     return;
   }
   changingUsers(request, () => userStore.load()).then(
-    () => request.ok(),
+    () => shareChange(request, { type: "load-users" }, () => request.ok()),
     (error: unknown) =>
       request.refuse(`ERR ${messageOf(error)}. No change to the previously active ACL rules was performed`),
   );

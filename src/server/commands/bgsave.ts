@@ -4,6 +4,7 @@ import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { integerForm, statusForm } from "../../commands/replies/reply-forms.ts";
 import { lastSaveSeconds } from "../info-text.ts";
 import type { Request } from "../request.ts";
+import { shareChange } from "../workers/share-change.ts";
 
 const SERVER = { keys: NO_KEYS, family: "server", group: "server" } as const;
 
@@ -26,7 +27,7 @@ export const BGSAVE = defineCommand<Request>({
     else if (saves.isRunning) request.refuse("ERR Background save already in progress");
     else {
       saves.begin();
-      request.answer(statusForm, "Background saving started");
+      shareChange(request, { type: "save" }, () => request.answer(statusForm, "Background saving started"));
     }
   },
 });

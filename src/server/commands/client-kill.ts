@@ -5,6 +5,7 @@ import { integerForm } from "../../commands/replies/reply-forms.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
+import type { RespServices } from "../resp-services.ts";
 
 const TYPES = ["normal", "master", "replica", "slave", "pubsub"];
 
@@ -16,29 +17,38 @@ export const KILL: Subcommand<Request> = {
   isAdmin: true,
   run(request) {
     const { args, client } = request;
-    const { clients } = client.services;
-    if (args.length === 3) {
-      const found = [...clients.values()].find(({ connection }) => connection.remoteAddress === args[2]);
-      if (found === undefined) request.refuse("ERR No such client");
-      else {
-        close(found, client);
-        request.ok();
-      }
-      return;
-    }
-    const wanted = readOptions(request);
-    if (typeof wanted === "string") {
-      request.refuse(wanted);
-      return;
-    }
-    const found = [...clients.values()].filter((other) => wanted.every((fits) => fits(other)));
-    for (const other of found) close(other, client);
-    request.answer(integerForm, found.length);
+    const { workers } = client.services;
+    const killed = killMatching(client.services, args, client);
+    const reply = (count: number): void => {
+      if (args.length > 3) request.answer(integerForm, count);
+      else if (count === 0) request.refuse("ERR No such client");
+      else request.ok();
+    };
+    if (typeof killed === "string") request.refuse(killed);
+    else if (workers === null) reply(killed);
+    else
+      void workers
+        .ask("kill-clients", args)
+        .then((others) => reply(others.reduce((sum, [, count]) => sum + count, killed)));
   },
 };
 
+/** Closes the clients of this process that the command `args` names. Returns how many, or what is wrong. `asking`: null on another worker. */
+export function killMatching(
+  services: RespServices,
+  args: readonly string[],
+  asking: Client | null,
+): number | string {
+  const byAddress: Condition = ({ connection }) => connection.remoteAddress === args[2];
+  const wanted = args.length === 3 ? [byAddress] : readOptions(services, args, asking);
+  if (typeof wanted === "string") return wanted;
+  const found = [...services.clients.values()].filter((other) => wanted.every((fits) => fits(other)));
+  for (const other of found) close(other, asking);
+  return found.length;
+}
+
 /** Who asks gets its answer first. */
-function close(client: Client, asking: Client): void {
+function close(client: Client, asking: Client | null): void {
   if (client === asking) client.connection.closeAfterReplies();
   else client.connection.destroy();
 }
@@ -46,7 +56,11 @@ function close(client: Client, asking: Client): void {
 type Condition = (client: Client) => boolean;
 
 /** What has to hold of whoever is closed, or what is wrong with the options. */
-function readOptions({ args, client, client: { services } }: Request): readonly Condition[] | string {
+function readOptions(
+  services: RespServices,
+  args: readonly string[],
+  client: Client | null,
+): readonly Condition[] | string {
   const conditions: Condition[] = [];
   let skipsMe = true;
   for (let at = 2; at < args.length; at += 2) {

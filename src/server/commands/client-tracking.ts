@@ -8,6 +8,9 @@ import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
 import { ClientTracking, type TrackingWishes } from "../tracking/client-tracking.ts";
 import { tellerOf } from "../tracking/invalidation.ts";
+import { otherWorkerOf } from "../workers/local-clients.ts";
+
+const NO_SUCH_REDIRECT = "ERR The client ID you want redirect to does not exist";
 
 export const CACHING: Subcommand<Request> = {
   arity: 3,
@@ -58,9 +61,23 @@ function setTracking(request: Request): void {
     const refusal = isKnown
       ? refusalOf(client.tracking, options)
       : needsRelease("NOLOOP needs", SINCE.transactions);
-    if (refusal === null) turnOn(request, options);
+    if (refusal === null) whenRedirectExists(request, options.redirect, () => turnOn(request, options));
     else request.refuse(refusal);
   }
+}
+
+/** A client of this process has been checked with the options. One of another worker is asked for. */
+function whenRedirectExists(request: Request, id: number, then: () => void): void {
+  const { client } = request;
+  const worker = otherWorkerOf(client.services, id);
+  if (worker === null) {
+    then();
+    return;
+  }
+  void client.services.workers?.ask("invalidate", { id, keys: [] }, worker).then(([answer]) => {
+    if (answer?.[1] === true && !client.hasLeft) then();
+    else request.refuse(NO_SUCH_REDIRECT);
+  });
 }
 
 function turnOn(request: Request, { redirect, prefixes, words }: Options): void {
@@ -125,9 +142,8 @@ function readOptions(request: Request): Options | null {
 function redirectRefusal(request: Request, before: number, id: number): string | null {
   if (before !== 0) return "ERR A client can only redirect to a single other client";
   if (Number.isNaN(id)) return "ERR value is not an integer or out of range";
-  return request.client.services.clients.has(id)
-    ? null
-    : "ERR The client ID you want redirect to does not exist";
+  const { services } = request.client;
+  return services.clients.has(id) || otherWorkerOf(services, id) !== null ? null : NO_SUCH_REDIRECT;
 }
 
 /** In Redis' words. */

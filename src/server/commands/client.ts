@@ -7,7 +7,9 @@ import { bulkForm, integerForm, verbatimForm } from "../../commands/replies/repl
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import { foreignClientLine } from "../cluster/named-clients.ts";
+import { workersOfSelf } from "../cluster/served-slots.ts";
 import type { Request } from "../request.ts";
+import { clientLines, otherWorkerOf, unblockClient } from "../workers/local-clients.ts";
 import { KILL } from "./client-kill.ts";
 import { CACHING, GETREDIR, TRACKING, TRACKINGINFO } from "./client-tracking.ts";
 
@@ -114,10 +116,11 @@ const SUBCOMMANDS: Subcommands<Request> = {
 };
 
 function listClients(request: Request): void {
-  const { clients, admin } = request.client.services;
+  const { services } = request.client;
+  const { admin, workers } = services;
   let wantedType: string | null = null;
   const [, , option, first, ...more] = request.args;
-  let listed = [...clients.values()];
+  let wantedIds: readonly number[] | null = null;
   if (option !== undefined && first === undefined) {
     request.refuse(SYNTAX_ERROR);
     return;
@@ -129,35 +132,37 @@ function listClients(request: Request): void {
       return;
     }
     wantedType = type === "slave" ? "replica" : type;
-    listed = listed.filter((client) => client.type === wantedType);
   } else if (option?.toUpperCase() === "ID" && first !== undefined) {
     const ids = new Set([first, ...more].map(parseInteger));
     if (ids.has(null)) {
       request.refuse("ERR Invalid client ID");
       return;
     }
-    listed = listed.filter((client) => ids.has(client.id));
+    wantedIds = [...ids].map(Number);
   } else if (option !== undefined) {
     request.refuse(SYNTAX_ERROR);
     return;
   }
-  const own = listed.map((client) => `${client.describe()}\n`).join("");
-  if (option?.toUpperCase() === "ID" || admin.members().length <= 1) {
+  const filter = { type: wantedType, ids: wantedIds };
+  const own = clientLines(services, filter);
+  if (workers === null && (wantedIds !== null || admin.members().length <= 1)) {
     request.answer(verbatimForm, own);
     return;
   }
-  admin.namedClients(request.client.user.name, wantedType).then(
-    (members) => {
+  const named = wantedIds === null ? admin.namedClients(request.client.user.name, wantedType) : [];
+  Promise.all([workers?.ask("list-clients", filter) ?? [], named]).then(
+    ([siblings, members]) => {
+      const local = workersOfSelf(admin.members());
       const others = members.flatMap(([node, lines]) =>
-        lines.map((line) => `${foreignClientLine(node, line)}\n`),
+        local.includes(node) ? [] : lines.map((line) => `${foreignClientLine(node, line)}\n`),
       );
-      request.answer(verbatimForm, own + others.join(""));
+      request.answer(verbatimForm, [own, ...siblings.map(([, lines]) => lines), ...others].join(""));
     },
     (error: unknown) => request.threw(error),
   );
 }
 
-/** Answers 1 if the client waited for somebody to write, once it does not any more: what is written after that is not for it. */
+/** Answers 1 if the client was waiting for a write. */
 function unblock(request: Request): void {
   const reason = request.args[3]?.toUpperCase() ?? "TIMEOUT";
   const id = parseInteger(request.arg(2));
@@ -166,15 +171,15 @@ function unblock(request: Request): void {
   } else if (id === null) {
     request.refuse("ERR value is not an integer or out of range");
   } else {
-    const client = request.client.services.clients.get(Number(id));
-    const waiting = client?.waiting ?? null;
-    if (client === undefined || waiting === null) {
-      request.answer(integerForm, 0);
-    } else {
-      client.whenWaitEnds.push(() => request.answer(integerForm, 1));
-      client.unblockedWith = reason === "ERROR" ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : null;
-      waiting.stop();
-    }
+    const { services } = request.client;
+    const error = reason === "ERROR" ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : null;
+    const reply = (wasBlocked: boolean): void => request.answer(integerForm, wasBlocked ? 1 : 0);
+    const worker = otherWorkerOf(services, Number(id));
+    if (worker === null) unblockClient(services, Number(id), error, reply);
+    else
+      void services.workers
+        ?.ask("unblock", { id: Number(id), error }, worker)
+        .then(([answer]) => reply(answer?.[1] === true));
   }
 }
 

@@ -8,7 +8,7 @@ import { bulkForm, integerForm, plainForm, verbatimForm } from "../../commands/r
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { MemberStatus } from "../../contracts/status.ts";
-import { rangesOf } from "../cluster/served-slots.ts";
+import { asMachines, rangesOf } from "../cluster/served-slots.ts";
 import { SlotCount } from "../cluster/slot-count.ts";
 import type { SlotRange } from "../cluster/slots.ts";
 import type { Request } from "../request.ts";
@@ -53,7 +53,10 @@ const SUBCOMMANDS: Subcommands<Request> = {
     arity: 2,
     usage: "MYID",
     summary: "Return the node id.",
-    run: (request) => request.answer(bulkForm, request.client.services.admin.nodeId),
+    run(request) {
+      const { admin } = request.client.services;
+      request.answer(bulkForm, asMachines(admin.members()).get(admin.nodeId)?.nodeId ?? admin.nodeId);
+    },
   },
   nodes: {
     arity: 2,
@@ -148,7 +151,7 @@ function infoText(services: RespServices): string {
     ["cluster_slots_ok", slots],
     ["cluster_slots_pfail", 0],
     ["cluster_slots_fail", 0],
-    ["cluster_known_nodes", services.admin.members().length],
+    ["cluster_known_nodes", new Set(asMachines(services.admin.members()).values()).size],
     ["cluster_size", nodes],
   ];
   return fields.map(([name, value]) => `${name}:${value}\r\n`).join("");

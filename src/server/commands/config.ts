@@ -8,6 +8,7 @@ import { mapForm } from "../../commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import { currentName } from "../encoding-settings.ts";
 import type { Request } from "../request.ts";
+import { shareChange } from "../workers/share-change.ts";
 import { changeCluster } from "./cluster-wide.ts";
 
 const SECRETS = /^(?:requirepass|masterauth)$/i;
@@ -52,7 +53,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
       const { stats, times } = request.client.services;
       stats.reset();
       times.reset();
-      request.ok();
+      shareChange(request, { type: "reset-stats" }, () => request.ok());
     },
   },
   rewrite: {
@@ -79,6 +80,7 @@ function setParameters(request: Request): void {
     wanted.set(name, request.arg(at + 1));
   }
   const { admin, settings, tuning } = request.client.services;
+  const reply = (): void => shareChange(request, { type: "config", values: [...wanted] }, () => request.ok());
   const isShared = admin.settings.sharesCommands;
   const refusal = isShared ? settings.check(wanted) : settings.apply(wanted);
   if (refusal !== null) request.refuse(refusal);
@@ -94,9 +96,9 @@ function setParameters(request: Request): void {
         // The cluster may have had these values already, and this node others.
         settings.apply(wanted);
       },
-      () => request.ok(),
+      reply,
     );
   } else if (wanted.has("maxmemory") || wanted.has("maxmemory-policy") || wanted.has("max-entries"))
-    void tuning.limitKnown.then(() => request.ok());
-  else request.ok();
+    void tuning.limitKnown.then(reply);
+  else reply();
 }

@@ -10,6 +10,7 @@ import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import {
   type DatabaseCounts,
+  human,
   INFO_DEFAULT_SECTIONS,
   INFO_SECTIONS,
   type InfoSection,
@@ -17,6 +18,7 @@ import {
   shardCountOf,
 } from "../info-text.ts";
 import type { Request } from "../request.ts";
+import { machineInfo, SUMMED_SECTIONS } from "../workers/machine-info.ts";
 
 /** Longest wait for the shards' key counts: INFO is what people call when something is wrong. */
 const COUNT_TIMEOUT_MS = 1_000;
@@ -38,13 +40,13 @@ export const INFO = defineCommand<Request>({
   run(request) {
     const sections = wantedSections(request.args.slice(1));
     if (!sections.has("keyspace")) {
-      request.answer(verbatimForm, infoText(request.client.services, sections, null));
+      reply(request, sections, null);
       return;
     }
     const { shardApi } = request.client.services;
     const shards = shardCountOf(request.client.services);
     if (shards === null) {
-      request.answer(verbatimForm, infoText(request.client.services, sections, "unknown"));
+      reply(request, sections, "unknown");
       return;
     }
     const withExpiries = shardApi.allows(SINCE.expiryCounts);
@@ -54,6 +56,24 @@ export const INFO = defineCommand<Request>({
     for (const shard of allShards(shardApi)) shardApi.read(shard, query, "local", COUNT_TIMEOUT_MS, count);
   },
 });
+
+function reply(
+  request: Request,
+  sections: ReadonlySet<InfoSection>,
+  keys: Parameters<typeof infoText>[2],
+): void {
+  const { services } = request.client;
+  const own = infoText(services, sections, keys);
+  const summed = SUMMED_SECTIONS.filter((section) => sections.has(section));
+  if (services.workers === null || summed.length === 0) {
+    request.answer(verbatimForm, own);
+    return;
+  }
+  void services.workers.ask("info", summed).then((answers) => {
+    const others = answers.map(([, text]) => text);
+    request.answer(verbatimForm, machineInfo(own, others, human));
+  });
+}
 
 function wantedSections(words: readonly string[]): ReadonlySet<InfoSection> {
   const wanted = new Set<InfoSection>(words.length === 0 ? INFO_DEFAULT_SECTIONS : []);
@@ -108,7 +128,6 @@ class KeyCount implements ReplySink {
 
   #ended(): void {
     if (--this.#left > 0) return;
-    const text = infoText(this.#request.client.services, this.#sections, this.#keys ?? "unknown");
-    this.#request.answer(verbatimForm, text);
+    reply(this.#request, this.#sections, this.#keys ?? "unknown");
   }
 }

@@ -8,6 +8,7 @@ import { bulkForm, plainForm, replyArray } from "../../commands/replies/reply-fo
 import { allShards, gather } from "../../commands/shared/scatter-gather.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { Request } from "../request.ts";
+import { shareChange } from "../workers/share-change.ts";
 
 export const SCRIPT = defineCommand<Request>({
   name: "script",
@@ -110,6 +111,6 @@ function forget(request: Request): void {
     request,
     allShards(shardApi),
     (shard, sink) => shardApi.write(shard, { type: "forget-scripts" }, timeoutMs, sink),
-    () => request.ok(),
+    () => shareChange(request, { type: "forget-scripts" }, () => request.ok()),
   );
 }

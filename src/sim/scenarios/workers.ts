@@ -6,6 +6,7 @@
 import { type NodeId, randomNodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
+import { handOverReplicas } from "../../node/lifecycle/retirement.ts";
 import type { BootOptions } from "../fleet-options.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
@@ -116,7 +117,10 @@ class WorkerMachine {
       world.fleet.boot(world.fleet.addMachine(), seeds, { ...this.optionsOf(number), bootstrap: "never" });
     this.count = count;
     for (const life of this.lives)
-      if ((life.node.worker?.number ?? 0) > count) void world.leave(life, { policy: "until-safe" });
+      if ((life.node.worker?.number ?? 0) > count) {
+        life.node.hooks.onDrainAsked = () => {};
+        void handOverReplicas(life.node).then(() => world.leave(life, { policy: "until-safe" }));
+      }
   }
 
   restartOne(): void {

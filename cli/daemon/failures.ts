@@ -1,0 +1,36 @@
+/** How a process of `crema-node` ends when it cannot go on. */
+import { CremaError, type CremaErrorCode } from "../../src/base/errors.ts";
+import type { Logger } from "./log.ts";
+
+/** Another start with the same settings ends the same way. */
+const SETTINGS_AT_FAULT: ReadonlySet<CremaErrorCode> = new Set([
+  "CREMA_CERTIFICATE_INVALID",
+  "CREMA_INSECURE_HOST",
+  "CREMA_SECRET_INVALID",
+  "CREMA_USERS_INVALID",
+]);
+
+/** Makes an uncaught error end the process. Returns the handler for a node's fatal errors. */
+export function exitOnFailures(log: Logger): (error: CremaError) => never {
+  const die = (error: unknown): never => {
+    log.fatal(errorFields(error), "crema-node failed");
+    process.exit(1);
+  };
+  process.on("uncaughtException", die);
+  process.on("unhandledRejection", die);
+  return (error) => {
+    log.fatal(errorFields(error), `crema-node cannot continue: ${error.message}`);
+    process.exit(1);
+  };
+}
+
+export function startFailed(log: Logger, error: unknown): never {
+  const reason = error instanceof Error ? error.message : String(error);
+  log.fatal(errorFields(error), `crema-node cannot start: ${reason}`);
+  process.exit(error instanceof CremaError && SETTINGS_AT_FAULT.has(error.code) ? 2 : 1);
+}
+
+export function errorFields(error: unknown): Readonly<Record<string, unknown>> {
+  if (error instanceof CremaError) return { code: error.code };
+  return { err: error };
+}

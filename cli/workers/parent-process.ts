@@ -1,0 +1,71 @@
+/** The life of the parent process of `crema-node --workers`. It loads no node, and has the exit codes of one. */
+import cluster from "node:cluster";
+import { type AddressInfo, createServer } from "node:net";
+import { formatAddress } from "../../src/base/address.ts";
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/config/options.ts";
+import { Supervisor } from "../../src/run/workers/supervisor.ts";
+import { exitOnFailures, startFailed } from "../daemon/failures.ts";
+import { openLog } from "../daemon/log.ts";
+import { READY_MESSAGE } from "../daemon/ready-line.ts";
+import type { DaemonSettings } from "../daemon/settings.ts";
+import { StopRequest } from "../daemon/stop-request.ts";
+import { WORKER_PROGRAM } from "../daemon-program.ts";
+import { forkWorker } from "./fork-worker.ts";
+import type { WorkerPlan } from "./worker-plan.ts";
+
+const SHARED_PORTS = ["respPort", "httpPort", "changesPort"] as const;
+
+export async function runParent(settings: DaemonSettings, { count, stored }: WorkerPlan): Promise<never> {
+  const { logFormat, logLevel } = settings;
+  const log = openLog(logFormat, logLevel);
+  for (const warning of settings.warnings) log.warn(warning);
+  exitOnFailures(log);
+  const stop = new StopRequest(log);
+  stop.watchSignals();
+  if (settings.exitWithParent) stop.watchParent();
+  // The parent accepts each connection and hands it to the next idle worker.
+  cluster.schedulingPolicy = cluster.SCHED_RR;
+  cluster.setupPrimary({ exec: WORKER_PROGRAM, args: [] });
+
+  const options = await withChosenPorts(settings.node).catch((error: unknown) => startFailed(log, error));
+  const { host, respPort, httpPort, serverCert } = { ...DEFAULT_NODE_OPTIONS, ...options };
+  const at = (port: number | null): string | null => (port === null ? null : formatAddress({ host, port }));
+  log.info(`starting ${count} ${count === 1 ? "worker" : "workers"}`);
+  const supervisor = new Supervisor({
+    options,
+    count,
+    stored,
+    start: (launch, listener) => forkWorker({ launch, logFormat, logLevel }, listener, log),
+    log: (level, message) => log[level](message),
+    onReady: ({ nodeId, clusterId, address }, workers) => {
+      const https = serverCert !== null && httpPort !== null ? { https: true } : {};
+      log.info(
+        { nodeId, clusterId, cluster: address, resp: at(respPort), http: at(httpPort), ...https, workers },
+        READY_MESSAGE,
+      );
+    },
+  });
+  process.on("exit", () => supervisor.kill());
+  void stop.requested.then(() => supervisor.stop());
+  const code = await supervisor.ended;
+  if (code === 0) log.info("stopped");
+  process.exit(code);
+}
+
+/** Replaces each shared port 0 by one that is free now, so that all workers name the same, also after a restart. */
+async function withChosenPorts(options: Partial<NodeOptions>): Promise<Partial<NodeOptions>> {
+  const host = options.host ?? DEFAULT_NODE_OPTIONS.host;
+  const probes = SHARED_PORTS.filter((name) => options[name] === 0).map((name) => ({
+    name,
+    server: createServer(),
+  }));
+  const chosen: Record<string, number> = {};
+  for (const { name, server } of probes) {
+    await new Promise<void>((resolve, reject) =>
+      server.once("error", reject).listen({ host, port: 0 }, resolve),
+    );
+    chosen[name] = (server.address() as AddressInfo).port;
+  }
+  await Promise.all(probes.map(({ server }) => new Promise((resolve) => server.close(resolve))));
+  return { ...options, ...chosen };
+}

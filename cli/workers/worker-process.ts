@@ -1,0 +1,62 @@
+/** The life of one worker process. `node:cluster` ends it at once when its parent has gone. */
+import { describeEvent } from "../../src/index.ts";
+import type { ToWorker } from "../../src/run/workers/messages.ts";
+import { RunningWorker } from "../../src/run/workers/running-worker.ts";
+import { type Order, WorkerLink } from "../../src/run/workers/worker-link.ts";
+import { errorFields, exitOnFailures, startFailed } from "../daemon/failures.ts";
+import { HeapGrowth } from "../daemon/heap-growth.ts";
+import { inlineMore } from "../daemon/inlining.ts";
+import { type Logger, openLog } from "../daemon/log.ts";
+import { MemoryWatch } from "../daemon/memory-watch.ts";
+import { STOP_SIGNALS } from "../daemon/stop-request.ts";
+import { eventLevel } from "../event-level.ts";
+import { HELLO, type WorkerStart } from "./worker-start.ts";
+
+export function runWorker(): void {
+  // A terminal and systemd signal all processes of the node. The parent then stops the workers together.
+  for (const signal of STOP_SIGNALS) process.on(signal, () => {});
+  let link: WorkerLink | null = null;
+  process.on("message", (message: WorkerStart | ToWorker) => {
+    if (!("launch" in message)) return link?.receive(message);
+    link = new WorkerLink(message.launch, send);
+    void run(link, openLog(message.logFormat, message.logLevel).child({ worker: message.launch.number }));
+  });
+  send(HELLO);
+}
+
+/** A message that cannot be sent has lost its parent, and this process is about to end. */
+function send(message: unknown): void {
+  process.send?.(message, undefined, undefined, () => {});
+}
+
+async function run(link: WorkerLink, log: Logger): Promise<void> {
+  const onFatal = exitOnFailures(log);
+  inlineMore();
+  const growth = new HeapGrowth();
+  growth.watch();
+  const early: Order[] = [];
+  link.onOrder = (order) => {
+    if (order === "stop") process.exit(0);
+    early.push(order);
+  };
+  const worker = await RunningWorker.open(link, {
+    onEvent: (event) => log[eventLevel(event)]({ event: event.type }, describeEvent(event)),
+    onLog: (level, message) => log[level](message),
+    onFatal,
+  }).catch((error: unknown) => startFailed(log, error));
+  new MemoryWatch(growth).watch(() => worker.metrics().gauges);
+  link.onOrder = (order) => void follow(worker, order, log);
+  for (const order of early) link.onOrder(order);
+  await worker.serve().catch((error: unknown) => startFailed(log, error));
+}
+
+async function follow(worker: RunningWorker, order: Order, log: Logger): Promise<void> {
+  try {
+    if ((await worker[order]()) === false) return;
+  } catch (error) {
+    log.error(errorFields(error), "graceful shutdown failed");
+    process.exit(1);
+  }
+  // Messages that are still queued go first.
+  process.send?.(HELLO, undefined, undefined, () => process.exit(0));
+}

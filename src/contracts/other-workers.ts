@@ -1,0 +1,56 @@
+/** What the servers of one worker ask of the other workers behind the same ports. All of it is plain data. */
+
+/** A change that a Redis command makes to its own process, and that must hold on the whole machine. */
+export type ProcessChange =
+  | { readonly type: "config"; readonly values: readonly (readonly [name: string, value: string])[] }
+  | { readonly type: "set-user"; readonly name: string; readonly rules: readonly string[] }
+  | { readonly type: "remove-users"; readonly names: readonly string[] }
+  | { readonly type: "load-users" | "reset-stats" | "save" | "forget-scripts" };
+
+/** What such changes have added up to. */
+export interface ProcessSettings {
+  /** Without the values that come from the cluster. */
+  readonly config: readonly (readonly [name: string, value: string])[];
+  /** The local users, as an ACL file. */
+  readonly users: string;
+}
+
+/** By name, the parameters and the result of each call. */
+export interface WorkerCalls {
+  metrics: [params: null, page: string];
+  /** What `GET /debug` reports of the process. */
+  debug: [params: null, facts: object];
+  info: [sections: readonly string[], text: string];
+  /** Sent to the caller as well, so that all workers apply concurrent changes in one order. Returns the reason for a failure. */
+  change: [change: ProcessChange, failure: string | null];
+  /** null from a worker that has not copied them yet itself. */
+  settings: [params: null, settings: ProcessSettings | null];
+  "list-clients": [
+    filter: { readonly type: string | null; readonly ids: readonly number[] | null },
+    lines: string,
+  ];
+  "kill-clients": [args: readonly string[], killed: number];
+  unblock: [wanted: { readonly id: number; readonly error: string | null }, wasBlocked: boolean];
+  /** Tells the client `id` to forget `keys`; null: all. Returns whether that client exists. */
+  invalidate: [message: { readonly id: number; readonly keys: readonly string[] | null }, exists: boolean];
+}
+
+export type WorkerAnswers<Result> = readonly (readonly [worker: number, result: Result])[];
+
+export interface OtherWorkers {
+  /** Of this worker, from 1. */
+  readonly number: number;
+  /** How often a worker with this number was started before. */
+  readonly restarts: number;
+  readonly counts: { readonly wanted: number; readonly running: number };
+  /** Never rejects. A worker that is down, has no handler or does not respond in time is left out. Default of `to`: `others`. */
+  ask<Name extends keyof WorkerCalls>(
+    name: Name,
+    params: WorkerCalls[Name][0],
+    to?: "others" | "all" | number,
+  ): Promise<WorkerAnswers<WorkerCalls[Name][1]>>;
+  handle<Name extends keyof WorkerCalls>(
+    name: Name,
+    handler: (params: WorkerCalls[Name][0]) => WorkerCalls[Name][1] | Promise<WorkerCalls[Name][1]>,
+  ): void;
+}

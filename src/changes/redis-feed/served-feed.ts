@@ -65,6 +65,7 @@ export class ServedFeed implements EffectListener {
   /** From this very moment. */
   begin(fed: FedShard, content: FeedContent): void {
     if (content !== "keys" && fed.cache.recordsUntilMs !== 0) this.lost("the cluster was upgraded");
+    if (fed.cache.splitter.count !== 0) this.lost(`shard ${fed.shard} has split`);
     this.check();
     this.#keys?.snapshot.close();
     const snapshot = content === "effects" ? null : fed.cache.beginWholeSnapshot();

@@ -12,6 +12,7 @@ import type { Keyspace } from "../../store/keyspace.ts";
 import type { BlockedClients } from "../blocking/blocked-clients.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
+import { EffectRecorder } from "../effects/effect-recorder.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
 import { LockTable } from "../locks/lock-table.ts";
 import type { SessionOp } from "../log-op.ts";
@@ -105,6 +106,9 @@ export class ShardSplitter {
     this.#division = null;
     shard.keyspace = keyspace.staying;
     shard.place(placement);
+    // Listeners of single shards would miss the child's effects. The change stream has its own recorder.
+    if (shard.effects instanceof EffectRecorder)
+      for (const listener of shard.effects.listeners) listener.lost(`shard ${placement.shard} has split`);
     shard.split = {
       pending: null,
       past: [...past, { shardCount: placement.shardCount, revision: shard.revision }],

@@ -176,6 +176,8 @@ export class ChangeWorkload implements CheckedWorkload {
       mirror.position?.isConsistent === true &&
       position.isConsistent &&
       events.every(({ type }) => type === "commit");
+    // First, because it names the shards that a split in this batch adds.
+    mirror.position = position;
     try {
       for (const event of events) {
         this.#checkOnce(copy, event);
@@ -188,7 +190,6 @@ export class ChangeWorkload implements CheckedWorkload {
       copy.discard();
       return false;
     }
-    mirror.position = position;
     if (position.isConsistent) this.#checkTotal(copy);
     return true;
   }

@@ -18,7 +18,7 @@ export const fleetFromBucket: Scenario = {
   meaning:
     "all machines die during transfers: new ones restore the backup, once, although its writers and restorers fail",
   storage: "memory",
-  shards: [4],
+  shards: [2, 4],
   oneCluster: false,
   async run(world) {
     const { fleet } = world;
@@ -32,6 +32,8 @@ export const fleetFromBucket: Scenario = {
     fleet.bucket = bucket;
     await world.found(3, () => options);
     const bank = new Bank(world);
+    for (let left = world.pick([0, 1, 2]); left > 0; left--)
+      world.later(world.drawMs(12_000), () => doubleShards(world));
     await world.pass(2_000);
     bucket.failureRate = world.pick([0, 0.1]);
     fleet.pause(await systemLeader(world), 2_000 + world.drawMs(4_000));
@@ -137,6 +139,22 @@ class Bank {
         },
       );
   }
+}
+
+/** Straight into the map, because the plan would refuse while a node is paused. The scenario holds whether it succeeds or not. */
+function doubleShards(world: ScenarioWorld): void {
+  const { control } = world.pick(world.fleet.lives.filter(({ process }) => process.running)).node;
+  if (control.map === null || isRestoring(control.map)) return;
+  const { shardCount, version } = control.map;
+  const command = {
+    type: "set-shard-target",
+    target: 2 * shardCount,
+    isPaused: false,
+    mapVersion: version,
+  } as const;
+  control.system.propose(command, LIMIT_MS).catch((error: unknown) => {
+    if (!(error instanceof CremaError)) throw error;
+  });
 }
 
 /** Kills or pauses the restoring node soon after it has begun to write. */

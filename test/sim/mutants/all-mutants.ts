@@ -24,6 +24,7 @@ import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
 import { SPLIT_MUTANTS } from "./split-mutants.ts";
+import { SPLIT_STREAM_MUTANTS } from "./split-stream-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { WORKER_MUTANTS } from "./worker-mutants.ts";
 
@@ -49,6 +50,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...PLACEMENT_MUTANTS,
   ...RESHARD_MUTANTS,
   ...SPLIT_MUTANTS,
+  ...SPLIT_STREAM_MUTANTS,
   ...WORKER_MUTANTS,
   ...FOUND_BUGS,
 ]);

@@ -224,6 +224,30 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["read-replicas", "heavy-tail"],
     },
   },
+  /** Shards split under consumers of the change stream. */
+  "split-changes": {
+    patience: 3,
+    options: {
+      ...SMALL,
+      nodes: 3,
+      shards: 1,
+      clients: 1,
+      chaosMs: 12_000,
+      faults: ["split", "changes", "heavy-tail"],
+    },
+  },
+  /** Shards split under read replicas. */
+  "split-replicas": {
+    patience: 3,
+    options: {
+      ...SMALL,
+      nodes: 3,
+      shards: 2,
+      clients: 1,
+      chaosMs: 12_000,
+      faults: ["split", "read-replicas", "heavy-tail"],
+    },
+  },
   /** Placement rules change while clients with old maps write, and the nodes that change them die. */
   "placement-rules": {
     patience: 2,

@@ -18,6 +18,8 @@ const LONG_ONLY = [
   // The simulator plays these scenarios in every run.
   "test/chaos/!(bank).test.ts",
   "test/integration/{bulk-clients,dashboard-resharding,reshard}.test.ts",
+  "test/integration/split-followers.test.ts",
+  "test/read-replica/splits.test.ts",
   "test/integration/durability/{foreign-disk,quarantine}.test.ts",
   "test/integration/membership/{endings,two-machines}.test.ts",
   "test/integration/workers/{combinations,lifecycle}.test.ts",

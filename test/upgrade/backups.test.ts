@@ -20,6 +20,23 @@ import { OLD_RELEASES, oldRelease } from "./old-release.ts";
 
 const KEYS = 600;
 
+it("the backup command of 0.2.0 gets every key of a cluster that splits meanwhile", async (context) => {
+  const old = oldRelease(context, "0.2.0");
+  const [node] = await new TestCluster().start(1, { shards: "2" });
+  const stored: Stored = new Map();
+  for (let at = 0; at < KEYS; at++) stored.set(`key:${at}`, { value: Buffer.alloc(at, at), ttlMs: null });
+  await storeAll(redisAt(node), stored);
+  const folder = await testFolder();
+  const backUp = async (name: string): Promise<void> => {
+    const path = join(folder, name);
+    expect(await cremaOf(old, node, "backup", "--out", path)).toMatchObject({ code: 0, errors: "" });
+    expect(firstDifference(stored, await entriesOf(path))).toBeNull();
+  };
+  const [split] = await Promise.all([cremaOf(ROOT, node, "reshard", "--shards", "8"), backUp("during")]);
+  expect(split).toMatchObject({ code: 0 });
+  await backUp("after");
+});
+
 it.for(OLD_RELEASES)(
   "a backup of %s fills a cluster of this release and back, by the commands of either",
   async (release, context) => {

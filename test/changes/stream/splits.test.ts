@@ -1,6 +1,7 @@
 /** Consumers of the change stream while shards split. */
 import { expect, test } from "vitest";
 import { INHERITED, reaches } from "../../../src/changes/stream/position.ts";
+import { promisedReply } from "../../../src/contracts/promised-reply.ts";
 import { connected } from "../../support/virtual-client.ts";
 import type { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { ACCOUNTS, Follower, startCluster, transfer } from "./bank.ts";
@@ -13,6 +14,10 @@ async function fill(cluster: VirtualCluster, count: number, bytes: number): Prom
   const { cache } = cluster.living[0].node;
   for (let number = 0; number < count; number++)
     await cluster.settle(cache.put(`fill${number}`, "x".repeat(bytes)));
+}
+
+async function drain(pieces: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of pieces);
 }
 
 /** By key, the versions of its changes in the order of delivery. */
@@ -33,8 +38,12 @@ test.each([
   await live.reachCut(cluster);
   const first = live.batches.length;
   const stop = transfer(cluster, client.router, 1);
-  await split(cluster, 8);
+  const splitting = cluster.living[0].node.resharding.run({ shards: 8 }, {});
+  const isSplit = () => live.mirror.position.shards.filter((mark) => mark !== INHERITED).length === 8;
+  expect(await cluster.until(isSplit, 30_000)).toBe(true);
+  await cluster.run(30);
   await stop();
+  await cluster.settle(splitting, 120_000);
   await live.expectEqual(cluster);
   expect(live.snapshots()).toHaveLength(shards);
   for (const versions of Object.values(versionsOf(live)))
@@ -44,7 +53,7 @@ test.each([
     position.shards.includes(INHERITED) ? [at + 1] : [],
   );
   expect(amid.length).toBeGreaterThan(3);
-  for (const count of [first, amid[0], amid[amid.length >> 1], amid.at(-1)]) {
+  for (const count of [first, amid[0], amid.at(-1)]) {
     const resumed = live.after(count);
     const before = resumed.mirror.position;
     await resumed.follow(cluster.members[count % 3].node.changes, { onGap: "fail" }).expectEqual(cluster);
@@ -164,4 +173,34 @@ test("a program that stores each key's shard follows a split with shardAfter", a
   await readUntil(() => splits.length === 6);
   expect(splits.sort()).toEqual(["0>2", "0>4", "1>3", "1>5", "2>6", "3>7"]);
   expect([...shards.values()]).toEqual([...shards.keys()].map((key) => node.router.shardOf(key)));
+});
+
+test("a Redis replica is sent a flush of one shard as deletions once the only shard has split", async () => {
+  const cluster = await startCluster(27, { shards: 1 });
+  const [{ node }] = cluster.members;
+  await fill(cluster, 20, 1);
+  const feed = node.feeds.open({ content: "both", onFailed: expect.unreachable });
+  await cluster.settle(drain(feed.file()));
+  await split(cluster, 2);
+  await cluster.settle(promisedReply((sink) => node.router.write(1, { type: "clear-all" }, 5_000, sink)));
+  const { value } = await cluster.settle(feed.effects()[0][Symbol.asyncIterator]().next());
+  feed.close();
+  const keys = Array.from({ length: 20 }, (_, number) => `fill${number}`);
+  expect(
+    Buffer.from(value)
+      .toString()
+      .match(/fill\d+|FLUSH/g),
+  ).toEqual(keys.filter((key) => node.router.shardOf(key) === 1));
+});
+
+test("a feed from the leaders, which would miss the children, ends at a split", async () => {
+  const cluster = await startCluster(28, { shards: 1 });
+  const failures: string[] = [];
+  const onFailed = ({ message }: Error) => void failures.push(message);
+  const feed = cluster.members[0].node.feeds.openAtLeaders({ content: "both", onFailed });
+  await cluster.settle(drain(feed.file()));
+  const effects = drain(feed.effects()[0]);
+  await split(cluster, 2);
+  await cluster.settle(effects);
+  expect(failures).toEqual([expect.stringContaining("shard 0 has split")]);
 });

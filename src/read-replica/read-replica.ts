@@ -12,6 +12,7 @@ import { formatPosition, parsePosition, reaches } from "../changes/stream/positi
 import type { StreamBatch } from "../changes/stream/stream-batch.ts";
 import type { ClientPorts, ClusterClient } from "../client/cluster-client.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
+import { isSplitting } from "../cluster/split-commands.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { CallOptions } from "../contracts/call-options.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
@@ -328,7 +329,10 @@ export class ReadReplica {
     for await (const batch of stream) {
       await this.#prepareSplits(batch);
       if (this.#isSuspended) return;
-      if (client.map !== map) this.copy.source = factsOf(client.map as ClusterMap);
+      if (client.map !== map) {
+        this.copy.source = factsOf(client.map as ClusterMap);
+        this.#prepareDoubling(client).catch((error: Error) => stream.close(error));
+      }
       map = client.map;
       this.#take(batch, stream);
       // The stream reads far ahead, and clients must be served in between.
@@ -342,6 +346,15 @@ export class ReadReplica {
     const last = events.at(-1);
     for (const split of last?.type === "commit" ? last.records.filter(isSplit) : [])
       while (!this.#isSuspended && !this.copy.prepareSplit(split)) await this.#nextTurn();
+  }
+
+  /** Divides the keys while the source does, so that the stream seldom has to wait for that. It ends with the map that it began with. */
+  async #prepareDoubling(client: ClusterClient): Promise<void> {
+    const map = client.map as ClusterMap;
+    if (!isSplitting(map)) return;
+    const shardCount = map.split?.isDoubling === true ? map.shardCount : 2 * map.shardCount;
+    do await this.#nextTurn();
+    while (!this.#isSuspended && client.map === map && !this.copy.prepareDoubling(shardCount));
   }
 
   #nextTurn(): Promise<void> {

@@ -9,6 +9,7 @@ import type { ClusterId, ShardId } from "../base/ids.ts";
 import { Mirror } from "../changes/stream/mirror.ts";
 import { INHERITED, type Position } from "../changes/stream/position.ts";
 import type { StreamBatch, StreamEvent } from "../changes/stream/stream-batch.ts";
+import { NO_RULES } from "../placement/key-rules.ts";
 import { type HashModulo, type ShardLayout, ShardMap, shardsOf } from "../placement/shard-map.ts";
 import { childrenOf } from "../placement/shard-tree.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
@@ -160,6 +161,20 @@ export class ReplicaCopy {
     const staged = this.#staged;
     if (staged?.resent.has(split.shard) === true) return staged.mirror.prepareSplit(split);
     return this.#mirror.prepareSplit(split);
+  }
+
+  /** As {@link prepareSplit}, for all served shards and a doubling to `shardCount` that the source has only announced. */
+  prepareDoubling(shardCount: number): boolean {
+    const { layout } = this;
+    if (layout === null || this.served === null) return true;
+    const { keyHash, foundingShards = layout.shardCount } = layout;
+    const rules = this.placement ?? NO_RULES;
+    const formerCount = shardCount / 2;
+    return shardsOf(layout).ids.every((shard) => {
+      const placement = { ...rules, shard, shardCount, foundingShards, keyHash };
+      const exists = shard < formerCount && this.#watermarks[shard] !== INHERITED;
+      return !exists || this.#mirror.prepareSplit({ shard, formerCount, placement });
+    });
   }
 
   /** Applies what is staged, which frees the old shards. Nothing is served until the next consistent position. */

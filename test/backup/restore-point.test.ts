@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findRestorePoint } from "../../src/backup/history/restore-point.ts";
+import { EventSelection, findRestorePoint } from "../../src/backup/history/restore-point.ts";
 
 /** One commit that deletes `key` in shard 0. */
 function batch(key, timeMs, isConsistent, before = []) {
@@ -25,4 +25,14 @@ it("a history that ends inside a transaction is restored up to its last consiste
 
 it("a history without a consistent batch has no restore point", async () => {
   expect(await pointOf(batch("half", 1, false, [BEGIN]))).toBeNull();
+});
+
+it("a child stops with its parent, even if its leader's clock is behind", () => {
+  const split = { type: "split", shard: 0, formerCount: 1, placement: { shardCount: 2 } };
+  const commit = (timeMs, record) => ({ type: "commit", timeMs, records: [record] });
+  const position = { isConsistent: true };
+  const selection = new EventSelection(10);
+  selection.select({ events: [], position });
+  const events = [commit(11, split), commit(9, { type: "delete", shard: 1, key: "late" })];
+  expect(selection.select({ events, position })).toEqual([]);
 });

@@ -51,9 +51,9 @@ export class Mirror {
   }
 
   /** Divides the keys of a shard for `split` in a step of under a millisecond. Returns true once applying `split` takes no time. */
-  prepareSplit({ shard, formerCount, placement }: SplitRecord): boolean {
+  prepareSplit({ shard, formerCount, placement }: Omit<SplitRecord, "type" | "sequence">): boolean {
     const { splitter } = this.shard(shard);
-    // An earlier split has not been applied yet.
+    // The shard has not reached this split yet, or has passed it.
     if ((splitter.count || placement.foundingShards) !== formerCount) return true;
     const doubled = { ...placement, shardCount: 2 * formerCount };
     splitter.divide(doubled);

@@ -39,6 +39,14 @@ const nodes: readonly LocalNode[] = [NODE_A, NODE_B, NODE_C].map((nodeId, index)
 }));
 
 describe("crema status", () => {
+  it.each([
+    [false, "note: a split has reached 16 of 64 shards; 'crema reshard' shows its progress"],
+    [true, "note: a split is paused at 16 of 64 shards; 'crema reshard --resume' continues it"],
+  ])("notes a split (paused: %s)", (paused, note) => {
+    const status = { ...exampleStatus(), shardCount: 16, split: { target: 64, paused } };
+    expect(statusLines(status, PLAIN)).toContain(note);
+  });
+
   it("shows what is wrong, members and shards in 80 columns", () => {
     const status = exampleStatus({
       members: [

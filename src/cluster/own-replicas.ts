@@ -18,6 +18,8 @@ import { SystemMachine } from "./system-machine.ts";
 const FIRST_CAMPAIGNS_MS = [100, 200, 300] as const;
 /** A parent that has not split after this time may be waiting for a snapshot, which its leader sends only when the child has a majority. */
 const SPLIT_WAIT_MS = 1_000;
+/** The same while the parent has entries to apply, as on a busy node with hundreds of shards that split at once. */
+const SPLIT_BACKLOG_WAIT_MS = 30_000;
 
 export interface OwnReplicasParts {
   readonly self: NodeId;
@@ -90,7 +92,8 @@ export class OwnReplicas {
     if ((parent.machine.splitCount ?? 0) >= countAtBirth(shard, founding)) return false;
     const sinceMs = this.#awaitedSinceMs.get(group) ?? clock.nowMs();
     this.#awaitedSinceMs.set(group, sinceMs);
-    return clock.nowMs() - sinceMs < SPLIT_WAIT_MS;
+    const hasBacklog = parent.raft.lastIndex > parent.raft.applied;
+    return clock.nowMs() - sinceMs < (hasBacklog ? SPLIT_BACKLOG_WAIT_MS : SPLIT_WAIT_MS);
   }
 
   /** The machine of a replica that begins with what this node knows, because nobody knows more. */

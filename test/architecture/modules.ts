@@ -121,7 +121,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   routing: deterministic(
-    "replica contracts cluster host transport ports wire shard raft swim placement/shard-map.ts placement/key-rules.ts base",
+    "replica contracts cluster host transport ports wire shard raft swim placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
   ),
   replica: deterministic(
     "contracts config cluster host transport scheduler ports wire shard store raft placement/shard-map.ts base",
@@ -150,7 +150,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "shard store raft swim placement/shard-tree.ts base",
     "node:buffer node:module node:util node:zlib msgpackr lz4-wasm-nodejs",
   ),
-  shard: pure("store placement/shard-map.ts placement/key-rules.ts base"),
+  shard: pure("store placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base"),
   store: pure("base"),
   raft: pure("base"),
   swim: pure("base"),

@@ -40,7 +40,7 @@ const REFUSED_OPS = words(`
   append ask begin-token-era call-function change-libraries clear clear-all drop-waits evict fenced
   forget-scripts get-delete get-expire hold increment-float load-script persist put-value raise-counters
   record-changes remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
-  set-placement set-range swap-databases sweep-locks
+  set-placement set-range split swap-databases sweep-locks
 `);
 const REFUSED_QUERIES = words(`
   copy-keys expiry expiry-counts foreign-key get-many get-range held-listing key-counts key-sample keys
@@ -51,7 +51,7 @@ const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.founding cluster.invite cluster.join cluster.map-offer cluster.movesMax
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.report cluster.reports cluster.stops
   keys-used make-room node.accept-loss node.backup-age node.backup-shard node.clocks node.cross-shard-prefixes
-  node.events node.feed node.figures node.growth node.named-clients node.set-expiring node.settings
+  node.events node.feed node.figures node.growth node.named-clients node.relayed-write node.set-expiring node.settings
   node.splits node.trouble node.usage node.who quarantine.copy quarantine.health quarantine.skip service swim.exchange swim.ping
 `);
 

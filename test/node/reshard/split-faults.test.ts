@@ -1,5 +1,5 @@
 /** Splits of whole nodes in virtual time, interrupted at every step. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { groupOfShard } from "../../../src/base/ids.ts";
 import { expectKeys, fleet, KEYS } from "./split-fleet.ts";
 
@@ -66,6 +66,20 @@ test.each([
   await cluster.run(5_000);
   cluster.kill(cluster.members[0]);
   await cluster.until(() => !cluster.leaders().includes(null), 30_000);
+  await expectKeys(cluster);
+});
+
+test("a parent's checkpoint waits for that of its child, which a crash of all nodes would otherwise lose", async () => {
+  const { cluster, node, start } = await fleet(6, { durable: true });
+  void node.resharding.run({ shards: 4 }, { wait: false });
+  await cluster.until(() => !some(cluster, ({ groups }) => groups.get(CHILD) === undefined), 30_000);
+  const parents = cluster.living.map(({ node }) => node.groups.get(groupOfShard(0)).takeCheckpoint());
+  for (const { node } of cluster.living)
+    vi.spyOn(node.groups.get(CHILD), "takeCheckpoint").mockReturnValue(() => false);
+  expect(await cluster.until(() => parents.some((isTaken) => isTaken()), 3_000)).toBe(false);
+  for (const member of cluster.living) cluster.kill(member);
+  for (const machine of [1, 2, 3]) await start(machine);
+  expect(await cluster.until(() => isSplit(cluster, 4), 60_000)).toBe(true);
   await expectKeys(cluster);
 });
 

@@ -120,7 +120,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/cluster/rebalancing/replica-cleanup.ts",
-        find: "        if (counted !== false || replica !== asked || replica.isLeader) return;\n        if (replica.messagesStepped !== stepped) return;\n",
+        find: "        if (counted !== false || replica !== asked || replica.isLeader) return;\n        if (replica.messagesStepped !== stepped || groups.splits.keepsLog(group)) return;\n",
         replace: "        if (replica !== asked || replica.isLeader) return;\n",
       },
     ],

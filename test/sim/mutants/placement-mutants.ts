@@ -24,8 +24,8 @@ export const PLACEMENT_MUTANTS: readonly Mutant[] = Object.freeze([
     "rule-changes-without-a-fence",
     "Keys that a change would move can still be written: one is created after the check and stranded.",
     "shard/ops/set-placement.ts",
-    "shard.place(placement);",
-    "shard.place({ ...placement, next: null });",
+    "epoch, rules, next, movedRevision });",
+    "epoch, rules, next: next && null, movedRevision });",
   ),
   mutant(
     "rule-is-checked-only-before-the-fence",

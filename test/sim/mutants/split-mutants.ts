@@ -99,37 +99,23 @@ export const SPLIT_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["lock-exclusion", "lock-tokens"],
   },
   {
-    name: "fencing-tokens-restart-in-the-child",
-    what: "A lock of the child gets a lower fencing token than it had in the parent.",
+    name: "child-restarts-without-its-parent",
+    what: "A child without a checkpoint is opened after a restart with only its own log, and lacks the keys of its parent.",
     edits: [
       {
-        file: SPLITTER,
-        find: 'record.type === "tokens" || lockLeaves(record)',
-        replace: "lockLeaves(record)",
+        file: "src/host/group-splits.ts",
+        find: "return groups.filter(({ group }) => usable.has(group) && !this.#children.has(group));",
+        replace:
+          "return groups.map((each) => (this.#children.delete(each.group) ? { ...each, checkpoint: null } : each));",
       },
-      {
-        file: SPLITTER,
-        find: "changeHistoryBytesMax, parent.revision)",
-        replace: "changeHistoryBytesMax, 0)",
-      },
-    ],
-    world: "split",
-    options: { ...during("locks"), clients: 0 },
-    caughtBy: ["lock-exclusion", "lock-tokens"],
-  },
-  {
-    name: "parent-log-is-cut-before-the-child-is-stored",
-    what: "A parent takes a checkpoint while its log is all that the child can be rebuilt from.",
-    edits: [
-      { file: "src/host/multi-raft.ts", find: " && !this.splits.keepsLog(id)", replace: "" },
       {
         file: "src/host/group-splits.ts",
         find: "isTaken: group.takeCheckpoint()",
-        replace: "isTaken: () => true",
+        replace: "isTaken: () => false",
       },
     ],
     world: "split",
-    options: { faults: ["split", "power-loss", "crash"], storage: "durable", limits: "small", nodes: 3 },
-    caughtBy: ["linearizability", "counters"],
+    options: { faults: ["split", "crash"], storage: "durable", nodes: 3 },
+    caughtBy: ["replicas-equal", "group-alive"],
   },
 ]);

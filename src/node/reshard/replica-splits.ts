@@ -11,6 +11,9 @@ import type { ShardSplitter } from "../../shard/split/shard-splitter.ts";
 import { childOf, type SplitOrder } from "../../shard/split/split-state.ts";
 import type { ReplicaSplit } from "./split-reports.ts";
 
+/** A transaction that has held keys for so long may have lost its coordinator. */
+const SLOW_TRANSACTION_MS = 500;
+
 export interface SplittingNode extends Member {
   readonly shards: ShardService;
   readonly background: Background;
@@ -41,8 +44,16 @@ export class ReplicaSplits {
       if (splitter === null) return [];
       const order = this.#orderFor(shard, splitter);
       const keys = order === null ? "whole" : splitter.isDividedFor(order.placement) ? "divided" : "dividing";
-      return { shard, leads: shards.group(shard)?.isReadyLeader === true, shardCount: splitter.count, keys };
+      const leads = shards.group(shard)?.isReadyLeader === true && (order === null || !this.#isHeldUp(shard));
+      return { shard, leads, shardCount: splitter.count, keys };
     });
+  }
+
+  /** Once the map has doubled, all requests to the shard would wait for the transaction, not only those for its keys. */
+  #isHeldUp(shard: ShardId): boolean {
+    const { shards } = this.#node;
+    const nowMs = shards.group(shard)?.machineClock.nowMs() ?? 0;
+    return (shards.machine(shard)?.cache.transactions.heldSince(nowMs - SLOW_TRANSACTION_MS).length ?? 0) > 0;
   }
 
   #shards(): readonly ShardId[] {

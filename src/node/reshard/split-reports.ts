@@ -7,7 +7,7 @@ const KEY_STATES = ["whole", "dividing", "divided"] as const;
 
 export interface ReplicaSplit {
   readonly shard: ShardId;
-  /** It leads, and has committed an entry of its term. */
+  /** It leads and has committed an entry of its term, and no slow transaction would hold up its next split. */
   readonly leads: boolean;
   /** @see ShardState.splitCount */
   readonly shardCount: number;

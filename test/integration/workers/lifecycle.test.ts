@@ -1,4 +1,4 @@
-import { cpSync, readdirSync } from "node:fs";
+import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
@@ -6,6 +6,7 @@ import { CremaNode } from "../../../src/index.ts";
 import { crema, testFolder } from "../durability/backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
+import { RespClient, RespError } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 import {
   connect,
@@ -213,6 +214,61 @@ it("a connection that a dying worker has not confirmed is closed, and does not h
   await pings[3];
   signalWorker(machine, 2);
   expect((await Promise.all(pings)).toSorted()).toEqual(["PONG", "PONG", "PONG", "closed"]);
+});
+
+it("all workers refuse clients when the machine's seed belongs to another cluster than its disk", async () => {
+  const cluster = new TestCluster();
+  const flags = { ...TWO, "data-dir": await testFolder() };
+  const before = cluster.launch(flags);
+  await before.untilReady();
+  await untilSpread(before, 2);
+  await fill(await connect(before), 20);
+  expect((await crema(before, "join", "--force", "127.0.0.1:1")).errors).toContain("runs several workers");
+  await before.terminate();
+  const other = cluster.launch(QUIET);
+  const [port, respPort] = await freePorts(2, 2);
+  const seed = (await other.untilReady()).cluster;
+  const machine = cluster.launch({ ...flags, seed, port: String(port), "resp-port": String(respPort) });
+  await untilLogged(machine, "The node refuses requests");
+  await waitUntil("both workers refuse", 30_000, async () => {
+    const replies = new Map<string, unknown>();
+    for (let count = 0; count < 4; count++) {
+      const client = await RespClient.open(respPort);
+      replies.set(
+        String(await client.ask("INFO", "server")).match(/crema_worker:\d/)?.[0] ?? "",
+        await client.send("GET", "key:1"),
+      );
+      client.close();
+    }
+    expect([...replies.values()]).toEqual(
+      Array(2).fill(new RespError(expect.stringContaining("belongs to cluster"))),
+    );
+    return true;
+  });
+});
+
+it("a dead worker is removed without its machine", async () => {
+  const cluster = new TestCluster();
+  const flags = { ...TWO, "dead-grace": "1h", "data-dir": await testFolder() };
+  const machine = cluster.launch(flags);
+  await machine.untilReady();
+  await cluster.add(QUIET);
+  await cluster.add(QUIET);
+  const { members } = await untilSpread(machine, 4);
+  const dead = members.find(({ worker }) => worker?.number === 2)?.nodeId ?? "";
+  writeFileSync(join(flags["data-dir"], "workers/2/crema.json"), "{}");
+  signalWorker(machine, 2);
+  await untilLogged(machine, "restarting it in 400 ms");
+  await waitUntil("it is known to be dead", 60_000, async () =>
+    (await machine.status()).members.some(({ state }) => state === "dead"),
+  );
+  expect((await crema(machine, "members")).output).toMatch(/ alive +1\/2 /);
+  expect(JSON.parse(await machine.httpText("/readyz"))).toMatchObject({
+    ready: true,
+    problems: [expect.stringContaining("worker 2")],
+  });
+  expect(await crema(machine, "leave", dead, "--wait", "60s")).toMatchObject({ code: 0 });
+  await untilSpread(machine, 3);
 });
 
 it("a worker that cannot start ends the whole node with the reason", async () => {

@@ -36,6 +36,7 @@ export interface NearShard {
 export class NearFeed implements ChangeSink {
   readonly #source: WatchedSource;
   readonly #onChange: ChangeSink["changed"];
+  /** By shard. After a split it may have holes. */
   readonly #shards: NearShard[] = [];
   /** By shard, the highest revision that a leader has named. */
   readonly #revisions: number[] = [];
@@ -90,7 +91,7 @@ export class NearFeed implements ChangeSink {
   close(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    for (const shard of this.#shards) shard.isFresh = false;
+    for (const shard of Object.values(this.#shards)) shard.isFresh = false;
     const flow = this.#flow;
     this.#flow = null;
     flow?.end();
@@ -119,7 +120,7 @@ export class NearFeed implements ChangeSink {
     }
     const nowMs = this.#source.clock.nowMs();
     let isNeeded = false;
-    for (const shard of this.#shards) {
+    for (const shard of Object.values(this.#shards)) {
       if (shard.source !== "elsewhere") continue;
       // It will not be looked after again before that.
       if (nowMs - shard.provenMs >= NEAR_STALE_MS_MAX - CHECK_MS) shard.isFresh = false;

@@ -16,9 +16,11 @@ const SIZES = [3, 8, 16, 32, 64, 125, 250].filter(
 const KEYS = 50_000;
 const KEYS_AT_ONCE = 1_000;
 const STARTS_PER_SECOND = 50;
-const SPLIT_AFTER_MS = 20_000;
+const SPLIT_AFTER_MS = 5_000;
 const LOOK_MS = 250;
-const QUIET_MS = 10_000;
+const QUIET_MS = 4_000;
+/** How often stderr says what is still missing, in virtual time. */
+const TELL_MS = 2_000;
 const LIMIT_MS = 600_000;
 const ONCE = { iterations: 1, time: 0, warmupIterations: 0, warmupTime: 0, throws: true } as const;
 const keyHash = await loadKeyHash();
@@ -115,6 +117,7 @@ class GrowingFleet {
     const deadlineMs = this.#fleet.nowMs + LIMIT_MS;
     for (let what = missing(); what !== null; what = missing()) {
       if (this.#fleet.nowMs > deadlineMs) throw new Error(`not within ${LIMIT_MS} ms: ${what}`);
+      if (this.#fleet.nowMs % TELL_MS === 0) console.error(`${seconds(this.#fleet.nowMs)}: ${what}`);
       await this.#pass(LOOK_MS);
     }
   }

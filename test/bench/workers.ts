@@ -16,7 +16,7 @@ import { waitUntil } from "./wait-until.ts";
 const USAGE =
   "npm run bench:workers -- [--only scripts|set] [--pairs N] [--seconds S] [--in-flight N] [--profile DIR]";
 /** They let V8 compile. */
-const WARM_UP_PAIRS = 2;
+const WARM_UP_PAIRS = 4;
 const KEYS = 10_000;
 const VALUE = "v".repeat(100);
 /** Some tenths of a millisecond in the interpreter. */

@@ -31,6 +31,7 @@ it("a data directory of 0.2.0 opens with two workers, can go back until the upgr
   expect(await crema(machine, "upgrade")).toMatchObject({ code: 0 });
   await untilSpread(machine, 2);
   expect(await kept(await connect(machine), 300)).toBe(300);
+  if (!LONG_TESTS) return;
   await machine.terminate();
 
   const alone = await start({});

@@ -71,9 +71,9 @@ export class Resharding {
     const checked = checkedTarget(target);
     const { nodeId, view } = this.#node;
     const map = this.#map();
-    const [status, responses] = await this.#whileOpen(
-      Promise.all([view.status(), askMembers(this.#node, this.#calls, USAGE_CALL)]),
-    );
+    // One after the other: together they exceed the limit of waiting calls in a cluster of some 200 members.
+    const status = await this.#whileOpen(view.status());
+    const responses = await this.#whileOpen(askMembers(this.#node, this.#calls, USAGE_CALL));
     const usages = new Map(responses.map(([member, usage]) => [member, decodeUsage(usage)]));
     usages.set(nodeId, this.#ownUsage());
     return planReshard({ map, status, usages }, checked);

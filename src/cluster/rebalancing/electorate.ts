@@ -26,13 +26,15 @@ export function withoutLost(wanted: readonly NodeId[], isLost: (node: NodeId) =>
 
 /** Those that shall vote now. While none of a pair is fit to decide alone, whoever votes goes on. */
 export function electorate(
-  { configuration, wanted }: Pick<ShardSituation, "configuration" | "wanted">,
+  { self, configuration, wanted }: Pick<ShardSituation, "self" | "configuration" | "wanted">,
   standing: ShardStanding,
 ): readonly NodeId[] {
   if (!isPair(wanted)) return wanted;
   const able = wanted.filter((node) => standing.canDecide(node));
   // The vote passes between two workers of one machine by way of the other machine, so that both machines hold every commit.
-  const fit = able.find((node) => standing.siblingsOf(node, configuration.voters).length === 0) ?? able[0];
+  const apartFrom = (nodes: readonly NodeId[]) =>
+    able.find((node) => standing.siblingsOf(node, nodes).length === 0);
+  const fit = apartFrom(configuration.voters) ?? apartFrom([self]) ?? able[0];
   return fit === undefined ? configuration.voters : [fit];
 }
 

@@ -111,8 +111,12 @@ function voterChange(
   const staying = voters.filter((node) => !removed.includes(node));
   const isOneMachine = standing.siblingsOf(self, voters).length === voters.length - 1;
   const apart = added.filter((node) => standing.siblingsOf(node, staying).length === 0);
-  if (apart.length < added.length && !(isOneMachine && apart.length === 0))
+  if (apart.length < added.length && !(isOneMachine && apart.length === 0)) {
+    // Without its new voter, a pair would shrink to this leader, with a learner on the same machine.
+    const standby = wanted.find((node) => !added.includes(node) && standing.stateOf(node) === "alive");
+    if (isPair(wanted) && standby !== undefined) return wait(`${standby} is catching up`);
     return voterChange(situation, standing, elected, apart);
+  }
   const changed = added.length + removed.length;
   if (changed === 0) return null;
   const steps = [

@@ -423,6 +423,15 @@ describe("a move between two workers of one machine", () => {
     );
   });
 
+  it("does not shrink two voters to one that has a learner on its own machine", () => {
+    const sketch = { voters: [A, B], learners: [D, E], wanted: [E, D] };
+    const twoByTwo = (id: NodeId) => (id === D ? B : machineOf(id));
+    const next = (more: Partial<Sketch>) =>
+      nextShardStep({ ...situation({ ...sketch, ...more }), machineOf: twoByTwo });
+    expect(next({})).toMatchObject(changeOf(["add-voter", D], ["remove", B]));
+    expect(next({ progress: [[D, BEHIND]] })).toMatchObject({ type: "wait" });
+  });
+
   it("hands over directly where there is no other machine", () => {
     expect(workerStep({ voters: [A], learners: [E], wanted: [E] })).toMatchObject(changeOf(["add-voter", E]));
   });

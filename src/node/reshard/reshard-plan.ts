@@ -51,18 +51,20 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
       amount.bytes += replicas * bytes;
     }
   }
+  const risks = [
+    ...abridged(unhealthyMembers(situation), "members are not healthy"),
+    ...abridged(unhealthyShards(situation), "shards are not healthy"),
+    ...abridged(exceededLimits(situation, planned, sizes, wholeSizes), "members would exceed their limits"),
+  ];
+  // A split can be waited for or cancelled in any state of the cluster.
+  const startsNothing = target.replicationFactor === undefined && shards <= splitOf(map).target;
   const obstacles =
     map.clusterVersion < SINCE.replicationFactorChanges
       ? [`the cluster is at version ${map.clusterVersion}: run 'crema upgrade' first`]
       : [
           ...impossibleCount(map, shards),
           ...(target.replicationFactor === undefined ? [] : memberShortage(map, replicationFactor)),
-          ...abridged(unhealthyMembers(situation), "members are not healthy"),
-          ...abridged(unhealthyShards(situation), "shards are not healthy"),
-          ...abridged(
-            exceededLimits(situation, planned, sizes, wholeSizes),
-            "members would exceed their limits",
-          ),
+          ...(startsNothing ? [] : risks),
         ];
   return {
     from: { shards: map.shardCount, replicationFactor: map.replicationFactor },

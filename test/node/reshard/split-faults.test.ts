@@ -83,6 +83,16 @@ test("a parent's checkpoint waits for that of its child, which a crash of all no
   await expectKeys(cluster);
 });
 
+test("while a member does not respond, no split starts, but one that has started can be waited for", async () => {
+  const { cluster, node, split } = await fleet(7);
+  await split(4, { wait: false });
+  cluster.kill(cluster.members[2]);
+  await expect(split(8)).rejects.toMatchObject({ code: "CREMA_RESHARD_REFUSED" });
+  await split(4);
+  expect(node.control.map.shardCount).toBe(4);
+  await expectKeys(cluster);
+});
+
 test("a cluster that evicts splits, and stays within its limit", async () => {
   const { cluster, node, split } = await fleet(4, { options: { maxEntries: 400 } });
   let isDone = false;

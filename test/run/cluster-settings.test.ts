@@ -275,7 +275,7 @@ describe("cluster configuration", () => {
       { onLog: (_, line) => lines.push(line) },
     );
     expect(lines.filter((line) => line.includes("has no effect"))).toEqual([
-      "--shards 64 has no effect: the cluster was founded with 2",
+      "--shards 64 has no effect: the cluster has 2, which 'crema reshard' changes",
       "--replication-factor 5 has no effect: the cluster has 3, which 'crema reshard' changes",
     ]);
   });

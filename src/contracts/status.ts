@@ -46,7 +46,7 @@ export interface MemberStatus {
   readonly respPort: number;
   readonly httpPort: number;
   readonly self: boolean;
-  /** Only of a worker of `crema-node --workers`: the id that the workers of its machine share, and its number among them, from 1. */
+  /** Only of a worker of a node with `--workers`: the id that the workers of its machine share, and its number among them, from 1. */
   readonly worker?: { readonly machine: string; readonly number: number };
   /**
    * The member's release, such as "0.2.0". "0.2.0+" means that release or newer, until this node has contacted the

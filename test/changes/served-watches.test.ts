@@ -34,7 +34,10 @@ beforeEach(() => {
     },
   };
   channel = link as Channel;
-  const shards = { machine: () => ({ cache: { revision: 0 } }), canReadLocally: () => true };
+  const shards = {
+    machine: () => ({ cache: { revision: 0, splitter: { state: { past: [] } } } }),
+    canReadLocally: () => true,
+  };
   watches = new ServedWatches(shards as unknown as ShardService);
 });
 

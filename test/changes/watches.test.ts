@@ -11,7 +11,10 @@ const SHARD = shardId(0);
 test("programs hear of database 0 alone, and sinks of all", async () => {
   const surroundings = {
     clock: { defer: (callback: () => void) => setImmediate(callback) },
-    shards: { machine: () => ({ cache: { revision: 0 } }), canReadLocally: () => true },
+    shards: {
+      machine: () => ({ cache: { revision: 0, splitter: { state: { past: [] } } } }),
+      canReadLocally: () => true,
+    },
     shardMap: () => new ShardMap({ shardCount: 1 }, () => 0),
   };
   const watches = new Watches(surroundings as unknown as WatchDeps);

@@ -44,6 +44,7 @@ function receiver(write: (slice: string) => void = () => {}, writer: CheckpointW
   };
   new SnapshotTransfer({
     groups: {
+      splits: { keepsLog: () => false },
       keepSnapshot: () => writer,
       installSnapshot: () => {
         installed = true;
@@ -139,6 +140,7 @@ test.each([
   const transfer = new SnapshotTransfer({
     groups: {
       get: () => ({ machine, raft, guard: { canSnapshot: true } }),
+      splits: { awaitsChild: () => false },
       snapshotStarted: () => {},
       snapshotFinished: () => {},
     },

@@ -11,6 +11,7 @@ function memberOf(shardCount: number, leaderless: ReadonlySet<number>) {
   const node = {
     lifecycle: { isClosed: false, isEnding: false },
     standing: { diskFull: null, isRemoved: false, storeFailure: null },
+    splitWatch: { excuses: () => false },
     otherClusters: { refusal: null },
     control: { map: { shardCount }, isListed: true },
     groups: { failedGroups: new Set(), get: () => ({ raft: { leader: SOMEBODY } }) },

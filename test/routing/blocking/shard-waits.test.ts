@@ -13,6 +13,11 @@ import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 const SHARD = shardId(0);
 const TAKEN = ["jobs", "a"];
 
+function linesWithoutSplits() {
+  let ticket = 0;
+  return { nextTicket: () => ++ticket, relocate: () => false };
+}
+
 /** A shard that answers writes as the test says, and the end of each deadline. */
 class AwayShard {
   readonly clock = new VirtualClock();
@@ -27,7 +32,7 @@ class AwayShard {
     const writes = {
       nowMs: 0,
       shardOf: () => SHARD,
-      send: (_: unknown, command: LogOp, untilMs: number, sink: ReplySink) => {
+      sendInOrder: (_: unknown, command: LogOp, untilMs: number, sink: ReplySink) => {
         this.sent.push(command);
         const { error } = this;
         if (error === null) sink.reply(1);
@@ -40,6 +45,7 @@ class AwayShard {
       writes as unknown as ShardWrites,
       process,
       SHARD_COMMANDS,
+      linesWithoutSplits(),
     );
   }
 
@@ -78,7 +84,7 @@ it("is not denied to a client whose time is over while nobody knows whether it w
   const writes = {
     nowMs: 0,
     shardOf: () => SHARD,
-    send: (_: unknown, { type }: LogOp, _ms: number, sink: ReplySink) => sinks.set(type, sink),
+    sendInOrder: (_: unknown, { type }: LogOp, _ms: number, sink: ReplySink) => sinks.set(type, sink),
   };
   const nowhere = {
     shards: { group: () => undefined },
@@ -92,6 +98,7 @@ it("is not denied to a client whose time is over while nobody knows whether it w
     writes as unknown as ShardWrites,
     clock.process(),
     SHARD_COMMANDS,
+    linesWithoutSplits(),
   );
   const told: boolean[] = [];
   const client = {
@@ -122,7 +129,7 @@ it("is put back when a fetch brings it after the call itself was overdue", async
   const writes = {
     nowMs: 0,
     shardOf: () => SHARD,
-    send: (_: unknown, command: LogOp, _ms: number, sink: ReplySink) => sent.push({ command, sink }),
+    sendInOrder: (_: unknown, command: LogOp, _ms: number, sink: ReplySink) => sent.push({ command, sink }),
   };
   const waits = new ShardWaits(
     SHARD,
@@ -130,6 +137,7 @@ it("is put back when a fetch brings it after the call itself was overdue", async
     writes as unknown as ShardWrites,
     clock.process(),
     SHARD_COMMANDS,
+    linesWithoutSplits(),
   );
   waits.wait({ args: ["blpop", "jobs", "0"] }, 100, 1_000, { reply: () => {}, fail: () => {} });
   await clock.runUntil(() => sent.length === 2, 200);

@@ -24,11 +24,13 @@ export function planLines(target: ReshardTarget, plan: ReshardPlan): readonly st
 }
 
 export function stateLines(status: ReshardStatus): readonly string[] {
-  const { shardCount, replicationFactor, shardsDone, split } = status;
+  const { shardCount, replicationFactor, shardsDone, eligibleMembers, split } = status;
   const lines = [`${counted(shardCount, "shard")}, replication factor ${replicationFactor}.`];
   if (split !== null) lines.push(`Split: ${splitText(shardCount, split)}.`);
   if (split?.phase === "paused") lines.push("'crema reshard --resume' continues it.");
-  if (split === null && shardsDone < shardCount)
+  if (eligibleMembers < replicationFactor)
+    lines.push(`Only ${counted(eligibleMembers, "machine")} can hold replicas.`);
+  else if (split === null && shardsDone < shardCount)
     lines.push(`${shardsDone} of them have their planned replicas; see 'crema rebalance status'.`);
   return lines;
 }

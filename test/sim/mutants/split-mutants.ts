@@ -115,7 +115,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "split",
-    options: { faults: ["split", "crash"], storage: "durable", nodes: 3 },
+    options: { faults: ["split", "crash"], storage: "disk", nodes: 3 },
     caughtBy: ["replicas-equal", "group-alive"],
   },
 ]);

@@ -15,6 +15,7 @@ export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
   return {
     ...(speaks >= SINCE.shardSplits ? forClients : withoutSplits(forClients)),
     ...(hasRules ? { shared: settingsForClients(shared) } : {}),
+    ...(speaks >= SINCE.workers ? {} : { members: map.members.map(({ worker: _, ...member }) => member) }),
     clusterVersion: Math.min(speaks, map.clusterVersion),
   };
 }

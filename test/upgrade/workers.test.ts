@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { pathToFileURL } from "node:url";
+import { expect, it, onTestFinished } from "vitest";
 import { crema, testFolder } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { connect, fill, kept, QUIET, untilLogged, untilSpread } from "../integration/workers/machines.ts";
@@ -38,6 +39,18 @@ it("a data directory of 0.2.0 opens with two workers, can go back until the upgr
   await untilLogged(alone, "its folder was removed");
   expect(readdirSync(join(dataDir, "workers"))).toEqual(["machine"]);
   expect(await kept(await connect(alone), 300)).toBe(300);
+});
+
+it("a client of 0.2.0 uses a machine with workers", async (context) => {
+  const release = oldReleaseWithPlainLinks(context, "0.2.0");
+  const { CremaClient } = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);
+  const machine = new TestCluster().launch({ ...QUIET, workers: "2" });
+  await machine.untilReady();
+  await untilSpread(machine, 2);
+  const client = await CremaClient.connect({ nodes: [machine.ready.cluster] });
+  onTestFinished(() => client.close());
+  await Promise.all(Array.from({ length: 50 }, (_, at) => client.put(`key:${at}`, "value")));
+  expect(await client.entryCount()).toBe(50);
 });
 
 it.runIf(LONG_TESTS)(

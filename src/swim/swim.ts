@@ -10,6 +10,7 @@ import type { ClusterId, NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import { Claims } from "./claims.ts";
 import { newSwimCounters, type SwimCounters } from "./counters.ts";
+import { EarlyRumours } from "./early-rumours.ts";
 import { EventThrottle } from "./event-throttle.ts";
 import { ExchangeSchedule } from "./exchange-schedule.ts";
 import { LocalHealth } from "./local-health.ts";
@@ -55,6 +56,7 @@ export class Swim {
   readonly #prober: Prober;
   readonly #responder: Responder;
   readonly #rumours: Rumours;
+  readonly #early: EarlyRumours;
   readonly #exchanges: ExchangeSchedule;
   readonly #foreign = new EventThrottle(FOREIGN_EVENT_INTERVAL_MS);
   readonly #heard = new EventThrottle(HEARD_EVENT_INTERVAL_MS);
@@ -72,6 +74,7 @@ export class Swim {
     this.#news = new NewsSpreader(options, this.#table, random, nowMs);
     this.#self = new Self(start.meta, this.#news, this.#health, this.#counters, nowMs);
     this.#rumours = new Rumours(options.rumourKeysMax);
+    this.#early = new EarlyRumours(options.rumourKeysMax);
     this.#exchanges = new ExchangeSchedule(options, this.#self, this.#table, random, nowMs);
     this.#sequences = new Sequences(random);
     const parts = {
@@ -176,7 +179,7 @@ export class Swim {
     this.#counters.packetsReceived++;
     // Claims come first, so that answers to the same packet take them into account: a suspect's ack carries
     // its refutation.
-    for (const message of packet.messages) this.#hear(message, packet.sender);
+    for (const message of packet.messages) this.#hear(message, packet);
     for (const message of packet.messages) this.#serve(message, packet.sender, from);
     this.#greet(packet.sender, from);
   }
@@ -260,7 +263,9 @@ export class Swim {
     const { id, nonce, clusterId } = this.#self.meta;
     if (meta.id !== id || meta.nonce !== nonce) throw new RangeError("a member's id and nonce cannot change");
     this.#self.update(meta);
-    if (meta.clusterId !== clusterId) this.#dropForeigners(nowMs);
+    if (meta.clusterId === clusterId) return;
+    this.#dropForeigners(nowMs);
+    for (const rumour of this.#early.take(meta.clusterId)) this.#hearRumour(rumour, meta.clusterId);
   }
 
   /** The latest broadcast for `key` that this member has heard. */
@@ -318,7 +323,7 @@ export class Swim {
     this.#prober.abandon();
   }
 
-  #hear(message: SwimMessage, sender: NodeId): void {
+  #hear(message: SwimMessage, { sender, clusterId }: SwimPacket): void {
     switch (message.type) {
       case "alive":
       case "suspect":
@@ -327,7 +332,7 @@ export class Swim {
         this.#claims.hear(this.#nowMs, message, sender);
         break;
       case "rumour":
-        this.#hearRumour(message);
+        this.#hearRumour(message, clusterId);
         break;
       case "ping":
       case "ping-request":
@@ -378,7 +383,11 @@ export class Swim {
     this.#claims.suspect(nowMs, { type: "suspect", member: id, incarnation, accuser: this.#self.id });
   }
 
-  #hearRumour(rumour: Rumour): void {
+  #hearRumour(rumour: Rumour, cluster: ClusterId | null): void {
+    if (cluster !== null && this.#self.meta.clusterId === null) {
+      this.#early.keep(cluster, rumour);
+      return;
+    }
     if (!this.#rumours.accept(rumour)) {
       if (this.#rumours.versionOf(rumour.key) < 0) this.#counters.rumoursRefused++;
       return;
@@ -390,7 +399,7 @@ export class Swim {
 
   #merge(state: StateExchange): void {
     for (const record of state.members) this.#claims.merge(this.#nowMs, record, state.sender);
-    for (const rumour of state.rumours) this.#hearRumour(rumour);
+    for (const rumour of state.rumours) this.#hearRumour(rumour, state.clusterId);
   }
 
   /** Whether `state` is our own, returned by the network. */

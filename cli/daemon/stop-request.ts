@@ -5,7 +5,7 @@ export const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 /** Tells once that the node shall stop; a second signal ends the process at once. */
 export class StopRequest {
   readonly requested: Promise<void>;
-  /** The process has to end, whoever asked before. */
+  /** Resolves at the first signal, also if a stop was requested earlier. */
   readonly signalled: Promise<void>;
   readonly #log: Logger;
   #resolve: () => void = () => {};
@@ -26,7 +26,7 @@ export class StopRequest {
     return this.#signal !== null;
   }
 
-  /** SIGHUP, too: the terminal was closed, and whoever started the node there wants it to end as well. */
+  /** Includes SIGHUP, so that closing the terminal stops the node. */
   watchSignals(): void {
     for (const signal of STOP_SIGNALS) process.on(signal, () => this.#take(signal));
   }

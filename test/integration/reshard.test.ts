@@ -81,6 +81,15 @@ test("closing a node ends its wait for a change", async () => {
   expect(await waiting).toBe("CREMA_CLOSED");
 });
 
+test.each(["close", "terminate"])("%s() right after reshard() rejects it with CREMA_CLOSED", async (end) => {
+  const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, shards: 2 });
+  onTestFinished(() => node.terminate());
+  await node.waitUntilReady();
+  const splitting = node.reshard({ shards: 64 }).catch((error) => error.code);
+  await node[end]();
+  expect(await splitting).toBe("CREMA_CLOSED");
+});
+
 test("a split is previewed, paused, cancelled and resumed, and the command outlasts a restart of its node", async () => {
   const cluster = new TestCluster();
   const [first, second] = await cluster.start(3, { shards: "2" });

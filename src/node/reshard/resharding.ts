@@ -210,11 +210,9 @@ export class Resharding {
     }
   }
 
-  /** What a closed node has gathered is incomplete. */
-  async #whileOpen<Result>(work: Promise<Result>): Promise<Result> {
-    const result = await work;
-    this.#map();
-    return result;
+  /** What a closed node has gathered is incomplete, and its failures are caused by closing. */
+  #whileOpen<Result>(work: Promise<Result>): Promise<Result> {
+    return work.finally(() => this.#map());
   }
 
   #ownUsage(): MemberUsage {

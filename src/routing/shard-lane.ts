@@ -395,12 +395,13 @@ export class ShardLane implements BatchLane, RequestEncoder {
     const request = this.#opening ?? this.#pending.first;
     const asked = this.#search.nextReplica(leader);
     if (request === null || asked === undefined) return;
-    this.#send(request, asked);
+    // Outside the round, which the replica fences with its first refusal. The oldest request overtakes nothing.
+    this.#send(request, asked, { encode: (each, to) => this.encode(each, to) });
     this.#target = leader;
   }
 
   /** One attempt. False when the way is closed now. */
-  #send(request: PendingRequest, target: NodeId): boolean {
+  #send(request: PendingRequest, target: NodeId, encoder: RequestEncoder = this): boolean {
     if (request.kind === "write" && request !== this.#opening && request.session === 0) this.#number(request);
     const { self, shards } = this.#node;
     if (target === self && request.query !== null) {
@@ -417,7 +418,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       return true;
     }
     const channel = this.#node.channel(target);
-    if (channel === null || !this.#node.forwarding.send(channel, request, this)) return false;
+    if (channel === null || !this.#node.forwarding.send(channel, request, encoder)) return false;
     this.#begin(request, target);
     return true;
   }

@@ -149,20 +149,25 @@ describe("what waits for the successor of a leader that says nothing any more", 
     await cluster.settle(Promise.all(writing));
   });
 
-  test("reaches it soon from a node without a replica, which the group itself tells nothing", async () => {
-    const cluster = await clusterOf(114, 6);
-    await cluster.run(2_000);
-    const [victim] = cluster.members as [VirtualMember];
-    const [key] = keysLedBy(victim) as [string];
-    const group = groupOfShard(victim.node.router.shardOf(key));
-    const outsider = cluster.members.find(({ node }) => node.groups.get(group) === undefined);
-    if (outsider === undefined) throw new Error("more nodes than replicas");
-    cluster.kill(victim, "power-lost");
-    const writing = outsider.node.cache.put(key, "written");
-    expect(await cluster.until(() => cluster.leaderOf(group) !== null, 10_000)).toBe(true);
-    // Gossip alone needs 200 ms and more.
-    await cluster.settle(writing, 130);
-  });
+  test.each([100, 101, 114, 116, 124])(
+    "reaches it soon from a node without a replica, which the group itself tells nothing (seed %i)",
+    async (seed) => {
+      const cluster = await clusterOf(seed, 6);
+      await cluster.run(2_000);
+      const [victim] = cluster.members as [VirtualMember];
+      const [key] = keysLedBy(victim) as [string];
+      const group = groupOfShard(victim.node.router.shardOf(key));
+      const outsider = cluster.members.find(({ node }) => node.groups.get(group) === undefined);
+      if (outsider === undefined) throw new Error("more nodes than replicas");
+      // With a session open, the write is one request.
+      await cluster.settle(outsider.node.cache.put(key, "before"));
+      cluster.kill(victim, "power-lost");
+      const writing = outsider.node.cache.put(key, "written");
+      expect(await cluster.until(() => cluster.leaderOf(group) !== null, 10_000)).toBe(true);
+      // Gossip alone needs 200 ms and more.
+      await cluster.settle(writing, 130);
+    },
+  );
 });
 
 // Found by simulation: gossip tells each news once, and a node behind a load balancer that asks only ready ones is never asked.
@@ -175,8 +180,8 @@ test("a node that came to doubt a leader believes it again, without a request, w
   const { leader } = node.leaders.get(groupId(1));
   if (leader === null) throw new Error("the leader is known");
   node.leaders.doubt(groupId(1), leader);
-  expect(node.notReadyReason()).not.toBeNull();
-  expect(await cluster.until(() => node.notReadyReason() === null, 1_500)).toBe(true);
+  expect([node.leaderOf(groupId(1)), node.notReadyReason()]).toEqual([null, null]);
+  expect(await cluster.until(() => node.leaderOf(groupId(1)) === leader, 1_500)).toBe(true);
 });
 
 describe("a node that leaves", () => {

@@ -67,6 +67,24 @@ export class KnownLeaders {
   }
 
   /**
+   * Whether the leader of `group` is unknown only because a request was refused, as in every leader transfer. Gossip still names a
+   * living one, which a node that had sent no request would believe.
+   */
+  isOnlyDoubted(group: GroupId): boolean {
+    const node = this.#node;
+    const replica = node.groups.get(group);
+    if (replica !== undefined && isVoter(replica.raft.configuration, node.nodeId)) return false;
+    const hint = this.hints.recall(group);
+    return (
+      hint !== null &&
+      hint.leader !== node.nodeId &&
+      !this.hints.hasResigned(group, hint.term) &&
+      node.gossip.member(hint.leader)?.state === "alive" &&
+      quorumLoss(node, group) === null
+    );
+  }
+
+  /**
    * A sleeping group hears no heartbeats and would not miss a leader that lost its power: wake it, and ask gossip. Or the
    * leader lives, and the link to it is half open.
    */

@@ -27,20 +27,22 @@ async function grown(seed: number, onLook: (cluster: VirtualCluster) => void): P
   return cluster;
 }
 
-test("no node that was ready is unready while replicas and leaders move to where they belong", async () => {
-  const wereReady = new Set<VirtualMember>();
-  const lapses: string[] = [];
-  // With about half of all seeds, some node briefly knows no leader of one shard and reports that it is not ready.
-  await grown(604, (cluster) => {
-    for (const member of cluster.living) {
-      const reason = member.node.notReadyReason();
-      if (reason === null) wereReady.add(member);
-      else if (wereReady.has(member)) lapses.push(`${member.node.options.name}: ${reason}`);
-    }
-  });
-  expect(wereReady.size).toBe(NODES);
-  expect(lapses).toEqual([]);
-});
+test.each([601, 604, 605])(
+  "no node that was ready is unready while replicas and leaders move to where they belong (seed %i)",
+  async (seed) => {
+    const wereReady = new Set<VirtualMember>();
+    const lapses: string[] = [];
+    await grown(seed, (cluster) => {
+      for (const member of cluster.living) {
+        const reason = member.node.notReadyReason();
+        if (reason === null) wereReady.add(member);
+        else if (wereReady.has(member)) lapses.push(`${member.node.options.name}: ${reason}`);
+      }
+    });
+    expect(wereReady.size).toBe(NODES);
+    expect(lapses).toEqual([]);
+  },
+);
 
 test("members say nothing new of themselves when the map changes, and followers can elect without dialling first", async () => {
   const cluster = await grown(602, () => {});

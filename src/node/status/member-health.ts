@@ -3,7 +3,7 @@
  * gossip tells only that one should not lead, and then that one is asked.
  */
 
-import type { NodeId } from "../../base/ids.ts";
+import type { GroupId, NodeId } from "../../base/ids.ts";
 import { isRestoring, RESTORING } from "../../cluster/settings/restore-state.ts";
 import type { Member } from "../../contracts/member.ts";
 import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../../contracts/status.ts";
@@ -18,6 +18,7 @@ export interface ServingMember extends Member {
   readonly membership: { readonly waitingFor: string };
   readonly otherClusters: OtherClusters;
   readonly splitWatch: SplitWatch;
+  readonly knownLeaders: { isOnlyDoubted(group: GroupId): boolean };
   readonly router?: { readonly refusal: string | null };
 }
 

@@ -58,9 +58,13 @@ function reasonOfNode(node: ServingMember): string | null {
   return ownHindrance(node)?.reason ?? null;
 }
 
-/** The elections of a split do not count: all nodes would report not ready at the same moment. */
+/** Leader transfers and the elections of a split do not count: many nodes would report not ready at the same moment. */
 function lacksLeader(node: ServingMember, group: GroupId): boolean {
-  return node.leaderOf(group) === null && !node.splitWatch.excuses(group);
+  return (
+    node.leaderOf(group) === null &&
+    !node.splitWatch.excuses(group) &&
+    !node.knownLeaders.isOnlyDoubted(group)
+  );
 }
 
 function isReplaying(node: ServingMember, group: GroupId): boolean {

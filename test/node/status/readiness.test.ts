@@ -12,6 +12,7 @@ function memberOf(shardCount: number, leaderless: ReadonlySet<number>) {
     lifecycle: { isClosed: false, isEnding: false },
     standing: { diskFull: null, isRemoved: false, storeFailure: null },
     splitWatch: { excuses: () => false },
+    knownLeaders: { isOnlyDoubted: () => false },
     otherClusters: { refusal: null },
     control: { map: { shardCount }, isListed: true },
     groups: { failedGroups: new Set(), get: () => ({ raft: { leader: SOMEBODY } }) },

@@ -1,6 +1,6 @@
 /**
  * `npm run bench:workers`: one machine with two workers against one without, in alternating runs. Processor time is that of the parent
- * and its workers.
+ * and its workers. Scripts also run on two unrelated nodes at once, which shows how much a second process can gain on this machine.
  */
 import { spawnSync } from "node:child_process";
 import { loadavg } from "node:os";
@@ -83,7 +83,7 @@ const LOADS: Readonly<Record<string, (node: CremaProcess) => Promise<Load>>> = {
   },
 };
 
-const nodes = [1, 2].map(
+const nodes = [1, 2, 1].map(
   (workers) => new CremaProcess(`${workers} workers`, { workers: String(workers) }, { profileDirectory }),
 );
 try {
@@ -100,8 +100,14 @@ try {
 async function compare(name: string, open: (typeof LOADS)[string]): Promise<void> {
   const loads = await Promise.all(nodes.map(open));
   const runs: Awaited<ReturnType<typeof measure>>[][] = [];
-  for (let pair = 0; pair < WARM_UP_PAIRS + pairs; pair++)
-    runs.push([await measure(nodes[0], loads[0]), await measure(nodes[1], loads[1])]);
+  const controls: number[] = [];
+  for (let pair = 0; pair < WARM_UP_PAIRS + pairs; pair++) {
+    const one = await measure(nodes[0], loads[0]);
+    runs.push([one, await measure(nodes[1], loads[1])]);
+    if (name !== "scripts") continue;
+    const [first, second] = await Promise.all([0, 2].map((side) => measure(nodes[side], loads[side])));
+    if (pair >= WARM_UP_PAIRS) controls.push((first.rate + second.rate) / one.rate);
+  }
   await Promise.all(loads.map((load) => load.close()));
   const measured = runs.slice(WARM_UP_PAIRS);
   for (const [unit, field] of [
@@ -112,12 +118,15 @@ async function compare(name: string, open: (typeof LOADS)[string]): Promise<void
       median(measured.map((pair) => pair[side][field])).toFixed(field === "rate" ? 0 : 2),
     );
     const ratios = measured.map(([left, right]) => right[field] / left[field]);
-    const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
-    console.log(
-      `${name}: ${one} ${unit} with one worker, ${two} with two; ratio ${median(ratios).toFixed(2)} (${range})`,
-    );
+    console.log(`${name}: ${one} ${unit} with one worker, ${two} with two; ratio ${summary(ratios)}`);
   }
+  if (controls.length > 0)
+    console.log(`${name}: two unrelated nodes against one; ratio ${summary(controls)}`);
   console.log(`load average ${loadavg()[0].toFixed(2)}`);
+}
+
+function summary(ratios: readonly number[]): string {
+  return `${median(ratios).toFixed(2)} (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`;
 }
 
 async function measure({ server }: CremaProcess, load: Load): Promise<{ rate: number; cpuUs: number }> {

@@ -1,7 +1,7 @@
 /**
  * One real node of ours, started as a user starts it.
  */
-import { createWriteStream } from "node:fs";
+import { createWriteStream, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterStatus, RebalanceStatus } from "../../../src/index.ts";
 import { waitUntil } from "../wait-until.ts";
@@ -39,6 +39,7 @@ export class CremaProcess {
     flags: Readonly<Record<string, string>>,
     { profileDirectory = null, collects = false, checkout = "." }: ProcessOptions = {},
   ) {
+    if (profileDirectory !== null) mkdirSync(profileDirectory, { recursive: true });
     const log =
       profileDirectory === null
         ? null

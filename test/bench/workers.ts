@@ -19,8 +19,13 @@ const USAGE =
 const WARM_UP_PAIRS = 4;
 const KEYS = 10_000;
 const VALUE = "v".repeat(100);
-/** Some tenths of a millisecond in the interpreter. */
-const SCRIPT = "local n = 0 for i = 1, 30000 do n = n + i % 7 end return redis.call('SET', KEYS[1], n)";
+/**
+ * Each takes some tenths of a millisecond. With a single script V8 specialises the interpreter to it, and the cost then differs by up to
+ * 70 % from one process to the next.
+ */
+const SCRIPTS = ["n = n + i % 7", "t[1] = i * 2", "if i > n then n = n + 2 end", "n = n - i / 3 + #t"].map(
+  (body) => `local n, t = 0, {} for i = 1, 10000 do ${body} end return redis.call('SET', KEYS[1], n)`,
+);
 const SCRIPT_CONNECTIONS = 8;
 const SCRIPTS_IN_FLIGHT = 128;
 
@@ -62,10 +67,13 @@ const LOADS: Readonly<Record<string, (node: CremaProcess) => Promise<Load>>> = {
       { length: SCRIPT_CONNECTIONS },
       () => new Redis({ port: respPort, enableAutoPipelining: true }),
     );
-    const name = String(await clients[0].script("LOAD", SCRIPT));
+    const names = await Promise.all(
+      SCRIPTS.map(async (text) => String(await clients[0].script("LOAD", text))),
+    );
+    let sent = 0;
     return {
       inFlight: SCRIPTS_IN_FLIGHT,
-      send: (key, lane) => clients[lane % SCRIPT_CONNECTIONS].evalsha(name, 1, key),
+      send: (key, lane) => clients[lane % SCRIPT_CONNECTIONS].evalsha(names[sent++ % names.length], 1, key),
       close: () => Promise.all(clients.map((client) => client.quit())),
     };
   },

@@ -36,6 +36,8 @@ export interface LinkOptions {
   readonly clientsMax: number;
   /** Calls of this node that wait for an answer; further ones fail as busy. Default 1,024. */
   readonly callsWaitingMax: number;
+  /** Calls to one node that are accepted even beyond that limit, so that all members of a large cluster can be asked at once. Default 32. */
+  readonly callsReservedPerNode: number;
   /** Calls of other nodes that are being served; further ones are answered busy. Default 1,024. */
   readonly callsServedMax: number;
   /** Bulk streams being sent; further ones fail as busy. Default 4. */
@@ -66,6 +68,7 @@ export const DEFAULT_LINK_OPTIONS: LinkOptions = Object.freeze({
   incomingMax: 4_096,
   clientsMax: 2_048,
   callsWaitingMax: 1_024,
+  callsReservedPerNode: 32,
   callsServedMax: 1_024,
   bulkOutgoingMax: 4,
   bulkIncomingMax: 4,

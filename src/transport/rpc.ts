@@ -45,6 +45,8 @@ const NO_NODE =
 /** One call that waits. */
 interface OpenCall {
   readonly id: number;
+  /** null: it goes to an address. */
+  readonly node: NodeId | null;
   readonly method: string;
   readonly params: unknown;
   readonly needs: number;
@@ -69,6 +71,7 @@ export class Rpc {
   readonly #links: PeerLinks;
   readonly #server: RpcServer;
   readonly #open = new Map<number, OpenCall>();
+  readonly #openByNode = new Map<NodeId, number>();
   #lastId = 0;
   #closed = false;
 
@@ -118,7 +121,7 @@ export class Rpc {
     options: RpcOptions,
   ): Promise<unknown> {
     if (typeof target !== "string") return (await this.callAddress(target, method, params, options)).value;
-    const result = await this.#start(method, params, options, (call) => {
+    const result = await this.#start(target, method, params, options, (call) => {
       this.#links.whenUp(target, (channel, error) => this.#sendOver(call, channel, error));
     });
     return result.value;
@@ -131,7 +134,7 @@ export class Rpc {
     params: unknown,
     options: RpcOptions,
   ): Promise<AddressedResult> {
-    return this.#start(method, params, options, (call) => {
+    return this.#start(null, method, params, options, (call) => {
       call.ownDial = this.#links.dial({ to: address, purpose: "call", expected: null }, (channel, error) => {
         call.ownDial = null;
         if (channel !== null) this.#adopt(call, channel);
@@ -159,6 +162,7 @@ export class Rpc {
   }
 
   #start(
+    node: NodeId | null,
     method: string,
     params: unknown,
     options: RpcOptions,
@@ -166,17 +170,20 @@ export class Rpc {
   ): Promise<AddressedResult> {
     if (this.#closed) return Promise.reject(new CremaError("CREMA_CLOSED", "this node is closing"));
     if (options.signal?.aborted) return Promise.reject(aborted(method, false));
-    if (this.#open.size >= this.#links.options.callsWaitingMax) {
+    const { callsWaitingMax, callsReservedPerNode } = this.#links.options;
+    const isReserved = node !== null && (this.#openByNode.get(node) ?? 0) < callsReservedPerNode;
+    if (this.#open.size >= callsWaitingMax && !isReserved) {
       const message = `this node has reached its limit of ${this.#open.size} pending calls`;
       return Promise.reject(new CremaError("CREMA_BUSY", message, { retryable: true }));
     }
     return new Promise((resolve, reject) => {
-      const call = this.#register(method, params, options, resolve, reject);
+      const call = this.#register(node, method, params, options, resolve, reject);
       send(call);
     });
   }
 
   #register(
+    node: NodeId | null,
     method: string,
     params: unknown,
     options: RpcOptions,
@@ -196,6 +203,7 @@ export class Rpc {
     });
     const call: OpenCall = {
       id,
+      node,
       method,
       params,
       needs: options.needs ?? 1,
@@ -210,6 +218,7 @@ export class Rpc {
     };
     options.signal?.addEventListener("abort", onAbort);
     this.#open.set(id, call);
+    this.#count(node, 1);
     return call;
   }
 
@@ -283,10 +292,18 @@ export class Rpc {
 
   #settle(call: OpenCall): void {
     this.#open.delete(call.id);
+    this.#count(call.node, -1);
     call.timer.cancel();
     call.forget();
     call.ownDial?.cancel();
     call.ownChannel?.close();
+  }
+
+  #count(node: NodeId | null, change: 1 | -1): void {
+    if (node === null) return;
+    const count = (this.#openByNode.get(node) ?? 0) + change;
+    if (count === 0) this.#openByNode.delete(node);
+    else this.#openByNode.set(node, count);
   }
 }
 

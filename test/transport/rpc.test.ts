@@ -174,7 +174,7 @@ describe("a call to a node", () => {
 
   test("calls beyond the bounds are refused as busy, at the asking and at the serving end", async () => {
     const world = new LinkWorld();
-    const a = world.node(1, { options: { callsWaitingMax: 3 } });
+    const a = world.node(1, { options: { callsWaitingMax: 3, callsReservedPerNode: 1 } });
     const b = world.node(2, { options: { callsServedMax: 2 } });
     world.introduce(a, b);
     const { handler, release } = held();
@@ -193,6 +193,27 @@ describe("a call to a node", () => {
     ]);
     for (let turn = 0; turn < 5; turn++) {
       expect(await world.settled(a.calls.call(b.id, "held", null, IN_A_SECOND))).toBe("done");
+    }
+  });
+
+  test("each node can be called although calls to others have reached the limit, as when all members of a large cluster are asked", async () => {
+    const world = new LinkWorld();
+    const a = world.node(1, { options: { callsWaitingMax: 3, callsReservedPerNode: 2 } });
+    const peers = [2, 3, 4].map((number) => world.node(number));
+    for (const peer of peers) {
+      world.introduce(a, peer);
+      peer.calls.handle("echo", () => "done");
+    }
+    for (let turn = 0; turn < 2; turn++) {
+      const ask = (peer) => a.calls.call(peer.id, "echo", null, IN_A_SECOND).catch((error) => error.code);
+      const outcomes = await world.settled(
+        Promise.all(peers.map((peer) => Promise.all([peer, peer, peer].map(ask)))),
+      );
+      expect(outcomes).toEqual([
+        ["done", "done", "done"],
+        ["done", "done", "CREMA_BUSY"],
+        ["done", "done", "CREMA_BUSY"],
+      ]);
     }
   });
 

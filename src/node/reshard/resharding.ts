@@ -71,7 +71,6 @@ export class Resharding {
     const checked = checkedTarget(target);
     const { nodeId, view } = this.#node;
     const map = this.#map();
-    // One after the other: together they exceed the limit of waiting calls in a cluster of some 200 members.
     const status = await this.#whileOpen(view.status());
     const responses = await this.#whileOpen(askMembers(this.#node, this.#calls, USAGE_CALL));
     const usages = new Map(responses.map(([member, usage]) => [member, decodeUsage(usage)]));

@@ -3,6 +3,7 @@
  */
 import { type GroupId, groupId, isHex64, type NodeId, nodeId, SHARDS_MAX } from "../../base/ids.ts";
 import { MEMBERS_MAX } from "../../base/limits.ts";
+import type { MultiRaft } from "../../host/multi-raft.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import { WireError } from "../../wire/wire-error.ts";
 
@@ -25,7 +26,22 @@ export interface RecoveryFacts {
   readonly replicas: readonly ReplicaFacts[];
 }
 
-export function replicaFacts(group: RaftGroup<unknown>): ReplicaFacts {
+/** Of those of `ids` that are or were on this node. A destroyed replica has the end of its log and no voters, so older planners ignore it. */
+export function replicasIn(groups: MultiRaft, ids: readonly GroupId[]): readonly ReplicaFacts[] {
+  const facts = new Map([...groups.groups()].map((group) => [group.id, replicaFacts(group)]));
+  for (const group of ids) {
+    const { lastIndex = 0, lastTerm = 0 } = groups.tombstone(group) ?? {};
+    if (lastIndex > 0 && (facts.get(group)?.lastIndex ?? 0) === 0)
+      facts.set(group, { group, leads: false, lastIndex, lastTerm, voters: [], votersOutgoing: [] });
+  }
+  return [...facts.values()];
+}
+
+export function isDestroyed({ voters, lastIndex }: ReplicaFacts): boolean {
+  return voters.length === 0 && lastIndex > 0;
+}
+
+function replicaFacts(group: RaftGroup<unknown>): ReplicaFacts {
   const { lastIndex, lastTerm, configuration } = group.raft.status();
   const { voters, votersOutgoing } = configuration;
   const facts = { group: group.id, leads: group.isLeader, lastIndex, lastTerm, voters, votersOutgoing };

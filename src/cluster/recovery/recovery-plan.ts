@@ -13,7 +13,7 @@ import {
 import { shardsOf } from "../../placement/shard-map.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { RemoveLost, WantedReplicas } from "../map-command.ts";
-import type { RecoveryFacts, ReplicaFacts } from "./recovery-facts.ts";
+import { isDestroyed, type RecoveryFacts, type ReplicaFacts } from "./recovery-facts.ts";
 
 /** How a group that has lost its majority will be recovered. */
 export interface RecoveryStep {
@@ -25,7 +25,7 @@ export interface RecoveryStep {
   readonly lastTerm: number;
   /** The previous voters, as known to that replica. */
   readonly voters: readonly NodeId[];
-  /** The previous voters that respond. */
+  /** The previous voters that respond and have not lost or removed their replica. */
   readonly answering: readonly NodeId[];
 }
 
@@ -127,13 +127,16 @@ function stepFor(
   const furthest = furthestOf(replicas);
   const voterSets =
     furthest === null ? [wanted] : [furthest.voters, furthest.votersOutgoing].filter((set) => set.length > 0);
-  const canElect = voterSets.every((set) => set.filter((node) => answers.has(node)).length * 2 > set.length);
+  // A survivor that lagged may list a voter that has left the group since.
+  const destroyed = furthest === null ? [] : replicas.filter(isDestroyed).map(({ node }) => node);
+  const canVote = (node: NodeId): boolean => answers.has(node) && !destroyed.includes(node);
+  const canElect = voterSets.every((set) => set.filter(canVote).length * 2 > set.length);
   // The map may have assigned a shard to live nodes after all its replicas died. In a new cluster, founders may lack the map instead.
   const isGone =
     furthest === null && hasLostMembers && [...answers.values()].every(({ mapVersion }) => mapVersion > 0);
   if (canElect && !isGone) return null;
   const voters = [...new Set(voterSets.flat())].sort();
-  const answering = furthest === null && canElect ? [] : voters.filter((node) => answers.has(node));
+  const answering = furthest === null && canElect ? [] : voters.filter(canVote);
   const node = furthest?.node ?? somebody(group, answers);
   const { lastIndex, lastTerm } = furthest ?? { lastIndex: 0, lastTerm: 0 };
   return { group, node, lastIndex, lastTerm, voters, answering };

@@ -20,6 +20,7 @@ import {
 } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
@@ -28,7 +29,7 @@ import { RECOVERY_VERSION_STEP } from "../map-machine.ts";
 import type { MapSpread } from "../map-spread.ts";
 import { sameSet } from "../rebalancing/replica-lists.ts";
 import type { SystemGroup } from "../system-group.ts";
-import { decodeFacts, encodeFacts, type RecoveryFacts, replicaFacts } from "./recovery-facts.ts";
+import { decodeFacts, encodeFacts, type RecoveryFacts, replicasIn } from "./recovery-facts.ts";
 import {
   childrenToCome,
   planRecovery,
@@ -228,7 +229,7 @@ export class Recovery {
     return {
       mapVersion: this.#parts.map()?.version ?? 0,
       hears,
-      replicas: [...groups.groups()].map(replicaFacts),
+      replicas: replicasIn(groups, shardsOf(this.#parts.map()).allGroups),
     };
   }
 

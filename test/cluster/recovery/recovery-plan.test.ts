@@ -49,6 +49,16 @@ function mapOfFive(): ClusterMap {
 describe("a plan of recovery", () => {
   const map = mapOfFive();
 
+  it("does not count on a voter of a stale configuration whose replica was removed", () => {
+    const stale = facts({ 0: [1, 4], 1: [1, 4] }, [1, 2, 3], { leads: [0] });
+    const stepsWith = (end: End) =>
+      planRecovery(map, answersOf([1, stale], [2, facts({ 1: end }, [])])).steps;
+    expect(stepsWith([0, 0])).toEqual([]);
+    expect(stepsWith([2, 9])).toMatchObject([
+      { group: 1, node: idOf(1), lastIndex: 4, answering: [idOf(1)] },
+    ]);
+  });
+
   it("chooses the replica whose last entry is of the latest term, and then the longest log", () => {
     const answers = answersOf(
       [3, facts({ 0: [3, 9], 1: [2, 90] }, [1, 2, 3])],

@@ -58,7 +58,7 @@ export class OwnReplicas {
     return machine;
   }
 
-  /** A raft message came for a group that is not open here. Only a leader may bring a replica into being, and a candidate of a new child. */
+  /** A raft message came for a group that is not open here. Only a leader may bring a replica into being, and a candidate of a child. */
   openFor(group: GroupId, message: Pick<RaftMessage, "type">): boolean {
     const fromLeader =
       message.type === "append-request" ||
@@ -72,13 +72,22 @@ export class OwnReplicas {
     }
     const map = this.#parts.map();
     if (map === null || !shardsOf(map).has(shardOfGroup(group))) return false;
-    // The other voters of a child may have got their parent's state by a snapshot, and never apply the split.
-    const isNewChild = map.split?.isDoubling === true && 2 * shardOfGroup(group) >= map.shardCount;
     const fromCandidate = message.type === "pre-vote-request" || message.type === "vote-request";
-    if (!(fromLeader || (fromCandidate && isNewChild)) || this.#awaitsSplit(group, map)) return false;
+    if (!(fromLeader || (fromCandidate && this.#mayBeVoterOf(group, map))) || this.#awaitsSplit(group, map))
+      return false;
     const founding = map.shards[shardOfGroup(group)]?.founding ?? [];
     this.#openShard(group, founding.includes(this.#parts.self) ? founding : []);
     return true;
+  }
+
+  /**
+   * A child inherits its parent's voters. One that was down, or got a snapshot of the parent, never applies the split. Its vote may be
+   * needed at any later time, until a leader has filled its replica.
+   */
+  #mayBeVoterOf(group: GroupId, { split, shardCount, foundingShards = shardCount }: ClusterMap): boolean {
+    const shard = shardOfGroup(group);
+    if (split?.isDoubling === true && 2 * shard >= shardCount) return true;
+    return shard >= foundingShards && (this.#parts.groups.tombstone(group)?.lastIndex ?? 0) === 0;
   }
 
   /** Whether the replica of the parent here will probably open `group` soon, which spares it a snapshot. */

@@ -69,6 +69,30 @@ test.each([
   await expectKeys(cluster);
 });
 
+test.each([4, 8])(
+  "a node that has missed a split into %i shards votes in the children, which have lost their leader",
+  async (shards) => {
+    const { cluster, node, start } = await fleet(3, {
+      durable: true,
+      options: { deadGraceMs: 600_000 },
+      host: { logEntriesMax: 20, logBytesMin: 1_000 },
+    });
+    void node.resharding.run({ shards }, { wait: false });
+    await cluster.until(() => node.control.map.split !== undefined, 10_000);
+    cluster.kill(cluster.members[2]);
+    await cluster.until(() => isSplit(cluster, shards), 60_000);
+    // So that the parents send snapshots, which skip the split.
+    for (let at = 0; at < 600; at++)
+      await cluster.settle(node.cache.put(KEYS[at % KEYS.length], KEYS[at % KEYS.length]));
+    await cluster.run(10_000);
+    cluster.kill(cluster.members[1]);
+    await cluster.run(5_000);
+    await start(3);
+    expect(await cluster.until(() => isSplit(cluster, shards), 60_000)).toBe(true);
+    await expectKeys(cluster);
+  },
+);
+
 test("a parent's checkpoint waits for that of its child, which a crash of all nodes would otherwise lose", async () => {
   const { cluster, node, start } = await fleet(6, { durable: true });
   void node.resharding.run({ shards: 4 }, { wait: false });
@@ -125,3 +149,65 @@ test("a forced recovery between the doubling of the map and the split of a shard
   const values = await cluster.settle(Promise.all(KEYS.map((key) => survivor.node.cache.consistentGet(key))));
   expect(values).toEqual(KEYS);
 });
+
+test("no doubling begins while a transaction whose coordinator has died holds keys", async () => {
+  const { cluster, node } = await fleet(8);
+  const [coordinator, { node: survivor }] = cluster.members;
+  const isHeld = () =>
+    [0, 1].some((shard) => survivor.shards.machine(shard).cache.transactions.heldSince(Infinity).length > 0);
+  const steps = [0, 1].map((shard) => {
+    const key = KEYS.find((each) => node.router.shardOf(each) === shard);
+    return { shard, command: { type: "append", key, value: "" }, query: null };
+  });
+  node.router.transact(steps, [], 5_000, { reply: () => {}, fail: () => {} });
+  expect(await cluster.until(isHeld, 1_000)).toBe(true);
+  cluster.kill(coordinator);
+  await cluster.run(600);
+  // `reshard` would refuse to begin now, so this stands for a split that began just before.
+  const mapVersion = survivor.control.map.version;
+  const command = { type: "set-shard-target", target: 4, isPaused: false, mapVersion };
+  await cluster.settle(survivor.control.system.propose(command, 5_000));
+  expect(isHeld()).toBe(true);
+  expect(await cluster.until(() => survivor.control.map.shardCount === 4, 30_000)).toBe(true);
+  expect(isHeld()).toBe(false);
+  expect(await cluster.until(() => isSplit(cluster, 4), 60_000)).toBe(true);
+  await expectKeys(cluster);
+});
+
+test.each([2, 5, 6, 8, 10, 12])(
+  "a forced recovery from a parent that has missed the split does not revive old keys of its child (seed %i)",
+  async (seed) => {
+    const { cluster, node } = await fleet(seed, { machines: 7, options: { deadGraceMs: 600_000 } });
+    await cluster.until(() => cluster.settledWith(3), 30_000);
+    const holders = (shard) => cluster.living.filter((each) => each.node.shards.group(shard) !== undefined);
+    const late = holders(0).find((each) => each.node !== node && !each.node.shards.group(0).isLeader);
+    await cluster.settle(node.resharding.run({ shards: 4 }, { wait: false }));
+    for (const { address } of cluster.members) cluster.network.partition(late.address, address);
+    await cluster.until(
+      () => node.control.map.shardCount === 4 && node.control.map.split === undefined,
+      60_000,
+    );
+    await cluster.run(30_000);
+    const [ofParent, ofChild] = [0, 2].map((shard) =>
+      KEYS.filter((key) => node.router.shardOf(key) === shard),
+    );
+    const [removed, ...changed] = ofChild;
+    await cluster.settle(
+      Promise.all([node.cache.delete(removed), ...changed.map((key) => node.cache.put(key, "new"))]),
+    );
+    await cluster.run(1_000);
+    const lost = holders(0).filter((each) => each !== late);
+    expect(holders(2).filter((each) => !lost.includes(each))).toHaveLength(1);
+    for (const member of lost) cluster.kill(member);
+    cluster.network.heal();
+    await cluster.run(20_000);
+    const survivor = cluster.living.find((each) => each !== late).node;
+    const { recovery } = survivor.control;
+    await cluster.settle(recovery.run((await cluster.settle(recovery.plan())).lost));
+    expect(await cluster.until(() => isSplit(cluster, 4), 60_000)).toBe(true);
+    const read = (keys) => cluster.settle(Promise.all(keys.map((key) => survivor.cache.consistentGet(key))));
+    expect(await read(ofParent)).toEqual(ofParent);
+    expect(await read(ofChild)).toEqual([null, ...changed.map(() => "new")]);
+    expect(late.node.shards.machine(0).cache.entryCount).toBe(ofParent.length);
+  },
+);

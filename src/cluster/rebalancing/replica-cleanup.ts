@@ -37,6 +37,7 @@ export interface ReplicaCleanupDeps {
 export class ReplicaCleanup {
   readonly #parts: ReplicaCleanupDeps;
   #timer: Timer | null = null;
+  #beats = 0;
 
   constructor(parts: ReplicaCleanupDeps) {
     this.#parts = parts;
@@ -58,6 +59,7 @@ export class ReplicaCleanup {
   #beat(): void {
     const map = this.#parts.map();
     if (map === null) return;
+    this.#beats++;
     for (const group of this.#parts.groups.groups()) {
       const wanted =
         group.id === SYSTEM_GROUP ? map.systemVoters : map.shards[shardOfGroup(group.id)]?.wanted;
@@ -69,7 +71,8 @@ export class ReplicaCleanup {
   #ask(group: GroupId, wanted: readonly NodeId[]): void {
     const { self, groups, calls } = this.#parts;
     const hint = this.#parts.leaderHint(group);
-    const target = hint !== null && hint !== self ? hint : wanted.find((node) => node !== self);
+    // A replica that has missed its removal knows no leader. Any of the wanted nodes may lead, and any may be down.
+    const target = hint !== null && hint !== self ? hint : wanted[this.#beats % wanted.length];
     const asked = groups.get(group);
     if (target === undefined || asked === undefined) return;
     const stepped = asked.messagesStepped;

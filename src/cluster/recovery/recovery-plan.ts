@@ -6,11 +6,13 @@ import {
   type GroupId,
   groupOfShard,
   type NodeId,
+  type ShardId,
   SYSTEM_GROUP,
   shardId,
   shardOfGroup,
 } from "../../base/ids.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
+import { countAtBirth, parentOf } from "../../placement/shard-tree.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { RemoveLost, WantedReplicas } from "../map-command.ts";
 import { isDestroyed, type RecoveryFacts, type ReplicaFacts } from "./recovery-facts.ts";
@@ -51,7 +53,7 @@ export function planRecovery(map: ClusterMap, answers: ReadonlyMap<NodeId, Recov
   const steps: RecoveryStep[] = [];
   const groups = replicasByGroup(map, answers);
   for (const [group, replicas] of groups) {
-    if (unsplitParentOf(group, map, groups) !== null) continue;
+    if (unsplitAncestorOf(group, map, groups) !== null) continue;
     const step = stepFor(group, replicas, wantedOf(map, group), answers, hasLostMembers);
     if (step !== null) steps.push(step);
   }
@@ -70,7 +72,7 @@ export function removalOf(
   for (const [shard, { wanted }] of map.shards.entries()) {
     if (wanted.some((node) => answers.has(node))) continue;
     const own = groupOfShard(shardId(shard));
-    const group = unsplitParentOf(own, map, groups) ?? own;
+    const group = unsplitAncestorOf(own, map, groups) ?? own;
     const step = steps.get(group);
     const left = step === undefined ? livingVoters(group, answers) : [step.node];
     shards.push({ shard: shardId(shard), wanted: left.slice(0, map.replicationFactor) });
@@ -81,15 +83,15 @@ export function removalOf(
   return { type: "remove-lost", lost: plan.lost, shards, systemVoters };
 }
 
-/** The children that the shards of `steps` may still split off in the present doubling. */
+/** The descendants that the shards of `steps` will still split off. */
 export function childrenToCome(
-  { split, shardCount }: ClusterMap,
+  map: ClusterMap,
+  answers: ReadonlyMap<NodeId, RecoveryFacts>,
   steps: readonly RecoveryStep[],
 ): readonly GroupId[] {
-  if (split?.isDoubling !== true) return [];
-  const shards = steps.map(({ group }) => shardOfGroup(group));
-  const children = shards.map((shard) => shardId(shard + shardCount / 2));
-  return children.filter((child) => child < shardCount && !shards.includes(child)).map(groupOfShard);
+  const groups = replicasByGroup(map, answers);
+  const forced = new Set<GroupId | null>(steps.map(({ group }) => group));
+  return [...groups.keys()].filter((group) => forced.has(unsplitAncestorOf(group, map, groups)));
 }
 
 function replicasByGroup(
@@ -102,18 +104,27 @@ function replicasByGroup(
   return groups;
 }
 
-/** The parent of a child that has no replica yet, if a replica of that parent is left which will still split it off with its keys. */
-function unsplitParentOf(
+/** For a shard without a replica, the ancestor whose surviving replica still has its keys, and will split them off. */
+function unsplitAncestorOf(
   group: GroupId,
-  { split, shardCount }: ClusterMap,
+  { foundingShards }: ClusterMap,
   groups: ReadonlyMap<GroupId, readonly HeldReplica[]>,
 ): GroupId | null {
-  if (split?.isDoubling !== true || group === SYSTEM_GROUP || 2 * shardOfGroup(group) < shardCount)
-    return null;
-  if (furthestOf(groups.get(group) ?? []) !== null) return null;
-  const parent = groupOfShard(shardId(shardOfGroup(group) - shardCount / 2));
-  const furthest = furthestOf(groups.get(parent) ?? []);
-  return furthest !== null && (furthest.splitCount ?? 0) < shardCount ? parent : null;
+  const furthestIn = (shard: ShardId): HeldReplica | null =>
+    furthestOf(groups.get(groupOfShard(shard)) ?? []);
+  if (foundingShards === undefined || group === SYSTEM_GROUP) return null;
+  for (let shard = shardOfGroup(group); furthestIn(shard) === null; ) {
+    const parent = parentOf(shard, foundingShards);
+    if (parent === null) return null;
+    const replica = furthestIn(parent);
+    if (replica !== null) {
+      // Without a count it is a shard of the founding, or a child that has restarted empty.
+      const count = replica.splitCount ?? foundingShards;
+      return parent < count && count < countAtBirth(shard, foundingShards) ? replica.group : null;
+    }
+    shard = parent;
+  }
+  return null;
 }
 
 function stepFor(

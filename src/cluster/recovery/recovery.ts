@@ -128,9 +128,9 @@ export class Recovery {
           retryable: true,
         });
       const shards = fenced.plan.steps.filter(({ group }) => group !== SYSTEM_GROUP);
-      await Promise.all(shards.map((step) => this.#force(step, ballot)));
+      await this.#forceShards(shards, ballot);
       await this.#untilLed(shards);
-      await this.#recoverChildren(childrenToCome(fenced.map, shards), ballot);
+      await this.#recoverChildren(childrenToCome(fenced.map, fenced.answers, shards), ballot);
     });
   }
 
@@ -164,10 +164,19 @@ export class Recovery {
           retryable: true,
         },
       );
-    await Promise.all(shards.map((step) => this.#force(step, null)));
+    await this.#forceShards(shards, null);
     await this.#untilLed(plan.steps);
-    await this.#recoverChildren(childrenToCome(map, shards), null);
+    await this.#recoverChildren(childrenToCome(map, answers, shards), null);
     return plan;
+  }
+
+  /** Children that restart empty go first, because a recovered parent founds each child of which it finds no replica. */
+  async #forceShards(steps: readonly RecoveryStep[], ballot: number | null): Promise<void> {
+    const founding = this.#parts.map()?.foundingShards ?? SHARDS_MAX;
+    const isEmptyChild = ({ group, lastIndex }: RecoveryStep): boolean =>
+      lastIndex === 0 && shardOfGroup(group) >= founding;
+    for (const part of [steps.filter(isEmptyChild), steps.filter((step) => !isEmptyChild(step))])
+      await Promise.all(part.map((step) => this.#force(step, ballot)));
   }
 
   /** A split that was in the log of a forced shard gives the child the voters that have been lost. */

@@ -1,14 +1,16 @@
 /** Has the replicas of this node divide their keys for the split that the cluster map announces, and proposes the splits of the shards that it leads. */
-import { groupOfShard, type ShardId, shardOfGroup } from "../../base/ids.ts";
+import { type ShardId, shardOfGroup } from "../../base/ids.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { ruleStateOf } from "../../cluster/settings/rule-state.ts";
 import { isSplitting } from "../../cluster/split-commands.ts";
 import type { Member } from "../../contracts/member.ts";
+import { FORCED_TERM_STEP } from "../../raft/forced.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
 import type { Background } from "../../scheduler/background.ts";
 import type { ShardPlacement } from "../../shard/placement/shard-placement.ts";
 import type { ShardSplitter } from "../../shard/split/shard-splitter.ts";
 import { childOf, type SplitOrder } from "../../shard/split/split-state.ts";
+import { ChildSearch } from "./child-search.ts";
 import type { ReplicaSplit } from "./split-reports.ts";
 
 /** A transaction that has held keys for so long may have lost its coordinator. */
@@ -25,9 +27,11 @@ export class ReplicaSplits {
   readonly #dividing = new Set<ShardId>();
   /** Shards with a `split` operation in flight. */
   readonly #proposed = new Set<ShardId>();
+  readonly #children: ChildSearch;
 
   constructor(node: SplittingNode) {
     this.#node = node;
+    this.#children = new ChildSearch(node);
   }
 
   /** Called ten times a second, and when the map has changed. */
@@ -35,6 +39,7 @@ export class ReplicaSplits {
     const { map } = this.#node.control;
     if (map === null || (map.foundingShards === undefined && map.split === undefined)) return;
     for (const shard of this.#shards()) this.#advance(shard);
+    this.#children.look();
   }
 
   report(): readonly ReplicaSplit[] {
@@ -66,7 +71,7 @@ export class ReplicaSplits {
     if (splitter === null || order === null) return;
     if (!splitter.isDividedFor(order.placement)) this.#divideSoon(shard);
     else if (
-      order.placement.shardCount === this.#node.control.map?.shardCount &&
+      order.placement.shardCount <= (this.#node.control.map?.shardCount ?? 0) &&
       splitter.state.pending === null
     )
       this.#propose(shard, order);
@@ -90,7 +95,19 @@ export class ReplicaSplits {
     this.#proposed.add(shard);
     // The next look repeats a proposal that was lost.
     const ended = (): void => void this.#proposed.delete(shard);
-    this.#node.shards.split(group, order, { answered: ended, dropped: ended });
+    const submit = (foundsChild: boolean): void =>
+      this.#node.shards.split(group, { ...order, foundsChild }, { answered: ended, dropped: ended });
+    if (!order.foundsChild || group.raft.term < FORCED_TERM_STEP) {
+      submit(order.foundsChild);
+      return;
+    }
+    this.#children.find(childOf(order.placement), (child) => {
+      const { split, shardCount } = this.#node.control.map ?? {};
+      // A member that is down must not stop the ordinary splits of a shard that was once recovered.
+      const isOrdinary = split?.isDoubling === true && order.placement.shardCount === shardCount;
+      if (this.#node.shards.group(shard) !== group || (child === "unknown" && !isOrdinary)) ended();
+      else submit(child !== "exists");
+    });
   }
 
   /** The next split of this replica; null if none is due, or if the replica is too far behind to know. */
@@ -104,15 +121,12 @@ export class ReplicaSplits {
       ? map.split?.isDoubling === true
       : map.split?.isDoubling === false && isSplitting(map);
     const placement = placementIn(map, shard, isBehind ? map.shardCount : 2 * map.shardCount);
-    if (isDue && 2 * own === placement.shardCount && shard < own)
-      return {
-        placement,
-        foundsChild: !isBehind || this.#node.leaderOf(groupOfShard(childOf(placement))) === null,
-      };
-    // Only a forced recovery makes a leader miss a doubling.
-    return isBehind && this.#node.shards.group(shard)?.isReadyLeader === true
-      ? { placement, foundsChild: false }
-      : null;
+    if (isDue && 2 * own === placement.shardCount && shard < own) return { placement, foundsChild: true };
+    if (!isBehind || this.#node.shards.group(shard)?.isReadyLeader !== true) return null;
+    // Only a forced recovery makes a leader miss doublings. It repeats them one by one, unless it is a child that has restarted empty.
+    return shard < own
+      ? { placement: placementIn(map, shard, 2 * own), foundsChild: true }
+      : { placement, foundsChild: false };
   }
 
   #splitterOf(shard: ShardId): ShardSplitter | null {

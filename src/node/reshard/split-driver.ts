@@ -15,7 +15,7 @@ import { decodeSplitReport, encodeSplitReport, readyShards, type SplitReport } f
 const REPORT_CALL = { method: "node.splits", needs: SINCE.shardSplits };
 /** Between two rounds of reports, for each member. */
 const PAUSE_PER_MEMBER_MS = 5;
-/** A map that stays older than a local shard for this long was set back by a forced recovery. */
+/** A map that stays older than a local shard for this long was set back by a forced recovery. The system group's leader knows at once. */
 const OUTDATED_MAP_MS = 10_000;
 const PROPOSAL_TIMEOUT_MS = 5_000;
 
@@ -52,7 +52,8 @@ export class SplitDriver {
     const nowMs = clock.nowMs();
     this.#outdatedSinceMs =
       shards.newestShardCount > map.shardCount ? (this.#outdatedSinceMs ?? nowMs) : null;
-    if (nowMs - (this.#outdatedSinceMs ?? nowMs) >= OUTDATED_MAP_MS) {
+    const waitMs = control.system.isLeader ? 0 : OUTDATED_MAP_MS;
+    if (this.#outdatedSinceMs !== null && nowMs - this.#outdatedSinceMs >= waitMs) {
       this.#outdatedSinceMs = null;
       this.#run(this.#propose({ type: "double-shards", from: map.shardCount, hasHappened: true }));
     } else if (isSplitting(map) && control.system.isLeader && nowMs >= this.#nextRoundMs) {

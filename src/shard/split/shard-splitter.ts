@@ -152,6 +152,8 @@ export class ShardSplitter {
     shard.recordsUntilMs = parent.recordsUntilMs;
     shard.marksCompleteSinceMs = parent.marksCompleteSinceMs;
     shard.libraries = parent.libraries;
+    // After a forced recovery this child may replace a lost one, whose session ids routers still use.
+    shard.sessions.raiseLastId(parent.sessions.lastId);
     for (const [name, source] of parent.scripts.entries()) shard.scripts.add(name, source);
     this.#restoreLocks(locks);
     this.#waits.restore(waits);

@@ -6,7 +6,7 @@ import { readPlacement, type ShardPlacement, writePlacement } from "../placement
 export interface SplitOrder {
   /** Of the shard after the split. */
   readonly placement: ShardPlacement;
-  /** False after a forced recovery has set the shard back: its descendants exist already, and it only drops their keys. */
+  /** False after a forced recovery has set the shard back: its child exists already, and it only drops that child's keys. */
   readonly foundsChild: boolean;
 }
 

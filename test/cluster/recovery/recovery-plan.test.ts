@@ -6,7 +6,7 @@ import {
   encodeFacts,
   type RecoveryFacts,
 } from "../../../src/cluster/recovery/recovery-facts.ts";
-import { planRecovery, removalOf } from "../../../src/cluster/recovery/recovery-plan.ts";
+import { childrenToCome, planRecovery, removalOf } from "../../../src/cluster/recovery/recovery-plan.ts";
 import { WireError } from "../../../src/wire/wire-error.ts";
 import { idOf, mapOf } from "../example-map.ts";
 
@@ -152,6 +152,25 @@ describe("a plan of recovery while the shards double", () => {
       { shard: 0, wanted: [idOf(4)] },
       { shard: 1, wanted: [idOf(4)] },
     ]);
+  });
+
+  it("leaves all descendants to an ancestor that has missed several doublings, except those of a child that has survived", () => {
+    const { split: _, ...ended } = map;
+    const later = { ...ended, shardCount: 4, shards: [...map.shards, ...map.shards] };
+    const stepsOf = (answers) => planRecovery(later, answers).steps;
+    const alone = answersOf([4, unsplit]);
+    expect(stepsOf(alone).map(({ group }) => group)).toEqual([SYSTEM_GROUP, 1]);
+    expect(childrenToCome(later, alone, stepsOf(alone))).toEqual([2, 3, 4]);
+    const child = facts({ 2: [2, 70] }, [1, 2, 5]);
+    const replicas = child.replicas.map((each) => ({ ...each, splitCount: 4 }));
+    const both = answersOf([4, unsplit], [5, { ...child, replicas }]);
+    expect(stepsOf(both).map(({ group, lastIndex }) => [group, lastIndex])).toEqual([
+      [SYSTEM_GROUP, 5],
+      [1, 40],
+      [2, 70],
+      [4, 0],
+    ]);
+    expect(childrenToCome(later, both, stepsOf(both))).toEqual([3]);
   });
 
   it("restarts a child empty if its parent has split and no replica of it is left", () => {

@@ -238,15 +238,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       refused ??= this.#startSpread({ command: null, query }, isLocal, timeoutMs, sink);
     if (refused !== null) this.#refuse(refused, sink);
     if (refused !== null || shard === ANY_SHARD) return;
-    if (isLocal) {
-      const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
-      if (reply !== undefined) {
-        this.counters.localReads++;
-        if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
-        sink.reply(reply);
-        return;
-      }
-    }
+    if (isLocal && this.#answerHere(shard, query, sink)) return;
     const batches = isLocal ? null : this.#batchesOf(shard);
     if (batches !== null && this.#lanes.batcher.read(batches, query, timeoutMs, sink))
       this.#lanes.countBatched();
@@ -270,9 +262,13 @@ export class Router implements EmbeddedApi, ByteRequests {
   readStep(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
     const refused = this.#refusal() ?? queryLimitError(query);
     if (refused !== null) this.#refuse(refused, sink);
-    else if (consistency === "local" && !this.#promised.concerns(query))
-      this.read(shard, query, "local", timeoutMs, sink);
-    else this.#ask(shard, query, "read", timeoutMs, sink, false);
+    else if (consistency !== "local" || this.#promised.concerns(query))
+      this.#ask(shard, query, "read", timeoutMs, sink, false);
+    else {
+      this.counters.reads++;
+      if (!this.#answerHere(shard, query, sink))
+        this.#ask(shard, query, "local-read", timeoutMs, sink, false);
+    }
   }
 
   /** Runs a request that another process has addressed by `formerCount` shards (0: by an unknown number), wherever its keys are now. */
@@ -400,6 +396,16 @@ export class Router implements EmbeddedApi, ByteRequests {
   floorOf(shard: ShardId): number {
     const lane = this.#lanes.find(shard);
     return lane === undefined ? 0 : lane.localReads.floor.index;
+  }
+
+  /** Returns whether the replica on this node has answered. */
+  #answerHere(shard: ShardId, query: Query, sink: ReplySink): boolean {
+    const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
+    if (reply === undefined) return false;
+    this.counters.localReads++;
+    if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
+    sink.reply(reply);
+    return true;
   }
 
   #ask(

@@ -12,6 +12,7 @@ import { Trial } from "../../shard/cross-shard/trial.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { Consistency } from "../../shard/shard-api.ts";
+import { misplacedError } from "../pending-request.ts";
 import type { Router } from "../router.ts";
 import { type ShardPart, wholeOf } from "../transactions/shard-parts.ts";
 import { TwoPhaseCoordinator } from "../transactions/two-phase-coordinator.ts";
@@ -30,6 +31,7 @@ export class Attempt {
   applied: Promise<void> | null = null;
   readonly #deps: AttemptDeps;
   readonly #deadlineMs: number;
+  readonly #shardCount: number;
   #holds: Holds | null;
 
   /** Takes `holds` over: they end with {@link commit} or {@link abandon}. */
@@ -38,6 +40,7 @@ export class Attempt {
     this.#deadlineMs = deadlineMs;
     this.#holds = holds;
     const { router, shards, commands, runner, random } = deps;
+    this.#shardCount = router.shardMap.count;
     // A busy node always has writes that its replicas lack. Only those before the attempt matter.
     const floors = new Map<ShardId, number>();
     const source: KeySource = {
@@ -117,6 +120,8 @@ export class Attempt {
 
   #read(shard: ShardId, query: Query, consistency: Consistency): Promise<Reply> {
     const { router, clock } = this.#deps;
+    // The read would wait for its shard to split, which may wait for the locks of this attempt.
+    if (router.shardMap.count !== this.#shardCount) return Promise.reject(misplacedError(shard));
     const timeoutMs = Math.max(1, this.#deadlineMs - clock.nowMs());
     return new Promise((reply, fail) =>
       router.readStep(shard, query, consistency, timeoutMs, { reply, fail }),

@@ -124,6 +124,8 @@ export class CrossShardExecutor implements CrossShardApi {
       }
       const attempt = new Attempt(this.#deps, deadlineMs, holds, locks === "all-shards");
       try {
+        // The locks are those of the former shards, which cannot split until they are released.
+        if (hasSplit()) continue;
         const replies = await this.#try(attempt, batch, [...keys]);
         if (hasSplit()) continue;
         const parts = attempt.trial.parts();

@@ -7,6 +7,7 @@ import type { HoldOp } from "../../shard/ops/hold.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import { VOTE } from "../../shard/transactions/two-phase-ops.ts";
+import { misplacedError } from "../pending-request.ts";
 import type { ShardPart } from "../transactions/shard-parts.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { inUse, OPEN_SESSION, releaseLocks, unchanged } from "../transactions/two-phase-coordinator.ts";
@@ -29,6 +30,7 @@ export class Holds {
   /**
    * Waits for the highest shard, where competing attempts usually queue, and then asks all others at once. If one of these is in use, it takes
    * them from the highest down instead. So it never waits while it holds a lower shard, as in two-phase commit. `wanted` is not empty.
+   * Rejects with CREMA_MISPLACED rather than ask for a lock after a split: the request could wait for a split that waits for these locks.
    */
   static async acquire(writes: ShardWrites, wanted: WantedLocks, deadlineMs: number): Promise<Holds> {
     const [highest, ...lower] = [...wanted.keys()].sort((one, other) => other - one) as [
@@ -36,6 +38,7 @@ export class Holds {
       ...ShardId[],
     ];
     const deciding = lower.at(-1) ?? highest;
+    const { count } = writes.shardMap;
     const send = (shard: ShardId, command: LogOp): Promise<Reply> =>
       promisedReply((sink) => writes.send(shard, command, deadlineMs, sink));
     let holds: Holds | null = null;
@@ -46,6 +49,7 @@ export class Holds {
       const created = new Holds(writes, id, wanted);
       holds = created;
       const lock = async (shard: ShardId, waits: boolean): Promise<boolean> => {
+        if (writes.shardMap.count !== count) throw misplacedError(shard);
         const steps = [{ command: created.#holdOn(shard), query: null }];
         const vote = await send(shard, {
           type: "prepare",
@@ -59,7 +63,10 @@ export class Holds {
         return vote === VOTE.yes;
       };
       await lock(highest, true);
-      const votes = await Promise.all(lower.map((shard) => lock(shard, false)));
+      const asked = lower.map((shard) => lock(shard, false));
+      // A release does not wait for a split, and would overtake a request that does.
+      await Promise.allSettled(asked);
+      const votes = await Promise.all(asked);
       const refusedAt = votes.indexOf(false);
       if (refusedAt < 0) return created;
       const remaining = lower.slice(refusedAt);

@@ -19,7 +19,7 @@ import {
 import type { Random } from "../base/random.ts";
 import { Changes, callChanges } from "../changes/stream/changes.ts";
 import { Watches } from "../changes/watches.ts";
-import type { ClusterMap } from "../cluster/cluster-map.ts";
+import { type ClusterMap, likelyReplicas } from "../cluster/cluster-map.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
@@ -128,7 +128,7 @@ export class ClusterClient {
       self: self.node,
       clock,
       shards: NO_REPLICAS,
-      replicas: (shard: ShardId) => this.#follower.map?.shards[shard]?.wanted ?? [],
+      replicas: (shard: ShardId) => this.#replicasOf(shard),
       channel: (node: Identity["node"]) => this.#channel(node),
     };
     this.watches = this.#connections.add(
@@ -258,6 +258,13 @@ export class ClusterClient {
     for (const [shard, { wanted }] of map.shards.entries())
       if (shard >= (previous?.shardCount ?? 0))
         this.#leaders.learn(groupOfShard(shardId(shard)), wanted[0] ?? null, 0);
+  }
+
+  /** A shard that is not in the map yet was announced by a response, and the last fetch may have reached a member that lags. */
+  #replicasOf(shard: ShardId): readonly NodeId[] {
+    const { map } = this.#follower;
+    if (map !== null && shard >= map.shardCount) this.#follower.doubt();
+    return likelyReplicas(map, shard);
   }
 
   /** The link to `node`. One that is not in the map yet was named by a member that has a newer one. */

@@ -4,7 +4,7 @@
  * Maps are immutable values; an unchanged part keeps its identity from version to version.
  */
 import type { Address } from "../base/address.ts";
-import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
+import type { BootNonce, ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { PlacementMember } from "../placement/placement-member.ts";
 import type { SharedSettings } from "./settings/shared-settings.ts";
 
@@ -119,6 +119,11 @@ export function findMember({ members }: ClusterMap, node: NodeId): MapMember | n
 /** Whether some shard or the system group should have a replica on `node`. */
 export function isWantedAnywhere(map: ClusterMap, node: NodeId): boolean {
   return map.systemVoters.includes(node) || map.shards.some(({ wanted }) => wanted.includes(node));
+}
+
+/** Where to look for `shard`. A child that is newer than `map` was opened on the nodes of its ancestor. */
+export function likelyReplicas(map: ClusterMap | null, shard: ShardId): readonly NodeId[] {
+  return map?.shards[shard % map.shardCount]?.wanted ?? [];
 }
 
 /** The same nodes in the same order. */

@@ -12,6 +12,7 @@ import { ChangeServer } from "../../changes/stream/change-server.ts";
 import { Changes, callChanges } from "../../changes/stream/changes.ts";
 import { METHOD_CHANGES, readRequest } from "../../changes/stream/protocol.ts";
 import { Watches } from "../../changes/watches.ts";
+import { likelyReplicas } from "../../cluster/cluster-map.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import type { Member } from "../../contracts/member.ts";
 import { otherMembers } from "../../contracts/member.ts";
@@ -73,7 +74,7 @@ export function createRequestLayer({
 }: RequestLayerDeps): RequestLayer {
   const { nodeId: self, clock, shards, leaders, links, calls, bulk, control, version, background } = node;
   const shardMap = (): ShardMap => router.shardMap;
-  const replicas = (shard: ShardId): readonly NodeId[] => control.map?.shards[shard]?.wanted ?? [];
+  const replicas = (shard: ShardId): readonly NodeId[] => likelyReplicas(control.map, shard);
   const channel = (peer: NodeId): Channel | null => links.channel(peer);
 
   const messages = resources.add(

@@ -139,7 +139,7 @@ export class GroupSplits {
     const base = source.raft.committedMetadata(index);
     const beginning = { base, hardState: { term: base.term, vote: null, commit: index } };
     this.#begin(child, createMachine(), beginning, [derivedFrom(parent)]);
-    if (source.isLeader) this.#campaign(child, 0);
+    this.#campaign(parent, child, 0);
     return true;
   }
 
@@ -173,14 +173,17 @@ export class GroupSplits {
     this.#host.bury({ group, tombstone, what: "the log of its parent no longer has the split" });
   }
 
-  #campaign(id: GroupId, attempt: number): void {
+  /** The parent's leader stands for the child. Every replica checks repeatedly, because that leadership may be in transfer. */
+  #campaign(parent: GroupId, id: GroupId, attempt: number): void {
     const group = this.#host.get(id);
     if (group === undefined || group.raft.leader !== null) return;
     // A candidate may be waiting for disks.
-    if (group.raft.role !== "candidate") group.raft.campaign();
-    this.#host.markDirty(id);
+    if (this.#host.get(parent)?.isLeader === true && group.raft.role !== "candidate") {
+      group.raft.campaign();
+      this.#host.markDirty(id);
+    }
     const delayMs = CAMPAIGNS_MS[attempt];
-    if (delayMs !== undefined) this.#clock.setTimer(delayMs, () => this.#campaign(id, attempt + 1));
+    if (delayMs !== undefined) this.#clock.setTimer(delayMs, () => this.#campaign(parent, id, attempt + 1));
   }
 }
 

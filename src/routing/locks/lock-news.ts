@@ -116,6 +116,7 @@ export class LockNews implements RequestOwner, RequestEncoder {
   dropAll(): void {
     const ids = [...this.#queued];
     this.#queued.clear();
+    this.#stopAsking();
     for (const id of ids) this.#listeners.get(id)?.dropped();
   }
 

@@ -89,7 +89,8 @@ export class ScriptWorkload implements CheckedWorkload {
       process.enter(ENTRY.client, acknowledged, async () => {
         const held = await outcomeOf(
           atReadBarrier(node.shards, node.clock, shard, (_, cache) =>
-            Number(cache.query({ type: "get", key }, null)),
+            // A split may have moved the key to a child meanwhile.
+            cache.fence?.admits(key) === false ? null : Number(cache.query({ type: "get", key }, null)),
           ),
         );
         if (typeof held === "number" && held < acknowledged && !this.#evicted.has(key))

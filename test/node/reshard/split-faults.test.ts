@@ -1,6 +1,8 @@
 /** Splits of whole nodes in virtual time, interrupted at every step. */
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { groupOfShard } from "../../../src/base/ids.ts";
+import { MapFollower } from "../../../src/client/map-follower.ts";
+import { connected } from "../../support/virtual-client.ts";
 import { expectKeys, fleet, KEYS } from "./split-fleet.ts";
 
 const CHILD = groupOfShard(2);
@@ -225,4 +227,34 @@ test("a parent that is recovered from before its split replaces a lost child, wh
   // The lost child's ids were indexes of its log.
   const formerIds = Array.from({ length: 1_000 }, (_, id) => id);
   expect(formerIds.filter((id) => child.sessionOwner(id) !== undefined)).toEqual([]);
+});
+
+test("a child gets a leader at once although no replica leads its parent while it applies the split", async () => {
+  const { cluster, node } = await fleet(5);
+  for (const { groups, shards } of cluster.living.map((member) => member.node)) {
+    const found = groups.splits.found.bind(groups.splits);
+    vi.spyOn(groups.splits, "found").mockImplementation((...args) => {
+      const inTransfer = vi.spyOn(shards.group(0), "isLeader", "get").mockReturnValue(false);
+      const isOpened = found(...args);
+      inTransfer.mockRestore();
+      return isOpened;
+    });
+  }
+  void node.resharding.run({ shards: 4 }, { wait: false });
+  expect(await cluster.until(() => some(cluster, STEPS["one replica has split"]), 30_000)).toBe(true);
+  expect(await cluster.until(() => some(cluster, STEPS["a child has a leader"]), 100)).toBe(true);
+});
+
+test("a client whose map lags behind a split reaches the children, and fetches the map again", async () => {
+  const { cluster, split } = await fleet(8, { machines: 5 });
+  const client = await connected(cluster, 9);
+  const doubt = vi.spyOn(MapFollower.prototype, "doubt").mockImplementation(() => {});
+  onTestFinished(() => doubt.mockRestore());
+  await split(4);
+  const putAll = () => Promise.all(KEYS.map((key) => client.cache.put(key, key)));
+  await cluster.settle(putAll(), 500);
+  expect([client.router.shardMap.count, client.map.shardCount]).toEqual([4, 2]);
+  doubt.mockRestore();
+  await cluster.settle(client.watches.watch("key-").started, 500);
+  expect(await cluster.until(() => client.map.shardCount === 4, 500)).toBe(true);
 });

@@ -5,7 +5,9 @@
  * @see docs/decisions/0005; Raft dissertation §6.3
  */
 
+import { groupOfShard, shardOfGroup } from "../../base/ids.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
+import { parentOf } from "../../placement/shard-tree.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import { CacheMachine, type CacheStatistics } from "../../shard/cache-machine.ts";
@@ -109,6 +111,9 @@ export class SessionsAppliedOnce implements Checker {
     if (!(group.machine instanceof ShardMachine)) return;
     const books = this.#books.of(life, group.id);
     const { cache } = group.machine;
+    const founding = cache.fence?.placement.foundingShards;
+    const parent = founding === undefined ? null : parentOf(shardOfGroup(group.id), founding);
+    if (parent !== null) books.descendFrom(this.#books.of(life, groupOfShard(parent)));
     this.#counted.set(life, group.id, { books, cache, statistics: cache.statistics });
   }
 }
@@ -121,12 +126,22 @@ class Books {
   readonly #outcomes = new IndexTail<Outcome>();
   #lastIndex = 0;
   #lastId = 0;
+  #hasParent = false;
+  /** Children that the entry being applied has split off. */
+  readonly #newChildren: Books[] = [];
+
+  /** A child continues the session ids of its parent. Its first replica opens while the parent applies the split. */
+  descendFrom(parent: Books): void {
+    if (!this.#hasParent) parent.#newChildren.push(this);
+    this.#hasParent = true;
+  }
 
   /** undefined when the entry is older than what is remembered. */
   outcomeOf(entry: DataEntry): Outcome | undefined {
     if (entry.index > this.#lastIndex) {
       this.#lastIndex = entry.index;
       this.#outcomes.set(entry.index, this.#enter(entry));
+      for (const child of this.#newChildren.splice(0)) child.#lastId = this.#lastId;
     }
     return this.#outcomes.get(entry.index);
   }

@@ -1,8 +1,10 @@
 /** Without faults, a split fails no call and delays none for long. Two of the five nodes, and the client, have no replica of a shard. */
 import { expect, test } from "vitest";
 import { ANY_SHARD } from "../../../src/base/ids.ts";
+import { sha1 } from "../../../src/base/sha1.ts";
 import { promisedReply } from "../../../src/contracts/promised-reply.ts";
 import { CremaCache } from "../../../src/crema-cache.ts";
+import { needsOtherShards } from "../../../src/shard/reply.ts";
 import { amount } from "../../support/amount.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { fleet, KEYS } from "./split-fleet.ts";
@@ -15,16 +17,27 @@ const READ = KEYS.slice(0, 8);
 const acrossShards = ({ router }, command) =>
   promisedReply((sink) => router.write(ANY_SHARD, command, TIMEOUT_MS, sink));
 
+/** As the Redis port does: on the shard of the declared key first, and across shards if the script leaves it. */
+async function runScript(caller, source, key, args) {
+  const { router } = caller;
+  const shard = router.shardOf(key);
+  const facts = { database: 0, isReadOnly: false, seed: 1, atMs: Math.floor(router.wallMs()), rights: "" };
+  const order = { name: sha1(source), keys: [key], args, shard, ...facts, ...router.shardMap.layout };
+  const command = { type: "run-script", source, order };
+  const reply = await new Promise((reply, fail) => router.write(shard, command, TIMEOUT_MS, { reply, fail }));
+  return (needsOtherShards(reply) ? await acrossShards(caller, command) : reply)[1];
+}
+
 /** Each call gets its caller and the number of its round, and checks its own result. */
 const CALLS = {
   "commands across shards": {
     async read({ router }) {
-      if (router.crossShard === null) return "unsupported";
+      if (router.crossShard === null) return "skipped";
       const steps = READ.map((key) => ({ shard: ANY_SHARD, command: null, query: { type: "get", key } }));
       expect(await promisedReply((sink) => router.transact(steps, [], TIMEOUT_MS, sink))).toEqual(READ);
     },
     async rename(caller, round) {
-      if (caller.router.crossShard === null) return "unsupported";
+      if (caller.router.crossShard === null) return "skipped";
       const { cache, name } = caller;
       const [from, to] = [`from-${name}-${round}`, `to-${name}-${round}`];
       await cache.put(from, "moved");
@@ -39,7 +52,7 @@ const CALLS = {
 
   "contended keys": {
     async move(caller, round) {
-      if (caller.router.crossShard === null) return "unsupported";
+      if (caller.router.crossShard === null) return "skipped";
       const [from, to] = [`belt:${round % 5}`, `belt:${(round + 1) % 5}`];
       await caller.cache.list(from).push("item");
       const moved = await acrossShards(caller, { type: "call", args: ["rpoplpush", from, to] });
@@ -48,6 +61,26 @@ const CALLS = {
     async transfer({ cache }) {
       const steps = [1, -1, 1, -1].map((by, at) => ({ type: "increment", key: `account-${at}`, by }));
       expect((await cache.transaction(steps)).reduce((sum, value) => sum + Number(value), 0)).toBe(0);
+    },
+  },
+
+  scripts: {
+    async undeclaredKeys(caller, round) {
+      if (caller.router.crossShard === null) return "skipped";
+      const source =
+        "redis.call('INCR', ARGV[1]) redis.call('INCR', ARGV[2]) return tostring(redis.call('INCR', KEYS[1]))";
+      const args = [`a${round % 9}`, `b${round % 7}`];
+      expect(await runScript(caller, source, `runs-${caller.name}`, args)).toBe(`${round}`);
+    },
+    async allShards(caller) {
+      // Several callers would mostly wait for each other.
+      if (caller.name !== 0) return "skipped";
+      const source = "return tostring(#redis.call('KEYS', 'key-*'))";
+      expect(await runScript(caller, source, "any", [])).toBe(`${KEYS.length}`);
+    },
+    async manyKeys({ cache, name }, round) {
+      const space = cache.namespace(`many-${name}`);
+      await space.setMany(READ.map((key) => [key, round]));
     },
   },
 
@@ -66,7 +99,7 @@ const CALLS = {
       expect(popped).toBe("job");
     },
     async blockingMove({ cache, name, router }, round) {
-      if (router.crossShard === null) return "unsupported";
+      if (router.crossShard === null) return "skipped";
       const [from, to] = [`in-${name}-${round}`, `out-${name}-${round}`];
       const args = ["blmove", from, to, "left", "right", "5"];
       const moved = promisedReply((sink) => router.wait(ANY_SHARD, { args }, TIMEOUT_MS, TIMEOUT_MS, sink));
@@ -140,7 +173,7 @@ test.each(CASES)("%s, while 2 shards become 16 (seed %i)", async (kind, seed) =>
   const repeat = async (call, caller) => {
     for (let round = 1; !isSplit; round++) {
       const beganMs = cluster.clock.nowMs();
-      if ((await call(caller, round)) === "unsupported") return;
+      if ((await call(caller, round)) === "skipped") return;
       const tookMs = cluster.clock.nowMs() - beganMs;
       if (tookMs > WAIT_MS_MAX)
         slow.push(`${call.name} of caller ${caller.name} at ${beganMs}: ${tookMs} ms`);

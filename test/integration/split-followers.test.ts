@@ -49,7 +49,7 @@ async function transfersIn(redis: Redis): Promise<number> {
 
 it.runIf(hasRedis)("replicas and backups continue through splits without a new copy", async () => {
   const location = await testFolder();
-  const nodes = await new TestCluster().start(3, { shards: "1", "backup-to": location });
+  const nodes = await new TestCluster().start(5, { shards: "1", "backup-to": location });
   const source = redisAt(nodes[0]);
   await source.mset([...FILLERS, ...ACCOUNTS, "count"].flatMap((key) => [key, "0"]));
   const flags = {

@@ -50,7 +50,7 @@ test("one element moves between large lists without a copy of either", async () 
     call,
   } = await fleet(1);
   for (const key of [from, to]) await call("rpush", key, ...members(2_000, 500));
-  const read = vi.spyOn(nodes[0].router, "read");
+  const read = vi.spyOn(nodes[0].router, "readStep");
   expect(await cluster.settle(send({ type: "call", args: ["lmove", from, to, "left", "right"] }))).toBe(
     members(1, 500)[0],
   );

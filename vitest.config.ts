@@ -23,10 +23,6 @@ const LONG_ONLY = [
   "test/integration/durability/{foreign-disk,quarantine}.test.ts",
   "test/integration/membership/{endings,two-machines}.test.ts",
   "test/integration/workers/{combinations,lifecycle}.test.ts",
-  // Quicker tests and the fuzzer cover the same code.
-  "test/integration/byte-path.test.ts",
-  "test/integration/durability/encrypted-backups.test.ts",
-  "test/node/growing-fleet.test.ts",
   // These exhaust a resource of the machine, or build and roll out an image.
   "test/integration/{descriptors,full-heap}.test.ts",
   "test/integration/durability/full-disk.test.ts",

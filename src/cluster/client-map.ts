@@ -22,10 +22,12 @@ export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
 
 /**
  * The number of shards by which a client of release 0.2.0 routes. That release numbers slot ranges in ascending order, which a split
- * does not. So with crc16 it gets one shard, whose leader relays its requests.
+ * does not. So with crc16 it gets one shard, whose leader relays its requests. That must wait for the end of the first doubling, because
+ * a shard that has never split accepts any key.
  */
-export function shardCountForOldClients({ shardCount, foundingShards, keyHash }: ClusterMap): number {
-  return keyHash === "crc16" && foundingShards !== undefined ? 1 : shardCount;
+export function shardCountForOldClients({ shardCount, foundingShards, keyHash, split }: ClusterMap): number {
+  if (keyHash !== "crc16" || foundingShards === undefined) return shardCount;
+  return split?.isDoubling === true && shardCount === 2 * foundingShards ? foundingShards : 1;
 }
 
 function withoutSplits(map: ClusterMap): ClusterMap {

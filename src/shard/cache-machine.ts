@@ -7,7 +7,7 @@
 
 import { assert } from "../base/assert.ts";
 import type { VolatilePolicy } from "../base/eviction-policy.ts";
-import type { BootNonce, LogIndex, NodeId } from "../base/ids.ts";
+import type { LogIndex } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedKeys } from "../store/computed-index.ts";
@@ -44,6 +44,7 @@ import type { Asked } from "./query-spec.ts";
 import { querySpec } from "./query-table.ts";
 import type { LateReply, Reply } from "./reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
+import type { Session } from "./sessions/session.ts";
 import { SessionCommands } from "./sessions/session-commands.ts";
 import type { LocalStringSink } from "./shard-api.ts";
 import { type EffectNotes, ShardState } from "./shard-state.ts";
@@ -427,7 +428,7 @@ export class CacheMachine {
   }
 
   /** The process that opened session `id`; undefined if the session is unknown. */
-  sessionOwner(id: number): { readonly node: NodeId; readonly boot: BootNonce } | undefined {
+  sessionOwner(id: number): Readonly<Pick<Session, "boot" | "node" | "shardCount">> | undefined {
     return this.#shard.sessions.find(id);
   }
 

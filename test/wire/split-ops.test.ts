@@ -12,6 +12,7 @@ const OPS = [
   { type: "split", placement, foundsChild: true },
   { type: "split", placement: { ...placement, shard: 5, keyHash: undefined }, foundsChild: false },
   { type: "follow-split", shardCount: 4_096 },
+  { type: "relay-session", id: 77 },
   { type: "open-session", node: "00000000000000a1", boot: "00000000000000b1", shardCount: 6 },
 ];
 

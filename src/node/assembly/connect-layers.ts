@@ -68,6 +68,7 @@ function raftListener(node: NodeLayers): ConsensusListener["raft"] {
       node.control.leadershipChanged(group);
       node.moves.leadershipChanged(group);
       const { leader, term } = leadership;
+      if (leader !== null) node.oldClients.noteLeader(group, leader);
       node.events.emit({ type: "leader-changed", group, leader, term });
     },
     onConfiguration: (group, configuration) => {

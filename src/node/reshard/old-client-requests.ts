@@ -4,10 +4,11 @@
  *
  * @see docs/decisions/0062-shard-splits.md
  */
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
-import type { NodeId, ShardId } from "../../base/ids.ts";
+import { type GroupId, groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
 import { shardCountForOldClients } from "../../cluster/client-map.ts";
-import type { AttemptSink, BatchSink, EncodedCommands } from "../../contracts/attempt.ts";
+import type { AttemptFailure, AttemptSink, BatchSink, EncodedCommands } from "../../contracts/attempt.ts";
 import type { Member } from "../../contracts/member.ts";
 import { proposeSingly } from "../../replica/batched-requests.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
@@ -22,29 +23,39 @@ import {
   FAULTS,
   isMisplaced,
   isShardSplit,
+  MISPLACED,
   MISPLACED_BEFORE,
   type Reply,
   refusal,
 } from "../../shard/reply.ts";
-import { ANY_SHARD_COUNT } from "../../shard/split/split-routing.ts";
+import { ANY_SHARD_COUNT } from "../../shard/sessions/session.ts";
+import { isRouted } from "../../shard/split/split-routing.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { decodeSessionOp, encodeSessionOp } from "../../wire/log-op-codec.ts";
+import { whenLeaderKnown } from "./leader-wait.ts";
+import { RelayOrder } from "./relay-order.ts";
 import { type Outcome, RelayedWrites } from "./relayed-writes.ts";
 
 /** Such a client fetches the map every 5 s. */
 const MAP_REFRESH_MS = 6_000;
 /** A relayed blocking command that finds nothing is answered after this time, and the client sends it again. */
 const POLL_MS = 100;
+/** Of each group. They are asked for the outcomes of their relays even if they are no voters any more. */
+const RECENT_LEADERS_MAX = 4;
 
 const SPLITTING = refusal(
   "TRYAGAIN the shards have just been split, and this client may not know yet: nothing was changed",
 );
 
-export interface RelayingNode extends Pick<Member, "clock" | "control" | "nodeId" | "options"> {
+/** For an outcome that no client waits for. */
+const UNHEARD: AttemptSink = { answered: () => {}, dropped: () => {} };
+
+export interface RelayingNode extends Pick<Member, "clock" | "control" | "leaders" | "nodeId" | "options"> {
   readonly shards: Replicas;
   readonly router: Router;
+  readonly version: VersionGate;
 }
 
 export class OldClientRequests implements RequestTarget {
@@ -52,6 +63,8 @@ export class OldClientRequests implements RequestTarget {
   connections = 0;
   readonly #node: RelayingNode;
   readonly #writes: RelayedWrites;
+  readonly #order = new RelayOrder();
+  readonly #recentLeaders = new Map<GroupId, readonly NodeId[]>();
   #doublingSeenMs = Number.NEGATIVE_INFINITY;
   #shardCount = 0;
 
@@ -66,34 +79,51 @@ export class OldClientRequests implements RequestTarget {
     this.#writes.forgetOld();
   }
 
+  noteLeader(group: GroupId, leader: NodeId): void {
+    const others = this.#recentLeaders.get(group)?.filter((node) => node !== leader) ?? [];
+    this.#recentLeaders.set(group, [leader, ...others].slice(0, RECENT_LEADERS_MAX));
+  }
+
   /** Whether such a client may still route by fewer shards than there are, or by more than exist. */
   get mayBeOutdated(): boolean {
     this.#noteLayout();
     return this.#node.clock.nowMs() - this.#doublingSeenMs < MAP_REFRESH_MS;
   }
 
-  /** @see shardCountForOldClients */
+  /** Whether such a client has a map with one shard, or soon will. @see shardCountForOldClients */
   get hasOneShard(): boolean {
-    const { map } = this.#node.control;
-    return map !== null && shardCountForOldClients(map) !== map.shardCount;
+    const { control, shards } = this.#node;
+    const hasSplit = control.map?.foundingShards !== undefined || shards.newestShardCount > 0;
+    return hasSplit && control.map?.keyHash === "crc16";
   }
 
   propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
     const { shards } = this.#node;
     const sent = decodeSessionOp(new ByteReader(command));
-    if (sent.command.type === "open-session" && shards.newestShardCount > 0) {
-      const writer = new ByteWriter(64);
-      encodeSessionOp(writer, { ...sent, command: { ...sent.command, shardCount: ANY_SHARD_COUNT } });
-      shards.propose(shard, writer.view(), sink);
-    } else if (concernsShard(sent.command, null) && this.mayBeOutdated) {
+    const isWhole = concernsShard(sent.command, null);
+    if (isWhole && this.mayBeOutdated) {
       sink.answered(SPLITTING, 0);
-    } else {
-      shards.propose(
-        shard,
-        command,
-        intercepted(sink, (reply, index) => this.#written(shard, sent, reply, index, sink)),
-      );
+      return;
     }
+    const mustWait = isRouted(sent.command) && this.#lacksFence(shard);
+    const failure = mustWait ? "not-leader" : this.#markSession(shard, sent.session);
+    if (failure !== null) {
+      this.#drop(shard, sink, failure);
+      return;
+    }
+    const countBefore = shards.machine(shard)?.splitCount;
+    const answered = (reply: Reply, index: number): void => {
+      // A new leader may have taken the command before it applied its predecessor's split.
+      if (isWhole && shards.machine(shard)?.splitCount !== countBefore) sink.answered(SPLITTING, index);
+      else this.#written(shard, sent, reply, index, sink);
+    };
+    shards.propose(
+      shard,
+      command,
+      this.#intercepted(shard, sink, answered, (reply, index) =>
+        this.#written(shard, sent, reply, index, UNHEARD),
+      ),
+    );
   }
 
   proposeBatch(shard: ShardId, commands: EncodedCommands, sink: BatchSink): void {
@@ -101,7 +131,8 @@ export class OldClientRequests implements RequestTarget {
   }
 
   read(shard: ShardId, query: Query, sink: AttemptSink): void {
-    this.#node.shards.read(shard, query, this.#readSink(shard, query, sink));
+    if (this.#lacksFence(shard)) sink.dropped("not-leader");
+    else this.#node.shards.read(shard, query, this.#readSink(shard, query, sink));
   }
 
   readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
@@ -109,7 +140,16 @@ export class OldClientRequests implements RequestTarget {
   }
 
   answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
-    this.#node.shards.answerHere(shard, query, floor, this.#readSink(shard, query, sink));
+    if (this.#lacksFence(shard)) sink.dropped("not-leader");
+    else this.#node.shards.answerHere(shard, query, floor, this.#readSink(shard, query, sink));
+  }
+
+  /** Whether the replica here would take the keys of other shards for its own: it lags, or a forced recovery has set it back. */
+  #lacksFence(shard: ShardId): boolean {
+    const { control, shards } = this.#node;
+    const { map } = control;
+    if (shard !== 0 || map === null || shards.machine(shard)?.splitCount !== 0) return false;
+    return (map.foundingShards ?? 1) > 1 && shardCountForOldClients(map) === 1;
   }
 
   #noteLayout(): void {
@@ -120,8 +160,50 @@ export class OldClientRequests implements RequestTarget {
     this.#shardCount = count;
   }
 
+  /**
+   * Proposes `relay-session` unless the shard has applied it. If that is lost later, so are the commands behind it.
+   * Returns the reason if it is refused at once.
+   */
+  #markSession(shard: ShardId, id: number): AttemptFailure | null {
+    const { shards, version } = this.#node;
+    if (id === 0 || !version.allows(SINCE.shardSplits)) return null;
+    if (shards.machine(shard)?.cache.sessionOwner(id)?.shardCount === ANY_SHARD_COUNT) return null;
+    const writer = new ByteWriter(32);
+    encodeSessionOp(writer, { session: 0, sequence: 0, lowWater: 0, command: { type: "relay-session", id } });
+    let failure: AttemptFailure | null = null;
+    shards.propose(shard, writer.view(), {
+      ...UNHEARD,
+      dropped(why) {
+        failure = why;
+      },
+    });
+    return failure;
+  }
+
+  #intercepted(
+    shard: ShardId,
+    sink: AttemptSink,
+    answered: AttemptSink["answered"],
+    appliedLater: AttemptSink["answered"] = UNHEARD.answered,
+  ): AttemptSink {
+    return {
+      answered,
+      appliedLater,
+      dropped: (why) => this.#drop(shard, sink, why),
+      get isGone() {
+        return sink.isGone === true;
+      },
+    };
+  }
+
+  #drop(shard: ShardId, sink: AttemptSink, why: AttemptFailure): void {
+    if (why === "not-leader" && shard !== 0 && this.hasOneShard)
+      whenLeaderKnown(this.#node, shard, () => sink.dropped(why));
+    else sink.dropped(why);
+  }
+
   #readSink(shard: ShardId, query: Query, sink: AttemptSink): AttemptSink {
-    return intercepted(sink, (reply, index) => {
+    return this.#intercepted(shard, sink, (reply, index) => {
       const isWhole = concernsShard(null, query);
       const answer = (relayed: Reply): void => sink.answered(relayed, index);
       if (isWhole && this.mayBeOutdated) answer(SPLITTING);
@@ -142,13 +224,13 @@ export class OldClientRequests implements RequestTarget {
     const name = `${shard}:${session}:${sequence}`;
     const isRepeated = reply instanceof ErrorReply && reply.text === MISPLACED_BEFORE.text;
     const isStep = command.type === "prepare" || command.type === "commit";
-    // After `session-expired` the client opens a new session, and sends the command again.
+    // Only if the split has overtaken the cluster version here. The client opens a new session, and sends the command again.
     if (isShardSplit(reply)) sink.answered(FAULTS["session-expired"], index);
     else if (!(isRepeated || isMisplaced(reply)) || isStep || !this.#hasMoved(shard, command, null))
-      sink.answered(reply, index);
+      sink.answered(isRepeated ? MISPLACED : reply, index);
     else {
       const outcome = isRepeated
-        ? this.#writes.find(name, this.#formerLeaders(shard))
+        ? this.#findOutcome(shard, name)
         : this.#writes.run(name, (ended) => this.#relayWrite(shard, command, ended));
       // Without a reply the client repeats the write, and reports an ambiguous error at its deadline.
       void outcome.then((relayed) =>
@@ -157,10 +239,19 @@ export class OldClientRequests implements RequestTarget {
     }
   }
 
+  /** Only the first search holds up later relays: after that the former leader has probably died. */
+  #findOutcome(shard: ShardId, name: string): Promise<Outcome> {
+    const isFirst = !this.#writes.knows(name);
+    const outcome = this.#writes.find(name, this.#formerLeaders(shard));
+    if (isFirst) this.#order.waitFor(shard, outcome);
+    return outcome;
+  }
+
   #formerLeaders(shard: ShardId): readonly NodeId[] {
     const { shards, nodeId } = this.#node;
     const { voters = [], votersOutgoing = [] } = shards.group(shard)?.raft.configuration ?? {};
-    return [...new Set([...voters, ...votersOutgoing])].filter((node) => node !== nodeId);
+    const recent = this.#recentLeaders.get(groupOfShard(shard)) ?? [];
+    return [...new Set([...voters, ...votersOutgoing, ...recent])].filter((node) => node !== nodeId);
   }
 
   #relayWrite(shard: ShardId, command: LogOp, ended: (outcome: Outcome) => void): void {
@@ -191,7 +282,7 @@ export class OldClientRequests implements RequestTarget {
       answer(error.ambiguous ? undefined : refusal(`TRYAGAIN ${error.message}`));
     const deadlineMs = clock.nowMs() + options.requestTimeoutMs;
     const request = { kind, shard, command, query, deadlineMs, sink: { reply: answer, fail } } as const;
-    router.relay(request, this.hasOneShard ? 1 : 0);
+    this.#order.inTurn(shard, () => router.relay(request, this.hasOneShard ? 1 : 0));
   }
 
   /** The position of the client's scan is a cursor over all shards. */
@@ -224,14 +315,4 @@ export class OldClientRequests implements RequestTarget {
 /** Whether the request concerns all keys of its shard, so that the client sends it to every shard that it knows. */
 function concernsShard(command: LogOp | null, query: Query | null): boolean {
   return query?.type === "scan" || mergeOf({ command, query }) !== undefined;
-}
-
-function intercepted(sink: AttemptSink, answered: AttemptSink["answered"]): AttemptSink {
-  return {
-    answered,
-    dropped: (why) => sink.dropped(why),
-    get isGone() {
-      return sink.isGone === true;
-    },
-  };
 }

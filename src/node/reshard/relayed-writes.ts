@@ -1,6 +1,6 @@
 /**
- * The outcomes of the writes that this node has relayed for clients of release 0.2.0. A write is relayed at most once, by the leader that
- * receives the shard's first refusal. If the client repeats it to a later leader, that one fetches the outcome from its predecessor.
+ * The outcomes of the writes that this node has relayed for clients of release 0.2.0. A write is relayed at most once, by the node that
+ * has proposed the entry of its first refusal. If the client repeats it to a later leader, that one fetches the outcome from its predecessor.
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
@@ -12,8 +12,10 @@ import { ByteWriter } from "../../wire/byte-writer.ts";
 import { decodeReply, encodeReply } from "../../wire/reply-codec.ts";
 
 const METHOD = "node.relayed-write";
-const CALL = { timeoutMs: 1_000, needs: SINCE.shardSplits };
+const CALL = { timeoutMs: 2_000, needs: SINCE.shardSplits };
 const KEPT_MS = 10_000;
+/** How long a former leader waits to apply the first refusal, if its successor asks before that. */
+const CATCH_UP_MS = 1_000;
 /** Slows down a client that repeats a write whose outcome nobody knows. */
 const UNKNOWN_PAUSE_MS = 100;
 
@@ -25,22 +27,39 @@ interface Relay {
   endedAtMs: number;
 }
 
+/** A relay that another node has asked for before it began. */
+interface Expected {
+  readonly sinceMs: number;
+  readonly outcome: Promise<Outcome>;
+  resolve(outcome: Outcome | Promise<Outcome>): void;
+}
+
+/** The name of a write consists of its shard, session and sequence. */
 export class RelayedWrites {
   readonly #clock: Clock;
   readonly #calls: Rpc;
-  /** By shard, session and sequence, the oldest first. */
+  /** The oldest first. */
   readonly #relays = new Map<string, Relay>();
+  readonly #expected = new Map<string, Expected>();
+  /** When this node first asked others for an outcome, the oldest first. */
+  readonly #soughtAtMs = new Map<string, number>();
 
   constructor(clock: Clock, calls: Rpc) {
     this.#clock = clock;
     this.#calls = calls;
     calls.handle(METHOD, async (name) => {
-      const outcome = await this.#relays.get(String(name))?.outcome;
-      if (outcome === undefined) return null;
+      const { outcome } = this.#relays.get(String(name)) ?? this.#expect(String(name));
+      const reply = await outcome;
+      if (reply === undefined) return null;
       const writer = new ByteWriter(64);
-      encodeReply(writer, outcome);
+      encodeReply(writer, reply);
       return writer.copy();
     });
+  }
+
+  /** Whether this node has relayed the write, or has asked others about it. */
+  knows(name: string): boolean {
+    return this.#relays.has(name) || this.#soughtAtMs.has(name);
   }
 
   /** Calls `relay` at once, and remembers its outcome. */
@@ -48,6 +67,7 @@ export class RelayedWrites {
     const outcome = new Promise<Outcome>(relay);
     const known = { outcome, endedAtMs: Number.POSITIVE_INFINITY };
     this.#relays.set(name, known);
+    this.#expected.get(name)?.resolve(outcome);
     return outcome.finally(() => {
       known.endedAtMs = this.#clock.nowMs();
     });
@@ -55,6 +75,7 @@ export class RelayedWrites {
 
   /** The outcome of a write that this node or one of `others` may have relayed. */
   async find(name: string, others: readonly NodeId[]): Promise<Outcome> {
+    if (!this.knows(name)) this.#soughtAtMs.set(name, this.#clock.nowMs());
     const own = this.#relays.get(name)?.outcome;
     const outcome = await (own ??
       Promise.any(others.map((node) => this.#fetch(node, name))).catch(() => undefined));
@@ -69,6 +90,27 @@ export class RelayedWrites {
       if (nowMs - endedAtMs < KEPT_MS) break;
       this.#relays.delete(name);
     }
+    for (const [name, atMs] of this.#soughtAtMs) {
+      if (nowMs - atMs < KEPT_MS) break;
+      this.#soughtAtMs.delete(name);
+    }
+    for (const [name, { sinceMs, resolve }] of this.#expected) {
+      if (nowMs - sinceMs < CATCH_UP_MS) break;
+      this.#expected.delete(name);
+      resolve(undefined);
+    }
+  }
+
+  #expect(name: string): Expected {
+    const known = this.#expected.get(name);
+    if (known !== undefined) return known;
+    let resolve: Expected["resolve"] = () => {};
+    const outcome = new Promise<Outcome>((settle) => {
+      resolve = settle;
+    });
+    const expected = { outcome, resolve, sinceMs: this.#clock.nowMs() };
+    this.#expected.set(name, expected);
+    return expected;
   }
 
   async #fetch(node: NodeId, name: string): Promise<Reply> {

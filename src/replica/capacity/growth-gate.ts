@@ -173,6 +173,7 @@ function whenDecided(sink: AttemptSink, decided: () => void): AttemptSink {
       decided();
       sink.dropped(why);
     },
+    appliedLater: (reply, index) => sink.appliedLater?.(reply, index),
   };
 }
 

@@ -8,9 +8,9 @@ import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
 import { type EncodedSet, EncodedSets } from "../ops/encoded-set.ts";
 import { FAULTS, type LateReply, MISPLACED, MISPLACED_BEFORE, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { ANY_SHARD_COUNT, concernsAllShards, isStale } from "../split/split-routing.ts";
+import { concernsAllShards, isStale } from "../split/split-routing.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
-import type { Session } from "./session.ts";
+import { ANY_SHARD_COUNT, type Session } from "./session.ts";
 
 export class SessionCommands {
   commandsApplied = 0;

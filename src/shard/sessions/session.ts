@@ -4,9 +4,12 @@
  * @see Raft dissertation §6.3
  */
 import { assert } from "../../base/assert.ts";
-import type { BootNonce, NodeId } from "../../base/ids.ts";
+import { type BootNonce, type NodeId, SHARDS_MAX } from "../../base/ids.ts";
 import { LateResult } from "../../base/late-result.ts";
 import { type LateReply, type Reply, replyMemoryBytes } from "../reply.ts";
+
+/** The shard count of a session whose sender cannot follow splits. Only the keys of its commands are checked. */
+export const ANY_SHARD_COUNT = SHARDS_MAX + 1;
 
 const RING_MIN = 16;
 /** The number of smaller replies is limited by the session window. */

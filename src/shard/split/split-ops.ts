@@ -1,8 +1,9 @@
-/** The log operations of a split; every export is one. Both need `SINCE.shardSplits`, and neither can be part of a transaction. */
+/** The log operations of a split; every export is one. All need `SINCE.shardSplits`, and none can be part of a transaction. */
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
+import { ANY_SHARD_COUNT } from "../sessions/session.ts";
 import { readShardCount, readSplitOrder, type SplitOrder, writeSplitOrder } from "./split-state.ts";
 
 /**
@@ -22,8 +23,18 @@ export interface FollowSplitOp {
   readonly shardCount: number;
 }
 
+/**
+ * Proposed only by the leader, ahead of the commands of a client that cannot follow splits. The shard then refuses only those commands
+ * of session `id` whose keys have moved, and members relay them. Reply: null.
+ */
+export interface RelaySessionOp {
+  readonly type: "relay-session";
+  readonly id: number;
+}
+
 const SPLIT = 160;
 const FOLLOW_SPLIT = 161;
+const RELAY_SESSION = 163;
 
 const KEYLESS = {
   carry: (): void => {},
@@ -61,4 +72,21 @@ export const followSplitOp: LogOpSpec<FollowSplitOp> = {
   },
   read: (reader) => ({ type: "follow-split", shardCount: readShardCount(reader) }),
   apply: (shard) => shard.splitCount,
+};
+
+export const relaySessionOp: LogOpSpec<RelaySessionOp> = {
+  ...KEYLESS,
+  type: "relay-session",
+  tags: [RELAY_SESSION],
+  applied: "idempotent",
+  write(writer, { id }) {
+    writer.u8(RELAY_SESSION);
+    writer.varint(id);
+  },
+  read: (reader) => ({ type: "relay-session", id: reader.varint() }),
+  apply(shard, { id }) {
+    const session = shard.sessions.find(id);
+    if (session !== undefined) session.shardCount = ANY_SHARD_COUNT;
+    return null;
+  },
 };

@@ -3,15 +3,12 @@
  * keys, so that none overtakes an earlier command that the sender has to send again.
  */
 import { guardedKeyOf } from "../../base/computed-keys.ts";
-import { SHARDS_MAX, type ShardId, shardId } from "../../base/ids.ts";
+import { type ShardId, shardId } from "../../base/ids.ts";
 import type { ShardMap } from "../../placement/shard-map.ts";
 import { countAtBirth } from "../../placement/shard-tree.ts";
 import type { LogOp } from "../log-op.ts";
-import type { Session } from "../sessions/session.ts";
+import { ANY_SHARD_COUNT, type Session } from "../sessions/session.ts";
 import type { ShardState } from "../shard-state.ts";
-
-/** The shard count of a session whose sender cannot follow splits. Only the keys of its commands are checked. */
-export const ANY_SHARD_COUNT = SHARDS_MAX + 1;
 
 /** They finish what was begun on this shard, and mean the same with any number of shards. */
 const UNROUTED: ReadonlySet<LogOp["type"]> = new Set([
@@ -54,7 +51,8 @@ export function heirAfter(map: ShardMap, shard: ShardId, formerCount: number, ke
 /** With crc16, a client that cannot follow splits knows one shard only. What it asks of that whole shard concerns all. */
 export function concernsAllShards(shard: ShardState, session: Session, op: LogOp): boolean {
   const isClearing = op.type === "clear" || op.type === "clear-all" || op.type === "clear-database";
-  return isClearing && session.shardCount === ANY_SHARD_COUNT && shard.fence?.map.hashName === "crc16";
+  const isRelayed = session.shardCount === ANY_SHARD_COUNT && shard.splitCount > 0;
+  return isClearing && isRelayed && shard.fence?.map.hashName === "crc16";
 }
 
 export function isStale(shard: ShardState, session: Session, op: LogOp): boolean {

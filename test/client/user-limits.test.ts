@@ -39,7 +39,7 @@ const words = (text: string): string[] => text.trim().split(/\s+/);
 const REFUSED_OPS = words(`
   append ask begin-token-era call-function change-libraries clear clear-all drop-waits evict fenced
   forget-scripts get-delete get-expire hold increment-float load-script persist put-value raise-counters
-  record-changes remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
+  record-changes relay-session remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
   set-placement set-range split swap-databases sweep-locks
 `);
 const REFUSED_QUERIES = words(`

@@ -3,9 +3,9 @@
  */
 import { dirname } from "node:path";
 import { describe, expect, it } from "vitest";
-import { violations } from "./import-table.ts";
+import { legacyViolations, unusedSelectors, violations } from "./import-table.ts";
 import { importedModules, readSource, sourceFiles } from "./imports.ts";
-import { MODULES, wordsOf } from "./modules.ts";
+import { LEGACY_SELECTORS, MODULES, wordsOf } from "./modules.ts";
 
 describe("import table", () => {
   it("is kept by every file of src, cli, web and examples", () => {
@@ -103,5 +103,47 @@ describe("import table", () => {
       (name) => folders.filter((each) => each === name).length > 42,
     );
     expect(crowded).toEqual([]);
+  });
+});
+
+describe("legacy code", () => {
+  const planted = { "src/api/legacy/old.ts": "src/api/locks/lock.ts" };
+
+  it("is imported only by its selector", () => {
+    const files = ["src", "cli", "web", "examples"].flatMap(sourceFiles);
+    expect(files.flatMap((file) => legacyViolations(file, readSource(file), LEGACY_SELECTORS))).toEqual([]);
+  });
+
+  it("is imported by every selector in the list", () => {
+    expect(unusedSelectors(LEGACY_SELECTORS, readSource)).toEqual([]);
+  });
+
+  it.each([
+    ["src/api/cache.ts", `import { a } from "./legacy/old.ts";`],
+    ["src/api/cache.ts", `import type { A } from "./legacy/old.ts";`],
+    ["src/node/cluster-node.ts", `export * from "../api/legacy/old.ts";`],
+    ["src/node/legacy/other.ts", `import { a } from "../../api/legacy/old.ts";`],
+  ])("cannot be imported by a second file: %s with %s", (file, source) => {
+    expect(legacyViolations(file, source, planted)).toEqual([
+      `${file}: only 'src/api/locks/lock.ts' may import 'src/api/legacy/old.ts'`,
+    ]);
+  });
+
+  it("cannot be imported without an entry in the list", () => {
+    expect(legacyViolations("src/api/locks/lock.ts", `import "../legacy/other.ts";`, planted)).toEqual([
+      "src/api/locks/lock.ts: 'src/api/legacy/other.ts' has no selector in the list",
+    ]);
+  });
+
+  it.each([
+    ["src/api/locks/lock.ts", `import { a } from "../legacy/old.ts";`],
+    ["src/api/legacy/other.ts", `import { a } from "./old.ts"; import { b } from "../locks/lock.ts";`],
+  ])("can be imported by its selector and within its folder: %s", (file, source) => {
+    expect(legacyViolations(file, source, planted)).toEqual([]);
+  });
+
+  it("has no entry that its selector does not use", () => {
+    expect(unusedSelectors(planted, () => `import "./ticket.ts";`)).toEqual(["src/api/legacy/old.ts"]);
+    expect(unusedSelectors(planted, () => `import "../legacy/old.ts";`)).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** Checks the imports of one file against the list of modules. */
+/** Checks the imports of one file against the lists in `modules.ts`. */
 import { posix } from "node:path";
 import { importedModules } from "./imports.ts";
 import { MODULES, wordsOf } from "./modules.ts";
@@ -13,10 +13,45 @@ export function violations(file: string, source: string): readonly string[] {
   });
 }
 
+/** The imports of legacy files in `source`, the text of `file`, that `selectors` does not allow. */
+export function legacyViolations(
+  file: string,
+  source: string,
+  selectors: Readonly<Record<string, string>>,
+): readonly string[] {
+  return importedFiles(file, source).flatMap((target) => {
+    const folder = /^.*\/legacy\//.exec(target)?.[0];
+    if (folder === undefined || file.startsWith(folder) || selectors[target] === file) return [];
+    return selectors[target] === undefined
+      ? [`${file}: '${target}' has no selector in the list`]
+      : [`${file}: only '${selectors[target]}' may import '${target}'`];
+  });
+}
+
+/** The legacy files in `selectors` that their selector does not import. `read` returns the text of a file. */
+export function unusedSelectors(
+  selectors: Readonly<Record<string, string>>,
+  read: (file: string) => string,
+): readonly string[] {
+  return Object.keys(selectors).filter(
+    (target) => !importedFiles(selectors[target], read(selectors[target])).includes(target),
+  );
+}
+
+function importedFiles(file: string, source: string): readonly string[] {
+  return importedModules(source)
+    .filter((specifier) => specifier.startsWith("."))
+    .map((specifier) => resolve(file, specifier));
+}
+
+function resolve(file: string, specifier: string): string {
+  return posix.normalize(posix.join(posix.dirname(file), specifier));
+}
+
 function forbidden(file: string, module: string, specifier: string): string | null {
   const { imports, external } = MODULES[module];
   if (specifier.startsWith(".")) {
-    const target = posix.normalize(posix.join(posix.dirname(file), specifier));
+    const target = resolve(file, specifier);
     if (!target.endsWith(".ts") && !specifier.includes("${")) return `'${specifier}' lacks its extension`;
     const isAllowed = [module, ...wordsOf(imports)].some(
       (each) => each === moduleOf(target) || target === each || target === `src/${each}`,

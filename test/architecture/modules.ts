@@ -160,6 +160,12 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   base: pure(""),
 });
 
+/**
+ * Code that exists only for older releases is in its module's `legacy/` folder. Each key is a legacy file that is used outside that
+ * folder, and its value is the one file that may import it: the place that selects between the old and the current implementation.
+ */
+export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze({});
+
 export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {
   return Object.keys(MODULES).filter((name) => purities.includes(MODULES[name].purity));
 }

@@ -1,6 +1,6 @@
 /**
- * The documents say what the code does: every code, limit, flag and link in them exists, and none is missing. What they show as code is
- * checked in `test/docs`.
+ * The documents say what the code does: every code, limit and flag in them exists, and none is missing. Their code blocks, links and paths
+ * are checked in `test/docs`.
  */
 
 import { existsSync } from "node:fs";
@@ -12,6 +12,7 @@ import { COMMANDS } from "../../cli/operator/command-line.ts";
 import { CREMA_ERROR_CODES } from "../../src/base/errors.ts";
 import * as limits from "../../src/base/limits.ts";
 import type { NodeEvent } from "../../src/index.ts";
+import { SCENARIOS } from "../../src/sim/scenarios/all-scenarios.ts";
 import { DOCUMENTS } from "../docs/markdown.ts";
 import { ROUTES } from "../docs/routes.ts";
 import { withCommandTables } from "./commands-page.ts";
@@ -110,14 +111,21 @@ describe("CONTRIBUTING.md", () => {
 });
 
 describe("docs/architecture.md", () => {
-  it("draws the folders of src in the order of the module list, with their purity", () => {
-    const drawn = [...readSource("docs/architecture.md").matchAll(/^([\w-]+)\/ .*?(pure|system)?$/gm)];
-    const folders = Object.keys(MODULES).filter(
-      (name) => existsSync(join(ROOT, "src", name)) && name !== "adapters",
-    );
-    expect(drawn.map(([, name, purity = "deterministic"]) => [name, purity])).toEqual(
+  it("lists the folders of src in the order of the module list, with their purity", () => {
+    const drawn = [...readSource("docs/architecture.md").matchAll(/^\| `src\/([\w-]+)` \|.*\| (\w+) \|$/gm)];
+    const folders = Object.keys(MODULES).filter((name) => existsSync(join(ROOT, "src", name)));
+    expect(drawn.map(([, name, purity]) => [name, purity])).toEqual(
       folders.map((name) => [name, MODULES[name].purity]),
     );
+  });
+});
+
+describe("docs/guides/scenarios.md", () => {
+  it("names only simulator scenarios that exist", () => {
+    const lastCells = readSource("docs/guides/scenarios.md").match(/[^|\n]+(?=\|$)/gm) ?? [];
+    const named = lastCells.flatMap((cell) => quoted(cell, "`"));
+    expect(named.length).toBeGreaterThan(30);
+    expect(named.filter((name) => !SCENARIOS.some((scenario) => scenario.name === name))).toEqual([]);
   });
 });
 
@@ -150,37 +158,7 @@ describe("a document", () => {
     const named = [...readSource(file).matchAll(/`--([a-z][a-z-]+)/g)].map((match) => match[1] ?? "");
     expect(named.filter((name) => !known.has(name))).toEqual([]);
   });
-
-  it.each(DOCUMENTS)("%s links only to what is there", (file) => {
-    const links = [...readSource(file).matchAll(/\]\(([^)#]+)[^)]*\)|<img src="([^"]+)"/g)];
-    const local = links.map((match) => match[1] ?? match[2] ?? "").filter((link) => !/^https?:/.test(link));
-    expect(local.filter((link) => !existsSync(join(ROOT, dirname(file), link)))).toEqual([]);
-  });
-
-  it.each(DOCUMENTS)("%s links only to headings that are there", (file) => {
-    const links = [...readSource(file).matchAll(/\]\(([^)#\s]*)#([^)\s]+)\)/g)];
-    const broken = links.filter(([, path = "", heading = ""]) => {
-      const target = path === "" ? file : join(dirname(file), path);
-      return DOCUMENTS.includes(target) && !anchorsOf(readSource(target)).includes(heading);
-    });
-    expect(broken.map(([link]) => link)).toEqual([]);
-  });
-
-  it.each(DOCUMENTS)("%s names only source files that are there", (file) => {
-    const named = [...readSource(file).matchAll(/`((?:src|cli|test|examples|docs)\/[\w./-]+\.(?:ts|md))`/g)];
-    expect(named.map((match) => match[1] ?? "").filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
-  });
 });
-
-/** The anchors that GitHub gives to the headings of a document. */
-function anchorsOf(markdown: string): readonly string[] {
-  return [...markdown.matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
-    heading
-      .toLowerCase()
-      .replace(/[^\p{Letter}\p{Number}_ -]/gu, "")
-      .replaceAll(" ", "-"),
-  );
-}
 
 /** What stands between pairs of `mark`. */
 function quoted(text: string, mark: string): readonly string[] {

@@ -43,3 +43,24 @@ export function inlineCodeIn(file: string): readonly string[] {
   const sentences = readSource(file).replaceAll(FENCED, "");
   return [...sentences.matchAll(/`([^`]+)`/g)].map(([, code = ""]) => code.replaceAll(/\s+/g, " "));
 }
+
+export interface Link {
+  /** Relative to the document's folder. Empty for a link within the document. */
+  readonly path: string;
+  /** The anchor after `#`, or empty. */
+  readonly heading: string;
+}
+
+const LINK = /\]\(([^)\s]+)[^)]*\)|\b(?:src|href)="([^"]+)"|^\[[^\]]+\]: (\S+)/gm;
+
+/** The links and images of a document, except those with a scheme such as `https:`. */
+export function relativeLinksIn(markdown: string): readonly Link[] {
+  const prose = markdown.replaceAll(FENCED, "").replaceAll(/`[^`]+`/g, "");
+  return [...prose.matchAll(LINK)]
+    .map(([, inline, html, reference]) => inline ?? html ?? reference ?? "")
+    .filter((target) => !/^[a-z]+:/.test(target))
+    .map((target) => {
+      const [path = "", heading = ""] = target.split("#");
+      return { path, heading };
+    });
+}

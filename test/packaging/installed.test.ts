@@ -6,20 +6,24 @@ import {
   accessSync,
   constants,
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { build } from "rolldown";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { relativeLinksIn } from "../docs/markdown.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 /** Below the project's own packages, which stand for what a registry would install. */
 const PROJECT = join(ROOT, "node_modules/.cache/crema-consumer");
+const INSTALLED = join(PROJECT, "node_modules/crema-node");
 const OUTSIDE = mkdtempSync(join(tmpdir(), "crema-bundled-"));
 
 const MAIN_JOB = `
@@ -34,15 +38,14 @@ main();
 
 beforeAll(() => {
   rmSync(PROJECT, { recursive: true, force: true });
-  const installed = join(PROJECT, "node_modules/crema-node");
-  mkdirSync(installed, { recursive: true });
+  mkdirSync(INSTALLED, { recursive: true });
   const packed = execFileSync("npm", ["pack", "--ignore-scripts", "--json", "--pack-destination", PROJECT], {
     cwd: ROOT,
     encoding: "utf8",
     stdio: ["ignore", "pipe", "ignore"],
   });
   const [{ filename }] = JSON.parse(packed) as [{ filename: string }];
-  execFileSync("tar", ["-xzf", join(PROJECT, filename), "-C", installed, "--strip-components=1"]);
+  execFileSync("tar", ["-xzf", join(PROJECT, filename), "-C", INSTALLED, "--strip-components=1"]);
   writeFileSync(join(PROJECT, "package.json"), '{ "private": true }');
 });
 
@@ -53,6 +56,24 @@ afterAll(() => {
 function write(name: string, text: string): string {
   writeFileSync(join(PROJECT, name), text);
   return join(PROJECT, name);
+}
+
+/** The files of the package whose names end in `extension`, relative to its root. */
+function packedFiles(extension: string): readonly string[] {
+  return readdirSync(INSTALLED, { recursive: true, encoding: "utf8" }).filter((file) =>
+    file.endsWith(extension),
+  );
+}
+
+function readPacked(file: string): string {
+  return readFileSync(join(INSTALLED, file), "utf8");
+}
+
+/** The packages that the bundler has included: it writes each name above its licence. */
+function bundledPackages(): readonly string[] {
+  return packedFiles("LICENSES.txt").flatMap(
+    (file) => readPacked(file).match(/^[a-z][a-z\d.-]+$(?=\n\n)/gm) ?? [],
+  );
 }
 
 function run(argv: readonly string[], cwd = PROJECT): { code: number | null; output: string } {
@@ -288,6 +309,35 @@ test("it carries the licences of everything that is compiled into it", () => {
   expect(licences("lib/level")).toMatch(/^LevelDB\n\n.*The LevelDB Authors/m);
   expect(licences("lib/level")).toMatch(/^Snappy\n\n.*Google/m);
   expect(licences("lib")).toMatch(/^lz4-wasm-nodejs$/m);
+});
+
+test("a bundled package is neither a dependency nor loaded from outside", () => {
+  const { dependencies, peerDependencies } = JSON.parse(readPacked("package.json"));
+  const bundled = bundledPackages();
+  expect(bundled.filter((name) => name in dependencies || name in peerDependencies)).toEqual([]);
+  // The consumer project lies below the development dependencies, so a stray import would succeed in the other tests.
+  const load = new RegExp(`(?:from |import ?\\(?|require\\(|\\)\\()"(?:${bundled.join("|")})["/]`);
+  const code = [...packedFiles(".js"), ...packedFiles(".d.ts")];
+  expect(code.filter((file) => load.test(readPacked(file)))).toEqual([]);
+});
+
+test("the architecture page lists exactly the bundled packages", () => {
+  const [, section = ""] = readPacked("docs/architecture.md").split(/^## Bundled dependencies$/m);
+  const firstCells = section.split(/^## /m)[0]?.match(/^\| `[^|]+/gm) ?? [];
+  const listed = firstCells.flatMap((cell) => cell.match(/[\w.-]+/g) ?? []);
+  expect(listed.sort()).toEqual([...bundledPackages()].sort());
+});
+
+test("every relative link in its pages leads to a file of the package", () => {
+  const pages = packedFiles(".md");
+  expect(pages).toContain("docs/README.md");
+  const broken = pages.flatMap((page) =>
+    relativeLinksIn(readPacked(page))
+      .map(({ path }) => join(dirname(page), path))
+      .filter((target) => target.startsWith("..") || !existsSync(join(INSTALLED, target)))
+      .map((target) => `${page}: ${target}`),
+  );
+  expect(broken).toEqual([]);
 });
 
 test("no example or page installs the package by its name, which is not ours on the registry", () => {

@@ -1,7 +1,10 @@
-import { dirname, resolve } from "node:path";
+import { delimiter, dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { configDefaults, defineConfig, type Plugin } from "vitest/config";
+import { defineConfig, type Plugin } from "vitest/config";
+import { IS_CI } from "./test/support/requirements.ts";
 import { SHORT_LIFE } from "./test/support/short-life.ts";
+import { SkipReporter } from "./test/support/skip-reporter.ts";
+import { filesOf } from "./test/support/tiers.ts";
 import { WaitingFirst } from "./test/support/waiting-first.ts";
 
 const ROOT = fileURLToPath(new URL("./", import.meta.url));
@@ -13,23 +16,8 @@ const SOURCES = [`${ROOT}src/`, `${ROOT}cli/`];
  */
 const isBuilt = process.env.CREMA_BUILT === "1" || /^test(:|$)/.test(process.env.npm_lifecycle_event ?? "");
 
-/** Slow tests that `npm test` omits, to keep CI within its time. `npm run test:long` runs them, and so does naming a file to vitest. */
-const LONG_ONLY = [
-  // The simulator plays these scenarios in every run.
-  "test/chaos/!(bank).test.ts",
-  "test/integration/{bulk-clients,dashboard-resharding,reshard}.test.ts",
-  "test/integration/split-followers.test.ts",
-  "test/read-replica/splits.test.ts",
-  "test/integration/durability/{foreign-disk,quarantine}.test.ts",
-  "test/integration/membership/{endings,two-machines}.test.ts",
-  "test/integration/workers/{combinations,lifecycle}.test.ts",
-  // These exhaust a resource of the machine, or build and roll out an image.
-  "test/integration/{descriptors,full-heap}.test.ts",
-  "test/integration/durability/full-disk.test.ts",
-  "test/examples/{container,kubernetes-rollout}.test.ts",
-  "test/shard/eviction/hit-ratio.test.ts",
-  "test/upgrade/{fatal-entries,to-a-secret}.test.ts",
-];
+/** The programs that `.ci/install` has installed. */
+const TOOLS = `${ROOT}node_modules/.cache/crema-tools/bin`;
 
 /** What a file stands for: itself, or what was made of it. */
 function loaded(path: string): string {
@@ -59,8 +47,22 @@ export default defineConfig({
     },
   },
   test: {
-    include: ["test/**/*.test.ts"],
-    exclude: [...configDefaults.exclude, ...(process.env.npm_lifecycle_event === "test" ? LONG_ONLY : [])],
+    projects: [
+      {
+        extends: true,
+        test: { name: "unit", include: filesOf("unit"), setupFiles: ["test/support/unit-guard.ts"] },
+      },
+      { extends: true, test: { name: "main", include: filesOf("main") } },
+      {
+        extends: true,
+        test: {
+          name: "full",
+          include: filesOf("full"),
+          env: { PATH: `${TOOLS}${delimiter}${process.env.PATH}` },
+        },
+      },
+    ],
+    ...(IS_CI ? { reporters: ["default", new SkipReporter()] } : {}),
     setupFiles: ["test/support/property-seed.ts"],
     server: { deps: { external: [/\/dist\/(src|cli)\//] } },
     sequence: { sequencer: WaitingFirst },

@@ -1,4 +1,4 @@
-/** Automatic backups of single nodes in this process, in a directory. The simulator and `npm run test:s3` cover fleets. */
+/** Automatic backups of single nodes in this process, in a directory. The simulator and test/integration/durability cover fleets. */
 import { randomBytes } from "node:crypto";
 import { cp, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -6,7 +6,6 @@ import { expect, it } from "vitest";
 import { freePorts, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
-import { LONG_TESTS } from "../support/amount.ts";
 import { expectWithin, LONG } from "./figures.ts";
 
 const FOUND_WITHIN_MS = 15_000;
@@ -28,7 +27,7 @@ interface Start {
 it.each<Start>([
   { machines: 3, seeds: 3, spreadMs: 3_000, restarts: 1 },
   { machines: 5, seeds: 3, spreadMs: 2_000, restarts: 2 },
-  ...(LONG || LONG_TESTS ? [{ machines: 9, seeds: 5, spreadMs: LONG ? 30_000 : 5_000, restarts: 3 }] : []),
+  { machines: 9, seeds: 5, spreadMs: LONG ? 30_000 : 5_000, restarts: 3 },
 ])(
   "$machines machines that know $seeds seeds, start within $spreadMs ms, $restarts of them twice, are one cluster",
   async (start) => {

@@ -7,6 +7,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { it, onTestFinished } from "vitest";
+import { lacks } from "../support/requirements.ts";
 
 /** `cxr<process id>n<serial>` is the bridge, `...h<host>` a host and its link. Interface names have at most 15 characters. */
 const PREFIX = "cxr";
@@ -119,11 +120,10 @@ export class Hosts {
   }
 }
 
-/** A test that needs hosts: skipped, with the reason printed, where this machine has none to give. */
+/** A test that needs network namespaces. */
 export function itOnHosts(claim: string, run: () => Promise<void>, limitMs?: number): void {
   const reason = impossibleReason();
-  if (reason !== null) process.stdout.write(`skipped, ${reason}: ${claim}\n`);
-  it.skipIf(reason !== null)(claim, run, limitMs);
+  it.skipIf(lacks(`network namespaces (${reason})`, reason === null))(claim, run, limitMs);
 }
 
 /** For people; null when there can be hosts. Tried once. */
@@ -143,7 +143,7 @@ function probe(): { readonly reason: string | null } {
     return { reason: null };
   } catch (error) {
     const text = error instanceof Error ? error.message.trim().split("\n").join(" ") : String(error);
-    return { reason: `network namespaces cannot be made here: ${text}` };
+    return { reason: text };
   }
 }
 

@@ -10,6 +10,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
+import { skipWithout } from "../support/requirements.ts";
 import { expectWithin, LONG, Stopwatch, tell } from "./figures.ts";
 import { keyPerShard, untilRead, untilWritten } from "./shard-witness.ts";
 
@@ -19,7 +20,7 @@ const IMAGE_BYTES = 96 * 1024 * 1024;
 
 it("a node whose disk stalls leads nothing before long, loses nothing, and leads again", async (context) => {
   const disk = mountOwnDisk();
-  if (disk === null) return context.skip("this machine lets nobody mount and freeze a file system");
+  if (disk === null) return skipWithout(context, "the right to mount and freeze a file system");
   const fleet = await DurableFleet.start(3, {
     shards: String(SHARDS),
     "min-free-disk": "0",

@@ -32,6 +32,7 @@ import { encodeLogin } from "../../src/wire/login-codec.ts";
 import { encodeQuery } from "../../src/wire/query-codec.ts";
 import { decodeReply } from "../../src/wire/reply-codec.ts";
 import { readCallResult, writeCall } from "../../src/wire/rpc-codec.ts";
+import { amount } from "../support/amount.ts";
 import { LoginCluster, SECRET } from "./login-cluster.ts";
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
@@ -352,7 +353,7 @@ function mutated(random: Random, bytes: Uint8Array): Uint8Array {
   return random.nextBelow(20) === 0 ? copy.subarray(0, random.nextBelow(copy.length)) : copy;
 }
 
-const SCALE = process.env.CREMA_TESTS === "long" ? 20 : 1;
+const SCALE = amount(1, 20);
 
 test("fuzz: no damaged hello is welcomed without the password", async () => {
   const random = new Random(53, 1);

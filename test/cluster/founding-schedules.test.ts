@@ -110,7 +110,9 @@ describe.each(SIZES)("%i seeds", (size, share) => {
     }
   });
 
-  it.runIf(size > 1)("found nothing in a minority, and one cluster when it is healed", () => {
+  if (size === 1) return;
+
+  it("found nothing in a minority, and one cluster when it is healed", () => {
     for (let seed = 0; seed < 20 * share; seed++) {
       const world = lossyWorld(size, seed);
       const minority = world.random.shuffle([...slots]).slice(0, size - majority);
@@ -127,7 +129,7 @@ describe.each(SIZES)("%i seeds", (size, share) => {
     }
   });
 
-  it.runIf(size > 1)("found nothing while any of them answers with a cluster id", () => {
+  it("found nothing while any of them answers with a cluster id", () => {
     for (let seed = 0; seed < 20 * share; seed++) {
       const world = lossyWorld(size, seed);
       const old = world.start(0, { bootstrap: "force" });

@@ -1,23 +1,31 @@
 /**
  * The providers that use the network. Each program runs in network namespaces of its own and without this process's environment, so it
- * can reach no cloud, metadata service or real network. `npm run test:platforms` replaces the mocks by moto and a Kubernetes API server.
+ * can reach no cloud, metadata service or real network. AWS and Kubernetes are tested against mocks and against real servers.
  */
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
+import { lacks, lacksPrograms, succeeds } from "../support/requirements.ts";
 
 // When the first process of a process namespace ends, the kernel ends the others.
 const ISOLATED = ["--map-root-user", "--net", "--mount", "--pid", "--kill-child"];
-const canIsolate = spawnSync("unshare", [...ISOLATED, "ip", "link", "add", "type", "veth"]).status === 0;
+const canIsolate = succeeds("unshare", ...ISOLATED, "ip", "link", "add", "type", "veth");
 
-it.skipIf(!canIsolate).each(["aws", "kubernetes", "mdns"])(
-  "nodes found one cluster from %s seeds, and a client finds it (needs unshare and ip)",
-  async (name) => {
+it.skipIf(lacks("user and network namespaces", canIsolate)).for([
+  { name: "aws", against: "a mock", servers: [] },
+  { name: "aws", against: "moto", servers: ["moto_server"] },
+  { name: "kubernetes", against: "a mock", servers: [] },
+  { name: "kubernetes", against: "an API server", servers: ["etcd", "kube-apiserver", "openssl"] },
+  { name: "mdns", against: "each other", servers: [] },
+])(
+  "nodes found one cluster from $name seeds against $against, and a client finds it",
+  async ({ name, servers }, { skip }) => {
+    if (lacksPrograms(...servers)) skip();
     const program = fileURLToPath(new URL(`programs/${name}.mjs`, import.meta.url));
-    const env = { PATH: process.env.PATH, CREMA_PLATFORM_BIN: process.env.CREMA_PLATFORM_BIN };
-    const run = promisify(execFile)("unshare", [...ISOLATED, process.execPath, program], {
-      env,
+    const argv = [...ISOLATED, process.execPath, program, servers.length > 0 ? "real" : "mock"];
+    const run = promisify(execFile)("unshare", argv, {
+      env: { PATH: process.env.PATH },
       timeout: 300_000,
       killSignal: "SIGKILL",
     });

@@ -11,9 +11,10 @@ import { LmdbStorage } from "../../src/disk/lmdb-eventual-storage.ts";
 import { SqliteStorage } from "../../src/disk/sqlite-eventual-storage.ts";
 import { CremaNode } from "../../src/index.ts";
 import { EVENTUAL_STORAGE_CLAIMS } from "../conformance/eventual-storage.ts";
+import { lacks, succeeds } from "../support/requirements.ts";
 
 const LIB = new URL("../../lib/", import.meta.url).pathname;
-const canMount = spawnSync("unshare", ["-rm", "mount", "-t", "tmpfs", "none", tmpdir()]).status === 0;
+const canMount = succeeds("unshare", "-rm", "mount", "-t", "tmpfs", "none", tmpdir());
 
 let folder = "";
 let path = "";
@@ -119,8 +120,8 @@ describe.each([
     await storage.close();
   });
 
-  it.skipIf(!canMount)(
-    "reports a full disk, and writes again when there is space (needs a mount namespace)",
+  it.skipIf(lacks("mount namespaces", canMount))(
+    "reports a full disk, and writes again when there is space",
     () => {
       const body = `
       const fs = await import("node:fs");

@@ -1,7 +1,8 @@
 /**
- * The store in Keyv itself. Keyv 5 is always tried. `npm run libraries` adds Keyv 6 and Keyv's own test suite, whose newest release is
+ * The store in Keyv itself. Keyv 5 is always tried. `.ci/install` adds Keyv 6 and Keyv's own test suite, whose newest release is
  * written for Keyv 5.
  */
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import Keyv5 from "keyv";
@@ -9,9 +10,13 @@ import * as vitest from "vitest";
 import { CremaNode } from "../../src/index.ts";
 import { KeyvCrema } from "../../src/keyv.ts";
 import { ROOT } from "../architecture/imports.ts";
+import { lacks } from "../support/requirements.ts";
 
 const { afterAll, beforeAll, beforeEach, describe, expect, test } = vitest;
-const isAll = process.env.CREMA_LIBRARIES === "all";
+const isAll = !lacks(
+  "Keyv 6 and its test suite",
+  existsSync(join(ROOT, "test/ecosystem/hosts/node_modules/keyv6")),
+);
 const load = createRequire(join(ROOT, "test/ecosystem/hosts/package.json"));
 const RELEASES = isAll ? { 5: Keyv5, 6: load("keyv6").Keyv } : { 5: Keyv5 };
 

@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ROOT } from "../architecture/imports.ts";
 import { NodeProcess } from "../integration/node-process.ts";
+import { lacks } from "../support/requirements.ts";
 import { LIBRARIES, type Library, PROGRAMS, PYTHON } from "./libraries.ts";
 
 const nodes: NodeProcess[] = [];
@@ -31,8 +32,8 @@ function runnerOf({ name, program }: Library): string | null {
 
 for (const library of LIBRARIES) {
   const runner = runnerOf(library);
-  test.skipIf(runner === null)(
-    `${library.name} (skipped where it is not installed)`,
+  test.skipIf(lacks(library.name, runner !== null))(
+    library.name,
     async () => {
       const urls = nodes.map(({ respPort }) => `redis://127.0.0.1:${respPort}`);
       const env = { ...process.env, REDIS_URLS: urls.join(), PYTHONDONTWRITEBYTECODE: "1" };

@@ -1,13 +1,13 @@
 /**
- * Libraries that use Redis and are tried on a cluster. The page `docs/reference/libraries.md` says the same, which a test compares. `npm run libraries` tries
- * all of them; the ordinary tests those that the package itself installs.
+ * Libraries that use Redis and are tried on a cluster. The page `docs/reference/libraries.md` says the same, which a test compares.
+ * `.ci/install` installs them.
  */
 import { join } from "node:path";
 import { ROOT } from "../architecture/imports.ts";
 
 export const PROGRAMS = join(ROOT, "test/ecosystem/programs");
-/** Made by `npm run libraries`. */
-export const PYTHON = join(ROOT, "node_modules/.cache/crema-libraries/bin/python");
+/** Made by `.ci/install`. */
+export const PYTHON = join(ROOT, "node_modules/.cache/crema-tools/python/bin/python");
 
 export interface Library {
   readonly name: string;

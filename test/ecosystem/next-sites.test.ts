@@ -1,18 +1,19 @@
-/** Real builds of Next.js, each served by two servers that share one node. Runs under `npm run libraries` only. */
+/** Real builds of Next.js, each served by two servers that share one node. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { CremaNode } from "../../src/index.ts";
 import { ROOT } from "../architecture/imports.ts";
+import { lacks } from "../support/requirements.ts";
 
 const HOSTS = join(ROOT, "test/ecosystem/hosts");
 const NEXT = join(HOSTS, "node_modules/next/dist/bin/next");
 
-describe.runIf(process.env.CREMA_LIBRARIES === "all").each([
+describe.skipIf(lacks("Next.js", existsSync(NEXT))).each([
   ["classic", "--turbopack"],
   ["components", "--turbopack"],
   ["classic", "--webpack"],
@@ -150,18 +151,20 @@ describe.runIf(process.env.CREMA_LIBRARIES === "all").each([
     expect([await shown(0, "/price"), await shown(1, "/price")]).toEqual([price, price]);
   });
 
-  test.runIf(site === "classic")("an edge route runs without the cache", async () => {
-    expect(await shown(0, "/edge")).toBe(price);
-  });
+  if (site === "classic")
+    test("an edge route runs without the cache", async () => {
+      expect(await shown(0, "/edge")).toBe(price);
+    });
 
-  test.runIf(site === "components")('the servers share the results of "use cache"', async () => {
-    const stored = async () => (await node.entryCount()) > keys;
-    const keys = await node.entryCount();
-    const first = await shown(0, "/dynamic");
-    await expect.poll(stored).toBe(true);
-    price++;
-    expect(await shown(1, "/dynamic")).toBe(first);
-    await revalidate({ tag: "dynamic", profile: { expire: 0 } });
-    expect(await shown(1, "/dynamic")).toBe(price);
-  });
+  if (site === "components")
+    test('the servers share the results of "use cache"', async () => {
+      const stored = async () => (await node.entryCount()) > keys;
+      const keys = await node.entryCount();
+      const first = await shown(0, "/dynamic");
+      await expect.poll(stored).toBe(true);
+      price++;
+      expect(await shown(1, "/dynamic")).toBe(first);
+      await revalidate({ tag: "dynamic", profile: { expire: 0 } });
+      expect(await shown(1, "/dynamic")).toBe(price);
+    });
 });

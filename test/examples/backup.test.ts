@@ -10,6 +10,7 @@ import { describe, expect, it } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { crema, testFolder } from "../integration/durability/backup-process.ts";
 import { freePorts, TestCluster } from "../integration/harness.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
 import { readYaml } from "./read-yaml.ts";
 
@@ -97,7 +98,7 @@ it("the timer starts a service that systemd understands, with settings of the sc
   expect(named).toContain("CREMA_PASSWORD_FILE");
   expect(named.length).toBeGreaterThan(0);
   expect(named.filter((name) => !settings.has(name ?? ""))).toEqual([]);
-  if (spawnSync("systemd-analyze", ["--version"]).status !== 0) skip("there is no systemd-analyze here");
+  if (lacksPrograms("systemd-analyze")) skip();
   const units = join(await testFolder(), "units");
   mkdirSync(units);
   // The script need not be installed where this test runs.

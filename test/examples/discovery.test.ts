@@ -4,8 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-
-const hasJq = spawnSync("jq", ["--version"]).status === 0;
+import { lacksPrograms } from "../support/requirements.ts";
 
 function runWithHcloud(script: string) {
   const folder = mkdtempSync(join(tmpdir(), "crema-hetzner-"));
@@ -15,7 +14,7 @@ function runWithHcloud(script: string) {
   return spawnSync("examples/discovery/hetzner", ["crema=production"], { env, encoding: "utf8" });
 }
 
-describe.skipIf(!hasJq)("the Hetzner script", () => {
+describe.skipIf(lacksPrograms("jq"))("the Hetzner script", () => {
   it("prints the private address of each server that has the label and a private network", () => {
     const servers = [[{ ip: "10.0.0.2" }], [], [{ ip: "10.0.0.3" }]].map((nets) => ({ private_net: nets }));
     const run = runWithHcloud(`[ "$4" = crema=production ] && echo '${JSON.stringify(servers)}'`);

@@ -3,7 +3,7 @@
  * process with an address of its own and a hosts file of its own, which shows what DNS shows to that pod. Clients write all the
  * time, and no write may fail or be lost. Needs what makes a mount namespace; skipped elsewhere. `npm test` plays the first workload only.
  */
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,7 +13,7 @@ import { expect, it, onTestFailed, onTestFinished } from "vitest";
 import { passwordOfSecret } from "../../cli/operator/secret-password.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { waitUntil } from "../integration/wait-until.ts";
-import { LONG_TESTS } from "../support/amount.ts";
+import { lacks, succeeds } from "../support/requirements.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
 import { SHORT_LIFE } from "../support/short-life.ts";
 import { slowdown } from "../support/slowdown.ts";
@@ -23,7 +23,7 @@ const PODS = [0, 1, 2];
 const HTTP_PORT = 7980;
 /** That are written again and again. */
 const KEYS = 30;
-const hasNamespaces = spawnSync("unshare", ["-m", "true"]).status === 0;
+const hasNamespaces = succeeds("unshare", "-m", "true");
 
 interface Workload {
   readonly kind: string;
@@ -225,10 +225,10 @@ const WORKLOADS = [
   },
 ];
 
-it.for(LONG_TESTS ? WORKLOADS : WORKLOADS.slice(0, 1))(
+it.for(WORKLOADS)(
   "$file: one cluster, whatever the seeds show at first, and an update without a lost or failed write",
   async ({ file, kind, alone }, { skip }) => {
-    if (!hasNamespaces) skip("no mount namespaces can be made here");
+    if (lacks("mount namespaces", hasNamespaces)) skip();
     const hasDisks = kind === "StatefulSet";
     const pods = new Pods(file, kind, ({ name }) =>
       hasDisks ? `${name}.crema-peers` : "crema-memory-peers",

@@ -8,6 +8,7 @@ import { parseDurationMs } from "../../cli/duration.ts";
 import { readCommandLine } from "../../cli/operator/command-line.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { openHttpDoor } from "../http/http-fixture.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { memoryNeededBy, settingsOf } from "./example-settings.ts";
 import { readYaml, type Yaml } from "./read-yaml.ts";
 
@@ -199,7 +200,7 @@ describe.each([
   });
 
   it("is read by kubectl without a field left out", ({ skip }) => {
-    if (spawnSync("kubectl", ["version", "--client"]).status !== 0) skip("there is no kubectl here");
+    if (lacksPrograms("kubectl")) skip();
     // It turns manifests into its own types and back. Of those without a pod template it says so and goes on.
     const argv = [
       "set",

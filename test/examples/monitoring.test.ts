@@ -15,6 +15,7 @@ import { ROOT, readSource } from "../architecture/imports.ts";
 import { metricsPage } from "../architecture/metrics-page.ts";
 import { DOCUMENTS } from "../docs/markdown.ts";
 import { NodeProcess } from "../integration/node-process.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { newKey } from "../support/secret-file.ts";
 import { settingsOf } from "./example-settings.ts";
 import { readYaml } from "./read-yaml.ts";
@@ -149,7 +150,7 @@ describe("the alerts", () => {
   });
 
   it("fire when they should on the figures of a real fleet", ({ skip }) => {
-    if (spawnSync("promtool", ["--version"]).status !== 0) skip("there is no promtool here");
+    if (lacksPrograms("promtool")) skip();
     const { status, stdout, stderr } = spawnSync("promtool", ["test", "rules", "alerts.test.yaml"], {
       cwd: `${ROOT}${FOLDER}`,
       encoding: "utf8",

@@ -11,6 +11,7 @@ import { text } from "node:stream/consumers";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { settingsOf } from "./example-settings.ts";
 
 describe("what stops a node when the cloud takes its machine back", () => {
@@ -39,9 +40,7 @@ const CLOUDS = [
   ["gcp", "preempted", "FALSE", "TRUE"],
 ] as const;
 
-const hasTools = ["curl", "jq"].every((tool) => spawnSync(tool, ["--version"]).status === 0);
-
-it.skipIf(!hasTools).each(CLOUDS)(
+it.skipIf(lacksPrograms("curl", "jq")).each(CLOUDS)(
   "%s stops the node at a notice, and at no other answer",
   async (cloud, page, calm, notice) => {
     const answers: ((response: ServerResponse) => unknown)[] = [

@@ -10,6 +10,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { cremaWith } from "../integration/durability/backup-process.ts";
 import { NodeProcess } from "../integration/node-process.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
 import { flagsInUnit, readEnvironmentFile, settingsOf } from "./example-settings.ts";
 
@@ -18,7 +19,6 @@ const unit = readSource(UNIT);
 const durable = readSource("examples/systemd/durable.conf");
 const environment = readEnvironmentFile(readSource("examples/systemd/crema-node.env"));
 const CREDENTIALS = "/run/credentials/crema-node.service";
-const hasAnalyzer = spawnSync("systemd-analyze", ["--version"]).status === 0;
 
 /** The program need not be installed where this test runs. */
 const installed = (text: string): string =>
@@ -30,7 +30,7 @@ describe("the unit for systemd", () => {
   it.for(["alone", "with durable.conf"])(
     "%s is understood by systemd in every line",
     async (what, { skip }) => {
-      if (!hasAnalyzer) skip("there is no systemd-analyze here");
+      if (lacksPrograms("systemd-analyze")) skip();
       const folder = mkdtempSync(join(tmpdir(), "crema-unit-"));
       onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
       const path = join(folder, "crema-node.service");

@@ -6,13 +6,11 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { installed } from "../ecosystem/installed.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
 import { SHORT_LIFE } from "../support/short-life.ts";
 
-const HOSTS = await Promise.all(["express", "express-session", "express-rate-limit"].map(installed));
 const PRODUCTS = ["tea", "coffee", "cocoa"];
 /** As the example has them. */
 const PERIOD_MS = 3_000;
@@ -73,45 +71,41 @@ class Browser {
   }
 }
 
-it.skipIf(HOSTS.includes(null))(
-  "a shop on three servers does not notice that every machine of its cluster is killed and replaced",
-  async () => {
-    const secret = new SecretFile(newKey());
-    const flags = { ...secret.flags, shards: "4", "dead-grace": "1s", gossip: "local", "log-level": "info" };
-    const cluster = new TestCluster();
-    const first = [...(await cluster.start(3, flags))];
-    const addresses = first.map(({ ready }) => ready.cluster);
-    const shops = [1, 2, 3].map(() => new Shop(addresses, secret.path));
-    onTestFinished(() => {
-      for (const shop of shops) shop.stop();
-    });
-    await waitUntil("the servers listen", 20_000, () => shops.every(({ port }) => port !== 0));
+it("a shop on three servers does not notice that every machine of its cluster is killed and replaced", async () => {
+  const secret = new SecretFile(newKey());
+  const flags = { ...secret.flags, shards: "4", "dead-grace": "1s", gossip: "local", "log-level": "info" };
+  const cluster = new TestCluster();
+  const first = [...(await cluster.start(3, flags))];
+  const addresses = first.map(({ ready }) => ready.cluster);
+  const shops = [1, 2, 3].map(() => new Shop(addresses, secret.path));
+  onTestFinished(() => {
+    for (const shop of shops) shop.stop();
+  });
+  await waitUntil("the servers listen", 20_000, () => shops.every(({ port }) => port !== 0));
 
-    const browsers = [new Browser(), new Browser(), new Browser()];
-    let isOver = false;
-    const surfing = browsers.map(async (browser, at) => {
-      while (!isOver) {
-        await browser.visit(shops[(browser.requests + at) % shops.length]?.port ?? 0);
-        await delay(PAUSE_MS);
-      }
-    });
-    for (const node of first) {
-      await node.kill();
-      await cluster.add(flags);
-      await cluster.untilSettled();
+  const browsers = [new Browser(), new Browser(), new Browser()];
+  let isOver = false;
+  const surfing = browsers.map(async (browser, at) => {
+    while (!isOver) {
+      await browser.visit(shops[(browser.requests + at) % shops.length]?.port ?? 0);
+      await delay(PAUSE_MS);
     }
-    isOver = true;
-    await Promise.all(surfing);
+  });
+  for (const node of first) {
+    await node.kill();
+    await cluster.add(flags);
+    await cluster.untilSettled();
+  }
+  isOver = true;
+  await Promise.all(surfing);
 
-    expect(browsers.flatMap(({ failures }) => failures)).toEqual([]);
-    const requests = browsers.reduce((sum, browser) => sum + browser.requests, 0);
-    expect(Math.min(...browsers.map(({ remaining }) => remaining))).toBe(LIMIT - requests);
-    for (const product of PRODUCTS) {
-      const times = shops.flatMap(({ loads }) => loads.get(product) ?? []).sort((a, b) => a - b);
-      const periods = times.slice(1).map((atMs, index) => atMs - (times[index] ?? 0));
-      expect(times.length, product).toBeGreaterThan(1);
-      expect(Math.min(...periods), product).toBeGreaterThanOrEqual(PERIOD_MS);
-    }
-  },
-  240_000,
-);
+  expect(browsers.flatMap(({ failures }) => failures)).toEqual([]);
+  const requests = browsers.reduce((sum, browser) => sum + browser.requests, 0);
+  expect(Math.min(...browsers.map(({ remaining }) => remaining))).toBe(LIMIT - requests);
+  for (const product of PRODUCTS) {
+    const times = shops.flatMap(({ loads }) => loads.get(product) ?? []).sort((a, b) => a - b);
+    const periods = times.slice(1).map((atMs, index) => atMs - (times[index] ?? 0));
+    expect(times.length, product).toBeGreaterThan(1);
+    expect(Math.min(...periods), product).toBeGreaterThanOrEqual(PERIOD_MS);
+  }
+}, 240_000);

@@ -2,6 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { lacks } from "../support/requirements.ts";
+import { hasRedis72 } from "./redis-process.ts";
 import { loadTarget, quickSeedsOf, targetNames } from "./target.ts";
 import { TargetProcess } from "./target-process.ts";
 
@@ -20,6 +22,8 @@ function processOf(folder: string, target: { name: string; heapMb?: number }, ha
 
 describe("the fuzzer", () => {
   it.each(targetNames(`${ROOT}test/fuzz/targets`))("finds nothing in %s", async (name) => {
+    // Without Redis 7.2 these targets still run, but compare nothing with it.
+    if (name === "redis-server" || name === "lua") lacks("redis-server 7.2", hasRedis72());
     const target = await loadTarget(`${COMPILED}/targets`, name);
     const child = processOf("targets", target);
     for (const seed of quickSeedsOf(target)) {

@@ -5,6 +5,10 @@ import { tmpdir } from "node:os";
 import { RespTestClient } from "../server/resp-client.ts";
 import { freePorts } from "../support/free-ports.ts";
 
+export function hasRedis72(): boolean {
+  return spawnSync("redis-server", ["--version"], { encoding: "utf8" }).stdout?.includes(" v=7.2.") === true;
+}
+
 export class RedisServer {
   #process: ChildProcess | null = null;
   #client: Promise<RespTestClient | null> | null = null;
@@ -21,8 +25,7 @@ export class RedisServer {
   }
 
   async #start(): Promise<RespTestClient | null> {
-    if (!spawnSync("redis-server", ["--version"], { encoding: "utf8" }).stdout?.includes(" v=7.2."))
-      return null;
+    if (!hasRedis72()) return null;
     const [port = 0] = await freePorts(1);
     const server = spawn("redis-server", [
       "--port",

@@ -7,7 +7,6 @@ import { lengthText, stringText } from "../../src/shard/rdb/rdb-encoding.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
-import { LONG_TESTS } from "../support/amount.ts";
 import { Importer, runImport } from "./importer.ts";
 import { clientAt } from "./redis-process.ts";
 
@@ -61,24 +60,21 @@ it("checks a file before it writes, and keeps existing keys unless told otherwis
   expect([await crema.get("text"), await crema.llen("list")]).toEqual(["hello", 3]);
 });
 
-it.runIf(LONG_TESTS)(
-  "stops at the memory limit, and a second run replaces the half-written collection",
-  async () => {
-    const node = await startNode({ "max-memory": "8mb", eviction: "none" });
-    const crema = clientAt(node.respPort);
-    const path = await fileWith(listFile(20_000));
-    expect(await runImport(node, path)).toEqual(failure("OOM"));
-    expect(await crema.llen("list")).toBeGreaterThan(0);
-    await crema.config("SET", "maxmemory", "0");
-    expect((await runImport(node, path, "--merge")).output).toContain("imported 1 key ");
-    expect([await crema.llen("list"), await crema.dbsize()]).toEqual([20_000, 1]);
-    await crema.ltrim("list", 0, 0);
-    expect((await runImport(node, path, "--merge")).output).toContain("1 already existed");
-    expect(await crema.llen("list")).toBe(1);
-  },
-);
+it("stops at the memory limit, and a second run replaces the half-written collection", async () => {
+  const node = await startNode({ "max-memory": "8mb", eviction: "none" });
+  const crema = clientAt(node.respPort);
+  const path = await fileWith(listFile(20_000));
+  expect(await runImport(node, path)).toEqual(failure("OOM"));
+  expect(await crema.llen("list")).toBeGreaterThan(0);
+  await crema.config("SET", "maxmemory", "0");
+  expect((await runImport(node, path, "--merge")).output).toContain("imported 1 key ");
+  expect([await crema.llen("list"), await crema.dbsize()]).toEqual([20_000, 1]);
+  await crema.ltrim("list", 0, 0);
+  expect((await runImport(node, path, "--merge")).output).toContain("1 already existed");
+  expect(await crema.llen("list")).toBe(1);
+});
 
-it.runIf(LONG_TESTS)("reads standard input with a heap far smaller than the file", async () => {
+it("reads standard input with a heap far smaller than the file", async () => {
   const node = await startNode();
   const importer = new Importer(node, ["-"], { NODE_OPTIONS: "--max-old-space-size=48" });
   importer.child.stdin?.end(listFile(150_000), "latin1");
@@ -86,7 +82,7 @@ it.runIf(LONG_TESTS)("reads standard input with a heap far smaller than the file
   expect(await clientAt(node.respPort).llen("list")).toBe(150_000);
 });
 
-it.runIf(LONG_TESTS)("names the right that its user lacks", async () => {
+it("names the right that its user lacks", async () => {
   const acl = await fileWith("user default on nopass ~* +@all\nuser reader on >secret ~* +@all -rpush\n");
   const node = await startNode({ "acl-file": acl });
   const argv = [

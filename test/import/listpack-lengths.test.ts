@@ -2,10 +2,11 @@
 import { expect, it } from "vitest";
 import { TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { contents } from "./contents.ts";
 import { clientAt, SERVERS, startRedis } from "./redis-process.ts";
 
-it.skipIf(SERVERS.length === 0)(
+it.skipIf(lacksPrograms(...SERVERS))(
   "a replica gets a stream with a value of 16,378 bytes, in its full sync and later",
   async () => {
     const node = (await new TestCluster().start(1, { shards: "2" }))[0] as NodeProcess;

@@ -1,12 +1,14 @@
-/** A million mixed keys move from a Redis under writes to three nodes, one of which is killed. */
+/** Up to a million mixed keys move from a Redis under writes to three nodes, one of which is killed. */
 import { expect, it } from "vitest";
 import { TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
-import { LONG_TESTS } from "../support/amount.ts";
+import { amount } from "../support/amount.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { Importer, runImport } from "./importer.ts";
-import { clientAt, SERVERS, startRedis } from "./redis-process.ts";
+import { clientAt, startRedis } from "./redis-process.ts";
 
-const KEYS = 1_000_000;
+const SERVER = "redis-server-8";
+const KEYS = amount(100_000, 1_000_000);
 const LIMIT_MS = 900_000;
 
 /** Writes to the keys from ARGV[1] on, and none of it may be applied twice. Of twenty keys ten are strings; every third key expires. */
@@ -23,11 +25,11 @@ for n = tonumber(ARGV[1]), ARGV[1] + ARGV[2] - 1 do
   if n % 3 == 0 then redis.call('EXPIRE', key, 86400) end
 end`;
 
-it.runIf(LONG_TESTS && SERVERS.length > 0)(
-  "a million keys under writes arrive without a difference while a node is killed",
+it.skipIf(lacksPrograms(SERVER))(
+  `${KEYS} keys under writes arrive without a difference while a node is killed`,
   { timeout: 2 * LIMIT_MS },
   async () => {
-    const source = await startRedis(SERVERS[0] as string);
+    const source = await startRedis(SERVER);
     const redis = clientAt(source.port);
     for (let from = 0; from < KEYS; from += 10_000) await redis.eval(WRITE, 0, from, 10_000);
     const cluster = new TestCluster();
@@ -80,7 +82,7 @@ it.runIf(LONG_TESTS && SERVERS.length > 0)(
     note(`${rounds} rounds of writes; ${finished.output.trim().split("\n").at(-1)}`);
     expect(finished.code).toBe(0);
     expect([await crema.get("rounds"), await crema.dbsize()]).toEqual([`${rounds}`, KEYS + 1]);
-    expect(await crema.ttl("key:999999")).toBeLessThanOrEqual(86_400);
+    expect(await crema.ttl(`key:${KEYS - 1}`)).toBeLessThanOrEqual(86_400);
     expect(await redis.info("stats")).toContain("sync_full:1\r");
   },
 );

@@ -1,16 +1,18 @@
 /** Real servers as sources of an import. They end with their test. */
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { delimiter } from "node:path";
 import { Redis } from "ioredis";
 import { onTestFinished } from "vitest";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { freePorts } from "../support/free-ports.ts";
 
-/** The programs in CREMA_SOURCE_SERVERS, which `npm run test:import` installs, or else `redis-server` if it is on the PATH. */
-export const SERVERS: readonly string[] =
-  process.env.CREMA_SOURCE_SERVERS?.split(delimiter) ??
-  (spawnSync("redis-server", ["--version"]).status === 0 ? ["redis-server"] : []);
+/** Redis 6 and 8 and Valkey 9, under the names that `.ci/install` gives them, and Redis 7.2. */
+export const SERVERS: readonly string[] = [
+  "redis-server-6",
+  "redis-server",
+  "redis-server-8",
+  "valkey-server-9",
+];
 
 export interface RedisProcess {
   readonly port: number;

@@ -1,10 +1,10 @@
 /** The resharding controls of the dashboard, on real nodes in a real browser. */
 import { expect, it, onTestFinished } from "vitest";
-import { HAS_CHROMIUM } from "../support/chromium.ts";
 import { DrivenPage } from "../support/driven-page.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { TestCluster } from "./harness.ts";
 
-it.skipIf(!HAS_CHROMIUM)(
+it.skipIf(lacksPrograms("chromium"))(
   "previews, starts, pauses and resumes a split, for users with the right only",
   async () => {
     const cluster = new TestCluster();

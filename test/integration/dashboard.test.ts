@@ -4,8 +4,8 @@
 import { writeFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
-import { HAS_CHROMIUM } from "../support/chromium.ts";
 import { DrivenPage, type Looks } from "../support/driven-page.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { waitUntil } from "./wait-until.ts";
@@ -42,7 +42,7 @@ async function startNamed(cluster: TestCluster, host: string): Promise<readonly 
   return cluster.nodes;
 }
 
-it.skipIf(!HAS_CHROMIUM)(
+it.skipIf(lacksPrograms("chromium"))(
   "shows a cluster whose machines leave and die, and goes on with another node",
   async () => {
     const cluster = new TestCluster();
@@ -112,57 +112,64 @@ it.skipIf(!HAS_CHROMIUM)(
   },
 );
 
-it.skipIf(!HAS_CHROMIUM)("finds, edits and deletes keys, and shows markup in them as text", async () => {
-  const cluster = new TestCluster();
-  const node = cluster.launch({ shards: "2" }, [], ["env", "CREMA_PASSWORD=sesame"]);
-  const { http } = await node.untilReady();
-  const key = "<script>document.title='taken'</script>";
-  const headers = { authorization: "Bearer sesame" };
-  const body = "<img src=x onerror=\"document.title='taken'\">";
-  await fetch(`http://${http}/kv/${encodeURIComponent(key)}?ttlMs=600000`, { method: "PUT", headers, body });
-  const page = await opened(`http://default:sesame@${http}/#keys`);
-  await untilShown(page, "Prefix, or pattern");
-  await page.evaluate("document.querySelector('#match').value = '<scr'");
-  await page.click("form button");
-  await untilShown(page, key);
-  await page.click("td button", key);
-  await untilShown(page, body);
-  expect(await page.evaluate("[document.title, document.scripts.length, document.images.length]")).toEqual([
-    "Crema",
-    1,
-    0,
-  ]);
-  expect(page.errors).toEqual([]);
+it.skipIf(lacksPrograms("chromium"))(
+  "finds, edits and deletes keys, and shows markup in them as text",
+  async () => {
+    const cluster = new TestCluster();
+    const node = cluster.launch({ shards: "2" }, [], ["env", "CREMA_PASSWORD=sesame"]);
+    const { http } = await node.untilReady();
+    const key = "<script>document.title='taken'</script>";
+    const headers = { authorization: "Bearer sesame" };
+    const body = "<img src=x onerror=\"document.title='taken'\">";
+    await fetch(`http://${http}/kv/${encodeURIComponent(key)}?ttlMs=600000`, {
+      method: "PUT",
+      headers,
+      body,
+    });
+    const page = await opened(`http://default:sesame@${http}/#keys`);
+    await untilShown(page, "Prefix, or pattern");
+    await page.evaluate("document.querySelector('#match').value = '<scr'");
+    await page.click("form button");
+    await untilShown(page, key);
+    await page.click("td button", key);
+    await untilShown(page, body);
+    expect(await page.evaluate("[document.title, document.scripts.length, document.images.length]")).toEqual([
+      "Crema",
+      1,
+      0,
+    ]);
+    expect(page.errors).toEqual([]);
 
-  const stored = (init: RequestInit = {}) =>
-    fetch(`http://${http}/kv/${encodeURIComponent(key)}`, { headers, ...init });
-  const edit = async (text: string): Promise<void> => {
-    await page.click(".value button", "Edit");
-    await untilShown(page, "New value");
-    await page.evaluate(`document.querySelector('#edited').value = "${text}"`);
-    await page.click(".editor button", "Save");
-  };
-  await edit("first");
-  await untilShown(page, "string, 5 B, expires in");
-  await stored({ method: "PUT", body: "another client" });
-  await edit("second");
-  await untilShown(page, "Not saved: The key was changed");
-  expect(await page.evaluate("document.querySelector('#edited').value")).toBe("second");
-  await page.click(".value button", "Reload");
-  await untilShown(page, "another client");
-  await page.click(".value button", "Delete");
-  await untilShown(page, "cannot be undone");
-  expect((await stored()).status).toBe(200);
-  await page.click("dialog button", "Delete");
-  await untilShown(page, "Deleted");
-  expect((await stored()).status).toBe(404);
+    const stored = (init: RequestInit = {}) =>
+      fetch(`http://${http}/kv/${encodeURIComponent(key)}`, { headers, ...init });
+    const edit = async (text: string): Promise<void> => {
+      await page.click(".value button", "Edit");
+      await untilShown(page, "New value");
+      await page.evaluate(`document.querySelector('#edited').value = "${text}"`);
+      await page.click(".editor button", "Save");
+    };
+    await edit("first");
+    await untilShown(page, "string, 5 B, expires in");
+    await stored({ method: "PUT", body: "another client" });
+    await edit("second");
+    await untilShown(page, "Not saved: The key was changed");
+    expect(await page.evaluate("document.querySelector('#edited').value")).toBe("second");
+    await page.click(".value button", "Reload");
+    await untilShown(page, "another client");
+    await page.click(".value button", "Delete");
+    await untilShown(page, "cannot be undone");
+    expect((await stored()).status).toBe(200);
+    await page.click("dialog button", "Delete");
+    await untilShown(page, "Deleted");
+    expect((await stored()).status).toBe(404);
 
-  await fetch(`http://${http}/kv/user:1`, { method: "PUT", headers, body });
-  await page.evaluate("location.hash = '#memory'");
-  await untilShown(page, "user:");
-  await page.evaluate("database.value = 3; database.dispatchEvent(new Event('change'))");
-  await untilShown(page, "0 B in 0 keys");
-});
+    await fetch(`http://${http}/kv/user:1`, { method: "PUT", headers, body });
+    await page.evaluate("location.hash = '#memory'");
+    await untilShown(page, "user:");
+    await page.evaluate("database.value = 3; database.dispatchEvent(new Event('change'))");
+    await untilShown(page, "0 B in 0 keys");
+  },
+);
 
 // `npm run picture` draws it.
 it.runIf(process.env.CREMA_PICTURE)("is in the README as it is", async () => {

@@ -4,7 +4,6 @@ import { expect, it, onTestFinished } from "vitest";
 import { loadKeyHash } from "../../src/placement/key-hash.ts";
 import { ShardMap } from "../../src/placement/shard-map.ts";
 import { http, newFolder, openNode, openReplica, redisOf } from "../read-replica/sources.ts";
-import { LONG_TESTS } from "../support/amount.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `q:a:${at}`);
@@ -16,7 +15,7 @@ const post = (node, path, pattern) =>
     body: JSON.stringify({ pattern }),
   });
 
-it.each(LONG_TESTS ? ["xxhash64", "crc16"] : ["crc16"])(
+it.each(["xxhash64", "crc16"])(
   "suggests a rule, names what prevents it, and keeps it over a restart (%s)",
   async (keyHash) => {
     const options = { keyHash, dataDir: newFolder() };

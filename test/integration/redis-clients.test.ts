@@ -1,19 +1,18 @@
 /**
  * Redis' own programs and the two common client libraries, against a node that is not the leader of most keys.
  */
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
 import { createClient, createCluster } from "redis";
 import { expect, it } from "vitest";
+import { lacksPrograms } from "../support/requirements.ts";
 import { leaderCounts, TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { waitUntil } from "./wait-until.ts";
 
-const hasBenchmark = spawnSync("redis-benchmark", ["--version"]).status === 0;
-
-it.skipIf(!hasBenchmark)(
-  "redis-benchmark ends without an error against a follower (skipped where it is not installed)",
+it.skipIf(lacksPrograms("redis-benchmark"))(
+  "redis-benchmark ends without an error against a follower",
   async () => {
     const cluster = new TestCluster();
     const nodes = await cluster.start(3);

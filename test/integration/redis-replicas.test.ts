@@ -1,5 +1,5 @@
 /** Replicas of Redis follow real nodes: what they are sent, what they make of it, and who may be one. */
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../../src/base/random.ts";
@@ -7,6 +7,7 @@ import { FEEDS_MAX } from "../../src/changes/redis-feed/feed-server.ts";
 import { crc64 } from "../../src/shard/rdb/crc64.ts";
 import { requestText } from "../../src/wire/resp/request-text.ts";
 import { amount } from "../support/amount.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { DATABASES, drawCommands } from "./drawn-commands.ts";
 import { testFolder } from "./durability/backup-process.ts";
 import { freePorts, TestCluster } from "./harness.ts";
@@ -14,7 +15,6 @@ import { RespClient } from "./resp-client.ts";
 import { TestReplica } from "./test-replica.ts";
 import { waitUntil } from "./wait-until.ts";
 
-const hasRedis = spawnSync("redis-server", ["--version"]).status === 0;
 const TAGS = ["a", "b", "c"];
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 
@@ -169,8 +169,8 @@ function isMoment(args: readonly string[], at: number): boolean {
   return isOfKey || args[at - 1] === "PXAT";
 }
 
-it.skipIf(!hasRedis)(
-  "redis-server follows three nodes from the middle of their writes, and needs no full sync after one died (skipped where it is not installed)",
+it.skipIf(lacksPrograms("redis-server"))(
+  "redis-server follows three nodes from the middle of their writes, and needs no full sync after one died",
   async () => {
     const cluster = new TestCluster();
     const [first, second, third] = await cluster.start(3, { shards: "4" });

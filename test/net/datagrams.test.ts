@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it } from "vitest";
 import type { Address } from "../../src/base/address.ts";
 import { newDatagramCounters, openDatagrams } from "../../src/net/datagrams.ts";
 import type { Datagrams } from "../../src/ports/network.ts";
+import { lacks } from "../support/requirements.ts";
 
 const LOOPBACK = { host: "127.0.0.1", port: 0 };
 const hasIpv6 = Object.values(networkInterfaces()).some((list) =>
@@ -44,17 +45,20 @@ describe("datagrams", () => {
     }
   });
 
-  it.runIf(hasIpv6)("of an IPv6 wildcard talk to IPv4 hosts by their plain addresses", async () => {
-    const [wide, narrow] = [await opened({ host: "::", port: 0 }), await opened(LOOPBACK)];
-    const there = nextMessage(narrow);
-    wide.send(narrow.local, Uint8Array.of(1));
-    await there;
-    const back = nextMessage(wide);
-    narrow.send({ host: "127.0.0.1", port: wide.local.port }, Uint8Array.of(2));
-    expect((await back).from).toEqual(narrow.local);
-  });
+  it.skipIf(lacks("the IPv6 loopback address", hasIpv6))(
+    "of an IPv6 wildcard talk to IPv4 hosts by their plain addresses",
+    async () => {
+      const [wide, narrow] = [await opened({ host: "::", port: 0 }), await opened(LOOPBACK)];
+      const there = nextMessage(narrow);
+      wide.send(narrow.local, Uint8Array.of(1));
+      await there;
+      const back = nextMessage(wide);
+      narrow.send({ host: "127.0.0.1", port: wide.local.port }, Uint8Array.of(2));
+      expect((await back).from).toEqual(narrow.local);
+    },
+  );
 
-  it.runIf(hasIpv6)("talk over IPv6", async () => {
+  it.skipIf(lacks("the IPv6 loopback address", hasIpv6))("talk over IPv6", async () => {
     const at = { host: "::1", port: 0 };
     const [left, right] = [await opened(at), await opened(at)];
     const received = nextMessage(right);

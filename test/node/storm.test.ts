@@ -9,11 +9,10 @@ import { groupId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
 import type { RaftGroup } from "../../src/host/raft-group.ts";
 import { ShardMachine } from "../../src/replica/shard-machine.ts";
-import { LONG_TESTS } from "../support/amount.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 /** Seeds that once found something. 3022: a node isolated until it was removed. 7039: one removed before it knew it was in. */
-const KNOWN_SEEDS = [3_022, 7_039, ...(LONG_TESTS ? [3_020, 3_023] : [])];
+const KNOWN_SEEDS = [3_022, 7_039, 3_020, 3_023];
 const SEEDS =
   process.env.STORM_SEEDS === undefined
     ? KNOWN_SEEDS

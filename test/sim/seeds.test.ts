@@ -7,7 +7,7 @@ import type { FaultKind } from "../../src/sim/fault-kind.ts";
 import { replayCommand, resolveRunOptions } from "../../src/sim/run-options.ts";
 import type { RunReport } from "../../src/sim/run-report.ts";
 import { runSeed } from "../../src/sim/run-seed.ts";
-import { amount, LONG_TESTS } from "../support/amount.ts";
+import { amount } from "../support/amount.ts";
 
 const CHAOS_MS = 12_000;
 const RARE_MAX = 22;
@@ -88,8 +88,8 @@ describe("a fleet of another shape", () => {
   test.each([
     { nodes: 1, shards: 4, replicationFactor: 1, storages: EITHER },
     { nodes: 3, shards: 8, replicationFactor: 3, storages: EITHER },
-    { nodes: 7, shards: 4, replicationFactor: 5, storages: LONG_TESTS ? EITHER : EITHER.slice(0, 1) },
-    { nodes: 9, shards: 16, replicationFactor: 3, storages: LONG_TESTS ? EITHER : EITHER.slice(1) },
+    { nodes: 7, shards: 4, replicationFactor: 5, storages: EITHER },
+    { nodes: 9, shards: 16, replicationFactor: 3, storages: EITHER },
   ])(
     "keeps every promise: $nodes nodes, $shards shards, factor $replicationFactor",
     async ({ storages, ...shape }) => {

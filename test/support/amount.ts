@@ -1,9 +1,7 @@
-/**
- * How much of what could go on for ever a test does: cases drawn, seeds, steps. `npm run test:long` does the whole of it.
- */
-export const LONG_TESTS = process.env.CREMA_TESTS === "long";
+/** Scales seeds, cases and sizes. CREMA_TESTS=long may only raise an amount: it must never decide whether a test runs. */
+const IS_LONG = process.env.CREMA_TESTS === "long";
 
-/** `some` in `npm test`, `all` in `npm run test:long`. */
+/** `some` by default, `all` with CREMA_TESTS=long. */
 export function amount(some: number, all: number): number {
-  return LONG_TESTS ? all : some;
+  return IS_LONG ? all : some;
 }

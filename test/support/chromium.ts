@@ -1,14 +1,12 @@
 /**
  * A web browser without a window, where Chromium is installed.
  */
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable, Writable } from "node:stream";
-
-export const HAS_CHROMIUM = spawnSync("chromium", ["--version"]).status === 0;
 
 /** It asks nobody but for the pages that it is sent to. */
 const FLAGS = [

@@ -1,10 +1,9 @@
 import { describe, expect, it } from "vitest";
+import { amount } from "../support/amount.ts";
 import { VirtualNetwork } from "./virtual-network.ts";
 
 describe("a large group", () => {
-  // A thousand take a minute or more: asked for by CREMA_SLOW_TESTS=1.
-  const sizes = process.env.CREMA_SLOW_TESTS === undefined ? [250] : [250, 1_000];
-  it.each(sizes)("of %i joins, agrees, and sees a crash, without a false positive", (size) => {
+  it.each([amount(250, 1_000)])("of %i joins, agrees, and sees a crash, without a false positive", (size) => {
     const network = VirtualNetwork.group(size);
     expect(network.converged()).toBe(true);
     network.crash(network.node(size / 2));

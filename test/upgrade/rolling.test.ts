@@ -11,7 +11,7 @@ import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { amount } from "../support/amount.ts";
-import { inShortRun, oldReleaseWithPlainLinks } from "./old-release.ts";
+import { OLD_RELEASES, oldReleaseWithPlainLinks } from "./old-release.ts";
 import { ReadBackLoad } from "./read-back-load.ts";
 
 const NEW = "0.3.0";
@@ -93,7 +93,7 @@ async function roll(
   }
 }
 
-it.for(inShortRun("0.2.0"))(
+it.for(OLD_RELEASES)(
   "three durable machines go from %s to the new release, back, and there for good, under load",
   async (release, context) => {
     const old = oldReleaseWithPlainLinks(context, release);
@@ -125,7 +125,7 @@ it.for(inShortRun("0.2.0"))(
   },
 );
 
-it.for(inShortRun("0.1.0"))(
+it.for(OLD_RELEASES)(
   "three machines of %s without disks are replaced one by one under load, and an old one is refused from then on",
   async (release, context) => {
     const old = oldReleaseWithPlainLinks(context, release);

@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { groupOfShard } from "../../src/base/ids.ts";
 import { fleet, KEYS } from "../node/reshard/split-fleet.ts";
-import { amount, LONG_TESTS } from "../support/amount.ts";
+import { amount } from "../support/amount.ts";
 import { oldRelease } from "./old-release.ts";
 
 const CLIENT_MACHINE = 9;
@@ -83,8 +83,7 @@ const SEEDS = Array.from(
   { length: Number(process.env.CREMA_SPLIT_SEEDS ?? amount(1, 10)) },
   (_, at) => 1 + at,
 );
-/** crc16 relays the most. */
-const HASHES = LONG_TESTS ? ["xxhash64", "crc16"] : ["crc16"];
+const HASHES = ["xxhash64", "crc16"];
 const CASES = HASHES.flatMap((keyHash) => SEEDS.map((seed) => [keyHash, seed]));
 const fleetOf = (keyHash, seed) =>
   fleet(seed, { machines: 5, options: { keyHash }, durable: seed % 2 === 1 });

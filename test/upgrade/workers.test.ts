@@ -5,7 +5,6 @@ import { expect, it, onTestFinished } from "vitest";
 import { crema, testFolder } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { connect, fill, kept, QUIET, untilLogged, untilSpread } from "../integration/workers/machines.ts";
-import { LONG_TESTS } from "../support/amount.ts";
 import { oldRelease, oldReleaseWithPlainLinks } from "./old-release.ts";
 
 it("a data directory of 0.2.0 opens with two workers, can go back until the upgrade, and returns to one process", async (context) => {
@@ -20,19 +19,16 @@ it("a data directory of 0.2.0 opens with two workers, can go back until the upgr
   const first = await start({}, old);
   await fill(await connect(first), 300);
   await first.terminate();
-  if (LONG_TESTS) {
-    await (await start({ workers: "2" })).terminate();
-    const rolledBack = await start({}, old);
-    expect(await kept(await connect(rolledBack), 300)).toBe(300);
-    await rolledBack.terminate();
-  }
+  await (await start({ workers: "2" })).terminate();
+  const rolledBack = await start({}, old);
+  expect(await kept(await connect(rolledBack), 300)).toBe(300);
+  await rolledBack.terminate();
 
   const machine = await start({ workers: "2" });
   expect((await machine.status()).problems).toEqual([expect.stringContaining("after 'crema upgrade'")]);
   expect(await crema(machine, "upgrade")).toMatchObject({ code: 0 });
   await untilSpread(machine, 2);
   expect(await kept(await connect(machine), 300)).toBe(300);
-  if (!LONG_TESTS) return;
   await machine.terminate();
 
   const alone = await start({});
@@ -53,19 +49,16 @@ it("a client of 0.2.0 uses a machine with workers", async (context) => {
   expect(await client.entryCount()).toBe(50);
 });
 
-it.runIf(LONG_TESTS)(
-  "a machine with workers joins members of 0.2.0 as one node, until the cluster is upgraded",
-  async (context) => {
-    const cluster = new TestCluster();
-    const old = cluster.launch(QUIET, [], [], oldReleaseWithPlainLinks(context, "0.2.0"));
-    await old.untilReady();
-    await fill(await connect(old), 300);
-    const machine = await cluster.add({ ...QUIET, workers: "2" });
-    await untilSpread(machine, 2);
-    expect(await old.terminate()).toMatchObject({ code: 0 });
-    expect(await crema(machine, "upgrade")).toMatchObject({ code: 0 });
-    const { members } = await untilSpread(machine, 2);
-    expect(members.map(({ worker }) => worker?.number).toSorted()).toEqual([1, 2]);
-    expect(await kept(await connect(machine), 300)).toBe(300);
-  },
-);
+it("a machine with workers joins members of 0.2.0 as one node, until the cluster is upgraded", async (context) => {
+  const cluster = new TestCluster();
+  const old = cluster.launch(QUIET, [], [], oldReleaseWithPlainLinks(context, "0.2.0"));
+  await old.untilReady();
+  await fill(await connect(old), 300);
+  const machine = await cluster.add({ ...QUIET, workers: "2" });
+  await untilSpread(machine, 2);
+  expect(await old.terminate()).toMatchObject({ code: 0 });
+  expect(await crema(machine, "upgrade")).toMatchObject({ code: 0 });
+  const { members } = await untilSpread(machine, 2);
+  expect(members.map(({ worker }) => worker?.number).toSorted()).toEqual([1, 2]);
+  expect(await kept(await connect(machine), 300)).toBe(300);
+});

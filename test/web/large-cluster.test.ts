@@ -4,12 +4,12 @@
 import { expect, it, onTestFinished } from "vitest";
 import { openHttpDoor } from "../http/http-fixture.ts";
 import { waitUntil } from "../integration/wait-until.ts";
-import { HAS_CHROMIUM } from "../support/chromium.ts";
 import { DrivenPage } from "../support/driven-page.ts";
+import { lacksPrograms } from "../support/requirements.ts";
 import { faintTexts } from "./contrast.ts";
 import { drawnCluster } from "./drawn-cluster.ts";
 
-it.skipIf(!HAS_CHROMIUM)(
+it.skipIf(lacksPrograms("chromium"))(
   "shows 250 machines and 4,096 shards on a telephone, and is used by keys",
   async () => {
     const { status, rebalance } = drawnCluster(250, 4_096);

@@ -22,9 +22,10 @@ import { DiscardingClient } from "../../fuzz/commands/discarding-client.ts";
 import { generate, pick, TEMPLATES } from "../../fuzz/commands/generator.ts";
 import { fillCommands, OrdinaryValues } from "../../fuzz/commands/values.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
+import { amount } from "../../support/amount.ts";
 import { createRunner } from "../../support/script-replica.ts";
 
-const SEEDS = process.env.CREMA_TESTS === "long" ? 60 : 3;
+const SEEDS = amount(3, 60);
 const EPOCH_MS = 1_700_000_000_000;
 
 function recordedMachine(isWatched: boolean) {

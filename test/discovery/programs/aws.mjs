@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { folder, formsOneCluster, listed, servers, start, until } from "./isolated.mjs";
+import { folder, formsOneCluster, listed, start, until, usesRealServers } from "./isolated.mjs";
 
 Object.assign(process.env, {
   AWS_ENDPOINT_URL: "http://127.0.0.1:5000",
@@ -25,7 +25,7 @@ const INSTANCES = [
 ];
 
 async function startMoto() {
-  start(join(servers, "moto_server"), ["--host", "127.0.0.1", "--port", "5000"]);
+  start("moto_server", ["--host", "127.0.0.1", "--port", "5000"]);
   const { EC2 } = await import("@aws-sdk/client-ec2");
   const ec2 = new EC2({ region: "eu-west-1" });
   await until("moto runs", () => ec2.describeVpcs({}));
@@ -71,7 +71,7 @@ async function startMock() {
 
 await assert.rejects(listed("aws:tag=crema=prod"), /Region is missing/);
 await assert.rejects(listed("aws:tag=crema=prod;region=eu-west-1"), /ECONNREFUSED/);
-await (servers === undefined ? startMock() : startMoto());
+await (usesRealServers ? startMoto() : startMock());
 assert.deepEqual(await listed("aws:tag=crema=prod;tag=zone=a;region=eu-west-1;port=7000"), [
   "10.9.0.11:7000",
 ]);

@@ -14,8 +14,8 @@ assert.equal(ip("-o link show up"), "", "this program needs a network namespace 
 ip("link set lo up");
 
 export const folder = mkdtempSync(join(tmpdir(), "crema-discovery-"));
-/** The directory with the real servers; undefined: mocks stand in for them. */
-export const servers = process.env.CREMA_PLATFORM_BIN;
+/** Whether to start the real servers from the PATH instead of mocks. */
+export const usesRealServers = process.argv[2] === "real";
 const children = [];
 process.on("exit", () => {
   for (const child of children) child.kill("SIGKILL");

@@ -7,7 +7,7 @@ import { createServer, request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { parseAllDocuments } from "yaml";
-import { folder, formsOneCluster, listed, servers, start, until } from "./isolated.mjs";
+import { folder, formsOneCluster, listed, start, until, usesRealServers } from "./isolated.mjs";
 
 const file = (name) => join(folder, name);
 for (const name of ["server", "other"]) {
@@ -47,11 +47,11 @@ async function admin(method, path, body) {
 async function startApiServer() {
   writeFileSync(file("tokens.csv"), "admin,admin,1,system:masters\n");
   const etcd = "http://127.0.0.1:2379";
-  start(join(servers, "etcd"), ["--listen-client-urls", etcd, "--advertise-client-urls", etcd]);
+  start("etcd", ["--listen-client-urls", etcd, "--advertise-client-urls", etcd]);
   const flags = `--etcd-servers=${etcd} --bind-address=127.0.0.1 --advertise-address=10.8.9.1 --service-cluster-ip-range=10.7.0.0/24
     --tls-cert-file=server.crt --tls-private-key-file=server.key --token-auth-file=tokens.csv --authorization-mode=RBAC
     --service-account-issuer=test --service-account-key-file=other.crt --service-account-signing-key-file=other.key`;
-  start(join(servers, "kube-apiserver"), flags.split(/\s+/));
+  start("kube-apiserver", flags.split(/\s+/));
   const core = "/api/v1/namespaces/default";
   await until("the API server runs", () => admin("GET", core));
   const example = readFileSync(
@@ -107,7 +107,7 @@ const seed = (selector) => `k8s:${selector};account=${folder}`;
 await assert.rejects(listed(seed("app=crema")), /only in a pod/);
 Object.assign(process.env, { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: "6443" });
 await assert.rejects(listed(seed("app=crema")), /automountServiceAccountToken/);
-const [allowed, forbidden] = await (servers === undefined ? startMock() : startApiServer());
+const [allowed, forbidden] = await (usesRealServers ? startApiServer() : startMock());
 writeFileSync(file("namespace"), "default");
 writeFileSync(file("token"), forbidden);
 copyFileSync(file("other.crt"), file("ca.crt"));

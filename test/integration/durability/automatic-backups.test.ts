@@ -1,23 +1,26 @@
-/** A fleet of real processes dies during bank transfers, and a new one restores itself. `npm run test:s3` uses a real S3 server. */
+/** A fleet of real processes dies during bank transfers, and a new one restores itself. */
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { lacksPrograms } from "../../support/requirements.ts";
 import { TestCluster } from "../harness.ts";
 import { waitUntil } from "../wait-until.ts";
 import { crema, redisAt, testFolder } from "./backup-process.ts";
-import { S3_BIN, startS3 } from "./s3-server.ts";
+import { startS3 } from "./s3-server.ts";
 
 const ACCOUNTS = Array.from({ length: 50 }, (_, at) => `account:${at}`);
 
-it.runIf(S3_BIN !== undefined || process.env.CREMA_TESTS === "long")(
-  "new machines restore an exact total after the writer of the backup and then all others were killed",
+it.for(["a directory", "S3"])(
+  "new machines restore an exact total from %s after the writer of the backup and then all others were killed",
   { timeout: 300_000 },
-  async () => {
+  async (store, { skip }) => {
+    const isS3 = store === "S3";
+    if (isS3 && lacksPrograms("weed")) skip();
     const keyFile = join(await testFolder(), "backup.key");
     await writeFile(keyFile, randomBytes(32).toString("base64"), { mode: 0o600 });
-    const endpoint = S3_BIN === undefined ? "" : await startS3();
-    const location = S3_BIN === undefined ? await testFolder() : "s3://backups/bank";
+    const endpoint = isS3 ? await startS3() : "";
+    const location = isS3 ? "s3://backups/bank" : await testFolder();
     const flags = {
       "backup-to": location,
       "restore-from": location,

@@ -7,7 +7,7 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from "
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { LONG_TESTS } from "../../support/amount.ts";
+import { skipWithout } from "../../support/requirements.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
 import { RespClient } from "../resp-client.ts";
@@ -84,10 +84,10 @@ it("a fleet whose disks are all nearly full refuses every write but removals", a
   for (const each of clients) each.close();
 });
 
-for (const fsync of LONG_TESTS ? ["always", "interval:200"] : ["always"])
+for (const fsync of ["always", "interval:200"])
   it(`with --fsync ${fsync} a node whose disk fills up leads nothing any more, loses nothing, and recovers when there is space`, async (context) => {
     const disk = mountSmallDisk();
-    if (disk === null) return context.skip("this machine lets nobody mount a small file system");
+    if (disk === null) return skipWithout(context, "the right to mount a file system");
     const fleet = await DurableFleet.start(3, { "min-free-disk": "0", "dead-grace": "60s", fsync });
     await fleet.kill([0]);
     rmSync(fleet.dataDir(0), { recursive: true });

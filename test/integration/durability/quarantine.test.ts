@@ -3,7 +3,7 @@
  */
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { amount, LONG_TESTS } from "../../support/amount.ts";
+import { amount } from "../../support/amount.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
@@ -56,7 +56,7 @@ async function recover(node, key, replicas) {
   await expect.poll(() => quarantined(node)).toBeUndefined();
 }
 
-it.for(LONG_TESTS ? ["disk", "memory"] : ["disk"])(
+it.for(["disk", "memory"])(
   "a write that throws on three nodes (%s) quarantines its shard until it is skipped",
   async (storage) => {
     const root = await testFolder();
@@ -75,7 +75,7 @@ it.for(LONG_TESTS ? ["disk", "memory"] : ["disk"])(
   },
 );
 
-it.for(LONG_TESTS ? ["heap", "hang"] : ["heap"])(
+it.for(["heap", "hang"])(
   "a write that ends the process (%s) does so three times, and can then be skipped",
   async (how) => {
     const flags = { ...FLAGS, ...DISK, "data-dir": await testFolder() };

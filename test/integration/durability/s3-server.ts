@@ -1,4 +1,4 @@
-/** SeaweedFS on loopback, from the folder that `npm run test:s3` names. */
+/** SeaweedFS on loopback. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
@@ -8,8 +8,6 @@ import { onTestFinished, vi } from "vitest";
 import { freePorts } from "../harness.ts";
 import { waitUntil } from "../wait-until.ts";
 import { testFolder } from "./backup-process.ts";
-
-export const S3_BIN = process.env.CREMA_S3_BIN;
 
 const CREDENTIALS = { accessKeyId: "dummy", secretAccessKey: "dummy-secret" };
 
@@ -36,7 +34,7 @@ export async function startS3(): Promise<string> {
   const flags = ["-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.volumeSizeLimitMB=64", "-volume.max=32"];
   const quiet = ["-master.telemetry=false", "-s3.port.iceberg=0"];
   const server = spawn(
-    join(S3_BIN ?? "", "weed"),
+    "weed",
     ["server", `-dir=${folder}`, "-s3", `-s3.config=${config}`, ...flags, ...quiet, ...portFlags],
     { cwd: folder, stdio: "ignore" },
   );

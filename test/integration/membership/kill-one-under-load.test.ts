@@ -3,7 +3,6 @@
  * and the replicas that died with it are replaced.
  */
 import { expect, it } from "vitest";
-import { LONG_TESTS } from "../../support/amount.ts";
 import { TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
 import { RespClient } from "../resp-client.ts";
@@ -12,36 +11,29 @@ import { waitUntil } from "../wait-until.ts";
 /** How soon it is is a matter of virtual time (test/node/faults.test.ts): here it only has to come. */
 const SERVICE_WITHIN_MS = 30_000;
 
-it.each(LONG_TESTS ? [1, 4] : [1])(
-  "kill -9 of node %i of four under load loses no acknowledged write",
-  async (victimNumber) => {
-    const cluster = new TestCluster();
-    const nodes = await cluster.start(4, { "dead-grace": "2s" });
-    const victim = nodes[victimNumber - 1] ?? nodes[0];
-    if (victim === undefined) throw new Error("no node was started");
-    const survivors = nodes.filter((node) => node !== victim);
-    const shardCount = (await cluster.status()).shardCount;
-    const ports = nodes.map((node) => node.respPort);
-    const load = new WriteLoad({ ports, workers: 4, depth: 4, resend: false }).start();
-    await waitUntil("the load runs", 10_000, () => (load.acknowledgedCount > 100 ? true : null));
+it.each([1, 4])("kill -9 of node %i of four under load loses no acknowledged write", async (victimNumber) => {
+  const cluster = new TestCluster();
+  const nodes = await cluster.start(4, { "dead-grace": "2s" });
+  const victim = nodes[victimNumber - 1] ?? nodes[0];
+  if (victim === undefined) throw new Error("no node was started");
+  const survivors = nodes.filter((node) => node !== victim);
+  const shardCount = (await cluster.status()).shardCount;
+  const ports = nodes.map((node) => node.respPort);
+  const load = new WriteLoad({ ports, workers: 4, depth: 4, resend: false }).start();
+  await waitUntil("the load runs", 10_000, () => (load.acknowledgedCount > 100 ? true : null));
 
-    await victim.kill();
-    const acknowledgedBefore = load.acknowledgedCount;
-    const witness = await RespClient.open(survivors[0]?.respPort ?? 0);
-    await writeToEveryShard(witness, shardCount);
+  await victim.kill();
+  const acknowledgedBefore = load.acknowledgedCount;
+  const witness = await RespClient.open(survivors[0]?.respPort ?? 0);
+  await writeToEveryShard(witness, shardCount);
 
-    const settled = await cluster.untilSettled();
-    await waitUntil(
-      "the load goes on",
-      20_000,
-      () => load.acknowledgedCount > acknowledgedBefore + 60 || null,
-    );
-    await load.stop();
-    for (const { voters } of settled.shards) expect(voters).toHaveLength(3);
-    expect(await load.verify(survivors.at(-1)?.respPort ?? 0)).toEqual([]);
-    witness.close();
-  },
-);
+  const settled = await cluster.untilSettled();
+  await waitUntil("the load goes on", 20_000, () => load.acknowledgedCount > acknowledgedBefore + 60 || null);
+  await load.stop();
+  for (const { voters } of settled.shards) expect(voters).toHaveLength(3);
+  expect(await load.verify(survivors.at(-1)?.respPort ?? 0)).toEqual([]);
+  witness.close();
+});
 
 /** Writes through `client` until each shard has taken a write; hash tags alone decide which shard a key is on. */
 async function writeToEveryShard(client: RespClient, shardCount: number): Promise<void> {

@@ -6,8 +6,9 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
-import { Chromium, HAS_CHROMIUM } from "../../support/chromium.ts";
+import { Chromium } from "../../support/chromium.ts";
 import { freePorts } from "../../support/free-ports.ts";
+import { lacksPrograms } from "../../support/requirements.ts";
 import { NodeProcess } from "../node-process.ts";
 
 const PAGE_NAME = "page.example";
@@ -78,7 +79,7 @@ class PageServer {
   }
 }
 
-it.skipIf(!HAS_CHROMIUM)(
+it.skipIf(lacksPrograms("chromium"))(
   "a page of another origin reads nothing of a node, and changes nothing",
   async () => {
     const node = new NodeProcess("the node", { shards: "2" });
@@ -129,7 +130,7 @@ async function tryUnderOwnName(flags: Readonly<Record<string, string>>) {
   }
 }
 
-it.skipIf(!HAS_CHROMIUM)(
+it.skipIf(lacksPrograms("chromium"))(
   "a page whose name is made to lead to a node reads no data of it, and changes nothing",
   async () => {
     const { got, value } = await tryUnderOwnName({});
@@ -138,8 +139,11 @@ it.skipIf(!HAS_CHROMIUM)(
   },
 );
 
-it.skipIf(!HAS_CHROMIUM)("a page under a name that an operator allows may use the node", async () => {
-  const { got, value } = await tryUnderOwnName({ "http-name": PAGE_NAME });
-  expect(got[2]).toContain('"clusterId"');
-  expect(value).toBe("Mallory");
-});
+it.skipIf(lacksPrograms("chromium"))(
+  "a page under a name that an operator allows may use the node",
+  async () => {
+    const { got, value } = await tryUnderOwnName({ "http-name": PAGE_NAME });
+    expect(got[2]).toContain('"clusterId"');
+    expect(value).toBe("Mallory");
+  },
+);

@@ -1,4 +1,4 @@
-/** A link opens only when this very handshake proved a current key or certificate. `npm run test:runtimes` runs this on every Node.js. */
+/** A link opens only when this very handshake proved a current key or certificate. test/platforms/runtimes.test.ts runs this on every Node.js. */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";

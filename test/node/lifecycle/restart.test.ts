@@ -12,13 +12,13 @@ import type { HostOptions } from "../../../src/host/options.ts";
 import type { RaftGroup } from "../../../src/host/raft-group.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { VirtualDisk } from "../../../src/sim/virtual-disk.ts";
-import { LONG_TESTS } from "../../support/amount.ts";
+import { amount } from "../../support/amount.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 import { VoteWitness } from "../../support/vote-witness.ts";
 
 const SEEDS =
   process.env.RESTART_SEEDS === undefined
-    ? [1, 2, 6, ...(LONG_TESTS ? [3, 4] : [])]
+    ? [1, 2, 6, 3, 4].slice(0, amount(3, 5))
     : Array.from(
         { length: Number(process.env.RESTART_SEEDS) },
         (_, at) => Number(process.env.RESTART_FIRST ?? 1) + at,

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../src/contracts/node-events.ts";
-import { LONG_TESTS } from "../../support/amount.ts";
+import { amount } from "../../support/amount.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 type PortEvent = Extract<NodeEvent, { type: "port-blocked" | "port-open" }>;
@@ -62,7 +62,7 @@ test("TCP that is blocked while datagrams pass is said, too", async () => {
   expect(heard(a).slice(1)).toEqual([expect.stringMatching(/^port-open tcp: /)]);
 });
 
-test.each(LONG_TESTS ? [4, 5, 6, 7] : [4, 5])(
+test.each([4, 5, 6, 7].slice(0, amount(2, 4)))(
   "nothing is said of a bad network, of one that is cut, and of nodes that die and come back (seed %i)",
   async (seed) => {
     const { cluster, a, b, c, heard } = await fleet(seed);

@@ -17,31 +17,27 @@ const TROUBLE_MS = 2_000;
 const LEAST_MS = LONG ? 60_000 : 0;
 const THINK_MS = 5;
 
-itOnHosts(
-  "the sum of all accounts is exact at every read, whatever happens to the nodes",
-  async () => {
-    const { fleet } = await HostFleet.start(HOSTS.length);
-    const bank = new Bank(() =>
-      HOSTS.map((host) => fleet.node(host)).flatMap((node) => (node.isReady ? [node.ready.resp] : [])),
-    );
-    for (let clerk = 0; clerk < CLERKS; clerk++) bank.employ(clerk, transfer);
-    bank.employ(0, auditAtOnce);
-    bank.employ(1, auditInTransaction);
-    const since = new Stopwatch();
-    do
-      for (const host of HOSTS) {
-        await cause(fleet, host);
-        await fleet.cluster.untilSettled();
-      }
-    while (since.ms < LEAST_MS);
-    await bank.close();
-    const { transfers, audits, refused } = bank;
-    tell(`bank: ${transfers} transfers and ${audits} audits in ${since.ms} ms, ${refused} requests refused`);
-    expect(bank.wrong).toEqual([]);
-    expect(Math.min(transfers, audits)).toBeGreaterThan(0);
-  },
-  LONG ? 400_000 : 120_000,
-);
+itOnHosts("the sum of all accounts is exact at every read, whatever happens to the nodes", async () => {
+  const { fleet } = await HostFleet.start(HOSTS.length);
+  const bank = new Bank(() =>
+    HOSTS.map((host) => fleet.node(host)).flatMap((node) => (node.isReady ? [node.ready.resp] : [])),
+  );
+  for (let clerk = 0; clerk < CLERKS; clerk++) bank.employ(clerk, transfer);
+  bank.employ(0, auditAtOnce);
+  bank.employ(1, auditInTransaction);
+  const since = new Stopwatch();
+  do
+    for (const host of HOSTS) {
+      await cause(fleet, host);
+      await fleet.cluster.untilSettled();
+    }
+  while (since.ms < LEAST_MS);
+  await bank.close();
+  const { transfers, audits, refused } = bank;
+  tell(`bank: ${transfers} transfers and ${audits} audits in ${since.ms} ms, ${refused} requests refused`);
+  expect(bank.wrong).toEqual([]);
+  expect(Math.min(transfers, audits)).toBeGreaterThan(0);
+});
 
 /** Something else on each host. */
 async function cause(fleet: HostFleet, host: number): Promise<void> {

@@ -10,41 +10,37 @@ import { itOnHosts } from "./hosts.ts";
 
 const KEYS = 50;
 
-itOnHosts(
-  "two sides of a partition write, and all five nodes are equal after it",
-  async () => {
-    const { fleet, nodes } = await HostFleet.start(5, { shards: "2" });
-    const [few, , many] = nodes;
-    if (few === undefined || many === undefined) throw new Error("five nodes were started");
-    await put(few, "both", "before");
-    await put(few, "deleted", "before");
-    await untilAll(nodes, { both: "before", deleted: "before" });
+itOnHosts("two sides of a partition write, and all five nodes are equal after it", async () => {
+  const { fleet, nodes } = await HostFleet.start(5, { shards: "2" });
+  const [few, , many] = nodes;
+  if (few === undefined || many === undefined) throw new Error("five nodes were started");
+  await put(few, "both", "before");
+  await put(few, "deleted", "before");
+  await untilAll(nodes, { both: "before", deleted: "before" });
 
-    fleet.hosts.split([0, 1], [2, 3, 4]);
-    for (let key = 0; key < KEYS; key++) {
-      await put(few, `few${key}`, String(key));
-      await put(many, `many${key}`, String(key));
-    }
-    await put(many, "both", "by many");
-    await put(few, "both", "by few, later");
-    const gone = await fetch(urlOf(many, "deleted"), { method: "DELETE" });
-    expect(gone.status).toBe(204);
-    expect(await valueAt(many, "few0")).toBeNull();
-    expect(await valueAt(few, "deleted")).toBe("before");
+  fleet.hosts.split([0, 1], [2, 3, 4]);
+  for (let key = 0; key < KEYS; key++) {
+    await put(few, `few${key}`, String(key));
+    await put(many, `many${key}`, String(key));
+  }
+  await put(many, "both", "by many");
+  await put(few, "both", "by few, later");
+  const gone = await fetch(urlOf(many, "deleted"), { method: "DELETE" });
+  expect(gone.status).toBe(204);
+  expect(await valueAt(many, "few0")).toBeNull();
+  expect(await valueAt(few, "deleted")).toBe("before");
 
-    fleet.hosts.heal();
-    const healed = new Stopwatch();
-    const wanted = Object.fromEntries(
-      Array.from({ length: KEYS }, (_, key) => [
-        [`few${key}`, String(key)],
-        [`many${key}`, String(key)],
-      ]).flat(),
-    );
-    await untilAll(nodes, { ...wanted, both: "by few, later", deleted: null });
-    tell(`eventual: all five nodes are equal ${healed.ms} ms after the cut healed`);
-  },
-  120_000,
-);
+  fleet.hosts.heal();
+  const healed = new Stopwatch();
+  const wanted = Object.fromEntries(
+    Array.from({ length: KEYS }, (_, key) => [
+      [`few${key}`, String(key)],
+      [`many${key}`, String(key)],
+    ]).flat(),
+  );
+  await untilAll(nodes, { ...wanted, both: "by few, later", deleted: null });
+  tell(`eventual: all five nodes are equal ${healed.ms} ms after the cut healed`);
+});
 
 function urlOf(node: NodeProcess, key: string): string {
   return `http://${node.ready.http}/eventual/story/${key}`;

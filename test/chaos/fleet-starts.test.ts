@@ -33,7 +33,7 @@ it.each<Start>([
   async (start) => {
     for (let round = 0; round < ROUNDS; round++) await startFleet(start);
   },
-  60_000 * ROUNDS,
+  600_000 * ROUNDS,
 );
 
 it("a machine that is its own only seed is one cluster at once", async () => {

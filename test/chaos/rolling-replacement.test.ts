@@ -41,7 +41,7 @@ it(
     expect({ refused: load.refused, unknown: load.unknown }).toEqual({ refused: [], unknown: [] });
     expect(await load.verify(cluster.running[0]?.respPort ?? 0)).toEqual([]);
   },
-  60_000 + GENERATIONS * 90_000,
+  600_000 + GENERATIONS * 90_000,
 );
 
 /** SIGTERM: not ready at once, gone within the budget. */

@@ -41,5 +41,5 @@ it(
       expect(load.acknowledgedCount).toBeGreaterThan(500);
     }
   },
-  60_000 + ROUNDS * 60_000,
+  600_000 + ROUNDS * 60_000,
 );

@@ -32,19 +32,15 @@ function runnerOf({ name, program }: Library): string | null {
 
 for (const library of LIBRARIES) {
   const runner = runnerOf(library);
-  test.skipIf(lacks(library.name, runner !== null))(
-    library.name,
-    async () => {
-      const urls = nodes.map(({ respPort }) => `redis://127.0.0.1:${respPort}`);
-      const env = { ...process.env, REDIS_URLS: urls.join(), PYTHONDONTWRITEBYTECODE: "1" };
-      const ended = promisify(execFile)(runner ?? "", [join(PROGRAMS, library.program)], {
-        env,
-        timeout: 100_000,
-      });
-      await expect(ended).resolves.toEqual({ stdout: "", stderr: "" });
-    },
-    120_000,
-  );
+  test.skipIf(lacks(library.name, runner !== null))(library.name, async () => {
+    const urls = nodes.map(({ respPort }) => `redis://127.0.0.1:${respPort}`);
+    const env = { ...process.env, REDIS_URLS: urls.join(), PYTHONDONTWRITEBYTECODE: "1" };
+    const ended = promisify(execFile)(runner ?? "", [join(PROGRAMS, library.program)], {
+      env,
+      timeout: 100_000,
+    });
+    await expect(ended).resolves.toEqual({ stdout: "", stderr: "" });
+  });
 }
 
 test("docs/reference/libraries.md names what was tried, and what each needs", () => {

@@ -1,7 +1,7 @@
 /**
  * The two workloads of `examples/kubernetes`, from nothing through a rolling update, with the environment that stands in the manifests: each pod is a
  * process with an address of its own and a hosts file of its own, which shows what DNS shows to that pod. Clients write all the
- * time, and no write may fail or be lost. Needs what makes a mount namespace; skipped elsewhere. `npm test` plays the first workload only.
+ * time, and no write may fail or be lost. Needs mount namespaces.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -108,4 +108,4 @@ it("a shop on three servers does not notice that every machine of its cluster is
     expect(times.length, product).toBeGreaterThan(1);
     expect(Math.min(...periods), product).toBeGreaterThanOrEqual(PERIOD_MS);
   }
-}, 240_000);
+});

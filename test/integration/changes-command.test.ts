@@ -53,4 +53,4 @@ it("with --follow it continues through another node when its own is killed", asy
     [0, null],
     ["before", "after"],
   ]);
-}, 60_000);
+});

@@ -46,7 +46,7 @@ it("databases stay apart on all nodes, after a restart of all of them, and in a 
   if (target === undefined) throw new Error("one node was started");
   expect(await crema(target, "restore", "--in", path)).toMatchObject({ code: 0, errors: "" });
   await expectApart(target);
-}, 180_000);
+});
 
 it("what waits, listens, watches and swaps keeps to its database, whichever node it asks", async () => {
   const cluster = new TestCluster();
@@ -91,7 +91,7 @@ it("what waits, listens, watches and swaps keeps to its database, whichever node
   ]);
   await here.flushdb();
   expect([await here.dbsize(), await elsewhere.dbsize()]).toEqual([0, 2]);
-}, 120_000);
+});
 
 it("the longest key of database 0 is expired, evicted and restored after SWAPDB has moved it", async () => {
   const [node] = await new TestCluster().start(1, { shards: "1", "max-entries": "100" });
@@ -114,4 +114,4 @@ it("the longest key of database 0 is expired, evicted and restored after SWAPDB 
     await Promise.all(Array.from({ length: 20 }, () => zero.set(`key:${added++}`, "v")));
     return (await one.dbsize()) === 0 || null;
   });
-}, 60_000);
+});

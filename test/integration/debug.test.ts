@@ -92,4 +92,4 @@ test("DEBUG SET-ACTIVE-EXPIRE through one node counts for the shards of all", as
 
   await redis.ask("DEBUG", "SET-ACTIVE-EXPIRE", "1");
   await waitUntil("all have expired", 5_000, async () => (await expired()) === 50);
-}, 120_000);
+});

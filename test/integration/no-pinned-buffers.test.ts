@@ -85,4 +85,4 @@ it("a restarted node does not keep the log that it has replayed", async () => {
   await node.waitUntilReady();
   await node.put("key", "new");
   await expect.poll(() => heldBytes().outside - before, { timeout: 10_000 }).toBeLessThan(logBytes / 2);
-}, 60_000);
+});

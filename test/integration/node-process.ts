@@ -118,7 +118,13 @@ export class NodeProcess {
 
   /** Resolves with the ready line; rejects when the process ends first. */
   async untilReady(limitMs = READY_WITHIN_MS): Promise<ReadyLine> {
-    const ready = await waitUntil(`${this.label} is ready`, limitMs, () => this.#ready ?? this.#exit);
+    const ready = await waitUntil(`${this.label} is ready`, limitMs, () => this.#ready ?? this.#exit).catch(
+      (error) => {
+        // On a busy machine, warnings about slow turns displace the lines that explain the wait.
+        const lines = this.lines.filter((line) => !/"msg":"(event loop blocked|slow request)/.test(line));
+        throw new Error([error.message, ...lines.slice(-40)].join("\n"));
+      },
+    );
     if ("nodeId" in ready) return ready;
     throw new Error(`${this.label} ended before it was ready: ${JSON.stringify(ready)}\n${this.tail()}`);
   }

@@ -80,4 +80,4 @@ it("shows whole transfers through failover and restarts, and becomes a cluster w
   await replica.kill();
   expect((await start(flags)).tail()).toContain("start without --replica-of");
   expect(await ask(await start({ port: "0", "data-dir": flags["data-dir"] }), "GET", "count")).toBe("61");
-}, 120_000);
+});

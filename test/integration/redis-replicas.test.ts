@@ -161,7 +161,7 @@ it("whoever carries out what a replica is told holds what the cluster holds, aft
 
   expect(Object.keys(await contents(copyPort)).length).toBeGreaterThan(10);
   expect([refusals, replica.isClosed]).toEqual([[], false]);
-}, 300_000);
+});
 
 /** Whether the argument at `at` tells when a key expires. */
 function isMoment(args: readonly string[], at: number): boolean {
@@ -209,7 +209,6 @@ it.skipIf(lacksPrograms("redis-server"))(
     expect(log).not.toContain("CRITICAL");
     expect(await source.info("replication")).toContain(`slave0:ip=127.0.0.1,port=${port},state=online`);
   },
-  300_000,
 );
 
 it("a file with a mark is whole, and commands follow only when the replica says that it has it", async () => {
@@ -298,7 +297,7 @@ it("a replica is closed where it would miss something, and writes go on", async 
     for (let written = 0; written < 100; written++) await client.set("k", "x".repeat(2 ** 20));
     replica.socket.resume();
   });
-}, 60_000);
+});
 
 it("a replica needs the right to read all keys, a connection of its own, and a free place", async () => {
   const [port] = await portsOf(1, 2);

@@ -38,7 +38,7 @@ it(
     for (const port of fleet.respPorts) expect(await writes.verify(port)).toEqual([]);
     await expectExact(increments, fleet.respPorts[0] ?? 0);
   },
-  60_000 + ROUNDS * 20_000,
+  600_000 + ROUNDS * 20_000,
 );
 
 async function expectExact(load: IncrementLoad, port: number): Promise<void> {

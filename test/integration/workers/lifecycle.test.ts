@@ -3,6 +3,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../../src/index.ts";
+import { slowdown } from "../../support/slowdown.ts";
 import { crema, testFolder } from "../durability/backup-process.ts";
 import { freePorts, TestCluster } from "../harness.ts";
 import { WriteLoad } from "../load.ts";
@@ -194,7 +195,9 @@ it("a stop under load answers every request that was read, although the workers 
   await machine.untilReady();
   await untilSpread(machine, 2);
   const client = await connectTo(machine, 1);
-  const slow = "local n = 0 for i = 1, 100000 do n = n + i end return redis.call('INCR', KEYS[1])";
+  // The scripts must be pending at the signal, and finish within the server's time limit for a graceful close.
+  const steps = Math.ceil(100_000 / slowdown());
+  const slow = `local n = 0 for i = 1, ${steps} do n = n + i end return redis.call('INCR', KEYS[1])`;
   const replies = Array.from({ length: 200 }, (_, at) => client.send("EVAL", slow, "1", `key:${at}`));
   await replies[0];
   expect(await machine.terminate()).toEqual({ code: 0, signal: null });

@@ -7,6 +7,7 @@ import { readFile } from "node:fs/promises";
 import { get } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
 import { cremaWith, testFolder } from "../integration/durability/backup-process.ts";
@@ -17,6 +18,8 @@ import { newKey, SecretFile } from "../support/secret-file.ts";
 import { Hosts, itOnHosts } from "./hosts.ts";
 
 const SERVER_NAME = "cache.test";
+/** Unpaced writers would use both cores for minutes. */
+const WRITE_PAUSE_MS = 50;
 const ADMIN = { CREMA_USER: "admin", CREMA_PASSWORD: "root" };
 
 class ScalingGroup {
@@ -152,6 +155,7 @@ function startLoad(client) {
       } catch (error) {
         if (!error.retryable && !error.ambiguous) throw error;
       }
+      await delay(WRITE_PAUSE_MS);
     }
   });
   const stop = async () => {

@@ -21,8 +21,8 @@ const MAIN = [
   // Servers and clients on loopback, and short-lived child processes.
   ...entries(`
     architecture/purity architecture/tiers backup/automatic-backups bench/bare/ bench/load/resp-load cli/ client/
-    discovery/local-providers docs/ http/ local/persistence net/ read-replica/ run/ server/
-    commands/hash/expiry commands/hash/hgetdel commands/keys/ commands/server/ commands/stream/xread commands/string/
+    conformance/collections conformance/package-export discovery/local-providers docs/ http/ local/persistence lua/stack net/ read-replica/ run/ server/
+    commands/bitmap/ commands/hash/expiry commands/hash/hgetdel commands/keys/ commands/server/ commands/stream/xread commands/string/
   `),
   // The main job of each feature on real processes.
   ...entries(`
@@ -47,7 +47,7 @@ const FULL = [
   // Too slow for the tier that they would otherwise have.
   ...entries(`
     changes/stream/change-stream cluster/founding-schedules commands/set/set local/kernel local/kill local/model local/threads
-    node/faults node/lifecycle/restart node/reshard/split-calls node/reshard/split-faults node/reshard/split-losses
+    node/faults node/growing-fleet node/lifecycle/restart node/reshard/split-calls node/reshard/split-faults node/reshard/split-losses
     node/status/port-watch node/storm read-replica/splits replica/backups replica/capacity/capacity scripts/bounds
     shard/eviction/hit-ratio shard/execution/precomputations shard/metering/entry-meter sim/checkers/mutants
     sim/checkers/quiet-cluster sim/swim-fleet/ store/collections/sorted-set swim/large-group

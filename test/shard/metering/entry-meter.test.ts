@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
-import { amount } from "../../support/amount.ts";
 import {
   call,
   callWith,
@@ -112,7 +111,7 @@ describe("a script", () => {
   ] as const;
 
   // Each takes seconds, because it uses all steps.
-  it.each(LOOPS.slice(amount(-2, 0)))("that loops over %s runs out of steps early", (_, args, loopsMax) => {
+  it.each(LOOPS)("that loops over %s runs out of steps early", (_, args, loopsMax) => {
     const shard = filled();
     expect(shard.run(script(`for i = 1, ${loopsMax} do redis.pcall(${args}) end`))).toEqual(NO_STEPS);
   });

@@ -21,7 +21,7 @@ const MAIN = [
   // Servers and clients on loopback, and short-lived child processes.
   ...entries(`
     architecture/purity architecture/tiers backup/automatic-backups bench/bare/ bench/load/resp-load cli/ client/
-    conformance/collections conformance/package-export discovery/local-providers docs/ http/ local/persistence lua/stack net/ read-replica/ run/ server/
+    conformance/package-export discovery/local-providers disk/block-size docs/ http/ local/persistence lua/stack net/ read-replica/ run/ server/
     commands/bitmap/ commands/hash/expiry commands/hash/hgetdel commands/keys/ commands/server/ commands/stream/xread commands/string/
   `),
   // The main job of each feature on real processes.

@@ -102,7 +102,7 @@ describe("docs/decisions/README.md", () => {
 
 describe("CONTRIBUTING.md", () => {
   it("lists the steps that CI runs, in order", () => {
-    const steps = [...readSource(".ci/run").matchAll(/^npm [^#\n]+/gm)].map(([step]) => step.trim());
+    const steps = [...readSource(".ci/run").matchAll(/^step ([^&\n]+)/gm)].map(([, step]) => step.trim());
     const [section = ""] =
       /^## Continuous integration$[\s\S]*?^## /m.exec(readSource("CONTRIBUTING.md")) ?? [];
     expect(steps).toContain("npm test");

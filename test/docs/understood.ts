@@ -99,7 +99,7 @@ async function checkCrema(argv: readonly string[]): Promise<void> {
 }
 
 function checkNpm([verb = "", ...argv]: readonly string[]): void {
-  if (["ci", "install", "pack"].includes(verb)) return;
+  if (["audit", "ci", "install", "pack"].includes(verb)) return;
   const [name = "", dashes, ...options] = verb === "run" ? argv : [verb, ...argv];
   const script = PACKAGE.scripts[name];
   if (script === undefined) throw new Error(`there is no script ${name}`);

@@ -142,7 +142,7 @@ function headlines(status: ClusterStatus, colours: Colours): readonly string[] {
   const machines = machinesIn(status.members);
   const alive = machines.filter(({ first }) => first.state === "alive").length;
   const paint = led === status.shardCount ? colours.green : colours.yellow;
-  // A node of 0.1.0 does not say the version, nor the releases of the members.
+  // A node that speaks only cluster version 1 reports neither the version nor the releases of the members.
   const cluster = `cluster ${status.clusterId ?? "none yet"} at version ${status.clusterVersion ?? 1}`;
   return [
     `${cluster}   map version ${status.mapVersion}   as seen by ${labelsOf(status).of(status.nodeId)}`,

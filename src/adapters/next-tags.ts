@@ -27,7 +27,7 @@ export interface Durations {
 /** What a set of tags says about an entry. */
 export interface TagReading {
   readonly now: Stamp;
-  /** `since`: the stamp of the entry; entries of release 0.2.0 have none. */
+  /** `since`: the stamp of the entry, which is optional in the stored format. */
   stateSince(since: Stamp | undefined): TagState;
   /** The state of a page that the build wrote at the wall time `builtMs`. */
   stateOfBuilt(builtMs: number): TagState;

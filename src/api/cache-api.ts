@@ -43,7 +43,7 @@ import {
   versionOrNull,
 } from "./cache-values.ts";
 import { CollectionCommands } from "./collections/collection-commands.ts";
-import { guardRemovals, removesGuards, writeWithGuard } from "./guard-removal.ts";
+import { guardRemovals, removesGuards, writeWithGuard } from "./legacy/guard-removal.ts";
 import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
 
 /** Converts between a program's values and stored bytes. */
@@ -372,7 +372,10 @@ export class CacheApi {
     const timeoutMs = this.#timeoutMs(options, known);
     const isHeard = this.writeListeners.size > 0;
     return promisedResult(
-      (sink) => writeWithGuard(this.#shardApi, shard, command, timeoutMs, sink),
+      (sink) =>
+        removesGuards(this.#shardApi)
+          ? writeWithGuard(this.#shardApi, shard, command, timeoutMs, sink)
+          : this.#shardApi.write(shard, command, timeoutMs, sink),
       isHeard ? (reply) => this.#written(key, reply, resultOf) : resultOf,
       options.signal,
     );

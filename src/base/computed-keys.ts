@@ -1,6 +1,6 @@
 /**
  * The keys that `getOrSet` keeps beside its values. Programs write them, and shards recognize them: a change of a key removes its guard, and
- * eviction spares tag records. Keys are binary strings. The names of tag records and marks are those of release 0.2.0.
+ * eviction spares tag records. Keys are binary strings. The names of tag records and marks are part of the stored format.
  * @see docs/decisions/0046-computed-values.md
  */
 

@@ -4,7 +4,7 @@ import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { WireError } from "../wire/wire-error.ts";
 
-/** To the source: shard, prefix, the first revision wanted (0: what comes next), and whether {@link OP_NOTE} is wanted, which 0.1.0 does not say. */
+/** To the source: shard, prefix, the first revision wanted (0: what comes next), and optionally whether {@link OP_NOTE} is wanted. */
 export const OP_SUBSCRIBE = 1;
 /** To the source. */
 export const OP_CANCEL = 2;
@@ -26,7 +26,7 @@ export function writeChange(writer: ByteWriter, change: Change): void {
   writer.latin1(change.key);
   writer.bool(change.value !== null);
   if (change.value !== null) writer.latin1(change.value);
-  // Readers of 0.1.0 end here.
+  // The format of cluster version 1 ends here.
   writer.bool(change.event !== undefined);
   if (change.event !== undefined) writer.latin1(change.event);
 }

@@ -4,7 +4,7 @@
  * instead of 17, and every count is checked before anything is allocated for it. Anything odd is a `WireError`.
  *
  * The first byte is a cluster version. Of a map: the one in force. Of a command: the lowest that knows it in this layout, so that a
- * cluster never has anything in its log that one of its members cannot read. Version 1 is what release 0.1.0 reads.
+ * cluster never has anything in its log that one of its members cannot read.
  */
 
 import type { Address } from "../base/address.ts";

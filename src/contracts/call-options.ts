@@ -50,7 +50,7 @@ export const TRANSACTION_OPTIONS: Known<TransactionOptions> = Object.freeze({
 });
 
 /**
- * The options of the calls that release 0.1.0 had. Programs pass one object to several of these calls, so each accepts all of them and
+ * The options of the basic key-value calls. Programs pass one object to several of these calls, so each accepts all of them and
  * uses those that apply to it.
  */
 export const SHARED_OPTIONS: Known<PutOptions & { readonly from?: unknown }> = Object.freeze({

@@ -22,3 +22,6 @@ export interface Feed {
   /** Idempotent. */
   close(): void;
 }
+
+/** Each may keep a backlog. */
+export const FEEDS_MAX = 4;

@@ -42,7 +42,7 @@ const ENTRY_BYTES = 96;
 const SHARED_BLOCK_WASTE = 4 / 3;
 const SHARES_BLOCK_BYTES_MAX = 1_024;
 const SEQUENCE_BYTES = 8;
-/** Sorts behind every sequence number. Release 0.1.0 wrote it to have something to sync. */
+/** Sorts behind every sequence number. A log without a sync mark may contain it as a key. */
 const BEHIND_ALL = Buffer.from([0xff]);
 
 type Opened = Level<Uint8Array, Uint8Array>;

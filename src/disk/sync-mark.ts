@@ -30,7 +30,7 @@ export class SyncMark {
   }
 
   /**
-   * The mark in `cells`, as they were read. null: nobody knows. The log was last written by release 0.1.0, which leaves no mark, and whose
+   * The mark in `cells`, as they were read. null: nobody knows. The log was last written by a program that leaves no mark, and whose
    * records an older one does not count: LevelDB begins a new manifest whenever it opens, and the mark names the one it was made with.
    */
   async readFrom(cells: ReadonlyMap<number, Uint8Array>): Promise<Marked | null> {

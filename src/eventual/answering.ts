@@ -1,4 +1,6 @@
 /** Answers what other replicas ask, and takes what they tell. */
+
+import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
 import { type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
@@ -7,6 +9,7 @@ import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import type { Collection } from "./collection.ts";
 import type { DeferredAnswer, Responder } from "./exchanges.ts";
+import { answerLacking } from "./legacy/lacking-records.ts";
 import { readOffer } from "./offers.ts";
 import {
   ASK_BRANCHES,
@@ -57,20 +60,21 @@ export class Answering implements Responder {
     this.#node.receiving.hear(news);
   }
 
-  answer(from: NodeId, question: ByteReader, answer: ByteWriter, isLegacy: boolean): DeferredAnswer | null {
+  answer(from: NodeId, question: ByteReader, answer: ByteWriter, speaks: number): DeferredAnswer | null {
     const { receiving, replica } = this.#node;
     const kind = question.u8();
     if (kind === ASK_KEEP) return receiving.keep(question);
     if (kind === ASK_TAKE) return receiving.take(readOffer(question));
     if (kind === ASK_SURVEY) {
       const survey = this.#node.surveyed(from, question.varint());
-      writeSurvey(answer, isLegacy ? { ...survey, syncedMs: null } : survey);
+      writeSurvey(answer, speaks < SINCE.eventualConfirmations ? { ...survey, syncedMs: null } : survey);
       return null;
     }
     const id = question.latin1(ID_BYTES_MAX);
     if (kind === ASK_LACKING) {
       const branch = readBranch(question);
-      return receiving.lacking(id, branch, readDigestList(question));
+      const digests = readDigestList(question);
+      return answerLacking(receiving, replica.collection(id), branch, digests);
     }
     const collection = replica.collections.get(id);
     if (collection !== undefined) receiving.refresh(collection);

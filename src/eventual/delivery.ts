@@ -2,20 +2,12 @@
 import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
 import { recordDigest } from "../crdt/range-digests.ts";
-import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import type { Collection } from "./collection.ts";
 import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
-import { type Custody, type Offer, type Receipt, readReceipt, writeOffer } from "./offers.ts";
-import {
-  ASK_BRANCHES,
-  ASK_KEEP,
-  ASK_LACKING,
-  type BranchesAnswer,
-  readBranches,
-  writeDigestList,
-} from "./questions.ts";
-import { RecordWriter } from "./record-codec.ts";
+import { offerWithoutReceipt } from "./legacy/unconfirmed-offers.ts";
+import { type Offer, type OfferOutcome, readReceipt, SILENCE, writeOffer } from "./offers.ts";
+import { ASK_BRANCHES, type BranchesAnswer, readBranches } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
 import type { KeyedRecord } from "./replica.ts";
 
@@ -29,8 +21,7 @@ const DISK_TIMEOUT_MS = 30_000;
 const BRANCHES_AT_ONCE = 8;
 
 export interface Delivered {
-  /** `unknown`: the peer runs release 0.2.0, which answers before its disk has the records. `silent`: no answer. */
-  readonly custody: Custody | "unknown" | "silent";
+  readonly custody: OfferOutcome["custody"];
   /** Records that the peer did not take. */
   readonly declined: readonly KeyedRecord[];
   /** Records that have been replaced or deleted since. */
@@ -38,8 +29,6 @@ export interface Delivered {
 }
 
 type Payload = Pick<Offer, "digests" | "records">;
-type Reply = Omit<Receipt, "custody"> & Pick<Delivered, "custody">;
-const SILENCE: Reply = Object.freeze({ custody: "silent", lacking: [], obsolete: [] });
 
 export class Delivery {
   readonly #parts: RepairParts;
@@ -61,7 +50,7 @@ export class Delivery {
     const declined: KeyedRecord[] = [];
     const obsolete: KeyedRecord[] = [];
     let custody: Delivered["custody"] = "disk";
-    const offer = async (payload: Payload): Promise<Reply> => {
+    const offer = async (payload: Payload): Promise<OfferOutcome> => {
       const reply = await this.#offer(peer, collection, branch, payload);
       if (custody === "disk" || !isConfirmed(reply)) custody = reply.custody;
       return reply;
@@ -102,11 +91,14 @@ export class Delivery {
     collection: Collection,
     branch: number | null,
     payload: Payload,
-  ): Promise<Reply> {
+  ): Promise<OfferOutcome> {
     const { exchanges, replica } = this.#parts;
-    const isLegacy = await exchanges.isLegacy(peer);
-    if (isLegacy === null) return SILENCE;
-    if (isLegacy) return this.#offerToLegacy(peer, collection, branch, payload);
+    const speaks = await exchanges.versionOf(peer);
+    if (speaks === null) return SILENCE;
+    if (speaks < SINCE.eventualConfirmations) {
+      const offer = { ...payload, id: collection.id, branch, isFarewell: this.#isFarewell };
+      return offerWithoutReceipt(exchanges, peer, offer, () => this.branchesOf(peer, collection));
+    }
     const { id, settings } = collection;
     const terms = { id, branch, isFarewell: this.#isFarewell, syncedMs: replica.syncedMs };
     const write = (question: ByteWriter): void =>
@@ -114,34 +106,6 @@ export class Delivery {
     const timeoutMs = settings.storage === "disk" ? DISK_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
     const options = { timeoutMs, needs: SINCE.eventualConfirmations };
     return (await exchanges.ask(peer, write, readReceipt, options)) ?? SILENCE;
-  }
-
-  async #offerToLegacy(
-    peer: NodeId,
-    collection: Collection,
-    branch: number | null,
-    { digests, records }: Payload,
-  ): Promise<Reply> {
-    if (!this.#isFarewell && records.length === 0) {
-      // Release 0.2.0 takes anything. Only a branch that it reports as whole is one that it owns and will not hand back.
-      const theirs = await this.branchesOf(peer, collection);
-      if (theirs === null) return SILENCE;
-      if (theirs.isWhole[branch ?? 0] !== true) return { ...SILENCE, custody: "refused" };
-    }
-    const write = (question: ByteWriter): void => {
-      if (records.length > 0) {
-        question.u8(ASK_KEEP);
-        const writer = new RecordWriter(question);
-        for (const { id, key, record } of records) writer.write(id, key, record);
-        return;
-      }
-      question.u8(ASK_LACKING);
-      question.latin1(collection.id);
-      question.varint(branch ?? 0);
-      writeDigestList(question, digests);
-    };
-    const lacking = await this.#parts.exchanges.ask(peer, write, readIndexes);
-    return lacking === null ? SILENCE : { custody: "unknown", lacking, obsolete: [] };
   }
 }
 
@@ -186,10 +150,4 @@ function* messagesOf(records: readonly KeyedRecord[]): Generator<readonly KeyedR
     bytes = 0;
   }
   if (message.length > 0) yield message;
-}
-
-function readIndexes(answer: ByteReader): number[] {
-  const indexes: number[] = [];
-  while (answer.remaining > 0) indexes.push(answer.varint());
-  return indexes;
 }

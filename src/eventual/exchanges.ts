@@ -2,7 +2,6 @@
  * Questions to other members and their answers, as EVENTUAL frames. Nothing here is sent twice: who gets no answer asks again, and whatever is
  * asked may be asked again.
  */
-import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Channel } from "../transport/channel.ts";
@@ -44,8 +43,8 @@ export type DeferredAnswer = Promise<((answer: ByteWriter) => void) | null>;
 
 /** Serves the others. Both throw `WireError` on damage. */
 export interface Responder {
-  /** Writes the answer and returns null, or defers it. `isLegacy`: the peer runs release 0.2.0. */
-  answer(from: NodeId, question: ByteReader, answer: ByteWriter, isLegacy: boolean): DeferredAnswer | null;
+  /** Writes the answer and returns null, or defers it. `speaks`: the cluster version of the connection. */
+  answer(from: NodeId, question: ByteReader, answer: ByteWriter, speaks: number): DeferredAnswer | null;
   hear(news: ByteReader): void;
 }
 
@@ -79,10 +78,10 @@ export class Exchanges {
     });
   }
 
-  /** Whether `peer` runs release 0.2.0, which cannot confirm a hand-off; null if it cannot be reached. */
-  isLegacy(peer: NodeId): Promise<boolean | null> {
+  /** The cluster version of the connection to `peer`; null if it cannot be reached. */
+  versionOf(peer: NodeId): Promise<number | null> {
     return new Promise((resolve) =>
-      this.#node.whenUp(peer, (channel) => resolve(channel === null ? null : isLegacy(channel))),
+      this.#node.whenUp(peer, (channel) => resolve(channel === null ? null : channel.terms.protocol)),
     );
   }
 
@@ -151,7 +150,7 @@ export class Exchanges {
     writer.varint(id);
     let deferred: DeferredAnswer | null;
     try {
-      deferred = this.#responder.answer(channel.remote.node, question, writer, isLegacy(channel));
+      deferred = this.#responder.answer(channel.remote.node, question, writer, channel.terms.protocol);
     } catch (error) {
       channel.cancelFrame();
       throw error;
@@ -172,10 +171,6 @@ export class Exchanges {
     question?.timer.cancel();
     question?.done(answer);
   }
-}
-
-function isLegacy(channel: Channel): boolean {
-  return channel.terms.protocol < SINCE.eventualConfirmations;
 }
 
 /** A damaged answer is none, and closes the link. */

@@ -182,7 +182,7 @@ export class Fetching {
     }
     if (!isComplete) return;
     const leaf = leaves.shift()?.leaf;
-    // Release 0.2.0 purges the removal of an old set member or counter part at once.
+    // A peer that reports no `syncedMs` purges the removal of an old set member or counter part at once.
     const purgesEarly = syncedMs === null && !collection.id.startsWith(KINDS.values);
     // Otherwise the peer merely lacks the record, for instance because it took over from owners that were unreachable.
     const mayHaveMissedPurge = collection.id !== SETTINGS_ID && (purgesEarly || replica.syncedMs < floorMs);

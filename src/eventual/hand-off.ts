@@ -5,15 +5,12 @@
  * confirmed nothing of that branch meanwhile. Every drop therefore relies on a copy whose own drop begins later, and the last copy always stays.
  */
 import type { NodeId } from "../base/ids.ts";
-import type { LwwRecord } from "../crdt/lww-map.ts";
 import { type Collection, KINDS } from "./collection.ts";
 import { type Delivered, Delivery, eachBranch, isConfirmed, recordsOfBranch } from "./delivery.ts";
+import { SettlingRecords } from "./legacy/settling-records.ts";
 import { BRANCHES } from "./owners.ts";
 import type { RepairParts } from "./repair-parts.ts";
 import type { KeyedRecord } from "./replica.ts";
-
-/** An owner of release 0.2.0 cannot confirm its disk. It must have held a record for this long instead. */
-const LEGACY_SETTLE_MS = 10_000;
 
 /** `joined`: a round was under way; it is followed by another, whose caller gets the outcome. */
 export type HandOffOutcome = "done" | "unfinished" | "joined";
@@ -21,8 +18,7 @@ export type HandOffOutcome = "done" | "unfinished" | "joined";
 export class HandOff {
   readonly #parts: RepairParts;
   readonly #delivery: Delivery;
-  /** When owners of release 0.2.0 first confirmed a record, and which owners. */
-  readonly #settling = new WeakMap<LwwRecord, { readonly sinceMs: number; readonly owners: string }>();
+  readonly #settling = new SettlingRecords();
   /** Peers that did not answer in this round. They are not waited for again until the next. */
   readonly #silent = new Set<NodeId>();
   #isRunning = false;
@@ -105,17 +101,10 @@ export class HandOff {
       if (obsolete.has(keyed)) return true;
       // The next step of a counter adds to this process's own part.
       if (declined.has(keyed) || (isCounter && value !== null && stamp.writer === clock.writer)) return false;
-      if (wantsDisk && custodies.has("unknown")) return this.#hasSettled(keyed.record, owners);
+      if (wantsDisk && custodies.has("unknown"))
+        return this.#settling.hasSettled(keyed.record, owners, this.#parts.node.clock.nowMs());
       // Owners without a data directory cannot replace a copy on disk.
       return !wantsDisk || keeping === null || custodies.has("disk");
     });
-  }
-
-  #hasSettled(record: LwwRecord, owners: string): boolean {
-    const nowMs = this.#parts.node.clock.nowMs();
-    const first = this.#settling.get(record);
-    if (first?.owners === owners) return nowMs - first.sinceMs >= LEGACY_SETTLE_MS;
-    this.#settling.set(record, { sinceMs: nowMs, owners });
-    return false;
   }
 }

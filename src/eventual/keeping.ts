@@ -15,7 +15,7 @@ import type { EventualStorage, StoredChange } from "./storage.ts";
 
 /** The first byte of every stored value. A number never gets a second meaning. */
 const FORMAT = 1;
-/** The first byte of the one value that holds `Replica.syncedMs`. Release 0.2.0 skips it. */
+/** The first byte of the one value that holds `Replica.syncedMs`. Readers skip formats that they do not know. */
 const FORMAT_SYNCED = 2;
 /** No record has an empty collection id. */
 const SYNCED_KEY = Uint8Array.of(0);

@@ -33,6 +33,14 @@ export interface Receipt {
   readonly obsolete: readonly number[];
 }
 
+/** What the sender knows after an offer. */
+export interface OfferOutcome extends Omit<Receipt, "custody"> {
+  /** `unknown`: the peer has the records, but perhaps not on disk yet. `silent`: no answer. */
+  readonly custody: Custody | "unknown" | "silent";
+}
+
+export const SILENCE: OfferOutcome = Object.freeze({ custody: "silent", lacking: [], obsolete: [] });
+
 export function writeOffer(writer: ByteWriter, offer: Offer): void {
   const { id, branch, settings } = offer;
   writer.u8(ASK_TAKE);

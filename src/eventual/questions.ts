@@ -40,7 +40,7 @@ export interface Survey {
   readonly floorMs: number;
   /** The digest of each collection. */
   readonly roots: ReadonlyMap<string, Digest>;
-  /** `Replica.syncedMs`; null between a node of release 0.2.0 and any other. */
+  /** `Replica.syncedMs`; null unless both ends speak `SINCE.eventualConfirmations`. */
   readonly syncedMs: number | null;
 }
 

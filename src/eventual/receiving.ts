@@ -64,21 +64,10 @@ export class Receiving {
     );
   }
 
-  /** Answers `ASK_LACKING`, the hand-off of release 0.2.0. It has no refusal, so the question stays unanswered instead. */
-  async lacking(id: string, branch: number, digests: readonly Digest[]): DeferredAnswer {
-    const collection = this.#replica.collection(id);
-    collection.pledge(branch);
-    const lacking = lackingOf(collection, branch, digests);
-    if (this.isSealed || !(await this.#isStored(id))) return null;
-    return (answer: ByteWriter): void => {
-      for (const index of lacking) answer.varint(index);
-    };
-  }
-
   /** Answers `ASK_TAKE`. */
   async take(offer: Offer): DeferredAnswer {
     const taken = this.#take(offer);
-    const receipt = taken === REFUSED || (await this.#isStored(offer.id)) ? taken : FAILING;
+    const receipt = taken === REFUSED || (await this.whenStored(offer.id)) ? taken : FAILING;
     return (answer: ByteWriter): void => writeReceipt(answer, receipt);
   }
 
@@ -114,7 +103,7 @@ export class Receiving {
   }
 
   /** False if the storage failed. The keeper has logged why. */
-  async #isStored(id: string): Promise<boolean> {
+  async whenStored(id: string): Promise<boolean> {
     const stored = this.#replica.keeping?.stored(id) ?? null;
     return (
       stored === null ||
@@ -127,7 +116,7 @@ export class Receiving {
 }
 
 /** The indexes of those `digests` that name no record of `branch`. */
-function lackingOf(collection: Collection, branch: number, digests: readonly Digest[]): number[] {
+export function lackingOf(collection: Collection, branch: number, digests: readonly Digest[]): number[] {
   if (digests.length === 0) return [];
   const known = new Set<number>();
   for (const key of collection.digests.keysOfBranch(branch)) {

@@ -5,9 +5,10 @@
 import type { BootNonce } from "../base/ids.ts";
 import { after, HybridClock } from "../crdt/hybrid-clock.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
-import { compareStamps, type Stamp } from "../crdt/stamp.ts";
+import type { Stamp } from "../crdt/stamp.ts";
 import { entryBytes, heapBytesOf } from "../store/memory-cost.ts";
 import { Collection, SETTINGS_ID } from "./collection.ts";
+import { dated } from "./legacy/undated-tombstones.ts";
 import { decodeSettings, type KeyspaceRecord, NO_RECORD, withMarksOf } from "./settings.ts";
 
 /** How long tombstones stay at least: a machine that was cut off for longer loses what it wrote in the time before that. */
@@ -253,14 +254,6 @@ export class Replica {
     for (const collection of this.#collections.values()) sum += measure(collection);
     return sum;
   }
-}
-
-/** Release 0.2.0 deletes a single write without saying when. Such a tombstone counts from now, or it would be purged before everybody has it. */
-function dated(tombstone: LwwRecord, known: LwwRecord | undefined, wallMs: number): LwwRecord {
-  if (tombstone.expiresMs !== 0 || known?.expiresMs !== 0) return tombstone;
-  return compareStamps(known.stamp, tombstone.stamp) === 0
-    ? { ...tombstone, expiresMs: Math.ceil(wallMs) }
-    : tombstone;
 }
 
 /** What the stamp of a value takes, and its place in the ranges. */

@@ -15,7 +15,6 @@ import { isLiving } from "../swim/member.ts";
 import type { NodeHooks } from "./assembly/base-layer.ts";
 import { RuleSweep } from "./placement/rule-sweep.ts";
 import type { AutoSplit } from "./reshard/auto-split.ts";
-import type { OldClientRequests } from "./reshard/old-client-requests.ts";
 import type { SplitDriver } from "./reshard/split-driver.ts";
 import type { ServingMember } from "./status/member-health.ts";
 import type { OutageWatch } from "./status/outage-watch.ts";
@@ -36,7 +35,7 @@ export interface SweepingNode extends ServingMember {
   readonly outages: OutageWatch;
   readonly splits: SplitDriver;
   readonly autoSplit: AutoSplit;
-  readonly oldClients: OldClientRequests;
+  readonly oldClients: { look(): void };
   readonly hooks: Pick<NodeHooks, "onGiveUp">;
 }
 

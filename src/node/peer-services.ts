@@ -11,8 +11,7 @@ import { WireError } from "../wire/wire-error.ts";
 import { dispatchFrames, type LinkedMember } from "./frame-dispatch.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
 import type { EventualSource } from "./keyspaces/local-keyspaces.ts";
-import type { OldClientRequests } from "./reshard/old-client-requests.ts";
-import { OldClientWatches } from "./reshard/old-client-watches.ts";
+import { adaptToOldClient, type OldClientDeps } from "./legacy/old-client-channel.ts";
 import { serveServices } from "./services/service.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
 import { type UserServingNode, userFrames } from "./user-clients/serve-user.ts";
@@ -39,7 +38,9 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
 ]);
 
 export type ServingNode = Pick<LinkedMember, "links" | "turns"> &
-  Partial<Pick<LinkedMember, "router">> & { readonly oldClients?: OldClientRequests } & UserServingNode;
+  Partial<Pick<LinkedMember, "router">> &
+  OldClientDeps &
+  UserServingNode;
 
 /**
  * Programs that use the cache without being members of the cluster: each has one connection to every node that it asks. They may send requests,
@@ -50,46 +51,30 @@ export function serveClients(node: ServingNode): void {
   const { links, turns, forwarding, watches } = node;
   links.setChannelHandler("client", (channel) => {
     const { login } = channel.terms;
-    const oldClients = channel.terms.protocol < SINCE.shardSplits ? node.oldClients : undefined;
-    if (oldClients !== undefined) oldClients.connections++;
-    const mergedWatches = new OldClientWatches(watches, channel);
-    const serve =
-      login === undefined
-        ? trustedFrames(node, channel, oldClients, mergedWatches)
-        : userFrames(node, channel, login);
+    const oldClient = channel.terms.protocol < SINCE.shardSplits ? adaptToOldClient(node, channel) : null;
+    const serve = login === undefined ? trustedFrames(node, channel) : userFrames(node, channel, login);
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
       if (type === FRAME_REQUESTS && node.router?.refusal) return;
-      serve(type, body);
+      if (!oldClient?.intercept(type, body)) serve(type, body);
     };
     channel.onDrain = () => {
       forwarding.channelDrained(channel);
       watches.channelDrained(channel);
     };
     channel.onClose = () => {
-      if (oldClients !== undefined) oldClients.connections--;
       forwarding.channelClosed(channel);
       watches.channelClosed(channel);
-      mergedWatches.close();
+      oldClient?.close();
     };
   });
 }
 
-/** For a client that has the cluster secret, or needs none. `oldClients`: set if it cannot follow splits. */
-function trustedFrames(
-  { forwarding, watches, calls }: ServingNode,
-  channel: Channel,
-  oldClients: OldClientRequests | undefined,
-  mergedWatches: OldClientWatches,
-): Channel["onFrame"] {
-  const screenWatch = (): string | null =>
-    oldClients?.mayBeOutdated === true ? "the shards have split" : null;
+/** For a client that has the cluster secret, or needs none. */
+function trustedFrames({ forwarding, watches, calls }: ServingNode, channel: Channel): Channel["onFrame"] {
   return (type, body) => {
-    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body, oldClients);
-    else if (type === FRAME_WATCH && oldClients?.hasOneShard === true) mergedWatches.onFrame(body);
-    else if (type === FRAME_WATCH && oldClients !== undefined)
-      watches.onUserFrame(channel, body, screenWatch);
+    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body);
     else if (type === FRAME_WATCH) watches.onFrame(channel, body);
     else if (type === FRAME_CALL) calls.serve(channel, body, refuseMemberMethods);
     else throw new WireError(`frame ${type} is for members only`, 0);

@@ -262,7 +262,7 @@ export class Forwarding {
     if (failure === null) {
       this.#writeStatus(channel, writer, hasMore ? PART : REPLIED);
       encodeOrCancel(channel, writer, value);
-      // Release 0.1.0 neither writes it nor reads on behind a reply.
+      // An optional trailing field: the format of cluster version 1 ends with the reply.
       writer.varint(index);
     } else {
       writer.u8(1 + FAILURES.indexOf(failure));

@@ -2,7 +2,7 @@
  * How new a replica must be to answer the local reads of this node: they may be old, but not older than what callers of this node were told.
  * Whoever has written through a node reads there what was written, or something newer.
  *
- * The measure is the index of log entries. Leaders of release 0.1.0 do not tell it: what they have acknowledged is found only by a leader
+ * The measure is the index of log entries. It is optional in a response: a write that was acknowledged without it is found only by a leader
  * with a majority behind it, until one of those has told how far it is.
  */
 

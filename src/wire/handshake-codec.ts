@@ -59,7 +59,7 @@ export interface Hello {
    * it otherwise.
    */
   readonly expected: NodeId | null;
-  /** The release of the connecting program, for people. Empty from 0.1.0, which does not send it. */
+  /** The release of the connecting program, for people. An optional trailing field; empty if absent. */
   readonly release: string;
 }
 

@@ -61,7 +61,7 @@ class Reduction {
     if (typeof value === "function" || typeof value === "symbol")
       throw new TypeError(`a ${typeof value} cannot be stored`);
     if (typeof value === "bigint" && BigInt.asIntN(64, value) !== value) checkWidth(value);
-    // Members of sets are compared by their bytes, and release 0.2.0 sets the flag for NaN.
+    // Members of sets are compared by their bytes, and the stored format sets the flag for NaN.
     if (Number.isNaN(value)) this.isTagged = true;
     return Object.is(value, -0) ? NEGATIVE_ZERO : value;
   }

@@ -164,7 +164,23 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
  * Code that exists only for older releases is in its module's `legacy/` folder. Each key is a legacy file that is used outside that
  * folder, and its value is the one file that may import it: the place that selects between the old and the current implementation.
  */
-export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze({});
+export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze({
+  "src/api/legacy/guard-removal.ts": "src/api/cache-api.ts",
+  "src/api/legacy/key-lock.ts": "src/api/locks/lock.ts",
+  "src/api/legacy/load-lease.ts": "src/api/computed/load-flight.ts",
+  "src/api/legacy/mark-comparing-tags.ts": "src/api/computed/load-guard.ts",
+  "src/api/legacy/sequential-writes.ts": "src/api/computed/load-requests.ts",
+  "src/changes/legacy/leader-feeds.ts": "src/changes/redis-feed/feeds.ts",
+  "src/cluster/legacy/unsplit-map.ts": "src/cluster/client-map.ts",
+  "src/eventual/legacy/lacking-records.ts": "src/eventual/answering.ts",
+  "src/eventual/legacy/settling-records.ts": "src/eventual/hand-off.ts",
+  "src/eventual/legacy/unconfirmed-offers.ts": "src/eventual/delivery.ts",
+  "src/eventual/legacy/undated-tombstones.ts": "src/eventual/replica.ts",
+  "src/node/legacy/old-client-channel.ts": "src/node/peer-services.ts",
+  "src/node/legacy/old-client-requests.ts": "src/node/assembly/membership-layer.ts",
+  "src/node/legacy/stalled-keyspace-writes.ts": "src/node/keyspaces/keyspace-calls.ts",
+  "src/node/legacy/unprepared-keyspace-writes.ts": "src/node/keyspaces/remote-keyspaces.ts",
+});
 
 export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {
   return Object.keys(MODULES).filter((name) => purities.includes(MODULES[name].purity));

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../../src/base/random.ts";
-import { FEEDS_MAX } from "../../src/changes/redis-feed/feed-server.ts";
+import { FEEDS_MAX } from "../../src/contracts/feed.ts";
 import { crc64 } from "../../src/shard/rdb/crc64.ts";
 import { requestText } from "../../src/wire/resp/request-text.ts";
 import { amount } from "../support/amount.ts";

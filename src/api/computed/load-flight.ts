@@ -4,6 +4,7 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import { sleep } from "../data-source.ts";
+import { LoadLease } from "../legacy/load-lease.ts";
 import type { ComputedCall } from "./computed-call.ts";
 import { type Look, look, type Place } from "./computed-lookup.ts";
 import type { Loaded } from "./load-batch.ts";
@@ -83,18 +84,19 @@ export class LoadFlight<Value> {
   async #obtain(first: Look<Value>): Promise<void> {
     const { requests, batch } = this.owner;
     const keys = new ValueKeys(requests, this.#place.key);
+    const lease = new LoadLease(requests, keys.value.key);
     let seen = first;
     let isLeased = false;
     for (let pollMs = POLL_MS_MIN; ; ) {
       if (!seen.isLoading && !isLeased) {
         const guard = await LoadGuard.take(requests, keys, seen.valueVersion, seen.guardVersion);
-        if (guard !== null && (await this.#loadUnder(guard))) return;
+        if (guard !== null && (await this.#loadUnder(guard, lease))) return;
         isLeased = guard !== null;
       } else {
         batch.skip(this.#place.name);
         await sleep(requests.source.clock, pollMs);
         pollMs = Math.min(POLL_MS_MAX, pollMs * 2);
-        isLeased &&= await keys.isLeased();
+        isLeased &&= await lease.isTaken();
       }
       this.#abandon.signal.throwIfAborted();
       const validAt = this.#tick();
@@ -106,10 +108,10 @@ export class LoadFlight<Value> {
     }
   }
 
-  /** Returns false, without having loaded, if a program of release 0.2.0 is loading the key. */
-  async #loadUnder(guard: LoadGuard): Promise<boolean> {
+  /** Returns false, without having loaded, if another program holds the lease. */
+  async #loadUnder(guard: LoadGuard, lease: LoadLease): Promise<boolean> {
     this.guardVersion = guard.version;
-    const leasing = guard.takeLease();
+    const leasing = lease.take(guard);
     try {
       const [mayLoad] = await Promise.all([leasing, guard.tags.register(this.owner.terms.tags)]);
       if (mayLoad) await this.#store(guard, await this.#load());

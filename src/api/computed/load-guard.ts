@@ -8,16 +8,15 @@ import { guardKeyOf, LOADING, MISSING } from "../../base/computed-keys.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
-import { binaryFromBytes, binaryFromText } from "../../wire/binary-text.ts";
+import { binaryFromText } from "../../wire/binary-text.ts";
 import { type CacheValue, putCommand } from "../cache-values.ts";
+import { MarkComparingTags } from "../legacy/mark-comparing-tags.ts";
 import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 import { LoadTags } from "./tags.ts";
 
 /** If the loading program dies, another one takes over after this long. */
-const GUARD_MS = 4_000;
+export const GUARD_MS = 4_000;
 const RENEW_EVERY_MS = GUARD_MS / 4;
-/** Programs of release 0.2.0 know no guards and exclude each other by a lease. A lease with this value only keeps those from loading. */
-const GUARDED_LEASE = "guarded";
 
 /** The keys that belong to one computed value. */
 export class ValueKeys {
@@ -32,16 +31,6 @@ export class ValueKeys {
   get guard(): Located {
     return this.#requests.locate(guardKeyOf(this.value.key), this.value.shard);
   }
-
-  get lease(): Located {
-    return this.#requests.locate(`lease:${this.value.key}`);
-  }
-
-  /** Whether a program of release 0.2.0 is loading the value. */
-  async isLeased(): Promise<boolean> {
-    const lease = await this.#requests.inspect(this.lease);
-    return lease !== null && binaryFromBytes(lease.bytes) !== GUARDED_LEASE;
-  }
 }
 
 export class LoadGuard {
@@ -51,7 +40,7 @@ export class LoadGuard {
   readonly #keys: ValueKeys;
   /** What must hold when the result is stored. */
   readonly #conditions: readonly TransactionCondition[];
-  /** The guard and the lease, while they are held. */
+  /** The guard and the keys given to {@link hold}, while they are held. */
   #held: TransactionCondition[];
   #timer: Timer | null = null;
 
@@ -64,7 +53,8 @@ export class LoadGuard {
     this.#requests = requests;
     this.#keys = keys;
     this.version = version;
-    this.tags = new LoadTags(requests, keys.value.key);
+    const Tags = requests.source.router.allows(SINCE.loadGuards) ? LoadTags : MarkComparingTags;
+    this.tags = new Tags(requests, keys.value.key);
     this.#held = [{ ...keys.guard, version }];
     this.#conditions = [...this.#held, ...more];
     this.#renewLater();
@@ -79,7 +69,7 @@ export class LoadGuard {
   ): Promise<LoadGuard | null> {
     const { guard } = keys;
     const unchanged = { ...keys.value, version: valueVersion };
-    // Before cluster version 3, a write by a Redis client or by release 0.2.0 shows only in the version of the value.
+    // Unless the shard removes guards, a concurrent write may show only in the version of the value.
     const more = requests.source.router.allows(SINCE.loadGuards) ? [] : [unchanged];
     const put = putCommand(guard.key, LOADING, { ttlMs: GUARD_MS }, 0);
     const step = stepAt(guard, { ...put, condition: "if-version", expectedVersion: guardVersion });
@@ -87,16 +77,9 @@ export class LoadGuard {
     return typeof version === "number" ? new LoadGuard(requests, keys, version, more) : null;
   }
 
-  /** Returns false if a program of release 0.2.0 holds the lease. */
-  async takeLease(): Promise<boolean> {
-    // The lease is outside the user's keys. Without it, such a program may load the same value once more.
-    if (this.#requests.source.hasLogin === true) return true;
-    const { lease } = this.#keys;
-    const put = putCommand(lease.key, GUARDED_LEASE, { ttlMs: GUARD_MS, ifAbsent: true }, 0);
-    const reply = await this.#requests.write(lease.shard, { ...put, returnOld: true });
-    const [version, holder] = reply as [number | null, string | null];
-    if (version !== null) this.#held.push({ ...lease, version });
-    return version !== null || holder === GUARDED_LEASE;
+  /** Renews and releases another key together with the guard. */
+  hold(key: TransactionCondition): void {
+    this.#held.push(key);
   }
 
   /** Stores `value`; `ttlMs` undefined: with the default of the node or client. Like the next two, returns false if the guard was lost. */

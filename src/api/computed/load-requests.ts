@@ -7,6 +7,7 @@ import type { Consistency, ReplySink, TransactionCondition, TransactionStep } fr
 import { uncounted } from "../../shard/without-counting.ts";
 import { type StoredValue, storedOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
+import { writeSequentially } from "../legacy/sequential-writes.ts";
 
 export type StepCommand = NonNullable<TransactionStep["command"]>;
 export type StepQuery = NonNullable<TransactionStep["query"]>;
@@ -68,15 +69,13 @@ export class LoadRequests {
     return reply === null ? null : throwFaults(reply as readonly Reply[]);
   }
 
-  /** As {@link transact}. Cluster version 1 has no transactions: there the conditions are read first, and the steps follow one by one. */
+  /** As {@link transact}, but also in a cluster without transactions. */
   async writeIf(
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[],
   ): Promise<readonly Reply[] | null> {
     if (this.source.router.allows(SINCE.transactions)) return this.transact(steps, conditions);
-    for (const condition of conditions)
-      if (((await this.lookUp(condition))?.version ?? 0) !== condition.version) return null;
-    return Promise.all(steps.map(({ shard, command }) => command && this.write(shard, command)));
+    return writeSequentially(this, steps, conditions);
   }
 
   async #send(start: (sink: ReplySink) => void): Promise<Reply> {

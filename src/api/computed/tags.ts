@@ -3,10 +3,8 @@
  * invalidation finds loads in flight as it finds values. A tag that the loader adds is registered afterwards; the tag's mark then shows
  * whether it was invalidated meanwhile. @see docs/decisions/0046-computed-values.md
  */
-import { SINCE } from "../../base/cluster-version.ts";
 import {
   guardedKeyOf,
-  guardKeyOf,
   TAG_MARK_MS,
   TAG_MARK_PREFIX,
   TAG_RECORD_PREFIX,
@@ -26,41 +24,30 @@ const CLOCK_RATE_MAX = 1.0025;
 
 /** The tags of one load. */
 export class LoadTags {
-  readonly #requests: LoadRequests;
-  readonly #key: string;
-  /**
-   * Before cluster version 3, an invalidation by release 0.2.0 does not remove the guard with its key. So the guard is registered too, and the
-   * value is stored on condition that the marks are unchanged.
-   */
-  readonly #comparesMarks: boolean;
-  readonly #tags = new Set<string>();
+  protected readonly requests: LoadRequests;
+  protected readonly key: string;
+  protected readonly tags = new Set<string>();
   /** What must hold when the value is stored. */
   readonly conditions: TransactionCondition[] = [];
 
   /** `key` is binary. Its guard must exist from here on, or the registrations are swept away. */
   constructor(requests: LoadRequests, key: string) {
-    this.#requests = requests;
-    this.#key = key;
-    this.#comparesMarks = !requests.source.router.allows(SINCE.loadGuards);
+    this.requests = requests;
+    this.key = key;
   }
 
   /** Registers the tags that are known before the load. */
   async register(tags: readonly string[]): Promise<void> {
-    await Promise.all(
-      this.#added(tags).map(async (tag) => {
-        await this.#requests.transact([this.#registration(tag, true)]);
-        if (this.#comparesMarks) await this.#ageOf(tag);
-      }),
-    );
+    await Promise.all(this.#added(tags).map((tag) => this.registerEarly(tag)));
   }
 
   /** Registers tags after a load that began at `begunMs`. Returns false if one of them may have been invalidated since. */
   async registerLate(tags: readonly string[], begunMs: number): Promise<boolean> {
-    const { clock } = this.#requests.source;
+    const { clock } = this.requests.source;
     const areOlder = await Promise.all(
       this.#added(tags).map(async (tag) => {
-        await this.#requests.transact([this.#registration(tag, true)]);
-        const ageMs = await this.#ageOf(tag);
+        await this.requests.transact([this.registration(tag)]);
+        const ageMs = await this.ageOf(tag);
         return ageMs > (clock.nowMs() - begunMs) * CLOCK_RATE_MAX;
       }),
     );
@@ -68,39 +55,33 @@ export class LoadTags {
   }
 
   /** What has to be written together with a value, or with a remembered miss. */
-  stepsFor(isMiss: boolean): TransactionStep[] {
-    if (!this.#comparesMarks) return [];
-    return [...this.#tags].flatMap((tag) => {
-      const record = this.#locate(TAG_RECORD_PREFIX, tag);
-      const unlisted = stepAt(record, { type: "call", args: ["ZREM", record.key, guardKeyOf(this.#key)] });
-      return [unlisted, this.#registration(tag, isMiss)];
-    });
+  stepsFor(_isMiss: boolean): TransactionStep[] {
+    return [];
   }
 
   #added(tags: readonly string[]): string[] {
-    return tags.filter((tag) => !this.#tags.has(tag) && this.#tags.add(tag));
+    return tags.filter((tag) => !this.tags.has(tag) && this.tags.add(tag));
   }
 
-  #registration(tag: string, hasGuard: boolean): TransactionStep {
-    const { router } = this.#requests.source;
-    const record = this.#locate(TAG_RECORD_PREFIX, tag);
-    const keys = hasGuard && this.#comparesMarks ? [this.#key, guardKeyOf(this.#key)] : [this.#key];
+  protected async registerEarly(tag: string): Promise<void> {
+    await this.requests.transact([this.registration(tag)]);
+  }
+
+  protected registration(tag: string, keys = [this.key]): TransactionStep {
+    const { router } = this.requests.source;
+    const record = this.locate(TAG_RECORD_PREFIX, tag);
     const members = keys.flatMap((key) => [tagScoreOf(router.randomU32(), router.randomU32()), key]);
     return stepAt(record, { type: "call", args: ["ZADD", record.key, ...members] });
   }
 
   /** For how long `tag` has not been invalidated. */
-  async #ageOf(tag: string): Promise<number> {
-    const mark = this.#locate(TAG_MARK_PREFIX, tag);
-    if (!this.#comparesMarks)
-      return (await this.#requests.read(mark.shard, { type: "tag-age", key: mark.key })) as number;
-    const stored = await this.#requests.lookUp(mark);
-    this.conditions.push({ ...mark, version: stored?.version ?? 0 });
-    return stored === null ? TAG_MARK_MS : TAG_MARK_MS - (stored.ttlMs ?? TAG_MARK_MS);
+  protected async ageOf(tag: string): Promise<number> {
+    const mark = this.locate(TAG_MARK_PREFIX, tag);
+    return (await this.requests.read(mark.shard, { type: "tag-age", key: mark.key })) as number;
   }
 
-  #locate(prefix: string, tag: string): Located {
-    return this.#requests.locate(binaryFromText(prefix + tag));
+  protected locate(prefix: string, tag: string): Located {
+    return this.requests.locate(binaryFromText(prefix + tag));
   }
 }
 

@@ -12,8 +12,7 @@ import type { LogOp } from "../../shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
-import { CERTAIN_SHARE } from "./lease.ts";
-import { type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-wait.ts";
+import { CERTAIN_SHARE, type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-wait.ts";
 
 /** A grant with less than this share of its lease left is renewed before the caller gets it. */
 const USABLE_SHARE = 2 / 3;

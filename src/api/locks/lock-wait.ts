@@ -11,6 +11,9 @@ const FIRST_ANSWER_MS = 1_000;
 /** How long an ended call waits for its request to be withdrawn. After that its error is `ambiguous`. */
 const WITHDRAWAL_MS = 250;
 
+/** Clock rates differ, so a holder relies on only this share of a lock's time to live. */
+export const CERTAIN_SHARE = 0.99;
+
 /** What is asked for. */
 export interface LockTerms {
   /** As the caller wrote it. */
@@ -19,8 +22,6 @@ export interface LockTerms {
   readonly tableName: string;
   /** 1 for an exclusive lock, `SHARED` for a read lock. */
   readonly permits: number;
-  /** The keys that stand for its permits in a cluster without a lock table. */
-  readonly leaseKeys: () => readonly string[];
 }
 
 /** A lock that was granted, in either implementation. */

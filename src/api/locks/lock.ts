@@ -3,7 +3,7 @@
  * time to live, it passes on. A holder that was paused can learn of that too late, so a protected resource should refuse lower tokens.
  */
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
-import { firstRelease, SINCE } from "../../base/cluster-version.ts";
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { KEY_BYTES_MAX, LOCK_PERMITS_MAX } from "../../base/limits.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
@@ -13,7 +13,7 @@ import { SHARED } from "../../shard/locks/lock-records.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import { checkedTtl } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
-import { takeKeyLock } from "./key-lock.ts";
+import { takeKeyLock } from "../legacy/key-lock.ts";
 import { LockTicket } from "./lock-ticket.ts";
 import { type Grant, type LockTerms, LockWait, takenError } from "./lock-wait.ts";
 import { Renewal } from "./renewal.ts";
@@ -170,17 +170,11 @@ export function termsOf(name: string, kind: LockKind): LockTerms {
       "CREMA_KEY_INVALID",
       `the name of a lock must fit into a key of ${KEY_BYTES_MAX} bytes`,
     );
-  if (!isSemaphore)
-    return { name, tableName, permits: kind === "read" ? SHARED : 1, leaseKeys: () => [tableName] };
+  if (!isSemaphore) return { name, tableName, permits: kind === "read" ? SHARED : 1 };
   const { permits } = kind;
   if (!Number.isSafeInteger(permits) || permits < 1 || permits > LOCK_PERMITS_MAX)
     throw new RangeError(`permits must be a whole number from 1 to ${LOCK_PERMITS_MAX}, got ${permits}`);
-  return {
-    name,
-    tableName,
-    permits,
-    leaseKeys: () => Array.from({ length: permits }, (_, at) => tableName + at),
-  };
+  return { name, tableName, permits };
 }
 
 async function take(
@@ -190,11 +184,6 @@ async function take(
   wait: LockWait,
 ): Promise<Grant | null> {
   if (!source.router.allows(SINCE.lockTable)) {
-    if (terms.permits === SHARED) {
-      const release = firstRelease(SINCE.lockTable);
-      const message = `read locks need a cluster whose members all run ${release}, see crema upgrade`;
-      throw new CremaError("CREMA_NOT_READY", message);
-    }
     const lease = await takeKeyLock(source, terms, ttlMs, wait);
     if (lease !== "upgraded") return lease;
   }

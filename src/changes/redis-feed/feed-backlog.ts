@@ -10,6 +10,9 @@ import { Stream } from "../../store/collections/stream.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
 import { requestText } from "../../wire/resp/request-text.ts";
 
+/** Of effects that wait here for one reader. */
+export const BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
+
 export const TOGETHER = "(";
 export const TOGETHER_END = ")";
 

@@ -1,34 +1,23 @@
-/** A node's part in feeding replicas of Redis: it serves the shards that it leads, and gathers all for those that are connected here. */
-import { SINCE } from "../../base/cluster-version.ts";
+/** Opens the feeds of the Redis replicas that are connected to this node. */
 import { CremaError } from "../../base/errors.ts";
-import type { NodeId } from "../../base/ids.ts";
 import type { Feed, FeedOptions } from "../../contracts/feed.ts";
-import { BARRIER_TIMEOUT_MS } from "../../replica/read-barrier.ts";
+import { FEEDS_MAX } from "../../contracts/feed.ts";
 import type { Background } from "../../scheduler/background.ts";
 import type { Rpc } from "../../transport/rpc.ts";
-import { WireError } from "../../wire/wire-error.ts";
+import { type FeedingNode, LeaderFeeds } from "../legacy/leader-feeds.ts";
 import type { Changes } from "../stream/changes.ts";
-import { ClusterFeed } from "./cluster-feed.ts";
-import { FEEDS_MAX, type FeedingNode, type FeedQuestion, FeedServer, readQuestion } from "./feed-server.ts";
 import { StreamFeed } from "./stream-feed.ts";
-
-const METHOD_FEED = "node.feed";
-const CALL = Object.freeze({ timeoutMs: 2 * BARRIER_TIMEOUT_MS, needs: SINCE.feeds });
 
 export class Feeds {
   readonly #node: FeedingNode;
-  readonly #calls: Rpc;
-  readonly #server: FeedServer;
+  readonly #leaderFeeds: LeaderFeeds;
   readonly #changes: Changes;
   #streamFeeds: readonly Feed[] = [];
-  #opened = 0;
 
   constructor(node: FeedingNode, calls: Rpc, background: Background, changes: Changes) {
     this.#changes = changes;
     this.#node = node;
-    this.#calls = calls;
-    this.#server = new FeedServer(node, background);
-    calls.handle(METHOD_FEED, (params) => this.#server.answer(readQuestion(params)));
+    this.#leaderFeeds = new LeaderFeeds(node, calls, background);
   }
 
   /** Only where the cluster version allows `SINCE.feeds`. To be closed, unless it fails. Throws `CREMA_BUSY`. */
@@ -46,19 +35,10 @@ export class Feeds {
 
   /** A feed that does not use the change stream. Its effects end when a shard starts to record that. */
   openAtLeaders(wishes: FeedOptions): Feed {
-    const name = `${this.#node.boot}:${++this.#opened}`;
-    return new ClusterFeed(this.#node, (feeder, question) => this.#ask(feeder, question), name, wishes);
+    return this.#leaderFeeds.open(wishes);
   }
 
   close(): void {
-    this.#server.close();
-  }
-
-  async #ask(feeder: NodeId, question: FeedQuestion): Promise<Uint8Array | null> {
-    if (this.#node.lifecycle.isClosed) throw new CremaError("CREMA_CLOSED", "the node has stopped");
-    if (feeder === this.#node.nodeId) return this.#server.answer(question);
-    const answer = await this.#calls.call(feeder, METHOD_FEED, question, CALL);
-    if (answer === null || answer instanceof Uint8Array) return answer;
-    throw new WireError("malformed feed data: expected bytes", 0);
+    this.#leaderFeeds.close();
   }
 }

@@ -18,9 +18,8 @@ import type { ChangeStream } from "../stream/change-stream.ts";
 import type { Changes } from "../stream/changes.ts";
 import { SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import type { StreamEvent } from "../stream/stream-batch.ts";
-import { FeedBacklog } from "./feed-backlog.ts";
+import { BACKLOG_BYTES_MAX, FeedBacklog } from "./feed-backlog.ts";
 import { redisCommandsOf } from "./redis-commands.ts";
-import { BACKLOG_BYTES_MAX } from "./served-feed.ts";
 
 const READ_BYTES_MAX = 512 * 1024;
 /** Converting a batch takes a few milliseconds. */

@@ -2,7 +2,7 @@
  * Founding questions and answers as plain tuples of texts and numbers, as calls carry them, and what a founder remembers. Decoding trusts nothing:
  * whatever is not exactly what the protocol says is a `WireError`.
  *
- * A value of cluster version 1 is written as release 0.1.0 reads it; any other names its version at the end.
+ * A value of cluster version 1 has no version field; any other names its version at the end.
  */
 import type { Address } from "../../base/address.ts";
 import { unreachable } from "../../base/assert.ts";

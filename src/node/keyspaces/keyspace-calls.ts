@@ -5,6 +5,7 @@ import type { Stamp } from "../../crdt/stamp.ts";
 import { TooFewAnswersError } from "../../eventual/consistency.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { encodeValue, STRUCTURED_VALUE_BYTES_MAX, UnsendableValueError } from "../../wire/value-codec.ts";
+import { refuseStalledWrite } from "../legacy/stalled-keyspace-writes.ts";
 import { ServedStreams } from "../services/served-streams.ts";
 import type { KeyspaceApi } from "./keyspace-api.ts";
 import { type EventualSource, LocalKeyspaces } from "./local-keyspaces.ts";
@@ -68,7 +69,7 @@ interface Shortfall {
 export interface KeyspaceAnswer {
   readonly value?: unknown;
   readonly shortfall?: Shortfall;
-  /** The member's hybrid clock after the call. Absent if either end runs release 0.2.0. */
+  /** The member's hybrid clock after the call. Present if both ends speak `SINCE.eventualConfirmations`. */
   readonly time?: Stamp;
 }
 
@@ -95,16 +96,12 @@ export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
     if (typeof name !== "string" || !Object.hasOwn(METHODS, name))
       throw new CremaError("CREMA_PROTOCOL", `unknown keyspace request: ${String(name)}`);
     const method = name as Method;
-    const isLegacy = speaks < SINCE.eventualConfirmations;
-    // A client of release 0.2.0 has repeated such a write elsewhere. Applied now, it would get a later stamp than what followed it.
-    if (isLegacy && node.eventual.stalls.hasStalled(timeoutMs) && METHODS[method].effect === "each-time")
-      throw new CremaError("CREMA_BUSY", "this node was paused for longer than the call's timeout", {
-        retryable: true,
-      });
+    if (speaks < SINCE.eventualConfirmations) {
+      refuseStalledWrite(node.eventual.stalls, timeoutMs, METHODS[method].effect === "each-time");
+      return await answerOf(api, method, given);
+    }
     const answer = await answerOf(api, method, given);
-    return isLegacy
-      ? answer
-      : { ...answer, time: node.eventual.replica.clock.next(node.clock.wallMs(), null) };
+    return { ...answer, time: node.eventual.replica.clock.next(node.clock.wallMs(), null) };
   });
 }
 

@@ -16,8 +16,8 @@ export interface RemoteKeyspaceDeps {
   readonly requestTimeoutMs: number;
 }
 
-/** Thrown when no member could serve a call because those that answer run release 0.2.0. Nothing has changed. */
-export class LegacyMembersError extends CremaError {
+/** Thrown when no member could serve a call because those that answer do not speak its cluster version. Nothing has changed. */
+export class UnsupportedCallError extends CremaError {
   readonly members: readonly NodeId[];
 
   constructor(members: readonly NodeId[]) {
@@ -47,26 +47,26 @@ export class MemberCalls {
     const { effect, needs } = METHODS[method];
     let failure: CremaError | null = null;
     let mayHaveChanged = false;
-    const legacy: NodeId[] = [];
+    const unsupported: NodeId[] = [];
     for (const member of members) {
       try {
         return await this.#askOne(member, method, given);
       } catch (error) {
         if (!(error instanceof CremaError)) throw error;
         if (error.code === "CREMA_PROTOCOL" && needs > SINCE.eventual) {
-          legacy.push(member);
+          unsupported.push(member);
           continue;
         }
         failure = effect === "none" ? asUnchanged(error) : error;
         mayHaveChanged ||= failure.ambiguous;
         if (!isWorthAnotherMember(error) || (mayHaveChanged && effect === "each-time")) {
-          legacy.length = 0;
+          unsupported.length = 0;
           break;
         }
       }
     }
     if (mayHaveChanged) throw asAmbiguous(failure, "an earlier attempt may have been applied");
-    if (legacy.length > 0) throw new LegacyMembersError(legacy);
+    if (unsupported.length > 0) throw new UnsupportedCallError(unsupported);
     throw (
       failure ?? new CremaError("CREMA_UNREACHABLE", "no member of the cluster is known", { retryable: true })
     );
@@ -94,7 +94,7 @@ export class MemberCalls {
     if (time !== undefined && (this.#seen === null || compareStamps(time, this.#seen) > 0)) this.#seen = time;
     if (shortfall === undefined) return value;
     const answered = shortfall.answered.map((id) => nodeId(id));
-    // Release 0.2.0 reports a failed read after it has counted.
+    // A member may have counted before it reports a failed read.
     const isRetryable = shortfall.retryable && method !== "add";
     throw new TooFewAnswersError(shortfall.what, answered, shortfall.needed, isRetryable);
   }

@@ -1,17 +1,17 @@
 /**
- * Eventual keyspaces for a program that is no member. Writes are prepared and then committed, so that a retry has the same timestamps. Members of
- * release 0.2.0 cannot do that: they get the write in one call, which is not repeated once it may have arrived.
+ * Eventual keyspaces for a program that is no member. Writes are prepared and then committed, so that a retry has the same timestamps.
  */
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { KINDS } from "../../eventual/collection.ts";
+import { retryUnprepared } from "../legacy/unprepared-keyspace-writes.ts";
 import type { StreamItems } from "../services/served-streams.ts";
 import { CallOrder } from "./call-order.ts";
 import type { KeyspaceApi, Wait } from "./keyspace-api.ts";
 import { METHOD_WATCH, type Method } from "./keyspace-calls.ts";
 import type { BinaryChange } from "./keyspace-watch.ts";
-import { LegacyMembersError, MemberCalls, type RemoteKeyspaceDeps } from "./member-calls.ts";
+import { MemberCalls, type RemoteKeyspaceDeps } from "./member-calls.ts";
 import type { Plan, Reservation } from "./prepared-write.ts";
 import { inclusion } from "./sets.ts";
 
@@ -29,7 +29,7 @@ export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
   const follow = <Result>(method: Method, ...given: Given): Promise<Result> =>
     order.follow(orderKey(given), () => ask<Result>(method, ...given));
 
-  /** `method` and `given` are the call for release 0.2.0. `finish` gets whether the commit deleted a value. */
+  /** `method` and `given` express the write as a single call. `finish` gets whether the commit deleted a value. */
   const write = <Result>(
     method: Method,
     given: Given,
@@ -44,8 +44,7 @@ export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
         onSent();
         return finish(plan.result, await committed);
       } catch (error) {
-        if (!(error instanceof LegacyMembersError)) throw error;
-        const done = members.ask(method, given, error.members);
+        const done = retryUnprepared(members, method, given, error);
         onSent();
         return ((await done) ?? undefined) as Result;
       }

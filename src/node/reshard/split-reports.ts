@@ -17,7 +17,7 @@ export interface ReplicaSplit {
 
 export interface SplitReport {
   readonly replicas: readonly ReplicaSplit[];
-  /** A client of release 0.2.0 is connected, and may not know the number of shards yet. */
+  /** A client that does not speak `SINCE.shardSplits` is connected, and may not know the number of shards yet. */
   readonly awaitsClients: boolean;
 }
 

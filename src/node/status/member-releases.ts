@@ -1,5 +1,5 @@
 /**
- * Which release each member runs, for people. A program says it in every handshake, since 0.2.0; of one that this node never spoke to,
+ * Which release each member runs, for people. A program says it in every handshake, from cluster version 2 on; of one that this node never spoke to,
  * gossip tells what it can speak, and with that how old it is at most.
  */
 import { CLUSTER_VERSION_MIN, firstRelease } from "../../base/cluster-version.ts";

@@ -224,7 +224,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A feed records the effects of a shard from a later moment than that of its snapshot: a replica of Redis misses what came between.",
     edits: [
       {
-        file: "src/changes/redis-feed/served-feed.ts",
+        file: "src/changes/legacy/served-feed.ts",
         find: "    this.#backlog.add(effects);\n",
         replace: "    if (this.#keys === null) this.#backlog.add(effects);\n",
       },

@@ -1,6 +1,6 @@
 /**
  * All keys of the cluster as the file that Redis loads, and then what changes, from the leaders of the shards wherever they are.
- * It serves clusters below version 3, which have no change stream, and readers that want only the file.
+ * It serves clusters below version 3, which have no change stream.
  *
  * Each shard is told at a moment of its own, and its effects begin at just that moment. No question for keys or effects is ever
  * repeated: if one fails, nobody knows what its answer held, and the whole feed fails.

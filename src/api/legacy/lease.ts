@@ -5,9 +5,7 @@
 import { CremaError } from "../../base/errors.ts";
 import type { TransactionOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
-
-/** Clocks run at different speeds: a holder gives up by its own so much earlier than the shard does. */
-export const CERTAIN_SHARE = 0.99;
+import { CERTAIN_SHARE } from "../locks/lock-wait.ts";
 
 export class Lease {
   readonly key: string;

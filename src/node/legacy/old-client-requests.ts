@@ -7,7 +7,7 @@
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
 import { type GroupId, groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
-import { shardCountForOldClients } from "../../cluster/client-map.ts";
+import { mapForClient } from "../../cluster/client-map.ts";
 import type { AttemptFailure, AttemptSink, BatchSink, EncodedCommands } from "../../contracts/attempt.ts";
 import type { Member } from "../../contracts/member.ts";
 import { proposeSingly } from "../../replica/batched-requests.ts";
@@ -90,7 +90,7 @@ export class OldClientRequests implements RequestTarget {
     return this.#node.clock.nowMs() - this.#doublingSeenMs < MAP_REFRESH_MS;
   }
 
-  /** Whether such a client has a map with one shard, or soon will. @see shardCountForOldClients */
+  /** Whether such a client has a map with one shard, or soon will. @see src/cluster/legacy/unsplit-map.ts */
   get hasOneShard(): boolean {
     const { control, shards } = this.#node;
     const hasSplit = control.map?.foundingShards !== undefined || shards.newestShardCount > 0;
@@ -149,7 +149,7 @@ export class OldClientRequests implements RequestTarget {
     const { control, shards } = this.#node;
     const { map } = control;
     if (shard !== 0 || map === null || shards.machine(shard)?.splitCount !== 0) return false;
-    return (map.foundingShards ?? 1) > 1 && shardCountForOldClients(map) === 1;
+    return (map.foundingShards ?? 1) > 1 && mapForClient(map, SINCE.clients).shardCount === 1;
   }
 
   #noteLayout(): void {

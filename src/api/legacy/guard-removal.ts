@@ -2,14 +2,14 @@
  * At cluster version 2 a shard does not remove the load guard of a key that is written. So a program's `put` and `delete` carry that removal
  * themselves, in the same transaction. @see src/base/computed-keys.ts
  */
-import { SINCE, type VersionGate } from "../base/cluster-version.ts";
-import { GUARD_NAME_BYTES, guardKeyOf } from "../base/computed-keys.ts";
-import type { ShardId } from "../base/ids.ts";
-import { KEY_BYTES_MAX } from "../base/limits.ts";
-import type { RequestApi } from "../contracts/request-api.ts";
-import type { LogOp } from "../shard/log-op.ts";
-import type { Reply } from "../shard/reply.ts";
-import type { ReplySink, TransactionStep } from "../shard/shard-api.ts";
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
+import { GUARD_NAME_BYTES, guardKeyOf } from "../../base/computed-keys.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import type { RequestApi } from "../../contracts/request-api.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { ReplySink, TransactionStep } from "../../shard/shard-api.ts";
 
 /** Whether writers have to remove guards. Cluster version 1 has no transactions to do it with. */
 export function removesGuards(gate: VersionGate): boolean {
@@ -25,7 +25,7 @@ export function guardRemovals(steps: readonly TransactionStep[]): TransactionSte
   });
 }
 
-/** As `door.write`, and removes the guard of a key that `command` sets or deletes. */
+/** As `shardApi.write`, and removes the guard of a key that `command` sets or deletes. */
 export function writeWithGuard(
   shardApi: RequestApi,
   shard: ShardId,
@@ -33,7 +33,7 @@ export function writeWithGuard(
   timeoutMs: number,
   sink: ReplySink,
 ): void {
-  if (!removesGuards(shardApi) || (command.type !== "set" && command.type !== "delete")) {
+  if (command.type !== "set" && command.type !== "delete") {
     shardApi.write(shard, command, timeoutMs, sink);
     return;
   }

@@ -2,6 +2,7 @@
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type ShardId } from "../../base/ids.ts";
 import type { FeedContent } from "../../contracts/feed.ts";
+import { FEEDS_MAX } from "../../contracts/feed.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { ShardMap } from "../../placement/shard-map.ts";
 import type { Timer } from "../../ports/clock.ts";
@@ -13,8 +14,6 @@ import { WireError } from "../../wire/wire-error.ts";
 import { SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import { ServedFeed } from "./served-feed.ts";
 
-/** Each may keep a backlog. */
-export const FEEDS_MAX = 4;
 /** A reader shows so often that he is there. */
 export const KEEP_EVERY_MS = 1_000;
 const SILENT_MS_MAX = 15_000;

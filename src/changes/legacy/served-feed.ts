@@ -14,10 +14,8 @@ import type { Effect } from "../../shard/effects/effect.ts";
 import type { EffectListener, EffectSetting } from "../../shard/effects/effect-recorder.ts";
 import { shardPieces } from "../../shard/rdb/rdb-file.ts";
 import type { ShardSnapshotSource } from "../../shard/snapshot/snapshot-source.ts";
-import { FeedBacklog } from "./feed-backlog.ts";
+import { BACKLOG_BYTES_MAX, FeedBacklog } from "../redis-feed/feed-backlog.ts";
 
-/** Of effects that wait here for one reader. */
-export const BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
 /** Of one answer. */
 const READ_BYTES_MAX = 512 * 1024;
 /** A question for effects is answered after so long, if need be with none. */

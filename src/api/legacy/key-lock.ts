@@ -2,15 +2,17 @@
  * Takes a lock in a cluster that has no lock table yet, in the same way as release 0.2.0: the holder stores a lease key, and waiters poll.
  * @see shard/locks/key-leases.ts for how the table treats such holders after the upgrade
  */
-import { SINCE } from "../../base/cluster-version.ts";
+import { firstRelease, SINCE } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
 import type { TransactionOptions } from "../../contracts/call-options.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
-import { lineKeyOf } from "../../shard/locks/key-leases.ts";
+import { lineKeyOf, lockName } from "../../shard/locks/key-leases.ts";
+import { SHARED } from "../../shard/locks/lock-records.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
+import type { LockTerms, LockWait } from "../locks/lock-wait.ts";
 import { WaitingLine } from "./key-lock-queue.ts";
 import { Lease } from "./lease.ts";
-import type { LockTerms, LockWait } from "./lock-wait.ts";
 
 /** The polling interval starts at the minimum and doubles, up to a limit for the first waiter and one for the others. */
 const POLL_MS_MIN = 20;
@@ -24,8 +26,13 @@ export async function takeKeyLock(
   ttlMs: number,
   wait: LockWait,
 ): Promise<Lease | null | "upgraded"> {
+  if (terms.permits === SHARED) {
+    const release = firstRelease(SINCE.lockTable);
+    const message = `read locks need a cluster whose members all run ${release}, see crema upgrade`;
+    throw new CremaError("CREMA_NOT_READY", message);
+  }
   const { router } = source;
-  const keys = terms.leaseKeys();
+  const keys = leaseKeysOf(terms);
   const lineKey = lineKeyOf(terms.tableName);
   // Release 0.1.0 has no sorted sets: there the first to poll is served.
   const isOrdered = router.allows(SINCE.collections);
@@ -53,6 +60,13 @@ export async function takeKeyLock(
   } finally {
     await line?.leave();
   }
+}
+
+/** One key for a lock, and one for each permit of a semaphore. */
+function leaseKeysOf({ name, tableName, permits }: LockTerms): readonly string[] {
+  return tableName === lockName(name)
+    ? [tableName]
+    : Array.from({ length: permits }, (_, at) => tableName + at);
 }
 
 async function freeOf({ router, cache }: DataSource, keys: readonly string[]): Promise<readonly string[]> {

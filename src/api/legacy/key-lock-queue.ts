@@ -7,8 +7,8 @@ import { promisedReply } from "../../contracts/promised-reply.ts";
 import type { TransactionStep } from "../../shard/shard-api.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
+import { Renewal } from "../locks/renewal.ts";
 import { Lease } from "./lease.ts";
-import { Renewal } from "./renewal.ts";
 
 /** How long a dead waiter blocks those behind it. */
 const TICKET_MS = 3_000;

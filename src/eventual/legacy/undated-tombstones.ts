@@ -1,0 +1,11 @@
+/** Release 0.2.0 deletes a single write without recording when. */
+import type { LwwRecord } from "../../crdt/lww-map.ts";
+import { compareStamps } from "../../crdt/stamp.ts";
+
+/** Gives such a tombstone the time `wallMs`, or it would be purged before every replica has it. Returns any other unchanged. */
+export function dated(tombstone: LwwRecord, known: LwwRecord | undefined, wallMs: number): LwwRecord {
+  if (tombstone.expiresMs !== 0 || known?.expiresMs !== 0) return tombstone;
+  return compareStamps(known.stamp, tombstone.stamp) === 0
+    ? { ...tombstone, expiresMs: Math.ceil(wallMs) }
+    : tombstone;
+}

@@ -58,7 +58,11 @@ export const SINCE = Object.freeze({
   expirySwitch: 2,
   /** Log entries that carry their limits, and are applied with the prices of the entry meter. */
   meteredEntries: 3,
-  /** Redis commands that execute in the shard and that release 0.2.0 does not have. */
+  /** Key locks are exact: a held key does not expire, a lock on the whole shard covers every key, and a queued lock covers none. */
+  exactKeyLocks: 3,
+  /** `OBJECT ENCODING` in a script reports by the current members of a collection. */
+  encodingByMembers: 3,
+  /** The commands and options of Redis 7.2 to 8.4 that execute in the shard. */
   commandsOfVersion3: 3,
   /** Skip records in the log of a shard, copies for quarantined replicas, and the failure `quarantined` of a request. */
   skippedEntries: 3,
@@ -129,7 +133,7 @@ export const SPOKEN_VERSIONS: VersionRange = Object.freeze({
 
 /** Answers "may I use this now?": `gate.allows(SINCE.provenMembers)`. One comparison, for the hottest path. */
 export interface VersionGate {
-  /** Never turns from true to false. False before this node belongs to a cluster, but for version 1. */
+  /** A node's gate never turns from true to false. Before the node belongs to a cluster, it allows only version 1. */
   allows(needed: number): boolean;
 }
 

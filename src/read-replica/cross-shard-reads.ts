@@ -1,10 +1,13 @@
 /** Cross-shard commands and scripts on a read replica. They run to their end at once, so they see one position and need no check. */
+
+import { CLUSTER_VERSION_MAX } from "../base/cluster-version.ts";
 import type { Random } from "../base/random.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
 import type { Interpreters } from "../shard/cross-shard/scratch.ts";
 import type { KeySource } from "../shard/cross-shard/task.ts";
 import { Trial } from "../shard/cross-shard/trial.ts";
+import { unlimitedRules } from "../shard/current-entry.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { TransactionStep } from "../shard/shard-api.ts";
 import type { ReplicaCopy } from "./replica-copy.ts";
@@ -33,6 +36,7 @@ export function readAcrossCopy(
     random,
     source,
     wallMs: nowMs,
+    rules: unlimitedRules(CLUSTER_VERSION_MAX),
     holdsAllShards: true,
   };
   const task = new Trial(deps).run({ steps, conditions: [] });

@@ -3,16 +3,17 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { SINCE } from "../base/cluster-version.ts";
 import type { LogIndex } from "../base/ids.ts";
 import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
 import type { KeptCheckpoint } from "../ports/log-store.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { CacheMachine } from "../shard/cache-machine.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
+import type { EntryRules } from "../shard/current-entry.ts";
 import { WHOLE_ENTRY } from "../shard/entry-steps.ts";
 import { NO_COMMANDS, type ShardCommands } from "../shard/execution/command-table.ts";
 import type { SessionOp } from "../shard/log-op.ts";
-import type { EntryLimits } from "../shard/metering/entry-meter.ts";
 import type { CacheOptions } from "../shard/options.ts";
 import type { LateReply, Reply } from "../shard/reply.ts";
 import { NO_RUNNER, type ScriptRunner } from "../shard/scripts/script-runner.ts";
@@ -22,7 +23,7 @@ import type { ClockMarks } from "../store/clock-marks.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { encodeClockMarks } from "../wire/clock-marks-codec.ts";
-import { type Batch, decodeBatch, encodeLimits } from "../wire/log-op-codec.ts";
+import { type Batch, decodeBatch, encodeRules } from "../wire/log-op-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../wire/snapshot-codec.ts";
 import { LongPolls } from "./long-polls.ts";
 import { HeldChanges } from "./quarantine/held-changes.ts";
@@ -63,8 +64,8 @@ export class ShardMachine implements StateMachine<Reply> {
   onReplaced: (() => void) | null = null;
   /** The replica may hold more or less than before: an entry was applied, or a snapshot has replaced it. */
   onHolding: (() => void) | null = null;
-  /** The limits of the entries that this replica proposes as leader; null while the cluster version allows none. */
-  limitsOf: ((pendingBytes: number) => EntryLimits | null) | null = null;
+  /** The rules of the entries that this replica proposes as leader; null while the cluster version allows none. */
+  rulesOf: ((pendingBytes: number) => EntryRules | null) | null = null;
   /** The clock marks for those entries; null: the logged ones are recent enough. */
   marksOf: (() => ClockMarks | null) | null = null;
   /** Whether the cluster version allows key blocks in snapshots; null: it does not. */
@@ -152,8 +153,8 @@ export class ShardMachine implements StateMachine<Reply> {
     if (wasRecorded) this.tap?.beforeEntry();
     if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
     // A leader that has not heard of cluster version 3 yet stamps by a clock that the logged marks do not describe.
-    else if (batch.limits === null && data.length > 0) this.cache.clockMarks = null;
-    const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.limits);
+    else if (batch.rules.version < SINCE.wallClockExpiry && data.length > 0) this.cache.clockMarks = null;
+    const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.rules);
     if (wasRecorded || this.cache.recordsUntilMs !== 0) this.tap?.afterEntry();
     this.#held.release(this);
     if (this.cache.splitter.state !== split) this.#announceSplit();
@@ -165,12 +166,12 @@ export class ShardMachine implements StateMachine<Reply> {
   }
 
   trailer(pendingBytes: number): Uint8Array | null {
-    const limits = this.limitsOf?.(pendingBytes) ?? null;
-    if (limits === null) return null;
+    const rules = this.rulesOf?.(pendingBytes) ?? null;
+    if (rules === null) return null;
     // First, because it may submit a command, which can end in another call of this method.
     const marks = this.marksOf?.() ?? null;
     this.#trailer.reset();
-    encodeLimits(this.#trailer, limits);
+    encodeRules(this.#trailer, rules);
     if (marks !== null) encodeClockMarks(this.#trailer, marks);
     return this.#trailer.view();
   }

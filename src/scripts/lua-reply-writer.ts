@@ -7,7 +7,7 @@ import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 
 /** Of a value in a table. */
 export const VALUE_BYTES = 16;
-/** Release 0.2.0 takes a longer text for the stored one itself, not a copy. */
+/** Only a metered script pays for the bytes of a string beyond this length. */
 const TEXT_BYTES_MAX = 64;
 
 /** Something that was begun, and has `count` of its `size` replies. */

@@ -2,6 +2,7 @@
  * Runs scripts and functions of Redis clients on a shard. All replicas run the same one at the same index of the log, and have the same result.
  */
 
+import { SINCE } from "../base/cluster-version.ts";
 import { keyOf } from "../base/databases.ts";
 import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "../base/limits.ts";
 import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
@@ -86,7 +87,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   }
 
   readLibrary(source: string, meter: EntryMeter | null = null): Library | ErrorReply {
-    const isMetered = meter?.limits != null;
+    const isMetered = meter?.entry.allows(SINCE.meteredEntries) === true;
     const refused =
       meter?.charge(compileSteps(source)) ?? (isMetered ? this.#sizes.refusalOf(source, source) : null);
     if (refused !== null) return refused;
@@ -135,13 +136,14 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     this.#run = run;
     const result = new ScriptResult(run);
     const { interpreter } = tools.engine;
-    const mayLeave = order.shardCount > 1 && meter.limits !== null && order.execute === undefined;
+    const mayLeave =
+      order.shardCount > 1 && shard.entry.allows(SINCE.crossShardExecution) && order.execute === undefined;
     // A transaction has a journal of its own, and cannot move to another shard.
     const isInTransaction = shard.journal !== null;
     let journal = mayLeave && !isInTransaction && !limits.isReadOnly ? new UndoJournal(shard) : null;
     meter.beginScript(interpreter, lengthOf(order.keys) + lengthOf(order.args), order.keys.length);
     try {
-      const value = body(tools, meter.limits === null ? LIMITS : METERED_LIMITS);
+      const value = body(tools, shard.entry.allows(SINCE.meteredEntries) ? METERED_LIMITS : LIMITS);
       result.begin(returnedErrorOf(value));
       result.add(value);
       if (result.bytes > COMMAND_BYTES_MAX) return RESULT_TOO_LARGE;

@@ -2,8 +2,7 @@
  * What the caller of a script may do, as text that travels in the log entry: every replica has to decide alike, whatever it knows of users.
  *
  * The lines are: key rules, forbidden commands, channel rules and, from cluster version 3 on, a JSON list of allowed `command|argument` pairs
- * of the forbidden commands. The fourth line also turns on the check of key patterns. An entry without it must give the result that release
- * 0.2.0 gives.
+ * of the forbidden commands. The fourth line also turns on the check of key patterns.
  */
 import { ChannelRules } from "../access/channel-rules.ts";
 import { KeyRules } from "../access/key-rules.ts";

@@ -24,6 +24,7 @@ import type { Reply } from "../shard/reply.ts";
 import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
 import { detached } from "../store/flat-string.ts";
 import { type CallCounts, CallReport } from "./call-report.ts";
+import { LockedKeyCheck } from "./legacy/locked-key-check.ts";
 import { LuaReplyWriter, tableWith, VALUE_BYTES } from "./lua-reply-writer.ts";
 import { ScriptCall } from "./script-call.ts";
 import {
@@ -53,8 +54,6 @@ const DENIED = Object.freeze({
 const SLEEPS_TOO_LONG = `ERR a script sleeps for ${SLEEP_SECONDS_MAX} seconds at most`;
 const ELSEWHERE =
   "CROSSSLOT Script attempted to access a key on another shard: declare all keys, with one {hash tag}";
-/** Only in entries of cluster version 2, whose results must equal those of release 0.2.0. */
-const CLAIMED = "BUSY Script attempted to access a key of a transaction: declare all keys, or try again";
 
 /** What its commands may not do, whoever runs it. */
 export interface RunLimits {
@@ -77,8 +76,7 @@ export class ScriptRun {
   /** The one that its next command concerns. */
   #database: number;
   readonly #command: ScriptOrder;
-  /** Its keys, once somebody asks. */
-  #declared: ReadonlySet<string> | null = null;
+  #lockedKeys: LockedKeyCheck | null = null;
   readonly #limits: RunLimits;
   readonly #shardApi: ScriptShardApi;
   readonly #rights: ScriptRights;
@@ -278,13 +276,9 @@ export class ScriptRun {
     this.#isUnbound = false;
     const { shard } = this.#shardApi;
     // A script claims its whole shard, so every other claim that exists while it runs is queued behind it and holds nothing.
-    if (shard.entryMeter.limits !== null) return null;
-    return shard.isClaimed(key) && !this.#declares(key) ? CLAIMED : null;
-  }
-
-  #declares(key: string): boolean {
-    this.#declared ??= new Set(this.#command.keys);
-    return this.#declared.has(key);
+    if (shard.entry.allows(SINCE.exactKeyLocks)) return null;
+    this.#lockedKeys ??= new LockedKeyCheck(shard, this.#command.keys);
+    return this.#lockedKeys.refusalOf(key);
   }
 
   #denialOf(spec: CheckedCommand, args: readonly string[]): string | null {

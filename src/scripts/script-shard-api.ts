@@ -84,7 +84,7 @@ export class ScriptShardApi implements ShardApi {
     this.#interpreter.spend(steps);
   }
 
-  /** Pays for work of a command outside of the shard, which had no price in release 0.2.0. */
+  /** Pays for work of a command outside of the shard. */
   chargeExpansion(steps: number): void {
     this.#interpreter.charge(steps);
   }
@@ -99,7 +99,7 @@ export class ScriptShardApi implements ShardApi {
 
   /** What a script does must not depend on when a replica hears of a new cluster version. */
   allows(needed: number): boolean {
-    return needed <= (this.shard.entryMeter.limits === null ? SINCE.scripts : SINCE.meteredEntries);
+    return this.shard.entry.allows(needed);
   }
 
   write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
@@ -122,7 +122,7 @@ export class ScriptShardApi implements ShardApi {
   /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
   #refusalOfGrowth(command: SingleOp): ErrorReply | null {
     const { entryMeter } = this.shard;
-    if (entryMeter.limits === null) return null;
+    if (!this.allows(SINCE.meteredEntries)) return null;
     const isFarFromLimit = entryMeter.refusalOfGrowth(CARRIED_GROWTH_BYTES_MAX, ARGUMENTS_MAX) === null;
     if (isFarFromLimit || amplifies(command, this.shard.commands)) return null;
     const { bytes, entries } = logOpSpec(command).growth(this.shard, command);

@@ -6,6 +6,7 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { CLUSTER_VERSION_MAX } from "../base/cluster-version.ts";
 import type { VolatilePolicy } from "../base/eviction-policy.ts";
 import type { LogIndex } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
@@ -19,6 +20,7 @@ import { applyRecord } from "./changes/apply-record.ts";
 import type { ChangeNotes } from "./changes/change-notes.ts";
 import type { ChangeRecord } from "./changes/change-record.ts";
 import { copyOfKey, type KeyCopy } from "./cross-shard/key-copy.ts";
+import { type EntryRules, UNVERSIONED_RULES, unlimitedRules } from "./current-entry.ts";
 import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
 import { EntrySteps } from "./entry-steps.ts";
 import { Victims, type Wanted } from "./eviction/victims.ts";
@@ -33,7 +35,6 @@ import { readString } from "./key-lookup.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
 import { logOpSpec } from "./log-op-table.ts";
-import { type EntryLimits, NO_GROWTH_LIMIT } from "./metering/entry-meter.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
 import type { EvictItem } from "./ops/evict.ts";
 import { type CacheOptions, resolveCacheOptions } from "./options.ts";
@@ -123,13 +124,13 @@ export class CacheMachine {
   /**
    * Applies one committed entry. `stampMs` is the leader's time when it proposed it; machine time rises to it and never
    * goes back. Answers one reply per command, in order; one that waits behind a transaction has its reply later. An entry without commands moves the applied index.
-   * `limits`: null for an entry of cluster version 1 or 2. Invariant: indices ascend.
+   * Invariant: indices ascend.
    */
   apply(
     index: LogIndex,
     stampMs: number,
     commands: readonly SessionOp[],
-    limits: EntryLimits | null = null,
+    rules: EntryRules = UNVERSIONED_RULES,
   ): (Reply | LateReply)[] {
     const shard = this.#shard;
     assert(index > shard.appliedIndex, "entries are applied in order", {
@@ -140,7 +141,7 @@ export class CacheMachine {
     const { hits, misses } = shard;
     if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;
     const replies = listFor<Reply | LateReply>(commands.length);
-    shard.entryMeter.beginEntry(limits);
+    shard.beginEntry(rules);
     const sessionCommands = this.#sessionCommands;
     sessionCommands.begin(commands, this.isWatched);
     for (let at = 0; at < commands.length; at++) {
@@ -163,7 +164,7 @@ export class CacheMachine {
     }
     if (shard.recordsUntilMs !== 0 && shard.recordsUntilMs < shard.machineTimeMs) shard.recordsUntilMs = 0;
     this.steps.end(shard.revision);
-    shard.entryMeter.endEntry();
+    shard.entry.end();
     this.#precomputations.forget();
     shard.keyspace.maintain();
     this.#cursors.sweep(shard.keyspace);
@@ -366,12 +367,11 @@ export class CacheMachine {
   /** For such a copy: runs a query, or a script that cannot write, at `clockMs` and within the limits of a log entry. */
   runOnCopy(step: Step, clockMs: number): Reply {
     const shard = this.#shard;
-    shard.entryMeter.beginEntry(NO_GROWTH_LIMIT);
-    shard.entryMeter.beginCommand();
+    shard.beginEntry(unlimitedRules(CLUSTER_VERSION_MAX));
     try {
       return shard.readAt(clockMs, () => runStep(this.#asked, step, 0));
     } finally {
-      shard.entryMeter.endEntry();
+      shard.entry.end();
     }
   }
 

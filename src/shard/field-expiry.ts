@@ -12,7 +12,7 @@ interface ExpiringShard {
   readonly keyspace: Keyspace;
   readonly machineTimeMs: number;
   readonly clockMarks: object | null;
-  readonly entryMeter: { readonly isApplying: boolean };
+  readonly entry: { readonly isApplying: boolean };
   expireFields(key: string, entry: Entry, fields: readonly string[] | null): void;
 }
 
@@ -28,7 +28,7 @@ const NO_CLOCK = refusal("TRYAGAIN the leader of the shard has not seen the clus
 
 /** Why the entry that is being applied cannot give a field an expiry; null if it can. */
 export function refusalOfFieldExpiry(shard: ExpiringShard): ErrorReply | null {
-  return shard.clockMarks === null && shard.entryMeter.isApplying ? NO_CLOCK : null;
+  return shard.clockMarks === null && shard.entry.isApplying ? NO_CLOCK : null;
 }
 
 /** Up to `max` keys that have expired at `nowMs`, or have fields that have. Neither kind can crowd out the other. */

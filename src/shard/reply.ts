@@ -64,7 +64,7 @@ export function refusal(text: string): ErrorReply {
   return new ErrorReply("refused", text);
 }
 
-/** The shard does not own a key of the request. It has the code `refused`, which clients of release 0.2.0 can read. @see placement/key-fence.ts */
+/** The shard does not own a key of the request. It has the code `refused`, which clients of every version can read. @see placement/key-fence.ts */
 export const MISPLACED = refusal(
   "TRYAGAIN a placement rule assigns this key to another shard, or is being changed: nothing was changed. Rules need clients of release 0.3.0",
 );

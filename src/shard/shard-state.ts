@@ -1,3 +1,4 @@
+import { SINCE } from "../base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { databaseOf, nameIn } from "../base/databases.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
@@ -11,6 +12,7 @@ import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { blankChange, type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
 import type { ChangeNotes } from "./changes/change-notes.ts";
+import { CurrentEntry, type EntryRules } from "./current-entry.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { settleFields } from "./field-expiry.ts";
@@ -57,8 +59,10 @@ export class ShardState {
   /** Notes how much keys are used; null if nobody needs it. */
   readonly meter: HeatMeter | null;
   keyspace: Keyspace;
+  /** The cluster version and the limits of the entry that is being applied. */
+  readonly entry = new CurrentEntry();
   /** Limits the work and growth of the entry that is being applied. */
-  readonly entryMeter: EntryMeter = new EntryMeter(this);
+  readonly entryMeter: EntryMeter = new EntryMeter(this, this.entry);
   readonly scriptCosts = new ScriptCosts();
   sessions: SessionTable;
   locks: LockTable = new LockTable(this);
@@ -130,6 +134,13 @@ export class ShardState {
     this.history = new ChangeHistory(options.changeHistoryMax, options.changeHistoryBytesMax, 0);
   }
 
+  /** Begins a log entry, or a trial on copies, and its first command. */
+  beginEntry(rules: EntryRules): void {
+    this.entry.begin(rules);
+    this.entryMeter.reset();
+    this.entryMeter.beginCommand();
+  }
+
   place(placement: ShardPlacement | null): void {
     this.fence = placement && new KeyFence(placement, this.runner.hashModulo);
     this.splitCount = placement?.foundingShards === undefined ? 0 : placement.shardCount;
@@ -139,7 +150,7 @@ export class ShardState {
   isClaimed(key: string): boolean {
     const { claimed } = this;
     if (claimed.count === 0) return false;
-    return claimed.has(key) || (this.entryMeter.limits !== null && claimed.holdsAll);
+    return claimed.has(key) || (this.entry.allows(SINCE.exactKeyLocks) && claimed.holdsAll);
   }
 
   /** Whether a change has no effect beyond the keyspace and the history, apart from notifying {@link ShardState.onChange} and the recorder. */
@@ -328,12 +339,12 @@ export class ShardState {
 
   /**
    * Ends the load guard of `key`, which cancels a load in flight or forgets a remembered miss. Every write does this by itself; a command calls
-   * it when it deletes an absent key. Entries without limits are of cluster version 1 or 2, whose replicas do not know guards.
+   * it when it deletes an absent key.
    */
   dropGuard(key: string): void {
     const { computed } = this.keyspace;
     const guard =
-      computed.guardCount === 0 || this.entryMeter.limits === null ? undefined : computed.guardOf(key);
+      computed.guardCount === 0 || !this.entry.allows(SINCE.loadGuards) ? undefined : computed.guardOf(key);
     if (guard !== undefined) this.#droppedGuards.push(guard);
   }
 

@@ -7,11 +7,11 @@
  * command declares for this tag in `shard/ops`. The format is part of the log and of the protocol.
  */
 
-import { SINCE } from "../base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX, SINCE } from "../base/cluster-version.ts";
 import { listFor } from "../base/short-list.ts";
+import { type EntryRules, UNVERSIONED_RULES } from "../shard/current-entry.ts";
 import type { SessionOp } from "../shard/log-op.ts";
 import { logOpSpec, logOpSpecOfTag } from "../shard/log-op-table.ts";
-import type { EntryLimits } from "../shard/metering/entry-meter.ts";
 import { hasEntryShare } from "../shard/metering/entry-share.ts";
 import { EncodedSet } from "../shard/ops/encoded-set.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
@@ -27,17 +27,14 @@ const COMMAND_BYTES_MIN = 4;
 const PINNED_BYTES_PER_SET_MAX = 1_024;
 const PINNED_BYTES_MAX = 1024 * 1024;
 
-/** The cluster version whose prices apply to an entry with limits. */
-const PRICES_VERSION = SINCE.meteredEntries;
-
 /** What a log entry of a shard holds. */
 export interface Batch {
   /** The leader's machine time when it was proposed. */
   readonly stampMs: number;
   readonly commands: readonly SessionOp[];
-  /** They follow the commands. null: the entry is of cluster version 1 or 2. */
-  readonly limits: EntryLimits | null;
-  /** They follow the limits, in the first entries of a term and then every few seconds. */
+  /** They follow the commands, from `SINCE.meteredEntries` on. */
+  readonly rules: EntryRules;
+  /** They follow the rules, in the first entries of a term and then every few seconds. */
   readonly marks?: ClockMarks;
 }
 
@@ -46,7 +43,7 @@ export interface Batch {
  * `keepsSets` allows short SETs to stay encoded; then the bytes must never change.
  */
 export function decodeBatch(bytes: Uint8Array, keepsSets = false): Batch {
-  if (bytes.length === 0) return { stampMs: 0, commands: [], limits: null };
+  if (bytes.length === 0) return { stampMs: 0, commands: [], rules: UNVERSIONED_RULES };
   const reader = new ByteReader(bytes);
   const stampMs = reader.f64();
   if (!(stampMs >= 0 && stampMs <= Number.MAX_SAFE_INTEGER)) {
@@ -54,11 +51,11 @@ export function decodeBatch(bytes: Uint8Array, keepsSets = false): Batch {
   }
   const count = reader.count(COMMAND_BYTES_MIN);
   const commands = readCommands(reader, count, keepsSets && bytes.length <= PINNED_BYTES_MAX ? bytes : null);
-  const limits = reader.offset === bytes.length ? null : decodeLimits(reader);
-  if (reader.offset === bytes.length) return { stampMs, commands, limits };
+  const rules = reader.offset === bytes.length ? UNVERSIONED_RULES : decodeRules(reader);
+  if (reader.offset === bytes.length) return { stampMs, commands, rules };
   const marks = decodeClockMarks(reader);
   reader.expectEnd();
-  return { stampMs, commands, limits, marks };
+  return { stampMs, commands, rules, marks };
 }
 
 /** `entry`: the bytes of `reader`, if SETs may stay encoded. */
@@ -80,21 +77,25 @@ function readCommands(reader: ByteReader, count: number, entry: Uint8Array | nul
 }
 
 /** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
-export function encodeLimits(writer: ByteWriter, { bytesMax, keysMax, replyBytesMax }: EntryLimits): void {
-  writer.u8(PRICES_VERSION);
+export function encodeRules(
+  writer: ByteWriter,
+  { version, bytesMax, keysMax, replyBytesMax }: EntryRules,
+): void {
+  writer.u8(version);
   // 0 stands for no limit.
   for (const limit of [bytesMax, keysMax, replyBytesMax])
     writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
 }
 
-function decodeLimits(reader: ByteReader): EntryLimits {
+function decodeRules(reader: ByteReader): EntryRules {
   const version = reader.u8();
-  if (version !== PRICES_VERSION) reader.fail(`entry with the prices of cluster version ${version}`);
+  if (version < SINCE.meteredEntries || version > CLUSTER_VERSION_MAX)
+    reader.fail(`entry of cluster version ${version}`);
   const readLimit = (): number => {
     const encoded = reader.varint();
     return encoded === 0 ? Number.POSITIVE_INFINITY : encoded - 1;
   };
-  return { bytesMax: readLimit(), keysMax: readLimit(), replyBytesMax: readLimit() };
+  return { version, bytesMax: readLimit(), keysMax: readLimit(), replyBytesMax: readLimit() };
 }
 
 export function encodeSessionOp(writer: ByteWriter, command: SessionOp): void {

@@ -180,6 +180,10 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/node/legacy/old-client-requests.ts": "src/node/assembly/membership-layer.ts",
   "src/node/legacy/stalled-keyspace-writes.ts": "src/node/keyspaces/keyspace-calls.ts",
   "src/node/legacy/unprepared-keyspace-writes.ts": "src/node/keyspaces/remote-keyspaces.ts",
+  "src/lua/legacy/unmetered-allowance.ts": "src/lua/runtime/interpreter.ts",
+  "src/scripts/legacy/locked-key-check.ts": "src/scripts/script-run.ts",
+  "src/shard/legacy/stored-encoding.ts": "src/shard/queries/object.ts",
+  "src/shard/legacy/unmetered-budget.ts": "src/shard/metering/entry-meter.ts",
 });
 
 export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {

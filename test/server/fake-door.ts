@@ -41,7 +41,6 @@ import { Trial } from "../../src/shard/cross-shard/trial.ts";
 import { isSupported } from "../../src/shard/cross-shard/workspace.ts";
 import type { CommandInvocation } from "../../src/shard/execution/shard-context.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
-import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
 import type { Query } from "../../src/shard/query.ts";
 import type { Reply } from "../../src/shard/reply.ts";
 import type {
@@ -53,6 +52,7 @@ import type {
   WaitingCall,
 } from "../../src/shard/shard-api.ts";
 import { isScript } from "../../src/shard/transactions/step.ts";
+import { NEWEST_RULES } from "../support/entry-rules.ts";
 
 const SELF = nodeId("00000000000000aa");
 
@@ -98,7 +98,7 @@ class FakeShard implements ShardUnderTest {
   }
 
   #apply(nowMs: number, command: Parameters<CacheMachine["apply"]>[2][number]): Reply[] {
-    return this.machine.apply(logIndex(++this.#index), nowMs, [command], NO_GROWTH_LIMIT).map((reply) => {
+    return this.machine.apply(logIndex(++this.#index), nowMs, [command], NEWEST_RULES).map((reply) => {
       if (reply instanceof LateResult) throw new Error("nothing waits here");
       return reply;
     });
@@ -285,6 +285,7 @@ export class FakeDoor implements RequestApi, ChangeApi {
       copyHere: (shard, key) => this.#shard(shard).machine.copyOfKey(key, wallMs),
     };
     const trial = new Trial({
+      rules: NEWEST_RULES,
       ...this.#interpreters,
       source,
       random: this.#random,

@@ -7,8 +7,9 @@ import { ShardMachine } from "../../src/replica/shard-machine.ts";
 import { EncodedSet } from "../../src/shard/ops/encoded-set.ts";
 import { BatchBuilder } from "../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeBatch, encodeLimits, encodeSessionOp } from "../../src/wire/log-op-codec.ts";
+import { decodeBatch, encodeRules, encodeSessionOp } from "../../src/wire/log-op-codec.ts";
 import { pick } from "../fuzz/commands/generator.ts";
+import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { BOOT, NODE, setCommand } from "./shard-driver.ts";
 
 const KEYS = ["a", "key:2", "k".repeat(127), "k".repeat(128), "crema:load:{a}", "tag:x", "\xe9\x00"];
@@ -23,7 +24,7 @@ function entryOf(stampMs: number, commands, isMetered = true) {
     builder.append(writer.view());
   }
   writer.reset();
-  encodeLimits(writer, { bytesMax: Infinity, keysMax: Infinity, replyBytesMax: Infinity });
+  encodeRules(writer, NEWEST_RULES);
   return builder.finish(stampMs, isMetered ? writer.view() : null);
 }
 

@@ -7,13 +7,14 @@ import { LateResult } from "../../src/base/late-result.ts";
 import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import type { Change } from "../../src/shard/change.ts";
+import { type EntryRules, UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
 import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
-import { type EntryLimits, NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
 import type { SetOp } from "../../src/shard/ops/set.ts";
 import type { CacheOptions } from "../../src/shard/options.ts";
 import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
 import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
 import type { SnapshotChunk } from "../../src/shard/snapshot/snapshot-record.ts";
+import { NEWEST_RULES } from "../support/entry-rules.ts";
 
 export const NODE = nodeId("00000000000000aa");
 export const BOOT = bootNonce("00000000000000bb");
@@ -23,8 +24,7 @@ export class ShardDriver {
   readonly changes: Change[] = [];
   nowMs = 1_000;
   session: number;
-  /** null: entries of cluster version 2. */
-  limits: EntryLimits | null = null;
+  rules: EntryRules = UNVERSIONED_RULES;
   #index = 0;
   #sequence = 0;
 
@@ -34,9 +34,9 @@ export class ShardDriver {
     this.session = this.open();
   }
 
-  /** Continues with entries of cluster version 3. Machine time 0 is `epochMs` since 1970. */
+  /** Continues with entries of the newest cluster version. Machine time 0 is `epochMs` since 1970. */
   upgrade(epochMs = 1_800_000_000_000): this {
-    this.limits = NO_GROWTH_LIMIT;
+    this.rules = NEWEST_RULES;
     this.machine.clockMarks = { atMs: this.nowMs, epochMs, nodes: [] };
     return this;
   }
@@ -51,7 +51,7 @@ export class ShardDriver {
   /** Applies one entry as it is. */
   entry(commands: readonly SessionOp[]): Reply[] {
     this.#index++;
-    return this.machine.apply(logIndex(this.#index), this.nowMs, commands, this.limits).map((reply) => {
+    return this.machine.apply(logIndex(this.#index), this.nowMs, commands, this.rules).map((reply) => {
       if (reply instanceof LateResult) throw new Error("the command waits");
       return reply;
     });

@@ -5,8 +5,9 @@ import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import { UNTOLD } from "../../src/shard/change.ts";
-import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
+import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
 import { NEEDS_OTHER_SHARDS } from "../../src/shard/reply.ts";
+import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
 
 const FILL = `redis.call('set', 'text', 'old', 'px', 5000) redis.call('set', 'gone', 'old') redis.call('rpush', 'list', 'a')
@@ -17,7 +18,7 @@ const CHANGE = `redis.call('set', 'text', 'new') redis.call('del', 'gone', 'hash
   for i = 1, 3000 do redis.call('del', 'filler' .. i) end`;
 const LEAVE = " redis.pcall('get', 'foreign')";
 
-function filledShard(limits = NO_GROWTH_LIMIT) {
+function filledShard(limits = NEWEST_RULES) {
   const runner = new LuaScripts((key) => (key === "foreign" ? 1 : 0));
   const machine = new CacheMachine({ changeHistoryMax: 10_000 }, null, runner, SHARD_COMMANDS);
   machine.clockMarks = { atMs: 0, epochMs: 0, nodes: [] };
@@ -25,7 +26,7 @@ function filledShard(limits = NO_GROWTH_LIMIT) {
   const apply = (command) => {
     const sequence = index++;
     const sent = { session: Math.min(sequence, 1), sequence, lowWater: sequence, command };
-    return machine.apply(logIndex(index), 1_000, [sent], index > 2 ? limits : NO_GROWTH_LIMIT)[0];
+    return machine.apply(logIndex(index), 1_000, [sent], index > 2 ? limits : NEWEST_RULES)[0];
   };
   apply({ type: "open-session", node: nodeId("00000000000000aa"), boot: bootNonce("00000000000000bb") });
   apply(script(FILL));
@@ -83,7 +84,7 @@ test("a script that stays is announced in order", () => {
 });
 
 test("in an entry of cluster version 2 the script continues, as in release 0.2.0", () => {
-  const { machine, apply } = filledShard(null);
+  const { machine, apply } = filledShard(UNVERSIONED_RULES);
   expect(apply(script(`redis.call('set', 'text', 'new')${LEAVE}`))).toEqual(["_", null]);
   expect(machine.query({ type: "get", key: "text" }, null)).toBe("new");
 });

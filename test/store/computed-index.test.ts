@@ -6,8 +6,9 @@ import type { CacheMachine } from "../../src/shard/cache-machine.ts";
 import { TagWalk } from "../../src/shard/tag-walk.ts";
 import { SortedSet } from "../../src/store/collections/sorted-set.ts";
 import { drained, restored, ShardDriver, setCommand } from "../shard/shard-driver.ts";
+import { NEWEST_RULES } from "../support/entry-rules.ts";
 
-const LIMITS = { bytesMax: 2 ** 40, keysMax: 2 ** 40 };
+const LIMITS = { ...NEWEST_RULES, bytesMax: 2 ** 40, keysMax: 2 ** 40 };
 const GUARD = guardKeyOf("k");
 
 /** Applies `command` in an entry of cluster version 3. */

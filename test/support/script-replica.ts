@@ -5,9 +5,10 @@ import { sha1 } from "../../src/base/sha1.ts";
 import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
+import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
-import { NO_GROWTH_LIMIT } from "../../src/shard/metering/entry-meter.ts";
 import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
+import { NEWEST_RULES } from "./entry-rules.ts";
 import { SCRIPT_ORDER } from "./script-order.ts";
 
 export const createRunner = (): LuaScripts => new LuaScripts(() => shardId(0));
@@ -50,7 +51,7 @@ export class ScriptReplica {
       logIndex(this.#index),
       1_000,
       entry,
-      this.#isMetered ? NO_GROWTH_LIMIT : null,
+      this.#isMetered ? NEWEST_RULES : UNVERSIONED_RULES,
     );
     return reply instanceof ErrorReply ? reply.text : (reply as Reply);
   }

@@ -7,6 +7,7 @@ import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { logIndex, shardId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
+import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
 import { generate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { ReplicaPair } from "../fuzz/commands/replica-pair.ts";
 import { fillCommands, OrdinaryValues } from "../fuzz/commands/values.ts";
@@ -28,7 +29,7 @@ async function compare(folder: string, requests: Iterable<readonly string[]>): P
     load("scripts/lua-scripts.js"),
   ]);
   const old = new ShardMachine(null, null, new LuaScripts(() => shardId(0)));
-  const pair = new ReplicaPair(null, (index, data) => old.apply(logIndex(index), data));
+  const pair = new ReplicaPair(UNVERSIONED_RULES, (index, data) => old.apply(logIndex(index), data));
   const server = await openRespDoor({ shards: 1, createShard: () => pair });
   server.door.clusterVersion = 2;
   try {

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bootNonce, nodeId } from "../../src/base/ids.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../src/base/limits.ts";
+import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
 import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
 import { BatchBuilder } from "../../src/wire/batch-builder.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
@@ -43,7 +44,11 @@ describe("command codec", () => {
   it("reads back batches, joined from commands that were encoded elsewhere", () => {
     fc.assert(
       fc.property(fc.nat(), fc.array(sessionCommand, { maxLength: 10 }), (stampMs, commands) => {
-        expect(decodeBatch(batchOf(stampMs, commands))).toEqual({ stampMs, commands, limits: null });
+        expect(decodeBatch(batchOf(stampMs, commands))).toEqual({
+          stampMs,
+          commands,
+          rules: UNVERSIONED_RULES,
+        });
       }),
     );
   });
@@ -56,7 +61,7 @@ describe("command codec", () => {
   });
 
   it("takes the empty entry of a new leader for an empty batch", () => {
-    expect(decodeBatch(new Uint8Array(0))).toEqual({ stampMs: 0, commands: [], limits: null });
+    expect(decodeBatch(new Uint8Array(0))).toEqual({ stampMs: 0, commands: [], rules: UNVERSIONED_RULES });
   });
 
   it("answers damaged bytes with a WireError and nothing else", () => {

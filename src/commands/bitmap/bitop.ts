@@ -45,7 +45,7 @@ export const BITOP = defineCommand({
   summary: "Performs bitwise operations on multiple strings, and stores the result.",
   differences: "DIFF, DIFF1, ANDOR and ONE need cluster version 3.",
   since: SINCE.collections,
-  needsVersion3: selects,
+  optionsSince: (args) => (selects(args) ? SINCE.commandsOfVersion3 : undefined),
   notifies: events("string", "set"),
   replicates: (args, ...more) => (selects(args) ? null : VERBATIM(args, ...more)),
   makes: (shard, args) => ({

@@ -1,5 +1,6 @@
 /** What HSCAN and its like have in common: `cursor [MATCH pattern] [COUNT count]` behind the key. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { Glob } from "../../base/glob.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
@@ -50,13 +51,14 @@ export function scanTable<Value extends Collection & Scannable>(
   return [String(next), options.withValues ? found : found.filter((_, at) => at % 2 === 0)];
 }
 
-function scanOptions({ args, hasVersion3 }: ShardContext, isHash: boolean): ScanOptions | ErrorReply {
+function scanOptions(context: ShardContext, isHash: boolean): ScanOptions | ErrorReply {
+  const { args } = context;
   let glob: Glob | null = null;
   let count = COUNT_DEFAULT;
   let withValues = true;
   for (let at = 3; at < args.length; at++) {
     const option = args[at]?.toUpperCase();
-    if (option === "NOVALUES" && hasVersion3) {
+    if (option === "NOVALUES" && context.allows(SINCE.commandsOfVersion3)) {
       if (!isHash) return refusal("ERR NOVALUES option can only be used in HSCAN");
       withValues = false;
       continue;

@@ -74,7 +74,7 @@ export interface TrimOptions {
   readonly end: number;
 }
 
-/** Reads the options from position 2 on; `adds`: up to an id, as XADD has it. `hasPolicies`: see `ShardContext.hasVersion3`. */
+/** Reads the options from position 2 on; `adds`: up to an id, as XADD has it. `hasPolicies`: the cluster version allows KEEPREF, DELREF and ACKED. */
 export function trimOptions(
   args: readonly string[],
   adds: boolean,

@@ -57,7 +57,7 @@ export const XADD = defineCommand({
   replicates: replicateXadd,
   isTimed: true,
   run(context) {
-    const options = trimOptions(context.args, true, context.hasVersion3);
+    const options = trimOptions(context.args, true, context.allows(SINCE.commandsOfVersion3));
     if (options instanceof ErrorReply) return options;
     const { isExistingOnly, end } = options;
     const given = context.args[end] ?? "*";
@@ -101,7 +101,7 @@ export const XTRIM = defineCommand({
   notifies: events("stream", "xtrim"),
   replicates: replicateXtrim,
   run(context) {
-    const options = trimOptions(context.args, false, context.hasVersion3);
+    const options = trimOptions(context.args, false, context.allows(SINCE.commandsOfVersion3));
     if (options instanceof ErrorReply) return options;
     const stream = context.open(context.arg(1), streamKind);
     if (stream === undefined || options.trimming === null) return 0;

@@ -56,7 +56,10 @@ export const XREAD = defineCommand({
     kept(context) {
       const keys = streamPositions(context.args);
       return context.args.map((arg, at) => {
-        if (!(arg === "$" || (arg === "+" && context.hasVersion3)) || at < (keys[0] ?? 0) + keys.length)
+        if (
+          !(arg === "$" || (arg === "+" && context.allows(SINCE.commandsOfVersion3))) ||
+          at < (keys[0] ?? 0) + keys.length
+        )
           return arg;
         const stream = context.find(context.arg(at - keys.length), streamKind);
         return idText(positionOf(stream instanceof ErrorReply ? undefined : stream, arg));
@@ -75,7 +78,7 @@ export const XREAD = defineCommand({
         return refusal(
           "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.",
         );
-      const wantsLast = id === "+" && context.hasVersion3;
+      const wantsLast = id === "+" && context.allows(SINCE.commandsOfVersion3);
       const tooMuch = wantsLast ? context.spend(LAST_ENTRY_STEPS) : null;
       const after = tooMuch ?? (id === "$" || wantsLast ? positionOf(stream, id) : idArgument(id));
       if (after instanceof ErrorReply) return after;

@@ -41,7 +41,7 @@ export const SET = defineCommand({
       return;
     }
     const options = parseSetOptions(context.args);
-    // Replicas of release 0.2.0 run the same scripts, and must get the same error.
+    // A script gets the error of a replica that does not know the option.
     if (options === null || (options.test !== null && !context.shardApi.allows(SINCE.commandsOfVersion3))) {
       const isUnknown = options === null || context.isScripted === true;
       context.refuse(isUnknown ? SYNTAX_ERROR : needsRelease("this option needs", SINCE.commandsOfVersion3));

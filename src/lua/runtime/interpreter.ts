@@ -5,6 +5,7 @@
  * that is in use, and how deep calls may go depends on the script alone.
  */
 import { Random } from "../../base/random.ts";
+import { UnmeteredAllowance } from "../legacy/unmetered-allowance.ts";
 import { Closure, Frame, type TailCall } from "./closure.ts";
 import { LimitError, LuaError } from "./lua-error.ts";
 import type { TableWalk } from "./table-walk.ts";
@@ -26,14 +27,6 @@ const NATIVE_DEPTH_MAX = 200;
 const SHORT_TEXT = 32;
 const LONG_TEXT = 256;
 
-/**
- * What a script that is not metered may use of the work and memory that release 0.2.0 did not count: several seconds, and
- * half of the smallest default heap. Small objects do not count, because the limits of 0.2.0 bound their number.
- */
-const BACKSTOP_STEPS = 400_000_000;
-const BACKSTOP_BYTES = 1024 * 1024 * 1024;
-const BACKSTOP_OBJECT_BYTES_MIN = 512;
-
 /** Arguments and local variables of all running calls that are free of charge, and the price of each further one. */
 const FREE_STACK_VALUES = 65_536;
 const STACK_VALUE_BYTES = 32;
@@ -45,7 +38,7 @@ export interface RunLimits {
   readonly steps: number;
   /** Bytes of the strings and tables that it may make, whether it still uses them or not. */
   readonly bytes: number;
-  /** Whether the prices of cluster version 3 apply. Without them a script has the result that it has in release 0.2.0. */
+  /** Whether the prices of `SINCE.meteredEntries` apply. */
   readonly isMetered: boolean;
 }
 
@@ -58,8 +51,7 @@ export class Interpreter implements TailCall {
   stackValuesPaid = 0;
   /** See {@link NATIVE_DEPTH_MAX}. */
   nativeDepth = 0;
-  #backstopSteps = 0;
-  #backstopBytes = 0;
+  #unmetered: UnmeteredAllowance | null = null;
   /** The innermost call of a script's function. */
   frame: Frame;
   /** Line of {@link frame} that called a library or failed; 0: a library is calling. */
@@ -96,8 +88,7 @@ export class Interpreter implements TailCall {
     this.steps = limits.steps;
     this.bytes = limits.bytes;
     this.isMetered = limits.isMetered;
-    this.#backstopSteps = BACKSTOP_STEPS;
-    this.#backstopBytes = BACKSTOP_BYTES;
+    this.#unmetered = limits.isMetered ? null : new UnmeteredAllowance();
     this.stackValuesPaid = FREE_STACK_VALUES;
     this.nativeDepth = 0;
     this.line = 0;
@@ -140,24 +131,16 @@ export class Interpreter implements TailCall {
     throw this.#limit("Script ran too long: it has used all its steps");
   }
 
-  /** Like {@link spend}, for work that had no price in release 0.2.0. A script that is not metered pays from a separate, large budget. */
+  /** Like {@link spend}, for work that only a metered script pays from its own steps. */
   charge(steps: number): void {
-    if (this.isMetered) {
-      this.steps -= steps;
-      if (this.steps < 0) this.exhausted();
-    } else {
-      this.#backstopSteps -= steps;
-      if (this.#backstopSteps < 0) this.exhausted();
-    }
+    if (this.#unmetered === null) this.spend(steps);
+    else if (!this.#unmetered.takeSteps(steps)) this.exhausted();
   }
 
-  /** Like {@link allocate}, for memory that had no price in release 0.2.0. */
+  /** Like {@link allocate}, for memory that only a metered script pays from its own bytes. */
   chargeBytes(bytes: number): void {
-    if (this.isMetered) this.allocate(bytes);
-    else if (bytes >= BACKSTOP_OBJECT_BYTES_MIN) {
-      this.#backstopBytes -= bytes;
-      if (this.#backstopBytes < 0) throw this.#limit(OUT_OF_MEMORY);
-    }
+    if (this.#unmetered === null) this.allocate(bytes);
+    else if (!this.#unmetered.takeBytes(bytes)) throw this.#limit(OUT_OF_MEMORY);
   }
 
   /** A list of `count` arguments or results is about to be copied. */

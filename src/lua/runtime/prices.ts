@@ -1,5 +1,5 @@
 /**
- * Prices since cluster version 3, which are added to those of release 0.2.0. A step stands for at most about 25 ns of
+ * What a metered script pays in addition to the base prices. A step stands for at most about 25 ns of
  * processor time, and a byte for a byte of heap. They decide at which point a script ends, so a change needs a new
  * cluster version.
  */
@@ -49,7 +49,7 @@ export const TOKEN_BYTES = 256;
 export const NODE_BYTES = 300;
 export const FREE_NODES = 20_000;
 
-/** What a table takes beyond its price in release 0.2.0: when empty, for its first named field, and when its list first grows. */
+/** What a table takes beyond its base price: when empty, for its first named field, and when its list first grows. */
 export const TABLE_EXTRA_BYTES = 24;
 export const MAP_BYTES = 160;
 export const LIST_RESERVE_BYTES = 136;

@@ -23,6 +23,7 @@ import { CrossShardExecutor } from "../../routing/cross-shard/executor.ts";
 import { Forwarding } from "../../routing/forwarding.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { Router } from "../../routing/router.ts";
+import { unlimitedRules } from "../../shard/current-entry.ts";
 import type { Channel } from "../../transport/channel.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { ServiceRegistry } from "../services/service-registry.ts";
@@ -142,6 +143,7 @@ export function createRequestLayer({
     random,
     commands: SHARD_COMMANDS,
     runner: scripts,
+    trialRules: () => unlimitedRules(version.current),
   });
   router.crossShard = crossShard;
   const backups = new Backups({

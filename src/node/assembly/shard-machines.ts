@@ -33,8 +33,10 @@ export function createShardMachine(
   machine.onNote = (key, note) => watches.onLocalNote(shard, key, note);
   machine.onReplaced = () => watches.onReplicaChanged(shard);
   machine.onHolding = () => capacity.changed(shard, machine.cache);
-  machine.limitsOf = (pendingBytes) =>
-    version.allows(SINCE.meteredEntries) ? capacity.gate.limitsOf(shard, machine.cache, pendingBytes) : null;
+  machine.rulesOf = (pendingBytes) =>
+    version.allows(SINCE.meteredEntries)
+      ? { version: version.current, ...capacity.gate.limitsOf(shard, machine.cache, pendingBytes) }
+      : null;
   machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
   machine.marksOf = () => shardClocks.marksFor(shard);
   machine.tap = node.changeServer.createTap(shard, machine);

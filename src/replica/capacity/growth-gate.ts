@@ -13,8 +13,8 @@
 import type { NodeId, ShardId } from "../../base/ids.ts";
 import type { AttemptSink } from "../../contracts/attempt.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { EntryLimits } from "../../shard/current-entry.ts";
 import type { Growth } from "../../shard/growth.ts";
-import type { EntryLimits } from "../../shard/metering/entry-meter.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { decodeSessionOp } from "../../wire/log-op-codec.ts";

@@ -9,6 +9,7 @@ import type { ShardService } from "../../replica/shard-service.ts";
 import type { Interpreters } from "../../shard/cross-shard/scratch.ts";
 import type { KeySource, Task } from "../../shard/cross-shard/task.ts";
 import { Trial } from "../../shard/cross-shard/trial.ts";
+import type { EntryRules } from "../../shard/current-entry.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { Consistency } from "../../shard/shard-api.ts";
@@ -23,6 +24,8 @@ export interface AttemptDeps extends Interpreters {
   readonly shards: Pick<ShardService, "canReadLocally" | "copyHere">;
   readonly clock: Clock;
   readonly random: Random;
+  /** The cluster version and the limits for a trial that begins now. */
+  trialRules(): EntryRules;
 }
 
 export class Attempt {
@@ -52,7 +55,15 @@ export class Attempt {
       },
     };
     const wallMs = Math.floor(router.wallMs());
-    this.trial = new Trial({ commands, runner, random, source, wallMs, holdsAllShards });
+    this.trial = new Trial({
+      commands,
+      runner,
+      random,
+      source,
+      wallMs,
+      holdsAllShards,
+      rules: deps.trialRules(),
+    });
   }
 
   /** Runs a task of the trial to its end. */

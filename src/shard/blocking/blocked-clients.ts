@@ -6,6 +6,7 @@
  * its owner has fetched it.
  */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import type { BootNonce } from "../../base/ids.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
@@ -185,7 +186,7 @@ export class BlockedClients implements WaitLine {
   /** False when an undecided transaction claims what would be changed: then they are served after it. */
   #serveKey(key: string): boolean {
     // A prepared transaction relies on its keys staying as they are, even past their expiry.
-    const mayExpire = this.#shard.entryMeter.limits === null || !this.#shard.isClaimed(key);
+    const mayExpire = !this.#shard.entry.allows(SINCE.exactKeyLocks) || !this.#shard.isClaimed(key);
     for (const waiter of this.#byKey.get(key) ?? []) {
       const call = this.#callOf(waiter, key, mayExpire);
       if (!waiter.waiting.isServed(call, key)) continue;

@@ -1,8 +1,8 @@
 /** A private shard state in which commands run on copies of keys. Its machine time stands still, in milliseconds since 1970. */
 import { Hash } from "../../store/collections/hash.ts";
 import { UNTOLD } from "../change.ts";
+import type { EntryRules } from "../current-entry.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
-import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
 import { DEFAULT_CACHE_OPTIONS } from "../options.ts";
 import type { ScriptRunner } from "../scripts/script-runner.ts";
 import { ShardState } from "../shard-state.ts";
@@ -16,12 +16,15 @@ export interface Interpreters {
 }
 
 /** All that runs in it shares the steps of one command. */
-export function createScratch({ commands, runner }: Interpreters, wallMs: number): ShardState {
+export function createScratch(
+  { commands, runner }: Interpreters,
+  wallMs: number,
+  rules: EntryRules,
+): ShardState {
   const scratch = new ShardState(OPTIONS, null, runner, commands);
   scratch.machineTimeMs = wallMs;
   scratch.clockMarks = { atMs: wallMs, epochMs: 0, nodes: [] };
-  scratch.entryMeter.beginEntry(NO_GROWTH_LIMIT);
-  scratch.entryMeter.beginCommand();
+  scratch.beginEntry(rules);
   return scratch;
 }
 

@@ -35,7 +35,7 @@ export class ScriptTrials {
 
   constructor(workspace: Workspace) {
     this.#workspace = workspace;
-    this.#host = createScratch(workspace.deps, workspace.deps.wallMs);
+    this.#host = createScratch(workspace.deps, workspace.deps.wallMs, workspace.deps.rules);
   }
 
   *run(op: ScriptOp): Task<Reply> {
@@ -59,8 +59,7 @@ export class ScriptTrials {
 
   #runOnce(start: (order: ScriptOrder) => Reply, order: ScriptOrder): Reply {
     const meter = this.#host.entryMeter;
-    meter.beginEntry(meter.limits);
-    meter.beginCommand();
+    this.#host.beginEntry(this.#workspace.deps.rules);
     try {
       return start(order);
     } catch (error) {
@@ -138,7 +137,7 @@ class Run {
     const isOver = this.#fruitless > FRUITLESS_GUESSES_MAX || this.guessedKeys.size > GUESSED_KEYS_MAX;
     // If the script waits for something other than a missing key, guesses would hardly find one.
     if (isOver || keys.length === 0 || this.guessedKeys.size === 0) throw ABANDONED;
-    this.#guesses ??= { shard: createScratch(deps, deps.wallMs), cursors: new ScanCursors() };
+    this.#guesses ??= { shard: createScratch(deps, deps.wallMs, deps.rules), cursors: new ScanCursors() };
     return runStep(this.#guesses, step, 0);
   }
 }

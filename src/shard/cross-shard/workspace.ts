@@ -13,6 +13,7 @@ import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import { kindOf, plainBytesOf } from "../../store/value-table.ts";
 import type { Change } from "../change.ts";
+import type { EntryRules } from "../current-entry.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { isLong, isTooLongForScript, TOO_LONG_FOR_SCRIPT } from "../execution/effort.ts";
@@ -44,6 +45,8 @@ export interface WorkspaceDeps extends Interpreters {
   readonly source: KeySource;
   readonly random: Random;
   readonly wallMs: number;
+  /** The trial runs like a log entry with these rules. */
+  readonly rules: EntryRules;
   /** Nothing else can change any shard until the attempt ends. */
   readonly holdsAllShards: boolean;
 }
@@ -68,7 +71,7 @@ export class Workspace {
 
   constructor(deps: WorkspaceDeps) {
     this.deps = deps;
-    const scratch = createScratch(deps, deps.wallMs);
+    const scratch = createScratch(deps, deps.wallMs, deps.rules);
     this.#scratch = scratch;
     this.#asked = { shard: scratch, cursors: new ScanCursors() };
     this.copies = new WorkingSet(scratch, deps.source);

@@ -142,7 +142,7 @@ export class Precomputations implements PrecomputedResults {
     const takesAll = calls.length > 1 && calls.some((each) => isLong(this.#shard, each));
     for (const each of calls) {
       const spec = checkedCommand(this.#shard.commands, each.args);
-      // Release 0.2.0 does not precompute a call that sets a packing threshold.
+      // A call with its own packing threshold is never precomputed.
       if (spec instanceof ErrorReply || each.packedBytesMax !== undefined) continue;
       const { work, run } = spec;
       if (work === undefined) continue;

@@ -22,8 +22,8 @@ export function runCall(
   given: CommandInvocation,
   writes: boolean,
 ): Reply {
-  if (spec.needsVersion3?.(given.args) === true && !new ShardContext(shard, given, false).hasVersion3)
-    return SYNTAX_ERROR;
+  const needed = spec.optionsSince?.(given.args);
+  if (needed !== undefined && !new ShardContext(shard, given, false).allows(needed)) return SYNTAX_ERROR;
   const charges = new MeteredCharges(shard.entryMeter, given.args.length, spec.work !== undefined);
   if (spec.effort !== undefined || spec.price !== undefined) {
     const refused = charges.spend(priceOf(spec, new ShardContext(shard, given, false)), 0);

@@ -96,8 +96,8 @@ export interface ShardExecution {
   readonly split?: (args: readonly string[]) => SplitCommand;
   /** For those that write a whole string anew, which may be large although the call is short. */
   readonly makes?: (shard: ShardState, args: readonly string[]) => MadeValue;
-  /** For a command that pauses: whether release 0.2.0 answers these arguments with a syntax error. @see ShardContext.hasVersion3 */
-  readonly needsVersion3?: (args: readonly string[]) => boolean;
+  /** For a command that pauses: the cluster version below which these arguments are a syntax error. @see ShardContext.allows */
+  readonly optionsSince?: (args: readonly string[]) => number | undefined;
   /** It may add as much as all values of its keys take. */
   readonly copies?: boolean;
   /** Of a call that writes: the one that reads the same, if it changes nothing with such arguments. */

@@ -1,6 +1,7 @@
 /** What a command that executes in the shard runs with: its arguments, and the keys that it may read and change. */
 
 import { assert } from "../../base/assert.ts";
+import { SINCE } from "../../base/cluster-version.ts";
 import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../base/limits.ts";
 import { Random } from "../../base/random.ts";
 import { visibleAt } from "../../store/collections/hash-view.ts";
@@ -25,7 +26,7 @@ export interface CommandInvocation {
   /** When it was made, in whole milliseconds since 1970. Left out unless the call is timed. */
   readonly atMs?: number;
   /**
-   * The longest list element to pack. Only nodes of release 0.2.0 set it, after DEBUG QUICKLIST-PACKED-THRESHOLD. It changes
+   * The longest list element to pack. It occurs only in entries of cluster version 2. It changes
    * the accounted size of the list, so every replica must still apply it.
    */
   readonly packedBytesMax?: number;
@@ -134,8 +135,7 @@ export class ShardContext {
     if (known === copy) return known;
     this.#copies.set(key, copy);
     this.#copiedBytes += copy.length;
-    // Replicas of release 0.2.0 have no such limit, and apply the same entries.
-    const isLimited = !this.#writes || this.#shard.entryMeter.limits !== null;
+    const isLimited = !this.#writes || this.#shard.entry.allows(SINCE.meteredEntries);
     return isLimited && this.#copiedBytes > COMMAND_COPIED_BYTES_MAX ? TOO_MUCH_MEMORY : copy;
   }
 
@@ -148,12 +148,12 @@ export class ShardContext {
   }
 
   /**
-   * Whether options that release 0.2.0 does not know may be obeyed: not in a log entry of its cluster version, which it applies too. Not for a
+   * Whether an option of cluster version `needed` may be used. A query outside the log may use any, because only one replica runs it. Not for a
    * command that pauses, which may run ahead of its entry.
    */
-  get hasVersion3(): boolean {
-    const { isApplying, limits } = this.#shard.entryMeter;
-    return !isApplying || limits !== null;
+  allows(needed: number): boolean {
+    const { entry } = this.#shard;
+    return !entry.isApplying || entry.allows(needed);
   }
 
   /** The time by which fields of hashes expire. Not for a command that pauses. */

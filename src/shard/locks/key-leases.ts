@@ -1,5 +1,5 @@
 /**
- * The locks of release 0.2.0, and of clusters below `SINCE.lockTable`: keys with a time to live whose value is a random owner id. The lock
+ * The locks of clusters and clients below `SINCE.lockTable`: keys with a time to live whose value is a random owner id. The lock
  * table honours them, so that old and new clients exclude each other. A key with such a name and any other value is user data.
  */
 

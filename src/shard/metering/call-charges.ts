@@ -38,7 +38,7 @@ export class MeteredCharges implements Charges {
     if (bytes > 0 && this.#bytes > this.#meter.memoryBytesMax) return TOO_MUCH_MEMORY;
     const due = steps - this.#freeSteps;
     this.#freeSteps = Math.max(0, -due);
-    if (this.#meter.isApplying) return this.#meter.charge(due, this.#canPause);
+    if (this.#meter.entry.isApplying) return this.#meter.charge(due, this.#canPause);
     this.#querySteps += Math.max(0, due);
     return this.#meter.refusalOfSteps(this.#querySteps, this.#canPause);
   }

@@ -6,29 +6,13 @@
  * and replicated state, so every replica refuses the same commands.
  * @see docs/decisions/0041-metered-entries.md
  */
-import {
-  COMMAND_MEMORY_BYTES_MAX,
-  COMMAND_STEPS_MAX,
-  ENTRY_STEPS_MAX,
-  SCRIPT_STEPS_MAX,
-} from "../../base/limits.ts";
+
+import { SINCE } from "../../base/cluster-version.ts";
+import { COMMAND_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "../../base/limits.ts";
+import type { CurrentEntry } from "../current-entry.ts";
+import { UNMETERED_BUDGET } from "../legacy/unmetered-budget.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
-
-/** What the leader allows the shard to hold after an entry. Entries carry it from cluster version 3 on. */
-export interface EntryLimits {
-  /** Accounted bytes; may be infinite. */
-  readonly bytesMax: number;
-  /** May be infinite. */
-  readonly keysMax: number;
-  /** Memory that the unacknowledged replies of one session may take before its next command is refused; may be infinite. */
-  readonly replyBytesMax: number;
-}
-
-export const NO_GROWTH_LIMIT: EntryLimits = Object.freeze({
-  bytesMax: Number.POSITIVE_INFINITY,
-  keysMax: Number.POSITIVE_INFINITY,
-  replyBytesMax: Number.POSITIVE_INFINITY,
-});
+import { BUDGET, type Budget } from "./budget.ts";
 
 /** The size of the shard, which is the same on all replicas. */
 export interface MeteredShard {
@@ -41,13 +25,6 @@ export interface ScriptSteps {
   exhausted(): never;
 }
 
-/** Work that cannot pause blocks the event loop, so each of its steps counts this many times. */
-export const BLOCKING_WEIGHT = 4;
-/**
- * Steps of one command in an entry without limits. Release 0.2.0 applies these entries without a meter, so this stops only work that
- * outlasts every request timeout there.
- */
-const UNMETERED_STEPS_MAX = 500_000_000;
 /** What a script that has started may add in any case, beside twice its arguments: ending it early would leave its writes half done. */
 const SCRIPT_GROWTH_BYTES_MIN = 1024 * 1024;
 const SCRIPT_GROWTH_KEYS_MIN = 1_000;
@@ -67,9 +44,9 @@ export const REPLIES_PENDING = refusal(
 export const OUT_OF_MEMORY = refusal("OOM command not allowed when used memory > 'maxmemory'.");
 
 export class EntryMeter {
+  readonly entry: CurrentEntry;
   readonly #shard: MeteredShard;
-  #isApplying = false;
-  #limits: EntryLimits | null = null;
+  #budget = BUDGET;
   /** Weighted steps of the entry so far, and their value when the current command began. */
   #steps = 0;
   #stepsBeforeCommand = 0;
@@ -88,17 +65,14 @@ export class EntryMeter {
   /** Steps that the running script has already paid for its current Redis command. */
   #prepaidSteps = 0;
 
-  constructor(shard: MeteredShard) {
+  constructor(shard: MeteredShard, entry: CurrentEntry) {
+    this.entry = entry;
     this.#shard = shard;
   }
 
-  /** The limits of the current entry; null for an entry of cluster version 1 or 2, and between entries. */
-  get limits(): EntryLimits | null {
-    return this.#limits;
-  }
-
-  get isApplying(): boolean {
-    return this.#isApplying;
+  /** The budget of the current entry. */
+  get budget(): Budget {
+    return this.#budget;
   }
 
   get isInScript(): boolean {
@@ -120,28 +94,22 @@ export class EntryMeter {
     return COMMAND_MEMORY_BYTES_MAX + this.#shard.keyspace.accountedBytes;
   }
 
-  beginEntry(limits: EntryLimits | null): void {
-    this.#isApplying = true;
-    this.#limits = limits;
+  /** Starts to count for the shard's current entry. Between entries, each query is checked against the limits of one command. */
+  reset(): void {
+    this.#budget = this.entry.allows(SINCE.meteredEntries) ? BUDGET : UNMETERED_BUDGET;
     this.#steps = 0;
     this.#script = null;
   }
 
-  /** Until the next entry, each query is checked against the limits of one command and leaves no trace. */
-  endEntry(): void {
-    this.#isApplying = false;
-    this.#limits = null;
-  }
-
   /** A command that begins while the entry has steps left gets the full allowance: its result does not depend on its neighbours. */
   beginCommand(): void {
-    const limits = this.#limits;
+    const { rules } = this.entry;
     this.#stepsBeforeCommand = this.#steps;
-    this.#busy = limits !== null && this.#steps >= ENTRY_STEPS_MAX ? ENTRY_EXHAUSTED : null;
+    this.#busy = this.#steps >= this.#budget.entrySteps ? ENTRY_EXHAUSTED : null;
     this.#isWaived = false;
     this.#replyBytes = 0;
-    this.#bytesMax = (limits ?? NO_GROWTH_LIMIT).bytesMax;
-    this.#keysMax = (limits ?? NO_GROWTH_LIMIT).keysMax;
+    this.#bytesMax = rules.bytesMax;
+    this.#keysMax = rules.keysMax;
   }
 
   /** Begins work that an earlier entry has accepted, such as a committed transaction. It gets the full allowance in any entry. */
@@ -153,7 +121,7 @@ export class EntryMeter {
 
   /** The session of the current command stores `bytes` of replies, which every replica keeps until the sender has acknowledged them. */
   noteStoredReplies(bytes: number): void {
-    if (this.#limits !== null && bytes > this.#limits.replyBytesMax) this.#busy = REPLIES_PENDING;
+    if (bytes > this.entry.rules.replyBytesMax) this.#busy = REPLIES_PENDING;
   }
 
   /** Lets the current command grow by this much, whatever the entry allows. */
@@ -165,16 +133,13 @@ export class EntryMeter {
 
   /** Why `steps` more cannot be taken; null if they can. Charges nothing. */
   refusalOfSteps(steps: number, canPause: boolean): ErrorReply | null {
-    const weighted = canPause ? steps : steps * BLOCKING_WEIGHT;
-    if (!this.#isApplying) return weighted > COMMAND_STEPS_MAX ? TOO_MUCH_WORK : null;
+    if (!this.entry.isApplying)
+      return weigh(steps, canPause, BUDGET) > BUDGET.commandSteps ? TOO_MUCH_WORK : null;
     if (this.#isWaived) return null;
+    const budget = this.#budget;
     const used = this.#steps - this.#stepsBeforeCommand;
-    if (this.#limits === null) {
-      if (used + steps > UNMETERED_STEPS_MAX) return TOO_MUCH_WORK;
-      return this.#replyBytes > this.memoryBytesMax ? TOO_MUCH_MEMORY : null;
-    }
-    if (used + weighted > COMMAND_STEPS_MAX) return TOO_MUCH_WORK;
-    if (this.#replyBytes > COMMAND_MEMORY_BYTES_MAX) return TOO_MUCH_MEMORY;
+    if (used + weigh(steps, canPause, budget) > budget.commandSteps) return TOO_MUCH_WORK;
+    if (this.#replyBytes > budget.replyBytes(this.#shard.keyspace.accountedBytes)) return TOO_MUCH_MEMORY;
     return this.#busy;
   }
 
@@ -195,10 +160,7 @@ export class EntryMeter {
     this.#replyBytes += bytes;
   }
 
-  /**
-   * Why the shard cannot grow by this much; null if it can. Without limits only scripts are checked: release 0.2.0 estimates the growth of
-   * all other commands before it proposes them.
-   */
+  /** Why the shard cannot grow by this much; null if it can. */
   refusalOfGrowth(bytes: number, keys: number): ErrorReply | null {
     if (this.#isWaived) return null;
     const { accountedBytes, size } = this.#shard.keyspace;
@@ -223,7 +185,7 @@ export class EntryMeter {
     this.#prepaidSteps = 0;
     this.#outsideScript.bytesMax = this.#bytesMax;
     this.#outsideScript.keysMax = this.#keysMax;
-    if (this.#limits !== null)
+    if (this.entry.allows(SINCE.meteredEntries))
       this.reserve(SCRIPT_GROWTH_BYTES_MIN + 2 * argumentBytes, SCRIPT_GROWTH_KEYS_MIN + keys);
     else this.#bytesMax = this.#shard.keyspace.accountedBytes + this.memoryBytesMax;
   }
@@ -249,12 +211,16 @@ export class EntryMeter {
     const due = Math.ceil(steps) - this.#prepaidSteps;
     this.#prepaidSteps = Math.max(0, -due);
     if (due <= 0) return;
-    if (this.#limits !== null) script.spend(due);
+    if (this.entry.allows(SINCE.meteredEntries)) script.spend(due);
     else if (this.refusalOfSteps(due, false) === null) this.#count(due, false);
     else script.exhausted();
   }
 
   #count(steps: number, canPause: boolean): void {
-    if (this.#isApplying) this.#steps += canPause || this.#limits === null ? steps : steps * BLOCKING_WEIGHT;
+    if (this.entry.isApplying) this.#steps += weigh(steps, canPause, this.#budget);
   }
+}
+
+function weigh(steps: number, canPause: boolean, { blockingWeight }: Budget): number {
+  return canPause ? steps : steps * blockingWeight;
 }

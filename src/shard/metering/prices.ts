@@ -3,7 +3,7 @@
  * behaviour: changing one needs a new cluster version. The fuzzer compares them with processor time (docs/internals/fuzzing.md).
  */
 import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
-import { BLOCKING_WEIGHT } from "./entry-meter.ts";
+import { BLOCKING_WEIGHT } from "./budget.ts";
 
 /** One member that is returned. */
 export const STEPS_PER_RETURNED = 25;

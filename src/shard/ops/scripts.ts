@@ -1,5 +1,6 @@
 /** Log operations that load, run and flush Lua scripts. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
@@ -35,8 +36,8 @@ export const loadScriptOp: LogOpSpec<LoadScriptOp> = {
   price: ({ scripts }, { name, source }) => (scripts.has(name) ? 0 : compileSteps(source)),
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
-  apply({ scripts, runner, entryMeter }, { name, source }) {
-    const fault = runner.check(name, source, entryMeter.limits !== null);
+  apply({ scripts, runner, entry }, { name, source }) {
+    const fault = runner.check(name, source, entry.allows(SINCE.meteredEntries));
     if (fault === null) scripts.add(name, source);
     return fault;
   },
@@ -88,7 +89,7 @@ export const runScriptOp: LogOpSpec<RunScriptOp> = {
     const { scripts, runner } = shard;
     const source = sent ?? scripts.use(name);
     if (source === undefined) return NO_SCRIPT;
-    const fault = runner.check(name, source, shard.entryMeter.limits !== null);
+    const fault = runner.check(name, source, shard.entry.allows(SINCE.meteredEntries));
     if (fault !== null) return fault;
     if (sent !== null) scripts.add(name, source);
     return runner.run(shard, order, source, index);

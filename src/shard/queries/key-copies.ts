@@ -1,8 +1,11 @@
 /** Queries by which cross-shard execution reads a shard that has no replica on its node. They do not wait for key locks. */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import { readKey, readKeys, readList, writeKey, writeKeys } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { copyOfKey, packCopy } from "../cross-shard/key-copy.ts";
 import { createScratch, loadCopy } from "../cross-shard/scratch.ts";
+import { unlimitedRules } from "../current-entry.ts";
 import { carryInvocation, readCall, writeArguments } from "../execution/command-codec.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
@@ -87,7 +90,8 @@ export const tryCallsQuery: QuerySpec<TryCallsQuery> = {
   },
   answer({ shard }, { key, calls }, nowMs) {
     const copy = copyOfKey(shard, key, nowMs);
-    const scratch = createScratch(shard, copy.copiedAtMs);
+    // The query names no version, so it has that of its introduction.
+    const scratch = createScratch(shard, copy.copiedAtMs, unlimitedRules(SINCE.crossShardExecution));
     loadCopy(scratch, key, copy);
     let reply: Reply = null;
     let stepsBefore = 0;

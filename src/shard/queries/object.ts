@@ -1,15 +1,16 @@
+import { SINCE } from "../../base/cluster-version.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { usesOf } from "../../store/heat.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { peek } from "../key-lookup.ts";
+import { storedEncodingOf } from "../legacy/stored-encoding.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import {
   ENCODING_LIMITS,
   type EncodingLimits,
   encodingOf,
   readLimits,
-  version2EncodingOf,
   writeLimits,
 } from "./value-encoding.ts";
 
@@ -20,7 +21,7 @@ import {
 export interface ObjectQuery {
   readonly type: "object";
   readonly key: string;
-  /** The settings that decide the encoding. Null from scripts and from nodes of release 0.2.0: the defaults. */
+  /** The settings that decide the encoding. null: the defaults, as in scripts. */
   readonly limits: EncodingLimits | null;
 }
 
@@ -42,9 +43,9 @@ export const objectQuery: QuerySpec<ObjectQuery> = {
     const idleMs = meter?.tellsIdle === true ? meter.idleMs(entry.heat) : -1;
     const uses = meter?.countsUses === true ? usesOf(entry.heat) : -1;
     const bytes = entryBytes(key, entry.valueBytes, entry.hasExpiry);
-    const isVersion2 = limits === null && shard.entryMeter.limits === null;
-    const encoding = isVersion2
-      ? version2EncodingOf(entry.value)
+    const isLegacy = limits === null && !shard.entry.allows(SINCE.encodingByMembers);
+    const encoding = isLegacy
+      ? storedEncodingOf(entry.value)
       : encodingOf(entry.value, limits ?? ENCODING_LIMITS);
     return [encoding, idleMs, uses, bytes];
   },

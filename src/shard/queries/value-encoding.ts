@@ -70,22 +70,6 @@ export function encodingOf(value: StoredValue, limits: EncodingLimits): string {
   return listKind.is(value) ? (fitsList(value, limits.listSize) ? "listpack" : "quicklist") : "stream";
 }
 
-/**
- * The encoding as release 0.2.0 reports it with default settings: from the stored form, so a collection that has shrunk may still
- * count as large. A script can store the reply, so log entries of cluster version 2 must get this one.
- */
-export function version2EncodingOf(value: StoredValue): string {
-  if (hashKind.is(value)) return value.isSmall ? "listpack" : "hashtable";
-  if (sortedSetKind.is(value)) return value.isSmall ? "listpack" : "skiplist";
-  if (listKind.is(value)) return value.isLong ? "quicklist" : "listpack";
-  const encoding = encodingOf(value, ENCODING_LIMITS);
-  return encoding === "listpack" && isLargeSet(value) ? "hashtable" : encoding;
-}
-
-function isLargeSet(value: StoredValue): boolean {
-  return setKind.is(value) && !value.isSmall;
-}
-
 function isInteger(text: string): boolean {
   return parseInt64(text) !== null;
 }

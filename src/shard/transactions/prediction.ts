@@ -1,12 +1,5 @@
-/**
- * What a part of a transaction will answer, told when its keys are claimed and nothing is changed yet. So the caller need not wait until the part is
- * done: it is enough that the transaction is decided.
- *
- * That is only known where nothing but the claimed keys decides: they hold texts, which cost nothing to copy, and do not expire meanwhile.
- */
-import { COMMAND_STEPS_MAX } from "../../base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
-import { NO_GROWTH_LIMIT } from "../metering/entry-meter.ts";
+import { unlimitedRules } from "../current-entry.ts";
 import { leaseTakenBy } from "../ops/set.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import { ShardState } from "../shard-state.ts";
@@ -14,8 +7,6 @@ import { isPredictable, runSteps, type Step } from "./step.ts";
 
 /** Of a value, and of all replies. What is larger is worked on once, when it is done. */
 const PREDICTED_BYTES_MAX = 16 * 1024;
-/** The meter cannot refuse a part whose replies were predicted, so only cheap parts are. */
-const PREDICTED_STEPS_MAX = 1_000_000;
 
 /** Whether nothing but its value decides what becomes of a key, and that is quick to work on. */
 function isSimple(entry: Entry | undefined): boolean {
@@ -52,15 +43,13 @@ export class Prediction {
       if (value !== undefined) this.#trial.insert(key, value);
     }
     const { entryMeter: meter } = this.#trial;
-    const isMetered = this.#shard.entryMeter.limits !== null;
-    meter.beginEntry(isMetered ? NO_GROWTH_LIMIT : null);
-    meter.beginCommand();
+    this.#trial.beginEntry(unlimitedRules(this.#shard.entry.rules.version));
     const replies = runSteps(this.#trial, steps, index);
     for (const key of named) {
       const entry = tried.get(key);
       if (entry !== undefined) tried.remove(key, entry);
     }
-    if (meter.steps > (isMetered ? PREDICTED_STEPS_MAX : COMMAND_STEPS_MAX)) return null;
+    if (meter.steps > meter.budget.predictedSteps) return null;
     return replyBytes(replies) > PREDICTED_BYTES_MAX ? null : replies;
   }
 }

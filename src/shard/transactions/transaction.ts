@@ -1,3 +1,4 @@
+import { SINCE } from "../../base/cluster-version.ts";
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { readKey, readList, writeKey } from "../../base/field-codec.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
@@ -70,7 +71,9 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
     const meter = shard.entryMeter;
     if (meter.busy !== null) return meter.busy;
     // A transaction that is known not to fit is refused as a whole, instead of step by step.
-    const { bytes, entries } = meter.limits === null ? NO_GROWTH : certainGrowthOf(shard, part.steps);
+    const { bytes, entries } = shard.entry.allows(SINCE.meteredEntries)
+      ? certainGrowthOf(shard, part.steps)
+      : NO_GROWTH;
     const refused = meter.refusalOfGrowth(bytes, entries);
     if (refused !== null) return refused;
     return canUndoScripts(shard, part) ? runOrUndo(shard, part, index) : runSteps(shard, part.steps, index);
@@ -78,10 +81,10 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
 };
 
 /** Whether the part has a script, and no write that the journal cannot undo. */
-function canUndoScripts({ entryMeter, commands }: ShardState, { steps }: Part): boolean {
+function canUndoScripts({ entry, commands }: ShardState, { steps }: Part): boolean {
   const mayLeave = ({ command }: Step): boolean =>
     command !== null && "order" in command && command.order.shardCount > 1;
-  if (entryMeter.limits === null || !steps.some(mayLeave)) return false;
+  if (!entry.allows(SINCE.crossShardExecution) || !steps.some(mayLeave)) return false;
   return steps.every(
     (step) => step.command === null || isScript(step) || keysOfSteps([step], commands) !== null,
   );

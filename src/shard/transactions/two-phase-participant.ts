@@ -6,6 +6,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { LateResult } from "../../base/late-result.ts";
 import { applyLogOp } from "../apply-log-op.ts";
@@ -238,10 +239,10 @@ export class TwoPhaseParticipant implements WaitingCalls {
     if (this.#prepared.size === 0) this.#prepared = new Map();
     if (claim.heldSinceMs === null) {
       // A client may commit a part of its own that is not prepared. That aborts the part, and must not stop the shard.
-      const isClientFault = this.#shard.entryMeter.limits !== null;
-      assert(!commits || isClientFault, "a transaction commits when all its shards are prepared", { ...id });
-      // A "no" would mean that a condition failed. Release 0.2.0 answers so, and entries of its version must too.
-      this.#settle(claim, this.#shard.entryMeter.limits === null ? VOTE.no : FAULTS["transaction-ended"]);
+      const isExact = this.#shard.entry.allows(SINCE.exactKeyLocks);
+      assert(!commits || isExact, "a transaction commits when all its shards are prepared", { ...id });
+      // A "no" would mean that a condition failed.
+      this.#settle(claim, isExact ? FAULTS["transaction-ended"] : VOTE.no);
       return [];
     }
     // Others may have filled the shard since.

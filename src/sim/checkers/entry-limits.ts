@@ -33,10 +33,10 @@ export class EntryLimitsKept implements Checker {
     this.#sizes.set(life, id, { index: entry.index, bytes });
     if (entry.kind !== "data" || before?.index !== entry.index - 1 || bytes - before.bytes < GROWTH_BYTES_MIN)
       return;
-    const { commands, limits } = decodeBatch(entry.data);
-    if (limits === null || bytes <= limits.bytesMax) return;
+    const { commands, rules } = decodeBatch(entry.data);
+    if (bytes <= rules.bytesMax) return;
     if (!commands.every(({ command }) => isSingle(command) && amplifies(command, SHARD_COMMANDS))) return;
-    const found = { group: id, index: entry.index, before: before.bytes, bytes, bytesMax: limits.bytesMax };
+    const found = { group: id, index: entry.index, before: before.bytes, bytes, bytesMax: rules.bytesMax };
     this.#context.report("computed values stay within the limit of their entry", found, [life]);
   }
 

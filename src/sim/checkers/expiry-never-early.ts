@@ -14,6 +14,7 @@ import { parentOf } from "../../placement/shard-tree.ts";
 import type { DataEntry, Entry } from "../../raft/entry.ts";
 import type { Ready } from "../../raft/ready.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
+import { UNVERSIONED_RULES } from "../../shard/current-entry.ts";
 import { EXPIRED_FIELDS } from "../../shard/field-expiry.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { type Batch, decodeBatch } from "../../wire/log-op-codec.ts";
@@ -253,4 +254,4 @@ class GroupTime {
   }
 }
 
-const NO_BATCH: Batch = { stampMs: 0, commands: [], limits: null };
+const NO_BATCH: Batch = { stampMs: 0, commands: [], rules: UNVERSIONED_RULES };

@@ -3,7 +3,7 @@
  * a short one gets only while it is read or changed.
  *
  * `packedMax` of the methods that write pages is the longest text to pack, at most `PACKED_BYTES_MAX`. Only log entries of
- * release 0.2.0 set it.
+ * cluster version 2 set it.
  */
 
 import type { ValueReader, ValueWriter } from "../../base/field-codec.ts";
@@ -64,7 +64,7 @@ export class TextList {
     return typeof this.#texts === "string" ? 0 : this.#texts.sealedBytes;
   }
 
-  /** A flag of the snapshot format that replicas of release 0.2.0 read, and must agree on. It has no effect on the layout. */
+  /** A flag of the snapshot format on which all replicas must agree. It has no effect on the layout. */
   get isLong(): boolean {
     return (this.#form & 1) === 1;
   }

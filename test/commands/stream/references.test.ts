@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
 
 /** Entries 1 to 6. Group `a` has read four, and group `b` three; both have acknowledged entry 2. */
@@ -37,7 +38,7 @@ test.each([
   ["XADD s ACKED MAXLEN 6 7 f v", '"7-0"', "134567 134 13"],
 ])("%s answers %s, and reaches Redis replicas as commands of 7.0", (line, reply, state) => {
   const [shard, replica] = [withGroups(), withGroups()];
-  replica.limits = null;
+  replica.rules = UNVERSIONED_RULES;
   shard.machine.followEffects(
     { isOnlyShard: true, tellsLibraries: false, wallMsOf: (ms) => ms },
     {

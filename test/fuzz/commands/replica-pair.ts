@@ -10,14 +10,14 @@ import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { ExpiredFirst } from "../../../src/shard/cache-machine.ts";
+import { type EntryRules, UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
-import type { EntryLimits } from "../../../src/shard/metering/entry-meter.ts";
 import type { Query } from "../../../src/shard/query.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
 import { BatchBuilder } from "../../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
 import { encodeClockMarks } from "../../../src/wire/clock-marks-codec.ts";
-import { encodeLimits, encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
+import { encodeRules, encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
 import type { ShardUnderTest } from "../../server/fake-door.ts";
 
 /** Processor time that an entry may take: for each weighted step, for each of its bytes, and for compilation and garbage collection. */
@@ -41,7 +41,7 @@ export function processorMs(): number {
 export class ReplicaPair implements ShardUnderTest {
   readonly #first = newMachine();
   #second = newMachine();
-  readonly #limits: EntryLimits | null;
+  readonly #rules: EntryRules;
   readonly #onEntry: (index: number, data: Uint8Array) => void;
   readonly #session: number;
   #index = 0;
@@ -49,10 +49,10 @@ export class ReplicaPair implements ShardUnderTest {
   /** The first exception. The server answers it as an error, so it has to be kept. */
   failure: unknown = null;
 
-  /** `limits`: null for entries of cluster version 2. `onEntry` receives each entry too. */
-  constructor(limits: EntryLimits | null, onEntry: (index: number, data: Uint8Array) => void = () => {}) {
+  /** `onEntry` receives each entry too. */
+  constructor(rules: EntryRules, onEntry: (index: number, data: Uint8Array) => void = () => {}) {
     this.#onEntry = onEntry;
-    this.#limits = limits;
+    this.#rules = rules;
     const open = {
       type: "open-session",
       node: nodeId("00000000000000aa"),
@@ -133,7 +133,7 @@ export class ReplicaPair implements ShardUnderTest {
     equal(this.#second.cache.lastEntrySteps, steps, "the replicas are charged differently");
     equal(this.#second.cache.accountedBytes, this.machine.accountedBytes, "accounted bytes differ");
     if (IS_TRACED) this.#compare();
-    if (this.#limits === null) return reply as Reply;
+    if (this.#rules === UNVERSIONED_RULES) return reply as Reply;
     const allowedMs = NOISE_MS + (steps * STEP_NS + data.length * BYTE_NS) / 1e6;
     ok(
       !CHECKS_TIME || tookMs <= allowedMs,
@@ -143,7 +143,7 @@ export class ReplicaPair implements ShardUnderTest {
     const unchecked = Math.min(2 ** 21 + 40 * data.length, SCRIPT_MEMORY_BYTES_MAX);
     const { accountedBytes } = this.machine;
     ok(
-      accountedBytes <= Math.max(bytesBefore, this.#limits.bytesMax) + 2 * unchecked,
+      accountedBytes <= Math.max(bytesBefore, this.#rules.bytesMax) + 2 * unchecked,
       `an entry grew the shard to ${accountedBytes} bytes`,
     );
     return reply as Reply;
@@ -155,9 +155,9 @@ export class ReplicaPair implements ShardUnderTest {
     encodeSessionOp(writer, { session, sequence, lowWater: sequence, command });
     const batch = new BatchBuilder();
     batch.append(writer.view());
-    if (this.#limits === null) return batch.finish(nowMs);
+    if (this.#rules === UNVERSIONED_RULES) return batch.finish(nowMs);
     writer.reset();
-    encodeLimits(writer, this.#limits);
+    encodeRules(writer, this.#rules);
     // The leader's wall clock wavers.
     encodeClockMarks(writer, { atMs: nowMs, epochMs: this.#index % 3, nodes: [] });
     return batch.finish(nowMs, writer.view());

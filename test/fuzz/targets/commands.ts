@@ -6,7 +6,9 @@ import { ok } from "node:assert/strict";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { Random } from "../../../src/base/random.ts";
+import { UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
+import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { DiscardingClient } from "../commands/discarding-client.ts";
 import { describe, generate, mutate, pick, TEMPLATES, type Template } from "../commands/generator.ts";
 import { IS_TRACED, ReplicaPair } from "../commands/replica-pair.ts";
@@ -76,7 +78,7 @@ export const target: Target = {
     const random = new Random(41, seed);
     const isMetered = random.nextBelow(5) > 0;
     const heapBefore = heapInUse();
-    const pair = new ReplicaPair(isMetered ? LIMITS : null);
+    const pair = new ReplicaPair(isMetered ? { ...NEWEST_RULES, ...LIMITS } : UNVERSIONED_RULES);
     const server = await openRespDoor({ shards: 1, createShard: () => pair });
     const client = new DiscardingClient(server.server.address.port);
     const values = new ExtremeValues(random);

@@ -6,8 +6,10 @@ import { pack, unpack } from "msgpackr";
 import { LuaEngine } from "../../../src/lua/engine.ts";
 import { LimitError, LuaError } from "../../../src/lua/runtime/lua-error.ts";
 import { LuaSyntaxError } from "../../../src/lua/syntax/syntax-error.ts";
-import { EntryMeter, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
+import { CurrentEntry } from "../../../src/shard/current-entry.ts";
+import { EntryMeter } from "../../../src/shard/metering/entry-meter.ts";
 import { DEEP_SOURCES } from "../../lua/heavy-programs.ts";
+import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { createRunner } from "../../support/script-replica.ts";
 import { survives } from "../inputs/checks.ts";
 import { bytesOf, Dice, textOf } from "../inputs/dice.ts";
@@ -53,10 +55,12 @@ function trip(name: string, code: typeof JSON_TRIP, input: string, isMetered: bo
   });
 }
 
-/** The meter of an entry of cluster version 3 that has just begun. */
+/** The meter of an entry that has just begun. */
 function meteredEntry(): EntryMeter {
-  const meter = new EntryMeter({ keyspace: { accountedBytes: 0, size: 0 } });
-  meter.beginEntry(NO_GROWTH_LIMIT);
+  const entry = new CurrentEntry();
+  entry.begin(NEWEST_RULES);
+  const meter = new EntryMeter({ keyspace: { accountedBytes: 0, size: 0 } }, entry);
+  meter.reset();
   meter.beginCommand();
   return meter;
 }

@@ -7,10 +7,11 @@ import { deepStrictEqual } from "node:assert/strict";
 import { Random } from "../../../src/base/random.ts";
 import { forEachKey } from "../../../src/commands/command-facts.ts";
 import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
+import { UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
 import { arityAllows } from "../../../src/shard/execution/command-metadata.ts";
-import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import type { RespTestClient, Value } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
+import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { describe, generate, mutate, pick, TEMPLATES } from "../commands/generator.ts";
 import { comparable, isComparable } from "../commands/redis-differences.ts";
 import { IS_TRACED, ReplicaPair } from "../commands/replica-pair.ts";
@@ -49,7 +50,7 @@ export const target: Target = {
   quickSeeds: 5,
   async run(seed) {
     const random = new Random(42, seed);
-    const pair = new ReplicaPair(random.nextBelow(4) > 0 ? NO_GROWTH_LIMIT : null);
+    const pair = new ReplicaPair(random.nextBelow(4) > 0 ? NEWEST_RULES : UNVERSIONED_RULES);
     const server = await openRespDoor({ shards: 1, createShard: () => pair });
     const reference: RespTestClient | null = await redis.client();
     const ask = async (args: readonly string[]): Promise<Value> => {

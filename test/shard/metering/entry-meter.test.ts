@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
+import { UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
+import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import {
   call,
   callWith,
@@ -18,13 +19,13 @@ const TOO_LARGE = expect.stringMatching(/^ERR the command would need too much me
 const OOM = expect.stringMatching(/^OOM /);
 const NO_STEPS = expect.stringContaining("it has used all its steps");
 const MODES = [
-  ["with limits", NO_GROWTH_LIMIT],
-  ["of cluster version 2", null],
+  ["with limits", NEWEST_RULES],
+  ["of cluster version 2", UNVERSIONED_RULES],
 ] as const;
 const members = (count: number) => times(count, (at) => `m${at}`);
 
 /** A shard with a value of each type. */
-function filled(limits = NO_GROWTH_LIMIT): MeteredShard {
+function filled(limits = NEWEST_RULES): MeteredShard {
   const shard = new MeteredShard(limits);
   shard.run(setBit("bits", MIB));
   shard.run(callWith(["pfadd", "counter", ...members(5_000)]));
@@ -89,11 +90,13 @@ describe.each(MODES)("in an entry %s", (_, limits) => {
   });
 
   it("a script that makes bitmaps in a loop ends", () => {
-    const shard = new MeteredShard(limits === null ? null : { bytesMax: 32 * MIB, keysMax: Infinity });
+    const shard = new MeteredShard(
+      limits === UNVERSIONED_RULES ? limits : { ...NEWEST_RULES, bytesMax: 32 * MIB, keysMax: Infinity },
+    );
     expect(shard.run(script("for i = 1, 6000 do redis.call('setbit', 'seen:' .. i, 800000, 1) end"))).toEqual(
       OOM,
     );
-    expect(shard.machine.accountedBytes).toBeLessThanOrEqual((limits === null ? 128 : 32) * MIB);
+    expect(shard.machine.accountedBytes).toBeLessThanOrEqual((limits === UNVERSIONED_RULES ? 128 : 32) * MIB);
   });
 });
 
@@ -118,7 +121,7 @@ describe("a script", () => {
 
   it("keeps its result of release 0.2.0 in an entry of cluster version 2", () => {
     const source = "for i = 1, 130 do redis.call('bitcount', 'bits') end";
-    expect(filled(null).run(script(source))).not.toEqual(NO_STEPS);
+    expect(filled(UNVERSIONED_RULES).run(script(source))).not.toEqual(NO_STEPS);
     expect(filled().run(script(source))).toEqual(NO_STEPS);
   });
 
@@ -132,20 +135,20 @@ describe("a script", () => {
     const shard = filled();
     shard.run(call("sadd", "one", "x".repeat(100_000)));
     const bytesMax = shard.machine.accountedBytes + 3 * MIB;
-    shard.limits = { bytesMax, keysMax: Infinity };
+    shard.limits = { ...NEWEST_RULES, bytesMax, keysMax: Infinity };
     expect(shard.run(script(`for i = 1, 2000 do ${body} end`))).toEqual(OOM);
     expect(shard.machine.accountedBytes).toBeLessThanOrEqual(bytesMax);
     expect(shard.machine.accountedBytes).toBeGreaterThan(bytesMax - 2 * MIB);
   });
 
   it("cannot add keys beyond the limit of its entry", () => {
-    const shard = new MeteredShard({ bytesMax: Infinity, keysMax: 2_000 });
+    const shard = new MeteredShard({ ...NEWEST_RULES, bytesMax: Infinity, keysMax: 2_000 });
     expect(shard.run(script("for i = 1, 5000 do redis.call('set', 'k' .. i, 1) end"))).toEqual(OOM);
     expect(shard.machine.entryCount).toBe(2_000);
   });
 
   it("that starts just below the limit completes, and the next one does not start to write", () => {
-    const shard = new MeteredShard({ bytesMax: 100, keysMax: Infinity });
+    const shard = new MeteredShard({ ...NEWEST_RULES, bytesMax: 100, keysMax: Infinity });
     const source = "for i = 1, 100 do redis.call('set', ARGV[1] .. i, ARGV[2]) end";
     const [, second] = shard.entry([script(source, "a", "x".repeat(1_000)), script(source, "b", "x")]);
     expect(second).toEqual(OOM);
@@ -155,19 +158,19 @@ describe("a script", () => {
 
 describe("the limit of an entry", () => {
   it("is shared by its commands, whatever the leader has estimated", () => {
-    const shard = new MeteredShard({ bytesMax: 10 * MIB, keysMax: Infinity });
+    const shard = new MeteredShard({ ...NEWEST_RULES, bytesMax: 10 * MIB, keysMax: Infinity });
     const replies = shard.entry([
       setBit("bits", 4 * MIB),
       ...times(3, (at) => call("copy", "bits", `copy:${at}`)),
     ]);
     expect(replies).toEqual([0, 1, OOM, OOM]);
     // Changing a value in place needs no memory.
-    shard.limits = { bytesMax: 0, keysMax: 0 };
+    shard.limits = { ...NEWEST_RULES, bytesMax: 0, keysMax: 0 };
     expect(shard.run(setBit("bits", 1))).toBe(0);
   });
 
   it("refuses a transaction as a whole if its growth is known, and counts a key once", () => {
-    const shard = new MeteredShard({ bytesMax: 10 * MIB, keysMax: Infinity });
+    const shard = new MeteredShard({ ...NEWEST_RULES, bytesMax: 10 * MIB, keysMax: Infinity });
     expect(shard.run(transaction(times(3, (at) => setBit(`bits:${at}`, 4 * MIB))))).toEqual(OOM);
     expect(shard.machine.entryCount).toBe(0);
     expect(shard.run(transaction(times(3, (at) => setBit("bits", 4 * MIB - at))))).toEqual([0, 0, 0]);
@@ -184,7 +187,7 @@ describe("the limit of an entry", () => {
       steps: steps([setBit("bits", MIB)]),
       conditions: [],
     });
-    shard.limits = { bytesMax: 0, keysMax: 0 };
+    shard.limits = { ...NEWEST_RULES, bytesMax: 0, keysMax: 0 };
     expect(shard.run({ type: "end", id, commits: true })).toEqual([0]);
   });
 });
@@ -307,7 +310,7 @@ it("one command cannot load any number of libraries that each use all their step
 });
 
 it("replies that are not acknowledged yet cannot fill the memory", () => {
-  const shard = new MeteredShard({ ...NO_GROWTH_LIMIT, replyBytesMax: 2.5 * MIB });
+  const shard = new MeteredShard({ ...NEWEST_RULES, replyBytesMax: 2.5 * MIB });
   const large = script("redis.call('incr', 'runs') return string.rep('y', 2 ^ 20)");
   const replies = shard.entry([...times(5, () => large), call("sadd", "set", "a")]);
   const busy = expect.stringMatching(/^BUSY /);

@@ -5,9 +5,10 @@ import { sha1 } from "../../../src/base/sha1.ts";
 import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
+import type { EntryRules } from "../../../src/shard/current-entry.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
-import { type EntryLimits, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { ErrorReply, type Reply } from "../../../src/shard/reply.ts";
+import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 
 export const MIB = 2 ** 20;
@@ -39,13 +40,13 @@ export const outcome = (reply: unknown): unknown =>
 
 export class MeteredShard {
   readonly machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
-  limits: EntryLimits | null;
+  limits: EntryRules;
   /** Whether long commands are computed before their entry is applied. */
   prepares = false;
   #index = 1;
   #sequence = 0;
 
-  constructor(limits: EntryLimits | null = NO_GROWTH_LIMIT) {
+  constructor(limits: EntryRules = NEWEST_RULES) {
     this.limits = limits;
     const command = {
       type: "open-session",

@@ -5,14 +5,14 @@ import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
 import { packCopy, unpackCopy } from "../../../src/shard/cross-shard/key-copy.ts";
 import { createScratch, loadCopy } from "../../../src/shard/cross-shard/scratch.ts";
-import { NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { runStep } from "../../../src/shard/transactions/step.ts";
 import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
+import { NEWEST_RULES } from "../../support/entry-rules.ts";
 
 function createShard() {
   const machine = new CacheMachine({}, null, undefined, SHARD_COMMANDS);
   let index = 0;
-  const apply = (command, atMs = 1_000, limits = NO_GROWTH_LIMIT) => {
+  const apply = (command, atMs = 1_000, limits = NEWEST_RULES) => {
     const sequence = index++;
     const sent = { session: Math.min(sequence, 1), sequence, lowWater: 1, command };
     return machine.apply(logIndex(index), atMs, [sent], limits)[0];
@@ -51,7 +51,7 @@ test("a copy keeps the deadlines of hash fields, whatever the wall clocks say", 
   apply({ ...call("hpexpire", "hash", "500", "fields", "1", "short"), atMs: 1_001_000 });
   machine.clockMarks = { atMs: 0, epochMs: 9_000_000, nodes: [] };
   const fieldsAt = (machineMs: number) => {
-    const scratch = createScratch({ commands: SHARD_COMMANDS }, 77_000_000);
+    const scratch = createScratch({ commands: SHARD_COMMANDS }, 77_000_000, NEWEST_RULES);
     loadCopy(scratch, "hash", unpackCopy(packCopy(machine.copyOfKey("hash", machineMs), 1_000)));
     return runStep({ shard: scratch }, { command: null, query: call("hlen", "hash") }, 0);
   };
@@ -62,7 +62,7 @@ test("a prepared part is applied although the shard has filled up since", () => 
   const { machine, apply } = createShard();
   apply(call("sadd", "from", "a"));
   apply(prepare(1, [replayed("sunionstore", "to", "from"), replayed("pfadd", "counted", "a")]));
-  apply(end(1), 1_000, { ...NO_GROWTH_LIMIT, bytesMax: 0, keysMax: 0 });
+  apply(end(1), 1_000, { ...NEWEST_RULES, bytesMax: 0, keysMax: 0 });
   expect(machine.entryCount).toBe(3);
 });
 

@@ -7,11 +7,12 @@ import { sha1 } from "../../../src/base/sha1.ts";
 import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
+import { type EntryRules, UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
-import { type EntryLimits, NO_GROWTH_LIMIT } from "../../../src/shard/metering/entry-meter.ts";
 import { FAULTS, type Reply } from "../../../src/shard/reply.ts";
 import type { SingleOp } from "../../../src/shard/transactions/step.ts";
 import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
+import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { BOOT, NODE, setCommand } from "../shard-driver.ts";
 
@@ -21,7 +22,7 @@ const order = { ...SCRIPT_ORDER, keys: ["from"], shard: 0, shardCount: 1 };
 const script = { type: "run-script", source: MOVE, order: { ...order, name: sha1(MOVE) } } as const;
 const increment = (key: string): SingleOp => ({ type: "increment", key, by: 1 });
 
-function openShard(limits: EntryLimits | null) {
+function openShard(limits: EntryRules) {
   const machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
   let index = 0;
   const run = (command: LogOp): { value: Reply | undefined } => {
@@ -67,7 +68,7 @@ describe("with a write to its undeclared key queued behind it", () => {
     ],
     ["a script in MULTI over several shards", [prepare(2, script)], [end(2)]],
   ])("%s is applied whole, and in its turn", (_, first, last) => {
-    const { run, get } = openShard(NO_GROWTH_LIMIT);
+    const { run, get } = openShard(NEWEST_RULES);
     run({ type: "change-libraries", removed: [], added: [LIBRARY], replaces: false });
     run(prepare(1, increment("other")));
     for (const command of first) run(command);
@@ -77,14 +78,14 @@ describe("with a write to its undeclared key queued behind it", () => {
   });
 
   it("a script of cluster version 2 stops where release 0.2.0 does", () => {
-    const { run, get } = openShard(null);
+    const { run, get } = openShard(UNVERSIONED_RULES);
     for (const command of [prepare(1, increment("other")), script, increment("to"), end(1)]) run(command);
     expect([get("from"), get("to")]).toEqual(["-1", "1"]);
   });
 });
 
 it("a prepared script protects all keys of its shard from eviction", () => {
-  const { run, get } = openShard(NO_GROWTH_LIMIT);
+  const { run, get } = openShard(NEWEST_RULES);
   const version = run(setCommand("watched", "v")).value as number;
   const evict = { type: "evict", reason: "memory", items: [{ key: "watched", version }] } as const;
   run(prepare(1, script));
@@ -96,8 +97,8 @@ it("a prepared script protects all keys of its shard from eviction", () => {
 });
 
 it.each([
-  [NO_GROWTH_LIMIT, FAULTS["transaction-ended"]],
-  [null, VOTE.no],
+  [NEWEST_RULES, FAULTS["transaction-ended"]],
+  [UNVERSIONED_RULES, VOTE.no],
 ])("a part that is ended while it waits blames its conditions only in cluster version 2", (limits, vote) => {
   const { run } = openShard(limits);
   run(prepare(1, increment("key")));

@@ -8,7 +8,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/scripts/script-run.ts",
-        find: "    if (shard.entryMeter.limits !== null) return null;\n",
+        find: "    if (shard.entry.allows(SINCE.exactKeyLocks)) return null;\n",
         replace: "",
       },
     ],

@@ -1,0 +1,62 @@
+/**
+ * The cluster version and the limits of the log entry that a shard is applying.
+ *
+ * Replicas learn of an upgrade at different times, so the state machine must never use the version of its node. The leader writes its version
+ * into each entry, and code whose result differs between versions asks `shard.entry.allows(SINCE.feature)`.
+ * @see docs/decisions/0028-cluster-version.md
+ */
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
+
+/** What the leader allows the shard to hold after an entry. Each limit may be infinite. */
+export interface EntryLimits {
+  /** Accounted bytes. */
+  readonly bytesMax: number;
+  readonly keysMax: number;
+  /** Memory that the unacknowledged replies of one session may take before its next command is refused. */
+  readonly replyBytesMax: number;
+}
+
+/** The rules by which all replicas apply one entry. */
+export interface EntryRules extends EntryLimits {
+  /** The leader's cluster version when it proposed the entry. */
+  readonly version: number;
+}
+
+/** The rules of cluster version `version` for a shard that may grow without limit. */
+export function unlimitedRules(version: number): EntryRules {
+  const none = Number.POSITIVE_INFINITY;
+  return { version, bytesMax: none, keysMax: none, replyBytesMax: none };
+}
+
+/** The rules of an entry that carries none. Cluster versions 1 and 2 write such entries, and apply them alike. */
+export const UNVERSIONED_RULES: EntryRules = unlimitedRules(SINCE.meteredEntries - 1);
+
+export class CurrentEntry implements VersionGate {
+  #rules = UNVERSIONED_RULES;
+  #isApplying = false;
+
+  /** {@link UNVERSIONED_RULES} between entries. */
+  get rules(): EntryRules {
+    return this.#rules;
+  }
+
+  /** False while a query or the leader's background work uses the shard. */
+  get isApplying(): boolean {
+    return this.#isApplying;
+  }
+
+  /** Whether the entry has cluster version `needed`. The next entry may have a lower one, if a new leader has not seen the upgrade yet. */
+  allows(needed: number): boolean {
+    return needed <= this.#rules.version;
+  }
+
+  begin(rules: EntryRules): void {
+    this.#rules = rules;
+    this.#isApplying = true;
+  }
+
+  end(): void {
+    this.#rules = UNVERSIONED_RULES;
+    this.#isApplying = false;
+  }
+}

@@ -111,7 +111,7 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#meter = meter;
     this.#turns = turns;
     this.cache = new CacheMachine(options, meter, scripts, commands);
-    this.#listen();
+    this.cache.observers.add(this.#held);
   }
 
   get timeMs(): number {
@@ -213,16 +213,10 @@ export class ShardMachine implements StateMachine<Reply> {
     this.cache = cache;
     this.setAside = null;
     this.#next = null;
-    this.#listen();
+    this.cache.observers.add(this.#held);
     this.onReplaced?.();
     this.#announceSplit();
     this.onHolding?.();
-  }
-
-  #listen(): void {
-    this.cache.onChange = (change) => this.#held.change(change);
-    this.cache.onNote = (key, note) => this.#held.note(key, note);
-    this.cache.onHistoryLost = () => this.#held.interrupt();
   }
 
   #recovery(): MachineRecovery<Reply> {
@@ -247,6 +241,7 @@ export class ShardMachine implements StateMachine<Reply> {
       blank: () => new ShardMachine(this.#meter, null, this.#scripts, this.cache.commands, this.#options),
       adopt: (rebuilt) => {
         assert(rebuilt instanceof ShardMachine, "a shard is rebuilt in the machine of a shard");
+        rebuilt.cache.observers.remove(rebuilt.#held);
         this.#replace(rebuilt.cache);
       },
     };

@@ -13,7 +13,7 @@ import type { EntryMeter } from "../shard/metering/entry-meter.ts";
 import { compileSteps } from "../shard/metering/prices.ts";
 import { ErrorReply, NEEDS_OTHER_SHARDS, type Reply, refusal } from "../shard/reply.ts";
 import type { Library, ScriptOrder, ScriptRunner } from "../shard/scripts/script-runner.ts";
-import { UndoJournal } from "../shard/scripts/undo-journal.ts";
+import { hasOpenJournal, UndoJournal } from "../shard/scripts/undo-journal.ts";
 import type { ShardState } from "../shard/shard-state.ts";
 import { CallCounts } from "./call-report.ts";
 import { CompiledCache } from "./compiled-cache.ts";
@@ -139,7 +139,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const mayLeave =
       order.shardCount > 1 && shard.entry.allows(SINCE.crossShardExecution) && order.execute === undefined;
     // A transaction has a journal of its own, and cannot move to another shard.
-    const isInTransaction = shard.journal !== null;
+    const isInTransaction = hasOpenJournal(shard);
     let journal = mayLeave && !isInTransaction && !limits.isReadOnly ? new UndoJournal(shard) : null;
     meter.beginScript(interpreter, lengthOf(order.keys) + lengthOf(order.args), order.keys.length);
     try {

@@ -2,7 +2,7 @@ import type { LogOpSpec } from "./log-op-spec.ts";
 import type { Reply } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
 
-/** Applies a command by its declaration. Whoever follows the effects learns which command had them. */
+/** Applies a command by its declaration, and reports it to the observers. */
 export function applyLogOp<Some extends { readonly type: string }>(
   spec: LogOpSpec<Some>,
   shard: ShardState,
@@ -12,7 +12,7 @@ export function applyLogOp<Some extends { readonly type: string }>(
   const refused = spec.price === undefined ? null : shard.entryMeter.charge(spec.price(shard, op));
   if (refused !== null) return refused;
   const reply = spec.apply(shard, op, index);
-  if (shard.effects !== null) shard.effects.applied(op, reply);
+  shard.observers.applied(op, reply);
   shard.removeDroppedGuards();
   return reply;
 }

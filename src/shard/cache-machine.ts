@@ -15,27 +15,30 @@ import type { ComputedKeys } from "../store/computed-index.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
-import type { Change, KeyNote } from "./change.ts";
+import type { Change } from "./change.ts";
 import { applyRecord } from "./changes/apply-record.ts";
-import type { ChangeNotes } from "./changes/change-notes.ts";
 import type { ChangeRecord } from "./changes/change-record.ts";
 import { copyOfKey, type KeyCopy } from "./cross-shard/key-copy.ts";
 import { type EntryRules, UNVERSIONED_RULES, unlimitedRules } from "./current-entry.ts";
-import { type EffectListener, EffectRecorder, type EffectSetting } from "./effects/effect-recorder.ts";
+import type { EffectListener, EffectSetting } from "./effects/effect.ts";
 import { EntrySteps } from "./entry-steps.ts";
 import { Victims, type Wanted } from "./eviction/victims.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { isLong } from "./execution/effort.ts";
 import { IncrementalQuery } from "./execution/incremental-query.ts";
 import { Precomputations } from "./execution/precomputations.ts";
+import { ReadView } from "./execution/read-view.ts";
 import type { ExpiredFirst } from "./expired-first.ts";
 import { dueRemovals, nextRemovalMs } from "./field-expiry.ts";
 import { type Growth, neverGrows } from "./growth.ts";
 import { readString } from "./key-lookup.ts";
+import { EffectRecorder } from "./legacy/effect-recorder.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
 import { logOpSpec } from "./log-op-table.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
+import type { ObserverList } from "./observers/observer-list.ts";
+import type { ShardObserver } from "./observers/shard-observer.ts";
 import type { EvictItem } from "./ops/evict.ts";
 import { type CacheOptions, resolveCacheOptions } from "./options.ts";
 import { ScanCursors } from "./queries/scan-cursors.ts";
@@ -48,12 +51,13 @@ import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
 import type { Session } from "./sessions/session.ts";
 import { SessionCommands } from "./sessions/session-commands.ts";
 import type { LocalStringSink } from "./shard-api.ts";
-import { type EffectNotes, ShardState } from "./shard-state.ts";
+import { ShardState } from "./shard-state.ts";
 import { ShardSnapshotSink } from "./snapshot/snapshot-sink.ts";
 import { ShardSnapshotSource, type SnapshotForm } from "./snapshot/snapshot-source.ts";
 import { stateDigest } from "./snapshot/state-digest.ts";
 import { ShardSplitter } from "./split/shard-splitter.ts";
 import type { CacheStatistics } from "./statistics.ts";
+import { KeyLocks } from "./transactions/key-locks.ts";
 import { keysOf } from "./transactions/keys-of.ts";
 import { runStep, type Step } from "./transactions/step.ts";
 import { type PendingTransactions, TwoPhaseParticipant } from "./transactions/two-phase-participant.ts";
@@ -73,12 +77,13 @@ export class CacheMachine {
   readonly splitter: ShardSplitter;
   /** Which command of an entry is running, and which are skipped. */
   readonly steps = new EntrySteps();
-  /** Whether {@link CacheMachine.onChange} has to hear of every change. Otherwise it may miss overwritten strings. */
+  /** Whether watchers need every change. Otherwise strings may be overwritten in place. */
   isWatched = true;
   /** Whether reads in log entries (transactions, scripts) count as hits and misses here. All replicas run them, and only one should count. */
   countsLoggedReads = true;
   readonly #sessionCommands: SessionCommands;
   #commandsChanging = 0;
+  #recorder: ShardObserver | null = null;
 
   /**
    * `meter` notes the use of keys, for a replica that may have to choose what to evict. It affects nothing
@@ -90,15 +95,19 @@ export class CacheMachine {
     runner: ScriptRunner<ShardState> = NO_RUNNER,
     commands: ShardCommands = NO_COMMANDS,
   ) {
-    this.#shard = new ShardState(resolveCacheOptions(options), meter, runner, commands);
+    const createComponents = (state: ShardState) => ({
+      claimed: new KeyLocks(),
+      waits: new BlockedClients(state),
+      precomputed: new Precomputations(state),
+    });
+    const shard = new ShardState(resolveCacheOptions(options), createComponents, meter, runner, commands);
+    this.#shard = shard;
     this.#asked = { shard: this.#shard, cursors: this.#cursors, isAlone: true };
     this.#victims = new Victims(this.#shard);
-    this.#transactions = new TwoPhaseParticipant(this.#shard, this.steps);
+    this.#transactions = new TwoPhaseParticipant(shard, shard.claimed, this.steps);
     this.#sessionCommands = new SessionCommands(this.#shard, this.#transactions, this.#victims);
-    this.waits = new BlockedClients(this.#shard);
-    this.#shard.waits = this.waits;
-    this.#precomputations = new Precomputations(this.#shard);
-    this.#shard.precomputed = this.#precomputations;
+    this.waits = shard.waits;
+    this.#precomputations = shard.precomputed;
     this.splitter = new ShardSplitter(this.#shard, this.waits, () => this.#precomputations.isBusy);
   }
 
@@ -152,7 +161,7 @@ export class CacheMachine {
         ? sessionCommands.apply(index, sent, at)
         : sessionCommands.skip(index, sent);
       if (shard.revision !== revision) this.#commandsChanging++;
-      if (shard.effects !== null) shard.effects.ended();
+      shard.observers.commandEnded();
       if (this.waits.count !== 0) this.waits.serve();
       shard.removeDroppedGuards();
     }
@@ -309,46 +318,32 @@ export class CacheMachine {
     return this.#shard.history.since(revision);
   }
 
-  /** Called for every change while it is applied, in order. It must not call back into this machine. */
-  get onChange(): ((change: Change) => void) | null {
-    return this.#shard.onChange;
+  get observers(): Pick<ObserverList, "add" | "remove"> {
+    return this.#shard.observers;
   }
 
-  set onChange(listener: ((change: Change) => void) | null) {
-    this.#shard.onChange = listener;
-  }
-
-  /** Likewise, for what is no change. */
-  set onNote(listener: ((key: string, note: KeyNote) => void) | null) {
-    this.#shard.onNote = listener;
-  }
-
-  /** Called when a forced recovery has made earlier revisions meaningless. */
-  set onHistoryLost(listener: (() => void) | null) {
-    this.#shard.onHistoryLost = listener;
-  }
-
-  /** Tells `listener` the effects of all that is applied from now on. Answers how to stop. All listeners have the same `setting`. Not while changes are recorded. */
+  /** Before `SINCE.changeStream`: sends `listener` the effects of all later entries, until the returned function is called. All listeners have the same `setting`. */
   followEffects(setting: EffectSetting, listener: EffectListener): () => void {
-    const shard = this.#shard;
-    assert(shard.recorder === null, "a shard has one recorder");
-    const recorder =
-      shard.effects instanceof EffectRecorder ? shard.effects : new EffectRecorder(shard, setting);
-    shard.effects = recorder;
+    const recorder = this.#recorder ?? new EffectRecorder(this.#shard, setting);
+    assert(recorder instanceof EffectRecorder, "a shard has one recorder");
+    this.#setRecorder(recorder);
     recorder.listeners.add(listener);
     return () => {
       recorder.listeners.delete(listener);
-      if (recorder.listeners.size === 0 && shard.effects === recorder) shard.effects = null;
+      if (recorder.listeners.size === 0 && this.#recorder === recorder) this.#setRecorder(null);
     };
   }
 
   /** Reports all changes to the recorder that `create` returns, from the next entry on; null: to none. */
-  recordChanges(create: ((shard: ShardState) => EffectNotes & ChangeNotes) | null): void {
-    const shard = this.#shard;
-    if (shard.effects instanceof EffectRecorder)
-      for (const listener of shard.effects.listeners) listener.lost("the cluster was upgraded");
-    shard.recorder = create?.(shard) ?? null;
-    shard.effects = shard.recorder;
+  recordChanges(create: ((shard: ShardState) => ShardObserver) | null): void {
+    if (this.#recorder instanceof EffectRecorder) this.#recorder.lose("the cluster was upgraded");
+    this.#setRecorder(create?.(this.#shard) ?? null);
+  }
+
+  #setRecorder(recorder: ShardObserver | null): void {
+    if (this.#recorder !== null) this.observers.remove(this.#recorder);
+    if (recorder !== null) this.observers.add(recorder);
+    this.#recorder = recorder;
   }
 
   /** @see ShardState.recordsUntilMs */
@@ -438,7 +433,9 @@ export class CacheMachine {
 
   /** Snapshots that are being read. While there are any, changes keep what they replace. */
   get snapshotsOpen(): number {
-    return this.#shard.keepers.length;
+    return this.#shard.observers.all.filter(
+      (observer) => observer instanceof ReadView || observer instanceof ShardSnapshotSource,
+    ).length;
   }
 
   get statistics(): CacheStatistics {

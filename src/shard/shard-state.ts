@@ -11,7 +11,6 @@ import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { blankChange, type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
-import type { ChangeNotes } from "./changes/change-notes.ts";
 import { CurrentEntry, type EntryRules } from "./current-entry.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
@@ -19,14 +18,13 @@ import { settleFields } from "./field-expiry.ts";
 import { LockTable } from "./locks/lock-table.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
 import { ScriptCosts } from "./metering/script-costs.ts";
+import { ObserverList } from "./observers/observer-list.ts";
 import type { CacheOptions } from "./options.ts";
 import { KeyFence } from "./placement/key-fence.ts";
 import type { ShardPlacement } from "./placement/shard-placement.ts";
-import type { Reply } from "./reply.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
 import { ScriptStore } from "./scripts/script-store.ts";
-import type { Session } from "./sessions/session.ts";
 import { SessionTable } from "./sessions/session-table.ts";
 import { NO_SPLITS, type SplitState } from "./split/split-state.ts";
 import { type LockedKeys, NOTHING_LOCKED } from "./transactions/locked-keys.ts";
@@ -37,24 +35,21 @@ export type EvictionReason = "memory" | "idle";
 /** More changes than a surviving replica can plausibly lack. */
 const LOST_REVISIONS_MAX = 2 ** 32;
 
-/** A running snapshot or long read. It is notified before each change, and keeps the former state if it still needs it. */
-export interface PreImageKeeper {
-  keepEntry?(keyspace: Keyspace, key: string, entry: Entry): void;
-  keepSession?(session: Session): void;
-  /** `wrapper` takes the place of `keyspace`, with the same keys. */
-  keyspaceWrapped?(keyspace: Keyspace, wrapper: Keyspace): void;
+/** The parts of a shard that run commands on its state, and therefore cannot be imported here. */
+export interface ShardComponents {
+  readonly claimed: LockedKeys;
+  readonly waits: WaitLine;
+  readonly precomputed: PrecomputedResults;
 }
 
-/** Records changes so that they can be undone. @see scripts/undo-journal.ts */
-export interface KeyJournal {
-  willInsert(key: string): void;
-  willChange(keyspace: Keyspace, key: string, entry: Entry): void;
-  /** Removes the key from `keyspace`, after {@link KeyJournal.willChange}. */
-  remove(keyspace: Keyspace, key: string, entry: Entry): void;
-  announceLater(news: Change | readonly [key: string, note: KeyNote]): void;
-}
+/** For a state on which commands are only tried. */
+export const NO_COMPONENTS: ShardComponents = Object.freeze({
+  claimed: NOTHING_LOCKED,
+  waits: NOBODY_WAITS,
+  precomputed: NOTHING_PRECOMPUTED,
+});
 
-export class ShardState {
+export class ShardState<Components extends ShardComponents = ShardComponents> {
   readonly options: CacheOptions;
   /** Notes how much keys are used; null if nobody needs it. */
   readonly meter: HeatMeter | null;
@@ -90,13 +85,7 @@ export class ShardState {
   /** Reads that found their key, and reads that did not, on this replica. */
   hits = 0;
   misses = 0;
-  onChange: ((change: Change) => void) | null = null;
-  onNote: ((key: string, note: KeyNote) => void) | null = null;
-  onHistoryLost: (() => void) | null = null;
-  /** null: nobody follows what commands do. */
-  effects: EffectNotes | null = null;
-  /** The same object as {@link effects} while the change stream is recorded; otherwise null. */
-  recorder: (EffectNotes & ChangeNotes) | null = null;
+  readonly observers = new ObserverList();
   /** Machine time until which all replicas record the change stream; 0: they do not. */
   recordsUntilMs = 0;
   /** null unless the cluster has had a placement rule or a split. */
@@ -104,23 +93,21 @@ export class ShardState {
   /** The number of shards that this one is one of; 0 until it has split, or unless a split has made it. */
   splitCount = 0;
   split: SplitState = NO_SPLITS;
-  readonly keepers: PreImageKeeper[] = [];
-  /** null: changes are final. */
-  journal: KeyJournal | null = null;
-  /** Set by whoever carries out transactions. */
-  claimed: LockedKeys = NOTHING_LOCKED;
-  /** Likewise: a caller has been told that the keys are added. */
+  /** Lifts the limit on keys while a transaction is applied whose client already has its replies. */
   mayOverfill = false;
-  /** Set by whoever serves those that wait. */
-  waits: WaitLine = NOBODY_WAITS;
-  /** Set by whoever goes through long calls before their entry is applied. */
-  precomputed: PrecomputedResults = NOTHING_PRECOMPUTED;
+  /** The key locks of cross-shard transactions. */
+  readonly claimed: Components["claimed"];
+  /** The blocked clients. */
+  readonly waits: Components["waits"];
+  /** Results of long commands, computed before their entry is applied. */
+  readonly precomputed: Components["precomputed"];
   readonly #chance = new DeterministicRandom();
   #fixedChance: { readonly seed: number; readonly chance: DeterministicRandom } | null = null;
   readonly #droppedGuards: string[] = [];
 
   constructor(
     options: CacheOptions,
+    createComponents: (shard: ShardState) => Components,
     meter: HeatMeter | null = null,
     runner: ScriptRunner<ShardState> = NO_RUNNER,
     commands: ShardCommands = NO_COMMANDS,
@@ -132,6 +119,10 @@ export class ShardState {
     this.meter = meter;
     this.sessions = new SessionTable(options.sessionsMax);
     this.history = new ChangeHistory(options.changeHistoryMax, options.changeHistoryBytesMax, 0);
+    const components = createComponents(this);
+    this.claimed = components.claimed;
+    this.waits = components.waits;
+    this.precomputed = components.precomputed;
   }
 
   /** Begins a log entry, or a trial on copies, and its first command. */
@@ -153,14 +144,10 @@ export class ShardState {
     return claimed.has(key) || (this.entry.allows(SINCE.exactKeyLocks) && claimed.holdsAll);
   }
 
-  /** Whether a change has no effect beyond the keyspace and the history, apart from notifying {@link ShardState.onChange} and the recorder. */
-  get isUnobserved(): boolean {
+  /** Whether a string may be overwritten in place, with {@link ShardObserver.overwritten} as the only notification. */
+  get allowsOverwrites(): boolean {
     return (
-      this.effects === this.recorder &&
-      this.keepers.length === 0 &&
-      this.claimed.count === 0 &&
-      this.waits.count === 0 &&
-      this.keyspace.computed.guardCount === 0
+      this.observers.acceptsOverwrites && this.claimed.count === 0 && this.keyspace.computed.guardCount === 0
     );
   }
 
@@ -217,7 +204,7 @@ export class ShardState {
    */
   insert(key: string, value: StoredValue, event?: string, isLocal = false): Entry {
     if (!isLocal) this.rebase(value);
-    this.journal?.willInsert(key);
+    this.observers.beforeInsert(key);
     if (event !== UNTOLD) this.note(key, "new");
     const revision = this.#recordValue(key, value, event);
     const heat = this.meter === null ? 0 : this.meter.fresh();
@@ -227,8 +214,8 @@ export class ShardState {
   /** Overwrites a present key; its expiry stays. */
   replace(key: string, entry: Entry, value: StoredValue, event?: string, isLocal = false): void {
     if (!isLocal) this.rebase(value);
-    this.#keep(key, entry);
-    // Who follows strings alone must learn that this one is gone.
+    this.observers.beforeChange(this.keyspace, key, entry);
+    // Watchers of strings must learn that this one is gone.
     if (typeof value !== "string" && entry.isString) this.#record("delete", key, null, UNTOLD);
     this.keyspace.replace(key, entry, value, this.#recordValue(key, value, event));
   }
@@ -267,7 +254,7 @@ export class ShardState {
   /** To be called before the collection of a present key is changed in place. */
   willChange(key: string, entry: Entry): void {
     this.keyspace.willChange(key, entry);
-    this.#keep(key, entry);
+    this.observers.beforeChange(this.keyspace, key, entry);
   }
 
   /** The collection of a present key was changed in place. It took `bytesBefore`. */
@@ -275,11 +262,9 @@ export class ShardState {
     this.keyspace.changed(key, entry, bytesBefore, this.#record("update", key, null, event));
   }
 
-  /** Tells who listens what is no change. */
+  /** Reports a keyspace event that has no revision. */
   note(key: string, note: KeyNote): void {
-    if (this.onNote === null) return;
-    if (this.journal === null) this.onNote(key, note);
-    else this.journal.announceLater([key, note]);
+    this.observers.noted(key, note);
   }
 
   /** Machine time `machineMs` in milliseconds since 1970; {@link NO_MOMENT} without clock marks. */
@@ -293,13 +278,10 @@ export class ShardState {
    * it is reported and compared.
    */
   setExpiry(key: string, entry: Entry, expiresAtMs: number, momentMs = this.momentAt(expiresAtMs)): void {
-    this.#keep(key, entry);
-    const { keyspace, effects } = this;
-    if (
-      effects !== null &&
-      (keyspace.expiryOf(entry) !== expiresAtMs || keyspace.momentOf(entry) !== momentMs)
-    )
-      effects.expiryChanged(key);
+    this.observers.beforeChange(this.keyspace, key, entry);
+    const { keyspace } = this;
+    if (keyspace.expiryOf(entry) !== expiresAtMs || keyspace.momentOf(entry) !== momentMs)
+      this.observers.expiryChanged(key);
     keyspace.setExpiry(key, entry, expiresAtMs, momentMs);
   }
 
@@ -323,7 +305,7 @@ export class ShardState {
     const { value, valueBytes } = entry;
     for (const field of fields) (value as Hash).delete(field);
     this.changed(key, entry, valueBytes, FIELDS_EXPIRED);
-    this.effects?.fieldsExpired(key, fields);
+    this.observers.fieldsExpired(key, fields);
   }
 
   /** Removes a key that a leader chose, because memory is short or nobody uses it. */
@@ -360,7 +342,7 @@ export class ShardState {
 
   /** Removes every key of every database, in O(1): running snapshots keep the old keyspace. */
   clear(): void {
-    this.effects?.clearing(null);
+    this.observers.beforeClear(null);
     this.#record("clear", "", null);
     this.keyspace = this.keyspace.createEmpty();
   }
@@ -368,7 +350,7 @@ export class ShardState {
   /** Removes every key of one database. It takes as long as there are some, unless the shard has no others. */
   clearDatabase(database: number): void {
     const { keyspace } = this;
-    this.effects?.clearing(database);
+    this.observers.beforeClear(database);
     this.#record("clear", nameIn(database, ""), null);
     if (keyspace.sizeOf(database) === keyspace.size) {
       this.keyspace = keyspace.createEmpty();
@@ -377,7 +359,7 @@ export class ShardState {
     for (const cursor = keyspace.cursor(0, database); cursor.next(); ) {
       const { key, entry } = cursor;
       if (databaseOf(key) !== database) continue;
-      this.#keep(key, entry);
+      this.observers.beforeChange(this.keyspace, key, entry);
       keyspace.remove(key, entry);
     }
   }
@@ -394,7 +376,7 @@ export class ShardState {
       changeHistoryBytesMax,
       Math.max(floor, this.revision + LOST_REVISIONS_MAX),
     );
-    this.onHistoryLost?.();
+    this.observers.historyLost();
   }
 
   /** Makes later revisions higher than `revision`. Connected watchers continue; earlier changes can no longer be replayed. */
@@ -404,22 +386,16 @@ export class ShardState {
     this.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, revision);
     const change = blankChange(revision + 1);
     this.history.record(change.type, change.key, change.value, change.event);
-    this.onChange?.(change);
-  }
-
-  /** To be called before a session is changed. */
-  touchSession(session: Session): void {
-    for (const keeper of this.keepers) keeper.keepSession?.(session);
+    this.observers.revisionSkipped(change);
   }
 
   #remove(key: string, entry: Entry, type: "delete" | "expire" | "evict", event?: string): void {
-    this.#keep(key, entry);
+    this.observers.beforeChange(this.keyspace, key, entry);
     this.#record(type, key, null, event);
-    if (this.journal === null) this.keyspace.remove(key, entry);
-    else this.journal.remove(this.keyspace, key, entry);
+    if (!this.observers.detach(this.keyspace, key, entry)) this.keyspace.remove(key, entry);
   }
 
-  /** Likewise, but it has no members left: the key disappears. */
+  /** Removes a key whose collection became empty. The collection took `bytesBefore`. */
   emptied(key: string, entry: Entry, bytesBefore: number, event: string): void {
     this.keyspace.changed(key, entry, bytesBefore, entry.version);
     this.#remove(key, entry, "delete", event);
@@ -434,36 +410,7 @@ export class ShardState {
   #record(type: Change["type"], key: string, value: string | null, event?: string): number {
     if (type === "put" || type === "update" || type === "delete") this.dropGuard(key);
     const revision = this.history.record(type, key, value, event);
-    if (this.waits.count !== 0) this.waits.changed(type === "clear" ? null : key);
-    if (this.effects !== null && (event !== FIELDS_EXPIRED || type !== "update"))
-      this.effects.changed(key, type);
-    if (this.onChange === null) return revision;
-    const change = { revision, type, key, value, event };
-    if (this.journal === null) this.onChange(change);
-    else this.journal.announceLater(change);
+    this.observers.changed({ revision, type, key, value, event });
     return revision;
   }
-
-  #keep(key: string, entry: Entry): void {
-    this.journal?.willChange(this.keyspace, key, entry);
-    if (this.keepers.length === 0) return;
-    for (const keeper of this.keepers) keeper.keepEntry?.(this.keyspace, key, entry);
-  }
-}
-
-/** What a shard tells whoever records its effects. @see effect-recorder.ts */
-export interface EffectNotes {
-  /** The value of a key is about to change. */
-  changed(name: string, type: Change["type"]): void;
-  expiryChanged(name: string): void;
-  /** Expired fields were removed from a hash, which has others. There is no other note of this change. */
-  fieldsExpired(name: string, fields: readonly string[]): void;
-  /** All keys of a database, or of all (null), are about to be removed. */
-  clearing(database: number | null): void;
-  /** What has changed since the last call was done by `command`; null: by nothing that clients can ask for. */
-  applied(command: { readonly type: string } | null, reply: Reply): void;
-  /** What was applied since the last call happened at one moment. */
-  ended(): void;
-  /** Returns a function that forgets all notes from now on. It is valid until the next {@link EffectNotes.ended}. */
-  savepoint(): () => void;
 }

@@ -182,6 +182,7 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/node/legacy/unprepared-keyspace-writes.ts": "src/node/keyspaces/remote-keyspaces.ts",
   "src/lua/legacy/unmetered-allowance.ts": "src/lua/runtime/interpreter.ts",
   "src/scripts/legacy/locked-key-check.ts": "src/scripts/script-run.ts",
+  "src/shard/legacy/effect-recorder.ts": "src/shard/cache-machine.ts",
   "src/shard/legacy/stored-encoding.ts": "src/shard/queries/object.ts",
   "src/shard/legacy/unmetered-budget.ts": "src/shard/metering/entry-meter.ts",
 });

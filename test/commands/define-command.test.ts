@@ -6,6 +6,7 @@ import { UNTOLD } from "../../src/shard/change.ts";
 import { COMMON_EVENTS } from "../../src/shard/effects/key-events.ts";
 import { generate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { OrdinaryValues } from "../fuzz/commands/values.ts";
+import { watchMachine } from "../support/watch-machine.ts";
 import { CallDriver } from "./call-driver.ts";
 
 test("a command that executes in the shard publishes only events that it declares", () => {
@@ -15,8 +16,11 @@ test("a command that executes in the shard publishes only events that it declare
   const writes = TEMPLATES.filter(({ words }) => SHARD_COMMANDS.find(words[0])?.flags.includes("write"));
   const shard = new CallDriver();
   const published: string[] = [];
-  shard.machine.onChange = (change) => void published.push(...names.eventsOf(change));
-  shard.machine.onNote = (_, note) => void published.push(note);
+  watchMachine(
+    shard.machine,
+    (change) => void published.push(...names.eventsOf(change)),
+    (_, note) => void published.push(note),
+  );
   const seen = new Set<string>();
   for (let round = 0; round < 10_000; round++) {
     const args = generate(pick(random, writes), values, random);

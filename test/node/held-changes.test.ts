@@ -16,9 +16,9 @@ function released(held) {
 it("releases changes and notes once, in their order", () => {
   const held = new HeldChanges();
   held.begin(0);
-  held.note("a", "new");
-  held.change(put(1, "a"));
-  held.change(put(2, "b"));
+  held.noted("a", "new");
+  held.changed(put(1, "a"));
+  held.changed(put(2, "b"));
   expect([released(held), released(held)]).toEqual([["new a", "a", "b"], []]);
 });
 
@@ -26,6 +26,6 @@ it("drops changes that are too large to hold, and makes watchers reconnect", () 
   const held = new HeldChanges();
   const value = "x".repeat(1024 * 1024);
   held.begin(0);
-  for (let at = 1; at <= 40; at++) held.change(put(at, "a", value));
+  for (let at = 1; at <= 40; at++) held.changed(put(at, "a", value));
   expect(released(held)).toEqual(["replaced"]);
 });

@@ -53,6 +53,7 @@ import type {
 } from "../../src/shard/shard-api.ts";
 import { isScript } from "../../src/shard/transactions/step.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
+import { watchMachine } from "../support/watch-machine.ts";
 
 const SELF = nodeId("00000000000000aa");
 
@@ -168,12 +169,15 @@ export class FakeDoor implements RequestApi, ChangeApi {
       () => options.createShard?.() ?? new FakeShard(this.wallMs(), scripts),
     );
     for (const { machine } of this.#shards) {
-      machine.onChange = (change) => {
-        for (const follower of this.followers) follower.changed(change);
-      };
-      machine.onNote = (key, note) => {
-        for (const follower of this.followers) follower.noted?.(key, note);
-      };
+      watchMachine(
+        machine,
+        (change) => {
+          for (const follower of this.followers) follower.changed(change);
+        },
+        (key, note) => {
+          for (const follower of this.followers) follower.noted?.(key, note);
+        },
+      );
     }
   }
 

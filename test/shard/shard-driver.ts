@@ -15,6 +15,7 @@ import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
 import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
 import type { SnapshotChunk } from "../../src/shard/snapshot/snapshot-record.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
+import { watchMachine } from "../support/watch-machine.ts";
 
 export const NODE = nodeId("00000000000000aa");
 export const BOOT = bootNonce("00000000000000bb");
@@ -30,7 +31,7 @@ export class ShardDriver {
 
   constructor(options: Partial<CacheOptions> = {}) {
     this.machine = new CacheMachine(options, null, NO_RUNNER, SHARD_COMMANDS);
-    this.machine.onChange = (change) => this.changes.push(change);
+    watchMachine(this.machine, (change) => this.changes.push(change));
     this.session = this.open();
   }
 

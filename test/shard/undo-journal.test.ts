@@ -9,6 +9,7 @@ import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
 import { NEEDS_OTHER_SHARDS } from "../../src/shard/reply.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
+import { watchMachine } from "../support/watch-machine.ts";
 
 const FILL = `redis.call('set', 'text', 'old', 'px', 5000) redis.call('set', 'gone', 'old') redis.call('rpush', 'list', 'a')
   for i = 1, 3000 do redis.call('zadd', 'large', i, 'member' .. i) redis.call('set', 'filler' .. i, string.rep('f', 300)) end
@@ -31,8 +32,11 @@ function filledShard(limits = NEWEST_RULES) {
   apply({ type: "open-session", node: nodeId("00000000000000aa"), boot: bootNonce("00000000000000bb") });
   apply(script(FILL));
   const [changes, notes, effects] = [[], [], []];
-  machine.onChange = (change) => changes.push(change);
-  machine.onNote = (key) => notes.push(key);
+  watchMachine(
+    machine,
+    (change) => changes.push(change),
+    (key) => notes.push(key),
+  );
   const setting = { isOnlyShard: false, tellsLibraries: false, wallMsOf: (ms) => ms };
   machine.followEffects(setting, { take: (taken) => effects.push(...taken), lost: () => {} });
   return { machine, apply, changes, notes, effects };

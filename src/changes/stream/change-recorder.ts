@@ -6,15 +6,15 @@
  */
 import { databaseOf } from "../../base/databases.ts";
 import type { ShardId } from "../../base/ids.ts";
-import type { Change } from "../../shard/change.ts";
-import type { ChangeNotes, SetSpans } from "../../shard/changes/change-notes.ts";
+import { type Change, FIELDS_EXPIRED } from "../../shard/change.ts";
 import { Aftermath, type Effect, onKeyWith } from "../../shard/effects/effect.ts";
-import { replicationOf } from "../../shard/effects/effect-recorder.ts";
+import { replicationOf } from "../../shard/effects/replication-of.ts";
 import type { LogOp } from "../../shard/log-op.ts";
+import type { SetSpans, ShardObserver } from "../../shard/observers/shard-observer.ts";
 import type { KeyFence } from "../../shard/placement/key-fence.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { LibraryStore } from "../../shard/scripts/library-store.ts";
-import type { EffectNotes, ShardState } from "../../shard/shard-state.ts";
+import type { ShardState } from "../../shard/shard-state.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import type { Entry } from "../../store/keyspace.ts";
@@ -50,7 +50,7 @@ export interface RecorderSettings {
   readonly wallMsOf: (machineMs: number) => number;
 }
 
-export class ChangeRecorder implements EffectNotes, ChangeNotes {
+export class ChangeRecorder implements ShardObserver {
   readonly #state: ShardState;
   readonly #settings: RecorderSettings;
   readonly #after: Aftermath;
@@ -76,7 +76,7 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
 
   /** Ends an entry and returns its groups, as a view that is valid until the next entry. null: they are too large. */
   takeGroups(): Uint8Array | null {
-    this.ended();
+    this.commandEnded();
     if (this.#state.splitCount > this.#splitCount) this.#writeSplit();
     const groups = this.#hasRoom(0) ? this.#writer.view() : null;
     this.#isTooLarge = false;
@@ -85,8 +85,8 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     return groups;
   }
 
-  changed(key: string, type: Change["type"]): void {
-    if (type === "clear") return;
+  changed({ key, type, event }: Change): void {
+    if (type === "clear" || (type === "update" && event === FIELDS_EXPIRED)) return;
     // This comes before the record of the command that found the key expired.
     if (type === "expire") this.#write({ type: "delete", key, reason: "expired" });
     else if (type === "evict") this.#write({ type: "delete", key, reason: "evicted" });
@@ -110,7 +110,7 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     writeEncodedSet(this.#writer, set, view, version, wallMs);
   }
 
-  clearing(database: number | null): void {
+  beforeClear(database: number | null): void {
     const { keyspace } = this.#state;
     const count = database === null ? keyspace.size : keyspace.sizeOf(database);
     const keys: string[] | null = count > CLEARED_KEYS_MAX ? null : [];
@@ -142,7 +142,7 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     else this.#writeEffects(changed, effects, op as LogOp, reply);
   }
 
-  ended(): void {
+  commandEnded(): void {
     this.applied(null, null);
     if (this.#isInGroup) this.#writer.u8(END_OF_RECORDS);
     this.#isInGroup = false;
@@ -161,7 +161,7 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
 
   prepared(id: TransactionId): void {
     this.#beginTagged({ role: "prepare", id, participants: [] });
-    this.ended();
+    this.commandEnded();
   }
 
   beginCommit(session: number, sequence: number, participants: readonly ShardId[]): void {
@@ -181,11 +181,11 @@ export class ChangeRecorder implements EffectNotes, ChangeNotes {
     const formerCount = this.#splitCount || (placement.foundingShards as number);
     this.#splitCount = placement.shardCount;
     this.#write({ type: "split", formerCount, placement });
-    this.ended();
+    this.commandEnded();
   }
 
   #beginTagged(tag: TransactionTag): void {
-    this.ended();
+    this.commandEnded();
     this.#openGroup(tag);
   }
 

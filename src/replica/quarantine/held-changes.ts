@@ -1,5 +1,6 @@
 /** The changes of the entry that is being applied. Watchers get them only once the whole entry has succeeded. */
 import type { Change, KeyNote } from "../../shard/change.ts";
+import type { ShardObserver } from "../../shard/observers/shard-observer.ts";
 
 /** What the changes of one entry may hold beyond the entry's own size. Beyond it they are dropped, and watchers catch up from the history. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
@@ -11,7 +12,7 @@ export interface ChangeListeners {
   readonly onReplaced: (() => void) | null;
 }
 
-export class HeldChanges {
+export class HeldChanges implements ShardObserver {
   /** A change, or the key of a note followed by the note: nothing is allocated for either. */
   readonly #held: (Change | string | null)[] = [];
   #count = 0;
@@ -23,7 +24,7 @@ export class HeldChanges {
     this.#bytesLeft = HELD_BYTES_MAX + entryBytes;
   }
 
-  change(change: Change): void {
+  changed(change: Change): void {
     this.#bytesLeft -= CHANGE_BYTES + (change.value?.length ?? 0);
     if (this.#bytesLeft >= 0) {
       this.#held[this.#count++] = change;
@@ -33,7 +34,24 @@ export class HeldChanges {
     this.#overflow = keys.add(change.key);
   }
 
-  note(key: string, note: KeyNote): void {
+  revisionSkipped(blank: Change): void {
+    this.changed(blank);
+  }
+
+  /** A string is overwritten in place only while the shard has no watchers. */
+  overwritten(): void {}
+
+  savepoint(): () => void {
+    const [count, bytesLeft] = [this.#count, this.#bytesLeft];
+    return () => {
+      if (this.#overflow !== null) return;
+      this.#held.fill(null, count, this.#count);
+      this.#count = count;
+      this.#bytesLeft = bytesLeft;
+    };
+  }
+
+  noted(key: string, note: KeyNote): void {
     this.#bytesLeft -= CHANGE_BYTES / 4;
     if (this.#overflow !== null) return;
     this.#held[this.#count++] = key;
@@ -41,7 +59,7 @@ export class HeldChanges {
   }
 
   /** Drops this entry's changes. Once it has succeeded, watchers must ask the history where they stand. */
-  interrupt(): void {
+  historyLost(): void {
     this.#overflow ??= this.takeKeys(0);
     this.#bytesLeft = -1;
   }

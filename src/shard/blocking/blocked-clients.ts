@@ -8,11 +8,13 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import type { BootNonce } from "../../base/ids.ts";
+import type { Change } from "../change.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand, type ShardCommands } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
 import type { ShardCommand, Waiting } from "../execution/shard-command.ts";
 import { ShardContext } from "../execution/shard-context.ts";
+import type { ShardObserver } from "../observers/shard-observer.ts";
 import { ErrorReply, isShardSplit, type Reply, refusal, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { NewsWanted, WaitLine, WaitRecord } from "./wait-line.ts";
@@ -27,7 +29,8 @@ interface Waiter {
   readonly keys: readonly string[];
 }
 
-export class BlockedClients implements WaitLine {
+/** It observes the shard only while a client is blocked. */
+export class BlockedClients implements WaitLine, ShardObserver {
   readonly #shard: ShardState;
   /** Both by owner and ticket, in their order. */
   #waiting = new Map<string, Waiter>();
@@ -52,8 +55,8 @@ export class BlockedClients implements WaitLine {
     return new Set(this.records().map(({ owner }) => owner));
   }
 
-  changed(key: string | null): void {
-    if (key === null) for (const each of this.#byKey.keys()) this.#changed.add(each);
+  changed({ type, key }: Change): void {
+    if (type === "clear") for (const each of this.#byKey.keys()) this.#changed.add(each);
     else if (this.#byKey.has(key)) this.#changed.add(key);
   }
 
@@ -117,7 +120,7 @@ export class BlockedClients implements WaitLine {
       (record) => sidesOf(record).size > 1 && (record.answer === null || canBeginAnew(commands, record)),
     );
     this.#giveBack(torn.map(take));
-    this.#shard.effects?.ended();
+    this.#shard.observers.commandEnded();
     this.serve();
     const leaving = this.records().filter(
       (record) => sidesOf(record).has(true) && sidesOf(record).size === 1,
@@ -147,6 +150,7 @@ export class BlockedClients implements WaitLine {
     this.#byKey = new Map();
     this.#changed = new Set();
     this.count = 0;
+    this.#shard.observers.remove(this);
     for (const record of records) {
       if (record.answer === null) this.#add(record);
       else this.#answered.set(nameOf(record.owner, record.ticket), record);
@@ -170,7 +174,7 @@ export class BlockedClients implements WaitLine {
       if (line === undefined) this.#byKey.set(key, new Set([waiter]));
       else line.add(waiter);
     }
-    this.count++;
+    if (this.count++ === 0) this.#shard.observers.add(this);
   }
 
   #remove(waiter: Waiter): void {
@@ -180,7 +184,7 @@ export class BlockedClients implements WaitLine {
       line?.delete(waiter);
       if (line?.size === 0) this.#byKey.delete(key);
     }
-    this.count--;
+    if (--this.count === 0) this.#shard.observers.remove(this);
   }
 
   /** False when an undecided transaction claims what would be changed: then they are served after it. */
@@ -202,7 +206,7 @@ export class BlockedClients implements WaitLine {
         runCall(this.#shard, waiter.spec, { args, atMs: call.nowMs }, true),
         call.nowMs,
       );
-      this.#shard.effects?.ended();
+      this.#shard.observers.commandEnded();
       if (answer === null) continue;
       this.#remove(waiter);
       this.served++;
@@ -215,7 +219,7 @@ export class BlockedClients implements WaitLine {
   /** Reports the effects of the command `args`, which has just run, and returns its `answer`. */
   #recorded(args: readonly string[], answer: Reply, atMs = 0): Reply {
     const command = { type: "call", args, atMs };
-    this.#shard.effects?.applied(command, answer);
+    this.#shard.observers.applied(command, answer);
     return answer;
   }
 
@@ -247,7 +251,7 @@ export class BlockedClients implements WaitLine {
           new ShardContext(this.#shard, { args }, true),
           answer,
         );
-        this.#shard.effects?.applied(null, null);
+        this.#shard.observers.applied(null, null);
       }
       const undo = undoing(this.#shard.commands, args, answer);
       const spec = undo === null ? null : checkedCommand(this.#shard.commands, undo);

@@ -32,10 +32,6 @@ export interface NewsWanted {
 }
 
 export interface WaitLine {
-  /** How many wait. Nearly always nobody, which every change asks. */
-  readonly count: number;
-  /** `key` has changed; null: all keys have. */
-  changed(key: string | null): void;
   /** Does the call. Answers null if it found nothing, and waits from now on. */
   begin(call: Omit<WaitRecord, "type" | "sinceMs" | "answer">): Reply;
   /** Ends waiting. @see EndWaitsOp */
@@ -51,8 +47,6 @@ export interface WaitLine {
 
 /** Of a shard that nobody can wait on. */
 export const NOBODY_WAITS: WaitLine = Object.freeze({
-  count: 0,
-  changed: () => {},
   begin: () => null,
   end: () => [],
   drop: () => 0,

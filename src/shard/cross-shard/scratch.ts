@@ -5,7 +5,7 @@ import type { EntryRules } from "../current-entry.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
 import { DEFAULT_CACHE_OPTIONS } from "../options.ts";
 import type { ScriptRunner } from "../scripts/script-runner.ts";
-import { ShardState } from "../shard-state.ts";
+import { NO_COMPONENTS, type ShardComponents, ShardState } from "../shard-state.ts";
 import type { KeyCopy } from "./key-copy.ts";
 
 const OPTIONS = Object.freeze({ ...DEFAULT_CACHE_OPTIONS, changeHistoryMax: 1, changeHistoryBytesMax: 1 });
@@ -16,12 +16,18 @@ export interface Interpreters {
 }
 
 /** All that runs in it shares the steps of one command. */
-export function createScratch(
+export function createScratch(interpreters: Interpreters, wallMs: number, rules: EntryRules): ShardState {
+  return createScratchWith(interpreters, wallMs, rules, () => NO_COMPONENTS);
+}
+
+/** {@link createScratch} with components of its own. */
+export function createScratchWith<Components extends ShardComponents>(
   { commands, runner }: Interpreters,
   wallMs: number,
   rules: EntryRules,
-): ShardState {
-  const scratch = new ShardState(OPTIONS, null, runner, commands);
+  createComponents: (shard: ShardState) => Components,
+): ShardState<Components> {
+  const scratch = new ShardState(OPTIONS, createComponents, null, runner, commands);
   scratch.machineTimeMs = wallMs;
   scratch.clockMarks = { atMs: wallMs, epochMs: 0, nodes: [] };
   scratch.beginEntry(rules);

@@ -25,13 +25,13 @@ import type { CallOp } from "../ops/call.ts";
 import { leaseTakenBy } from "../ops/set.ts";
 import { ScanCursors } from "../queries/scan-cursors.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
-import type { ShardState } from "../shard-state.ts";
+import { NO_COMPONENTS, type ShardComponents, type ShardState } from "../shard-state.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 import { payloadBytes } from "../transactions/keys-of.ts";
 import { carryStep, isScript, runStep, type SingleOp, type Step } from "../transactions/step.ts";
 import type { Condition } from "../transactions/transaction.ts";
 import { asListing, list } from "./listings.ts";
-import { createScratch, type Interpreters } from "./scratch.ts";
+import { createScratchWith, type Interpreters } from "./scratch.ts";
 import { type KeySource, Restart, type Task } from "./task.ts";
 import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
 
@@ -62,8 +62,7 @@ export class Workspace {
   readonly deps: WorkspaceDeps;
   /** Bytes of all planned steps. */
   writtenBytes = 0;
-  readonly #scratch: ShardState;
-  readonly #precomputations: Precomputations;
+  readonly #scratch: ShardState<ShardComponents & { readonly precomputed: Precomputations }>;
   readonly #asked: { readonly shard: ShardState; readonly cursors: ScanCursors };
   readonly #writes = new Map<ShardId, { readonly steps: Step[]; bytes: number }>();
   /** Set while the changes of an operation are collected. */
@@ -71,16 +70,19 @@ export class Workspace {
 
   constructor(deps: WorkspaceDeps) {
     this.deps = deps;
-    const scratch = createScratch(deps, deps.wallMs, deps.rules);
+    const scratch = createScratchWith(deps, deps.wallMs, deps.rules, (shard) => ({
+      ...NO_COMPONENTS,
+      precomputed: new Precomputations(shard),
+    }));
     this.#scratch = scratch;
     this.#asked = { shard: scratch, cursors: new ScanCursors() };
     this.copies = new WorkingSet(scratch, deps.source);
-    this.#precomputations = new Precomputations(scratch);
-    scratch.precomputed = this.#precomputations;
-    scratch.onChange = (change) => {
-      this.copies.replaced(change.key);
-      this.#changes?.set(change.key, change);
-    };
+    scratch.observers.add({
+      changed: (change) => {
+        this.copies.replaced(change.key);
+        this.#changes?.set(change.key, change);
+      },
+    });
   }
 
   /** Weighted steps of all operations so far. */
@@ -147,7 +149,7 @@ export class Workspace {
     if (hasPatterns) yield* this.#copyPatternKeys(call, spec);
     if ((shard === null || !writes) && isLong(this.#scratch, call)) yield* this.#precompute(call);
     const reply = this.#runOnCopies(step, shard);
-    this.#precomputations.forget();
+    this.#scratch.precomputed.forget();
     return reply;
   }
 
@@ -203,7 +205,7 @@ export class Workspace {
     const index = ++scratch.appliedIndex;
     let pieces = 0;
     const isTimeUp = (): boolean => ++pieces % PIECES_PER_TURN === 0;
-    while (!this.#precomputations.prepare(index, scratch.machineTimeMs, commands, NOTHING_WAITS, isTimeUp))
+    while (!scratch.precomputed.prepare(index, scratch.machineTimeMs, commands, NOTHING_WAITS, isTimeUp))
       yield [];
   }
 

@@ -8,11 +8,12 @@ import { assert } from "../../base/assert.ts";
 import { visibleAt } from "../../store/collections/hash-view.ts";
 import { type Entry, hasEnded, type Keyspace } from "../../store/keyspace.ts";
 import { kindOf, type StoredValue } from "../../store/value-table.ts";
-import type { PreImageKeeper, ShardState } from "../shard-state.ts";
+import type { ShardObserver } from "../observers/shard-observer.ts";
+import type { ShardState } from "../shard-state.ts";
 import type { ExecutionStage } from "./shard-context.ts";
 
 /** Close it: until then it may slow every change down a little. */
-export class ReadView implements ExecutionStage, PreImageKeeper {
+export class ReadView implements ExecutionStage, ShardObserver {
   readonly #shard: ShardState;
   #keyspace: Keyspace;
   readonly #revision: number;
@@ -27,7 +28,7 @@ export class ReadView implements ExecutionStage, PreImageKeeper {
     this.#revision = shard.revision;
     this.#timeMs = shard.machineTimeMs;
     for (const key of keys) this.valueOf(key);
-    if (findsOthers) shard.keepers.push(this);
+    if (findsOthers) shard.observers.add(this);
   }
 
   valueOf(key: string): StoredValue | undefined {
@@ -43,7 +44,7 @@ export class ReadView implements ExecutionStage, PreImageKeeper {
     assert(false, "a query changes nothing");
   }
 
-  keepEntry(keyspace: Keyspace, key: string, entry: Entry): void {
+  beforeChange(keyspace: Keyspace, key: string, entry: Entry): void {
     if (keyspace === this.#keyspace && !this.#kept.has(key)) this.#keep(key, entry);
   }
 
@@ -52,8 +53,7 @@ export class ReadView implements ExecutionStage, PreImageKeeper {
   }
 
   close(): void {
-    const at = this.#shard.keepers.indexOf(this);
-    if (at >= 0) this.#shard.keepers.splice(at, 1);
+    this.#shard.observers.remove(this);
   }
 
   #keep(key: string, entry: Entry | undefined): void {

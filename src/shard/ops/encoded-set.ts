@@ -123,7 +123,7 @@ export class EncodedSets {
 
   /** Whether {@link overwrite} may be tried for `sent`, the command at `position`. */
   takes(sent: SessionOp, position: number): sent is EncodedSet {
-    if (!(sent instanceof EncodedSet) || this.#commands === NO_COMMANDS || !this.#shard.isUnobserved)
+    if (!(sent instanceof EncodedSet) || this.#commands === NO_COMMANDS || !this.#shard.allowsOverwrites)
       return false;
     this.#view ??= new DataView(sent.data.buffer, sent.data.byteOffset, sent.data.length);
     if (position >= this.#hashedTo) this.#prefetch(position, this.#view);
@@ -146,7 +146,7 @@ export class EncodedSets {
     shard.history.recordPut(set.data, set.keyStart, set.keyBytes, set.valueStart, set.valueBytes);
     const expiresAtMs = set.ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + set.ttlMs;
     record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));
-    shard.recorder?.overwritten(set, view, version, set.ttlMs === NO_TTL ? null : expiresAtMs);
+    shard.observers.overwritten(set, view, version, set.ttlMs === NO_TTL ? null : expiresAtMs);
     return version;
   }
 

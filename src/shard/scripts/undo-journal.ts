@@ -1,12 +1,13 @@
 /**
- * Undoes the writes of a script that meets a key of another shard, so that it can run again across shards. Until the journal is closed, listeners
- * hear nothing, and removed keys keep their place in the order of creation.
+ * Undoes the writes of a script that meets a key of another shard, so that it can run again across shards. Until the journal is closed, removed
+ * keys keep their place in the order of creation.
  * @see docs/decisions/0060-cross-shard-execution.md
  */
 import { type DetachedKey, type Entry, type Keyspace, NEVER_MS } from "../../store/keyspace.ts";
 import { kindOf, type StoredValue } from "../../store/value-table.ts";
-import { blankChange, type Change, type KeyNote } from "../change.ts";
-import type { KeyJournal, ShardState } from "../shard-state.ts";
+import { blankChange } from "../change.ts";
+import type { ShardObserver } from "../observers/shard-observer.ts";
+import type { ShardState } from "../shard-state.ts";
 
 interface PreImage {
   readonly value: StoredValue;
@@ -17,27 +18,26 @@ interface PreImage {
   detached: DetachedKey | null;
 }
 
-export class UndoJournal implements KeyJournal {
+export class UndoJournal implements ShardObserver {
   readonly #shard: ShardState;
   readonly #revision: number;
-  readonly #undoEffects: (() => void) | undefined;
+  readonly #rollBackObservers: () => void;
   /** null: the key was absent. */
   readonly #before = new Map<string, PreImage | null>();
-  readonly #unannounced: (Change | readonly [key: string, note: KeyNote])[] = [];
 
   /** Starts to record. Only operations on named keys can be undone. */
   constructor(shard: ShardState) {
     this.#shard = shard;
     this.#revision = shard.revision;
-    this.#undoEffects = shard.effects?.savepoint();
-    shard.journal = this;
+    this.#rollBackObservers = shard.observers.savepoint();
+    shard.observers.add(this);
   }
 
-  willInsert(key: string): void {
+  beforeInsert(key: string): void {
     if (!this.#before.has(key)) this.#before.set(key, null);
   }
 
-  willChange(keyspace: Keyspace, key: string, entry: Entry): void {
+  beforeChange(keyspace: Keyspace, key: string, entry: Entry): void {
     if (this.#before.has(key)) return;
     const { value, version, hasExpiry } = entry;
     this.#before.set(key, {
@@ -49,38 +49,35 @@ export class UndoJournal implements KeyJournal {
     });
   }
 
-  remove(keyspace: Keyspace, key: string, entry: Entry): void {
+  detach(keyspace: Keyspace, key: string, entry: Entry): boolean {
     const before = this.#before.get(key);
-    if (before?.detached === null) before.detached = keyspace.detach(key, entry);
-    else keyspace.remove(key, entry);
-  }
-
-  announceLater(news: Change | readonly [key: string, note: KeyNote]): void {
-    this.#unannounced.push(news);
+    if (before?.detached !== null) return false;
+    before.detached = keyspace.detach(key, entry);
+    return true;
   }
 
   commit(): void {
-    const shard = this.#shard;
-    shard.journal = null;
+    this.#shard.observers.remove(this);
     for (const before of this.#before.values()) before?.detached?.release();
-    for (const news of this.#unannounced) {
-      if ("revision" in news) shard.onChange?.(news);
-      else shard.onNote?.(...news);
-    }
   }
 
   /** Restores all keys with their versions. Revisions are never reused, so those that were taken become blank changes. */
   rollBack(): void {
     const shard = this.#shard;
-    shard.journal = null;
+    shard.observers.remove(this);
     for (const [key, before] of this.#before) restore(shard.keyspace, key, before);
-    this.#undoEffects?.();
+    this.#rollBackObservers();
     for (let revision = this.#revision + 1; revision <= shard.revision; revision++) {
       const blank = blankChange(revision);
       shard.history.overwrite(blank);
-      shard.onChange?.(blank);
+      shard.observers.revisionSkipped(blank);
     }
   }
+}
+
+/** Whether a journal is recording the changes of `shard`. */
+export function hasOpenJournal({ observers }: ShardState): boolean {
+  return observers.all.some((observer) => observer instanceof UndoJournal);
 }
 
 function restore(keyspace: Keyspace, key: string, before: PreImage | null): void {

@@ -135,7 +135,7 @@ export class SessionCommands {
     session: Session,
     { sequence, lowWater }: SessionOp,
   ): Reply | LateReply | undefined {
-    if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
+    this.#shard.observers.beforeSessionChange(session);
     session.lastUsedIndex = index;
     session.acknowledge(lowWater);
     if (sequence < session.lowWater) return this.#refuse("already-acknowledged");

@@ -8,10 +8,11 @@ import { NEVER_MS } from "../../store/keyspace.ts";
 import { collectionKindOf, plainBytesOf } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { type LockTableRecord, TICKET_RECORD_BYTES } from "../locks/lock-records.ts";
+import type { ShardObserver } from "../observers/shard-observer.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import type { Library } from "../scripts/script-runner.ts";
 import type { Session } from "../sessions/session.ts";
-import type { PreImageKeeper, ShardState } from "../shard-state.ts";
+import type { ShardState } from "../shard-state.ts";
 import { NO_SPLITS, type SplitState } from "../split/split-state.ts";
 import { payloadBytes } from "../transactions/keys-of.ts";
 import type {
@@ -44,7 +45,7 @@ interface FrozenSession {
  * One running snapshot. Close it or read it to its end, because until then it slows every change down a
  * little.
  */
-export class ShardSnapshotSource implements PreImageKeeper {
+export class ShardSnapshotSource implements ShardObserver {
   readonly #shard: ShardState;
   readonly #entries: KeyspaceSnapshot;
   readonly #header: SnapshotHeader;
@@ -99,7 +100,7 @@ export class ShardSnapshotSource implements PreImageKeeper {
       lastSessionId: shard.sessions.lastId,
     };
     this.#walk = this.#records();
-    shard.keepers.push(this);
+    shard.observers.add(this);
   }
 
   /** Index of the last entry whose effects it holds. */
@@ -127,13 +128,13 @@ export class ShardSnapshotSource implements PreImageKeeper {
   close(): void {
     if (!this.#open) return;
     this.#open = false;
-    this.#shard.keepers.splice(this.#shard.keepers.indexOf(this), 1);
+    this.#shard.observers.remove(this);
     this.#entries.close();
     this.#frozen.clear();
     this.#sessionsLeft.clear();
   }
 
-  keepSession(session: Session): void {
+  beforeSessionChange(session: Session): void {
     if (!this.#sessionsLeft.has(session) || this.#frozen.has(session)) return;
     this.#frozen.set(session, freeze(session));
   }

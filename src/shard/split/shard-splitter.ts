@@ -12,7 +12,6 @@ import type { Keyspace } from "../../store/keyspace.ts";
 import type { BlockedClients } from "../blocking/blocked-clients.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
-import { EffectRecorder } from "../effects/effect-recorder.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
 import { LockTable } from "../locks/lock-table.ts";
 import type { SessionOp } from "../log-op.ts";
@@ -106,9 +105,7 @@ export class ShardSplitter {
     this.#division = null;
     shard.keyspace = keyspace.staying;
     shard.place(placement);
-    // Listeners of single shards would miss the child's effects. The change stream has its own recorder.
-    if (shard.effects instanceof EffectRecorder)
-      for (const listener of shard.effects.listeners) listener.lost(`shard ${placement.shard} has split`);
+    shard.observers.split(placement.shard);
     shard.split = {
       pending: null,
       past: [...past, { shardCount: placement.shardCount, revision: shard.revision }],
@@ -187,7 +184,7 @@ export class ShardSplitter {
     const map = new ShardMap({ ...placement, keyRules: placement.rules }, shard.runner.hashModulo);
     const leaves = (key: string): boolean => heirOf(map, shardId(placement.shard), key) !== placement.shard;
     const keyspace = new DividedKeyspace(shard.keyspace, leaves);
-    for (const keeper of shard.keepers) keeper.keyspaceWrapped?.(shard.keyspace, keyspace);
+    shard.observers.keyspaceWrapped(shard.keyspace, keyspace);
     shard.keyspace = keyspace;
     this.#division = { placement, keyspace, leaves };
     return this.#division;

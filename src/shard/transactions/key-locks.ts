@@ -60,6 +60,17 @@ export class KeyLocks {
   /** How many have commands with calls. */
   withCalls = 0;
 
+  /** Drops all locks, before a snapshot is restored. */
+  clear(): void {
+    this.#all.clear();
+    this.#last.clear();
+    this.#lastOnAll = null;
+    this.#free.clear();
+    this.count = 0;
+    this.bytes = 0;
+    this.withCalls = 0;
+  }
+
   values(): IterableIterator<KeyLock> {
     return this.#all.values();
   }

@@ -2,7 +2,7 @@ import type { Entry } from "../../store/keyspace.ts";
 import { unlimitedRules } from "../current-entry.ts";
 import { leaseTakenBy } from "../ops/set.ts";
 import { type Reply, replyBytes } from "../reply.ts";
-import { ShardState } from "../shard-state.ts";
+import { NO_COMPONENTS, ShardState } from "../shard-state.ts";
 import { isPredictable, runSteps, type Step } from "./step.ts";
 
 /** Of a value, and of all replies. What is larger is worked on once, when it is done. */
@@ -21,7 +21,10 @@ export class Prediction {
 
   constructor(shard: ShardState) {
     this.#shard = shard;
-    this.#trial = new ShardState({ ...shard.options, changeHistoryMax: 1, changeHistoryBytesMax: 1 });
+    this.#trial = new ShardState(
+      { ...shard.options, changeHistoryMax: 1, changeHistoryBytesMax: 1 },
+      () => NO_COMPONENTS,
+    );
     this.#trial.mayOverfill = true;
   }
 

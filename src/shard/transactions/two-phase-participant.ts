@@ -10,14 +10,14 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { LateResult } from "../../base/late-result.ts";
 import { applyLogOp } from "../apply-log-op.ts";
-import { EntrySteps, SKIPPED } from "../entry-steps.ts";
+import { type EntrySteps, SKIPPED } from "../entry-steps.ts";
 import type { WaitingCalls } from "../execution/precomputations.ts";
 import type { LogOp } from "../log-op.ts";
 import { logOpSpec } from "../log-op-table.ts";
 import type { HoldOp } from "../ops/hold.ts";
 import { FAULTS, type LateReply, MISPLACED, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { KeyLock, KeyLocks } from "./key-locks.ts";
+import { KeyLock, type KeyLocks } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
 import { Prediction } from "./prediction.ts";
 import { runSteps } from "./step.ts";
@@ -36,7 +36,7 @@ export type PendingTransactions = Pick<
 export class TwoPhaseParticipant implements WaitingCalls {
   readonly #shard: ShardState;
   readonly #steps: EntrySteps;
-  claims = new KeyLocks();
+  readonly claims: KeyLocks;
   /** Parts that wait for their keys or hold them, by the names of their transactions. */
   #prepared = new Map<string, KeyLock>();
   /** Committed here, and not known to be done by all others. */
@@ -44,10 +44,10 @@ export class TwoPhaseParticipant implements WaitingCalls {
   /** Made for the first transaction. */
   #prediction: Prediction | null = null;
 
-  constructor(shard: ShardState, steps = new EntrySteps()) {
+  constructor(shard: ShardState, claims: KeyLocks, steps: EntrySteps) {
     this.#steps = steps;
     this.#shard = shard;
-    shard.claimed = this.claims;
+    this.claims = claims;
   }
 
   get isBusy(): boolean {
@@ -142,8 +142,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
 
   /** Replaces everything by what a snapshot told. The sessions of the shard must be there. */
   restore(records: readonly (KeyLockRecord | DecisionRecord)[]): void {
-    this.claims = new KeyLocks();
-    this.#shard.claimed = this.claims;
+    this.claims.clear();
     this.#prepared = new Map();
     this.#decisions = new Map();
     for (const record of records) {
@@ -218,7 +217,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #vote(claim: KeyLock, command: PrepareOp, index: number): Reply {
     if (conditionsHold(this.#shard, command)) {
       claim.heldSinceMs = this.#shard.machineTimeMs;
-      this.#shard.recorder?.prepared(command.id);
+      this.#shard.observers.prepared(command.id);
       if (!command.predicts || claim.keys === null) return VOTE.yes;
       this.#prediction ??= new Prediction(this.#shard);
       const predicted = this.#prediction.replies(command.steps, claim.keys, index);
@@ -247,7 +246,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     }
     // Others may have filled the shard since.
     this.#shard.mayOverfill = claim.isPredicted;
-    if (commits) this.#shard.recorder?.beginPart(id);
+    if (commits) this.#shard.observers.beginPart(id);
     const replies = commits ? this.#doPreparedPart(claim.command, claim.heldSinceMs, index) : [];
     this.#shard.mayOverfill = false;
     this.claims.release(claim);
@@ -266,7 +265,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     const stored = session.replyTo(sequence);
     if (stored !== undefined && !(stored instanceof LateResult)) return 0;
     if (stored !== undefined && !this.#isCommit(stored)) return null;
-    if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
+    this.#shard.observers.beforeSessionChange(session);
     session.remember(sequence, FAULTS["transaction-ended"]);
     stored?.settle(FAULTS["transaction-ended"]);
     return 0;
@@ -287,7 +286,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #serve(claim: KeyLock, index: number): void {
     const { session, sequence, command } = claim;
     this.#shard.entryMeter.beginCommand();
-    this.#shard.recorder?.ended();
+    this.#shard.observers.commandEnded();
     if (claim.reply.isSettled) {
       this.claims.release(claim);
     } else if (!this.#steps.waiter(this.#shard.revision)) {
@@ -338,7 +337,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
       sinceMs: this.#shard.machineTimeMs,
     };
     this.#decisions.set(decisionName(decision), decision);
-    this.#shard.recorder?.beginCommit(session, sequence, participants);
+    this.#shard.observers.beginCommit(session, sequence, participants);
     return this.#doPart(command, index);
   }
 
@@ -355,7 +354,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #doPart(part: Part, index: number): Reply[] {
     this.#shard.widelyChangedIndex = index;
     const replies = runCommittedPart(this.#shard, part, index);
-    this.#shard.recorder?.ended();
+    this.#shard.observers.commandEnded();
     return replies;
   }
 
@@ -368,7 +367,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #remember({ session: id, sequence }: KeyLock, reply: Reply | LateReply): void {
     const session = id === 0 ? undefined : this.#shard.sessions.find(id);
     if (session === undefined || sequence < session.lowWater) return;
-    if (this.#shard.keepers.length !== 0) this.#shard.touchSession(session);
+    this.#shard.observers.beforeSessionChange(session);
     session.remember(sequence, reply);
   }
 }

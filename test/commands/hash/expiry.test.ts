@@ -7,6 +7,7 @@ import { Hash } from "../../../src/store/collections/hash.ts";
 import { ErrorReply } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { drained, outside, restored } from "../../shard/shard-driver.ts";
+import { watchMachine } from "../../support/watch-machine.ts";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
 
 const EPOCH_MS = 1_800_000_000_000;
@@ -172,8 +173,11 @@ test("the events are those of Redis, and the key vanishes with its last field", 
   const shard = upgraded();
   const eventNames = new KeyEventNames(SHARD_COMMANDS);
   const published: string[] = [];
-  shard.machine.onChange = (change) => void published.push(...eventNames.eventsOf(change));
-  shard.machine.onNote = (_, note) => void published.push(note);
+  watchMachine(
+    shard.machine,
+    (change) => void published.push(...eventNames.eventsOf(change)),
+    (_, note) => void published.push(note),
+  );
   setExpiring(shard, "h", ["a", "b", "c"], 10);
   for (const line of ["HPERSIST h FIELDS 1 b", "HPEXPIRE h 20 FIELDS 1 b", "HEXPIRE h 0 FIELDS 1 c"])
     shard.call(line);

@@ -5,6 +5,7 @@ import { FAULTS } from "../../../src/shard/reply.ts";
 import { ErrorReply } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { ScriptReplica } from "../../support/script-replica.ts";
+import { watchMachine } from "../../support/watch-machine.ts";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
 
 test("HGETDEL returns and deletes fields, and the hash with its last field", () => {
@@ -34,7 +35,7 @@ test("HGETDEL publishes hdel and del, and reaches Redis replicas as HDEL", () =>
   const names = new KeyEventNames(SHARD_COMMANDS);
   const published: string[] = [];
   const replicated: string[] = [];
-  shard.machine.onChange = (change) => void published.push(...names.eventsOf(change));
+  watchMachine(shard.machine, (change) => void published.push(...names.eventsOf(change)));
   shard.machine.followEffects(
     { isOnlyShard: true, tellsLibraries: false, wallMsOf: (ms) => ms },
     {

@@ -53,7 +53,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "watchers-miss-a-recovery",
     what: "Watchers are not told that changes were lost, and near caches keep values that no longer exist.",
-    edits: [{ file: SHARD_STATE, find: "    this.onHistoryLost?.();\n", replace: "" }],
+    edits: [{ file: SHARD_STATE, find: "    this.observers.historyLost();\n", replace: "" }],
     world: "auto-recovery",
     caughtBy: ["scenario"],
   },

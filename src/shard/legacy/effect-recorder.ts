@@ -1,42 +1,32 @@
 /**
- * Tells listeners the effects of all that a replica applies. It only reads, so replicas with and without one stay equal.
+ * Feeds Redis replicas in clusters that have no change stream yet. It only reads, so replicas with and without one stay equal.
  *
  * Nothing can be missed: the shard names every key whose value or expiry changes, and a key that no shorter form accounts for is
  * told whole. Where that would hold the turn up, listeners are told to begin anew instead.
  */
 
 import { databaseOf } from "../../base/databases.ts";
-import type { Change } from "../change.ts";
+import { type Change, FIELDS_EXPIRED } from "../change.ts";
+import {
+  Aftermath,
+  type Effect,
+  type EffectListener,
+  type EffectSetting,
+  onKey,
+  onKeyWith,
+} from "../effects/effect.ts";
+import { replicationOf } from "../effects/replication-of.ts";
 import type { LogOp } from "../log-op.ts";
-import { logOpSpec } from "../log-op-table.ts";
+import type { ShardObserver } from "../observers/shard-observer.ts";
 import { dumpOfLibraries } from "../rdb/libraries-dump.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { LibraryStore } from "../scripts/library-store.ts";
-import type { EffectNotes, ShardState } from "../shard-state.ts";
-import { Aftermath, type Effect, onKey, onKeyWith } from "./effect.ts";
+import type { ShardState } from "../shard-state.ts";
 
 /** Keys of a shard that are told one by one, for a command that names none. */
 export const KEYS_TOLD_MAX = 10_000;
 
-/** Neither method may call back into the machine. */
-export interface EffectListener {
-  /** Effects that belong together: nobody should see only some of them. */
-  take(effects: readonly Effect[]): void;
-  /** Something happened that cannot be told. */
-  lost(reason: string): void;
-}
-
-/** The place of a shard in its cluster. */
-export interface EffectSetting {
-  /** Whether all keys are here: else those of other shards must survive when this one is emptied. */
-  readonly isOnlyShard: boolean;
-  /** All shards have the same libraries of functions, and one tells them. */
-  readonly tellsLibraries: boolean;
-  /** A machine time in milliseconds since 1970. */
-  readonly wallMsOf: (machineMs: number) => number;
-}
-
-export class EffectRecorder implements EffectNotes {
+export class EffectRecorder implements ShardObserver {
   readonly listeners = new Set<EffectListener>();
   readonly #setting: EffectSetting;
   readonly #after: Aftermath;
@@ -53,12 +43,12 @@ export class EffectRecorder implements EffectNotes {
     this.#libraries = shard.libraries;
   }
 
-  changed(name: string, type: Change["type"]): void {
+  changed({ key: name, type, event }: Change): void {
     if (type === "expire" || type === "evict") {
       // In front of the command that has found it expired: a replica of Redis lets nothing expire by itself.
       this.#effects.push(onKey("DEL", name));
       this.#removals++;
-    } else if (type !== "clear") {
+    } else if (type !== "clear" && event !== FIELDS_EXPIRED) {
       this.#changed.add(name);
     }
   }
@@ -72,12 +62,12 @@ export class EffectRecorder implements EffectNotes {
     this.#removals++;
   }
 
-  clearing(database: number | null): void {
+  beforeClear(database: number | null): void {
     const { keyspace } = this.#after.shard;
     if (this.#setting.isOnlyShard) {
       this.#effects.push({ database: database ?? 0, args: [database === null ? "FLUSHALL" : "FLUSHDB"] });
     } else if (keyspace.size > KEYS_TOLD_MAX) {
-      this.#lose(`a shard with more than ${KEYS_TOLD_MAX} keys was flushed`);
+      this.lose(`a shard with more than ${KEYS_TOLD_MAX} keys was flushed`);
     } else {
       for (const cursor = keyspace.cursor(); cursor.next(); )
         if (database === null || databaseOf(cursor.key) === database) this.#changed.add(cursor.key);
@@ -89,7 +79,7 @@ export class EffectRecorder implements EffectNotes {
     if (this.#changed.size === 0) return;
     const after = this.#after;
     if (command?.type === "swap-databases" && this.#changed.size > KEYS_TOLD_MAX) {
-      this.#lose(`more than ${KEYS_TOLD_MAX} keys of a shard changed their database`);
+      this.lose(`more than ${KEYS_TOLD_MAX} keys of a shard changed their database`);
     } else {
       const short =
         command === null || reply instanceof ErrorReply ? null : replicationOf(command, reply, after);
@@ -99,7 +89,7 @@ export class EffectRecorder implements EffectNotes {
     this.#changed.clear();
   }
 
-  ended(): void {
+  commandEnded(): void {
     this.applied(null, null);
     const effects = this.#effects;
     if (effects.length === 0) return;
@@ -126,13 +116,13 @@ export class EffectRecorder implements EffectNotes {
     this.#effects.push({ database: 0, args: ["FUNCTION", "RESTORE", dump, "FLUSH"] });
   }
 
-  #lose(reason: string): void {
+  /** The listeners would miss the effects of the child. */
+  split(shard: number): void {
+    this.lose(`shard ${shard} has split`);
+  }
+
+  /** Makes all listeners start again from a snapshot. */
+  lose(reason: string): void {
     for (const listener of this.listeners) listener.lost(reason);
   }
-}
-
-/** The commands that `op` declares for Redis replicas; null: its keys are sent whole. */
-export function replicationOf(op: LogOp, reply: Reply, after: Aftermath): readonly Effect[] | null {
-  const spec = logOpSpec(op);
-  return spec.applied === "staged" ? null : spec.replicates(op, reply, after);
 }

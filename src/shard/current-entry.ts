@@ -32,6 +32,8 @@ export function unlimitedRules(version: number): EntryRules {
 export const UNVERSIONED_RULES: EntryRules = unlimitedRules(SINCE.meteredEntries - 1);
 
 export class CurrentEntry implements VersionGate {
+  /** The running step repeats an operation of a cross-shard trial, and must have the same effect. */
+  isReplaying = false;
   #rules = UNVERSIONED_RULES;
   #isApplying = false;
 

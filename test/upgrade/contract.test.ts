@@ -3,6 +3,7 @@
  */
 import * as crema from "crema-node";
 import * as client from "crema-node/client";
+import * as local from "crema-node/local";
 import { expect, it, onTestFinished } from "vitest";
 import { FLAGS } from "../../cli/daemon/flags.ts";
 import { COMMANDS } from "../../cli/operator/command-line.ts";
@@ -12,10 +13,12 @@ import { openHttpDoor } from "../http/http-fixture.ts";
 import { runProgram } from "./program-of-0.1.0.ts";
 import * as first from "./release-0.1.0.ts";
 import * as second from "./release-0.2.0.ts";
+import * as third from "./release-0.3.0.ts";
 
 const RELEASES = [
   { release: "0.1.0", ...first },
   { release: "0.2.0", ...second },
+  { release: "0.3.0", ...third },
 ];
 
 it.for(RELEASES)(
@@ -46,10 +49,16 @@ it.for(RELEASES)("$release: its HTTP routes are there", async (old) => {
   expect(body).toMatchObject({ routes: expect.arrayContaining(old.HTTP_ROUTES) });
 });
 
-it("0.2.0: the methods of nodes and clients are there", () => {
-  expect(Object.keys(client)).toEqual(expect.arrayContaining([...second.CLIENT_EXPORTS]));
-  expect(second.NODE_METHODS.filter((name) => !(name in crema.CremaNode.prototype))).toEqual([]);
-  expect(second.CLIENT_METHODS.filter((name) => !(name in client.CremaClient.prototype))).toEqual([]);
+it.for(RELEASES.slice(1))("$release: the methods of nodes and clients are there", (old) => {
+  expect(Object.keys(client)).toEqual(expect.arrayContaining([...old.CLIENT_EXPORTS]));
+  expect(old.NODE_METHODS.filter((name) => !(name in crema.CremaNode.prototype))).toEqual([]);
+  expect(old.CLIENT_METHODS.filter((name) => !(name in client.CremaClient.prototype))).toEqual([]);
+});
+
+it("0.3.0: the methods of read replicas and embedded stores are there", () => {
+  expect(Object.keys(local)).toEqual(expect.arrayContaining([...third.LOCAL_EXPORTS]));
+  expect(third.LOCAL_METHODS.filter((name) => !(name in local.LocalStore.prototype))).toEqual([]);
+  expect(third.REPLICA_METHODS.filter((name) => !(name in crema.CremaReplica.prototype))).toEqual([]);
 });
 
 it("0.1.0: every call accepts the options of the others, but no misspelt one", async () => {

@@ -8,9 +8,10 @@ import * as current from "../../src/client-index.ts";
 import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
-import { oldRelease, oldReleaseWithPlainLinks } from "./old-release.ts";
+import { oldRelease, oldReleaseWithPlainLinks, VERSION_OF } from "./old-release.ts";
 
 const KEYS = 100;
+const RECENT = ["0.2.0", "0.3.0"] as const;
 const FLAGS = { shards: "4" };
 
 it("a new member among old ones does what they know, and refuses the rest", async (context) => {
@@ -53,71 +54,81 @@ const WRITES = [
   "EVAL return(redis.call('SET',KEYS[1],cjson.encode({1,{a=2}}))) 1 script",
 ].map((line) => line.split(" ") as [string, ...string[]]);
 
-it("replicas of 0.2.0 and of this release apply one log to the same values", async (context) => {
-  const cluster = new TestCluster();
-  const old = cluster.launch(FLAGS, [], [], oldReleaseWithPlainLinks(context, "0.2.0"));
-  const { cluster: seed } = await old.untilReady();
-  const member = await cluster.add({ seed, ...FLAGS });
-  await cluster.add({ seed, ...FLAGS });
-  await cluster.untilSettled();
-  expect((await member.status()).clusterVersion).toBe(2);
-  expect((await crema(member, "upgrade")).errors).toContain("must run release 0.3.0 or newer first");
-  const clients = await Promise.all([member, old].map(({ respPort }) => RespClient.open(respPort)));
-  for (const client of clients)
-    for (const write of WRITES) expect(await client.send(...write), write[0]).not.toBeInstanceOf(RespError);
-  for (const client of clients) await client.ask("READONLY");
-  for (const key of ["bits", "hash", "list", "set", "scores", "stream", "visitors", "script"]) {
-    const distinct = async () => new Set(await Promise.all(clients.map((client) => client.ask("DUMP", key))));
-    await expect.poll(async () => [...(await distinct())], { message: key }).toEqual([expect.any(String)]);
-  }
-});
+it.for(RECENT)(
+  "replicas of %s and of this release apply one log to the same values",
+  async (name, context) => {
+    const cluster = new TestCluster();
+    const old = cluster.launch(FLAGS, [], [], oldReleaseWithPlainLinks(context, name));
+    const { cluster: seed } = await old.untilReady();
+    const member = await cluster.add({ seed, ...FLAGS });
+    await cluster.add({ seed, ...FLAGS });
+    await cluster.untilSettled();
+    expect((await member.status()).clusterVersion).toBe(VERSION_OF[name]);
+    expect((await crema(member, "upgrade")).errors).toContain("must run release 0.4.0 or newer first");
+    const clients = await Promise.all([member, old].map(({ respPort }) => RespClient.open(respPort)));
+    for (const client of clients)
+      for (const write of WRITES) expect(await client.send(...write), write[0]).not.toBeInstanceOf(RespError);
+    for (const client of clients) await client.ask("READONLY");
+    for (const key of ["bits", "hash", "list", "set", "scores", "stream", "visitors", "script"]) {
+      const distinct = async () =>
+        new Set(await Promise.all(clients.map((client) => client.ask("DUMP", key))));
+      await expect.poll(async () => [...(await distinct())], { message: key }).toEqual([expect.any(String)]);
+    }
+  },
+);
 
-it("snapshots travel from 0.2.0 to this release and back until the cluster is upgraded", async (context) => {
-  const release = oldReleaseWithPlainLinks(context, "0.2.0");
-  const cluster = new TestCluster();
-  const founder = cluster.launch(FLAGS, [], [], release);
-  const { cluster: seed } = await founder.untilReady();
-  const keys = Array.from({ length: KEYS }, (_, at) => `key:${at}`);
-  const writer = await RespClient.open(founder.respPort);
-  await Promise.all(keys.map((key) => writer.ask("SET", key, key)));
-  writer.close();
-  const member = await cluster.add({ seed, ...FLAGS });
-  await cluster.untilSettled();
-  expect(await founder.terminate()).toMatchObject({ code: 0 });
-  const late = cluster.launch({ seed: (await member.untilReady()).cluster, ...FLAGS }, [], [], release);
-  await late.untilReady();
-  await cluster.untilSettled();
-  expect(await member.terminate()).toMatchObject({ code: 0 });
-  const reader = await RespClient.open(late.respPort);
-  expect(await Promise.all(keys.map((key) => reader.ask("GET", key)))).toEqual(keys);
-});
+it.for(RECENT)(
+  "snapshots travel from %s to this release and back until the cluster is upgraded",
+  async (name, context) => {
+    const release = oldReleaseWithPlainLinks(context, name);
+    const cluster = new TestCluster();
+    const founder = cluster.launch(FLAGS, [], [], release);
+    const { cluster: seed } = await founder.untilReady();
+    const keys = Array.from({ length: KEYS }, (_, at) => `key:${at}`);
+    const writer = await RespClient.open(founder.respPort);
+    await Promise.all(keys.map((key) => writer.ask("SET", key, key)));
+    writer.close();
+    const member = await cluster.add({ seed, ...FLAGS });
+    await cluster.untilSettled();
+    expect(await founder.terminate()).toMatchObject({ code: 0 });
+    const late = cluster.launch({ seed: (await member.untilReady()).cluster, ...FLAGS }, [], [], release);
+    await late.untilReady();
+    await cluster.untilSettled();
+    expect(await member.terminate()).toMatchObject({ code: 0 });
+    const reader = await RespClient.open(late.respPort);
+    expect(await Promise.all(keys.map((key) => reader.ask("GET", key)))).toEqual(keys);
+  },
+);
 
-it("clients of 0.2.0 and of this release work with a cluster of either, also across its upgrade", async (context) => {
-  const release = oldReleaseWithPlainLinks(context, "0.2.0");
-  const released = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);
-  const cluster = new TestCluster();
-  const old = cluster.launch(FLAGS, [], [], release);
-  const { cluster: seed } = await old.untilReady();
-  const connect = async ({ CremaClient }: typeof current, address: string) => {
-    const client = await CremaClient.connect({ nodes: [address] });
-    onTestFinished(() => client.close());
-    return client;
-  };
-  expect(await (await connect(current, seed)).increment("count")).toBe(1);
+it.for(RECENT)(
+  "clients of %s and of this release work with a cluster of either, also across its upgrade",
+  async (name, context) => {
+    const release = oldReleaseWithPlainLinks(context, name);
+    const released = await import(pathToFileURL(join(release, "dist/src/client-index.js")).href);
+    const cluster = new TestCluster();
+    const old = cluster.launch(FLAGS, [], [], release);
+    const { cluster: seed } = await old.untilReady();
+    const connect = async ({ CremaClient }: typeof current, address: string) => {
+      const client = await CremaClient.connect({ nodes: [address] });
+      onTestFinished(() => client.close());
+      return client;
+    };
+    expect(await (await connect(current, seed)).increment("count")).toBe(1);
 
-  const member = await cluster.add({ seed, ...FLAGS });
-  await cluster.untilSettled();
-  const [newer, older] = [await connect(current, seed), await connect(released, seed)];
-  await old.terminate();
-  await expect.poll(async () => (await crema(member, "upgrade")).code).toBe(0);
-  expect((await member.status()).clusterVersion).toBe(3);
-  const late = await connect(released, member.ready.cluster);
-  for (const [at, client] of [newer, older, late].entries()) {
-    expect(await client.increment("count")).toBe(at + 2);
-    const changes = client.watch("watched");
-    await changes.started;
-    await client.put("watched", String(at));
-    expect((await changes.next()).value).toMatchObject({ key: "watched" });
-    await changes.return?.();
-  }
-});
+    const member = await cluster.add({ seed, ...FLAGS });
+    await cluster.untilSettled();
+    const [newer, older] = [await connect(current, seed), await connect(released, seed)];
+    await old.terminate();
+    await expect.poll(async () => (await crema(member, "upgrade")).code).toBe(0);
+    expect((await member.status()).clusterVersion).toBe(4);
+    const late = await connect(released, member.ready.cluster);
+    for (const [at, client] of [newer, older, late].entries()) {
+      expect(await client.increment("count")).toBe(at + 2);
+      const changes = client.watch("watched");
+      await changes.started;
+      await client.put("watched", String(at));
+      expect((await changes.next()).value).toMatchObject({ key: "watched" });
+      await changes.return?.();
+    }
+  },
+);

@@ -5,7 +5,7 @@
  * them is the same code without the annotations. They run on the packages that they were locked to.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../architecture/imports.ts";
@@ -14,6 +14,7 @@ import { ROOT } from "../architecture/imports.ts";
 export const RELEASES = Object.freeze({
   "0.1.0": "e26bf37f24d30fa25f8bbf37a31c072f4be2d7a4",
   "0.2.0": "2a035d8443c0bf81b7ff736f8b147669ef9db311",
+  "0.3.0": "804616b37e175efb1ac2a2f3241d4473d0e9164b",
 });
 
 export type Release = keyof typeof RELEASES;
@@ -24,17 +25,7 @@ export type ReleasedBuild =
   | { readonly folder: null; readonly missing: string };
 
 const CACHE = join(ROOT, "node_modules", ".cache", "crema-releases");
-/** What `tsconfig.build.json` compiles, and what it needs for that. */
-const SOURCES = [
-  "package.json",
-  "package-lock.json",
-  "tsconfig.json",
-  "tsconfig.build.json",
-  "src",
-  "cli",
-  "examples",
-  "test/conformance",
-];
+const BUNDLER = "dist/packaging/bundle.js";
 const ARCHIVE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Builds `release`, unless that was done before. */
@@ -65,16 +56,16 @@ function build(commit: string, folder: string): void {
   // Two workers may build at the same time: each on its own, and the first one done is kept.
   const made = `${folder}.${process.pid}`;
   try {
-    const archive = git("archive", commit, ...SOURCES);
+    const archive = git("archive", commit);
     execFileSync("tar", ["-x", "-C", workshop], { input: archive });
     symlinkSync(join(ROOT, "node_modules"), join(workshop, "node_modules"));
     const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-    execFileSync(
-      process.execPath,
-      [compiler, "-p", "tsconfig.build.json", "--noCheck", "--outDir", join(made, "dist")],
-      { cwd: workshop },
-    );
-    mkdirSync(made, { recursive: true });
+    execFileSync(process.execPath, [compiler, "-p", "tsconfig.build.json", "--noCheck"], { cwd: workshop });
+    // Release 0.1.0 was not bundled. Bundled programs start several times faster.
+    const isBundled = existsSync(join(workshop, BUNDLER));
+    if (isBundled) execFileSync(process.execPath, [BUNDLER], { cwd: workshop });
+    for (const output of isBundled ? ["dist", "lib"] : ["dist"])
+      cpSync(join(workshop, output), join(made, output), { recursive: true });
     execFileSync("tar", ["-x", "-C", made, "package.json", "package-lock.json"], { input: archive });
     installPackages(made);
     if (!existsSync(folder)) renameSync(made, folder);

@@ -1,5 +1,5 @@
 /**
- * Until the cluster version is raised, replicas of 0.2.0 and of this release apply the same log. Generated commands, alone and in scripts, must
+ * Until the cluster version is raised, replicas of an earlier and of this release apply the same log. Generated commands, alone and in scripts, must
  * give both the same replies and the same state.
  */
 import { join } from "node:path";
@@ -7,31 +7,37 @@ import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { logIndex, shardId } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
-import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
+import { UNVERSIONED_RULES, unlimitedRules } from "../../src/shard/current-entry.ts";
 import { generate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { ReplicaPair } from "../fuzz/commands/replica-pair.ts";
 import { fillCommands, OrdinaryValues } from "../fuzz/commands/values.ts";
 import { openRespDoor } from "../server/resp-fixture.ts";
 import { amount } from "../support/amount.ts";
-import { oldRelease } from "./old-release.ts";
+import { oldRelease, VERSION_OF } from "./old-release.ts";
 
 const LOOP = "for i = 1, 3 do redis.pcall(unpack(ARGV)) end return redis.pcall(unpack(ARGV))";
 const ofData = TEMPLATES.filter(
   ({ family, group }) => ["read", "write", "keyspace"].includes(family) && group !== "transactions",
 );
 
-/** Sends `requests` to this release, whose entries 0.2.0 applies too. The digest includes the last reply. */
-async function compare(folder: string, requests: Iterable<readonly string[]>): Promise<void> {
+/** The state machine of `release`, whose files lie in `folder`. */
+async function oldMachine(folder: string, release: string) {
   const load = (file: string) =>
     import(/* @vite-ignore */ pathToFileURL(join(folder, "dist/src", file)).href);
-  const [{ ShardMachine }, { LuaScripts }] = await Promise.all([
-    load("node/shard-machine.js"),
-    load("scripts/lua-scripts.js"),
-  ]);
-  const old = new ShardMachine(null, null, new LuaScripts(() => shardId(0)));
-  const pair = new ReplicaPair(UNVERSIONED_RULES, (index, data) => old.apply(logIndex(index), data));
+  const { LuaScripts } = await load("scripts/lua-scripts.js");
+  const scripts = new LuaScripts(() => shardId(0));
+  if (release === "0.2.0") return new (await load("node/shard-machine.js")).ShardMachine(null, null, scripts);
+  const { SHARD_COMMANDS } = await load("commands/command-table.js");
+  return new (await load("replica/shard-machine.js")).ShardMachine(null, null, scripts, SHARD_COMMANDS);
+}
+
+/** Sends `requests` to this release, whose entries `release` applies too. The digest includes the last reply. */
+async function compare(context, release, requests: Iterable<readonly string[]>): Promise<void> {
+  const old = await oldMachine(oldRelease(context, release), release);
+  const rules = release === "0.2.0" ? UNVERSIONED_RULES : unlimitedRules(VERSION_OF[release]);
+  const pair = new ReplicaPair(rules, (index, data) => old.apply(logIndex(index), data));
   const server = await openRespDoor({ shards: 1, createShard: () => pair });
-  server.door.clusterVersion = 2;
+  server.door.clusterVersion = rules.version;
   try {
     for (const args of requests) {
       await server.ask(...args);
@@ -43,19 +49,21 @@ async function compare(folder: string, requests: Iterable<readonly string[]>): P
   }
 }
 
-it("generated commands have the results of 0.2.0 in entries of cluster version 2", async (context) => {
-  const folder = oldRelease(context, "0.2.0");
-  for (let seed = 1; seed <= amount(4, 100); seed++) {
-    const random = new Random(43, seed);
-    const values = new OrdinaryValues(random);
-    const requests = [...fillCommands(random, pick(random, [5, 200]), 2)];
-    while (requests.length < 400) {
-      const args = generate(pick(random, ofData), values, random);
-      requests.push(random.nextBelow(2) === 0 ? args : ["EVAL", LOOP, "0", ...args]);
+it.for(["0.2.0", "0.3.0"])(
+  "generated commands have the results of %s in entries of its version",
+  async (release, context) => {
+    for (let seed = 1; seed <= amount(4, 100); seed++) {
+      const random = new Random(43, seed);
+      const values = new OrdinaryValues(random);
+      const requests = [...fillCommands(random, pick(random, [5, 200]), 2)];
+      while (requests.length < 400) {
+        const args = generate(pick(random, ofData), values, random);
+        requests.push(random.nextBelow(2) === 0 ? args : ["EVAL", LOOP, "0", ...args]);
+      }
+      await compare(context, release, requests);
     }
-    await compare(folder, requests);
-  }
-});
+  },
+);
 
 it("a HyperLogLog has the bytes of 0.2.0 on its way from sparse to dense", async (context) => {
   const requests = Array.from({ length: 2_600 }, (_, at) => [
@@ -77,5 +85,5 @@ it("a HyperLogLog has the bytes of 0.2.0 on its way from sparse to dense", async
     ["PFADD", "damaged"],
     ["PFMERGE", "all", "damaged"],
   );
-  await compare(oldRelease(context, "0.2.0"), requests);
+  await compare(context, "0.2.0", requests);
 });

@@ -54,6 +54,7 @@ export const BITOP = defineCommand({
   }),
   /** Shorter sources are padded to the longest, and the result is converted twice. */
   price(context) {
+    if (selects(context.args) && !context.allows(SINCE.commandsOfVersion3)) return 0;
     const keys = context.args.slice(3);
     const longest = keys.reduce((most, key) => Math.max(most, context.stringLength(key)), 0);
     return (keys.length + 2) * scanSteps(longest);
@@ -63,7 +64,7 @@ export const BITOP = defineCommand({
     function* (context): Work<Reply> {
       const name = context.arg(1).toUpperCase();
       const operation = OPERATIONS[name];
-      const selection = SELECTIONS[name];
+      const selection = context.allows(SINCE.commandsOfVersion3) ? SELECTIONS[name] : undefined;
       if ((operation ?? selection) === undefined && name !== "NOT") return SYNTAX_ERROR;
       if (selection !== undefined && name !== "ONE" && context.args.length === 4)
         return refusal(`ERR BITOP ${name} must be called with at least two source keys.`);

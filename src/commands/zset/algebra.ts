@@ -25,7 +25,16 @@ import { algebraPrice, type SetOperation as Operation } from "../shared/algebra-
 import { scoreArgument } from "./score-arguments.ts";
 import { inOrder, toldMany } from "./scored-members.ts";
 
-const OPTIONS = "[WEIGHTS weight:integer [weight:integer ...]] [AGGREGATE (SUM|MIN|MAX)]";
+const OPTIONS = "[WEIGHTS weight:integer [weight:integer ...]] [AGGREGATE (SUM|MIN|MAX|COUNT)]";
+
+/** What unions and intersections declare about AGGREGATE COUNT. */
+const COUNTING = {
+  differences: "AGGREGATE COUNT needs cluster version 4.",
+  optionsSince: (args: readonly string[]) =>
+    args.some((arg, at) => /^aggregate$/i.test(arg) && /^count$/i.test(args[at + 1] ?? ""))
+      ? SINCE.aggregateCount
+      : undefined,
+};
 
 export const ZUNION = combining("union", "Returns the union of multiple sorted sets.");
 export const ZINTER = combining("inter", "Returns the intersect of multiple sorted sets.");
@@ -75,6 +84,7 @@ function combining(operation: Operation, summary: string): CommandSpec {
     group: "sorted-set",
     syntax: `numkeys:integer key [key ...] ${operation === "diff" ? "" : `${OPTIONS} `}[WITHSCORES]`,
     summary,
+    ...(operation === "diff" ? {} : COUNTING),
     since: SINCE.collections,
     form: (args) => (withScores(args.slice(2 + countedKeys(args, 1).length)) ? "scores" : "plain"),
     price: priceAt(1, operation),
@@ -83,7 +93,8 @@ function combining(operation: Operation, summary: string): CommandSpec {
       if (inputs instanceof ErrorReply) return inputs;
       const tellsScores = withScores(inputs.options);
       const options = inputs.options.filter((word) => word.toUpperCase() !== "WITHSCORES");
-      const how = operation === "diff" ? noOptions(options) : mergeOptions(options, inputs.sets.length);
+      const how =
+        operation === "diff" ? noOptions(options) : mergeOptions(context, options, inputs.sets.length);
       if (how instanceof ErrorReply) return how;
       const found = yield* combine(operation, inputs.sets, how);
       return found instanceof ErrorReply ? found : yield* toldMany(yield* inOrder(found), tellsScores);
@@ -107,6 +118,7 @@ function storing(operation: Operation, summary: string): CommandSpec {
     group: "sorted-set",
     syntax: `destination:key numkeys:integer key [key ...]${operation === "diff" ? "" : ` ${OPTIONS}`}`,
     summary,
+    ...(operation === "diff" ? {} : COUNTING),
     since: SINCE.collections,
     notifies: events("zset", `z${operation}store`),
     // Redis may round sums of scores differently.
@@ -116,7 +128,7 @@ function storing(operation: Operation, summary: string): CommandSpec {
       const inputs = inputsOf(context, 2);
       if (inputs instanceof ErrorReply) return inputs;
       const { sets, options } = inputs;
-      const how = operation === "diff" ? noOptions(options) : mergeOptions(options, sets.length);
+      const how = operation === "diff" ? noOptions(options) : mergeOptions(context, options, sets.length);
       if (how instanceof ErrorReply) return how;
       const found = yield* combine(operation, sets, how);
       if (found instanceof ErrorReply) return found;
@@ -198,10 +210,12 @@ interface Merging {
   /** Of each set; 1 if left out. */
   readonly weights: readonly number[];
   readonly aggregate: (left: number, right: number) => number;
+  /** Every score counts as 1. */
+  readonly counts: boolean;
 }
 
 const sum = (left: number, right: number): number => left + right;
-const PLAIN: Merging = { weights: [], aggregate: sum };
+const PLAIN: Merging = { weights: [], aggregate: sum, counts: false };
 
 function withScores(options: readonly string[]): boolean {
   return options.some((word) => word.toUpperCase() === "WITHSCORES");
@@ -211,8 +225,8 @@ function noOptions(options: readonly string[]): Merging | ErrorReply {
   return options.length === 0 ? PLAIN : SYNTAX_ERROR;
 }
 
-function mergeOptions(options: readonly string[], sets: number): Merging | ErrorReply {
-  let { weights, aggregate } = PLAIN;
+function mergeOptions(context: ShardContext, options: readonly string[], sets: number): Merging | ErrorReply {
+  let { weights, aggregate, counts } = PLAIN;
   for (let at = 0; at < options.length; ) {
     const word = options[at]?.toUpperCase();
     if (word === "WEIGHTS" && at + sets < options.length) {
@@ -225,7 +239,9 @@ function mergeOptions(options: readonly string[], sets: number): Merging | Error
       weights = given;
       at += 1 + sets;
     } else if (word === "AGGREGATE" && at + 1 < options.length) {
-      const found = aggregates.get(options[at + 1]?.toUpperCase() ?? "");
+      const name = options[at + 1]?.toUpperCase() ?? "";
+      counts = name === "COUNT" && context.allows(SINCE.aggregateCount);
+      const found = counts ? sum : aggregates.get(name);
       if (found === undefined) return SYNTAX_ERROR;
       aggregate = found;
       at += 2;
@@ -233,7 +249,7 @@ function mergeOptions(options: readonly string[], sets: number): Merging | Error
       return SYNTAX_ERROR;
     }
   }
-  return { weights, aggregate };
+  return { weights, aggregate, counts };
 }
 
 const aggregates: ReadonlyMap<string, Merging["aggregate"]> = new Map([
@@ -247,11 +263,21 @@ function* withScore(names: Work<string[]> | string[], score: number): Work<Score
   return { names: found, scores: new Array<number>(found.length).fill(score) };
 }
 
+function withUnitScores({ size, members, scoreOf }: Input): Input {
+  return {
+    size,
+    *members() {
+      return yield* withScore((yield* members()).names, 1);
+    },
+    scoreOf: (name) => (scoreOf(name) === undefined ? undefined : 1),
+  };
+}
+
 /** The members of the result, up to `limit`, in no order; or why there are too many to look at. */
 function* combine(
   operation: Operation,
   sets: readonly Input[],
-  { weights, aggregate }: Merging,
+  { weights, aggregate, counts }: Merging,
   limit = Number.POSITIVE_INFINITY,
 ): Work<ScoredMembers | ErrorReply> {
   const sizes = sets.map(({ size }) => size);
@@ -270,7 +296,7 @@ function* combine(
   }
   // Smaller sets first, as Redis has it: sums of doubles depend on their order.
   const weighted = sets
-    .map((input, at) => ({ input, weight: weights[at] ?? 1 }))
+    .map((input, at) => ({ input: counts ? withUnitScores(input) : input, weight: weights[at] ?? 1 }))
     .sort((left, right) => left.input.size - right.input.size);
   if (operation === "union") return yield* united(weighted, aggregate);
   const [smallest, ...others] = weighted;

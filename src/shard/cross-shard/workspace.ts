@@ -4,6 +4,8 @@
  * calls on single keys if it declares how, and otherwise computed here and stored by value.
  * @see docs/decisions/0060-cross-shard-execution.md
  */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import { fitsKeyLimit } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
@@ -136,6 +138,8 @@ export class Workspace {
     if (
       keys.length === 1 &&
       shard !== null &&
+      // A replica tries calls with the options of this version only.
+      (spec.optionsSince?.(call.args) ?? 0) <= SINCE.crossShardExecution &&
       this.copies.isRemote(only) &&
       !this.copies.isWorthCopying(only)
     ) {

@@ -3,7 +3,7 @@ import { MeteredCharges } from "../metering/call-charges.ts";
 import { STEPS_PER_RETURNED } from "../metering/prices.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR } from "./arguments.ts";
+import { MEMBERS_AT_ONCE_MAX } from "./arguments.ts";
 import { EFFORT_OF_MEMBER } from "./incremental.ts";
 import type { ShardCommand } from "./shard-command.ts";
 import { type CommandInvocation, ShardContext } from "./shard-context.ts";
@@ -22,14 +22,14 @@ export function runCall(
   given: CommandInvocation,
   writes: boolean,
 ): Reply {
-  const needed = spec.optionsSince?.(given.args);
-  if (needed !== undefined && !new ShardContext(shard, given, false).allows(needed)) return SYNTAX_ERROR;
   const charges = new MeteredCharges(shard.entryMeter, given.args.length, spec.work !== undefined);
   if (spec.effort !== undefined || spec.price !== undefined) {
     const refused = charges.spend(priceOf(spec, new ShardContext(shard, given, false)), 0);
     if (refused !== null) return refused;
   }
-  const computed =
-    shard.precomputed.count === 0 ? undefined : shard.precomputed.carryOut(given.args, charges);
-  return computed === undefined ? spec.run(new ShardContext(shard, given, writes, charges)) : computed;
+  const context = new ShardContext(shard, given, writes, charges);
+  // A result is precomputed with all options, before the version of its entry applies.
+  const isUsable = shard.precomputed.count !== 0 && context.allows(spec.optionsSince?.(given.args) ?? 0);
+  const computed = isUsable ? shard.precomputed.carryOut(given.args, charges) : undefined;
+  return computed === undefined ? spec.run(context) : computed;
 }

@@ -96,7 +96,7 @@ export interface ShardExecution {
   readonly split?: (args: readonly string[]) => SplitCommand;
   /** For those that write a whole string anew, which may be large although the call is short. */
   readonly makes?: (shard: ShardState, args: readonly string[]) => MadeValue;
-  /** For a command that pauses: the cluster version below which these arguments are a syntax error. @see ShardContext.allows */
+  /** For a command that pauses: the cluster version that it may ask {@link ShardContext.allows} for, given these arguments. */
   readonly optionsSince?: (args: readonly string[]) => number | undefined;
   /** It may add as much as all values of its keys take. */
   readonly copies?: boolean;

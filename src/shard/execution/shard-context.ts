@@ -148,12 +148,16 @@ export class ShardContext {
   }
 
   /**
-   * Whether an option of cluster version `needed` may be used. A query outside the log may use any, because only one replica runs it. Not for a
-   * command that pauses, which may run ahead of its entry.
+   * Whether an option of cluster version `needed` may be used. A query outside the log may use any, because only one replica runs it. So may a
+   * replayed step, whose trial has seen the version before this leader. A command that pauses must declare `optionsSince` too.
    */
   allows(needed: number): boolean {
     const { entry } = this.#shard;
-    return !entry.isApplying || entry.allows(needed);
+    return (
+      !entry.isApplying ||
+      entry.allows(needed) ||
+      (entry.isReplaying && entry.allows(SINCE.crossShardExecution))
+    );
   }
 
   /** The time by which fields of hashes expire. Not for a command that pauses. */

@@ -160,7 +160,9 @@ function replay(asked: Asked, step: Step, index: number): null {
   shard.entryMeter.reserve(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
   shard.mayOverfill = true;
   shard.fixSeed(step.seed ?? null);
+  shard.entry.isReplaying = true;
   runStep(asked, step, index);
+  shard.entry.isReplaying = false;
   shard.fixSeed(null);
   shard.mayOverfill = mayOverfill;
   return null;

@@ -15,6 +15,7 @@ export function isComparable(args: readonly string[]): boolean {
   // The redis-server that is compared with may be older than the command.
   if (!REDIS_COMMANDS.has(name)) return false;
   if (args.some((arg) => NEWER_OPTION.test(arg))) return false;
+  if (args.includes("AGGREGATE") && args.includes("COUNT")) return false;
   if (name === "xread" && args.includes("+")) return false;
   if (NOT_SENT.test(name) || args.includes("BLOCK")) return false;
   if (name === "object" && args[1] === "idletime") return false;

@@ -10,7 +10,7 @@ export interface Write {
 /** A batch of this size is sent. Larger ones are hardly faster, and hold their key locks longer. */
 const ARGUMENTS_ENOUGH = 12_000;
 const BYTES_ENOUGH = 1024 * 1024;
-/** Below Crema's limits for a transaction, 100,000 arguments and 24 MiB, which leaves space for the checkpoint. */
+/** Below every release's limits for a transaction, 100,000 arguments and 24 MiB, which leaves space for the checkpoint. */
 const ARGUMENTS_MAX = 99_000;
 const BYTES_MAX = 22 * 1024 * 1024;
 /** Counted for each argument besides its length. */

@@ -26,7 +26,7 @@ export const ARGUMENTS_MAX = 250_000;
 /** Steps of one command or transaction; a step is about 20 ns, and counts four times if the work cannot pause. */
 export const COMMAND_STEPS_MAX = 400_000_000;
 /** Steps after which a log entry starts no further work that has a price: those of two scripts. */
-export const ENTRY_STEPS_MAX = 160_000_000;
+export const ENTRY_STEPS_MAX = 480_000_000;
 /** Memory that one command may use for intermediate results, beyond the size of its shard; and that the replies of one transaction may take. */
 export const COMMAND_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
 /** Short strings that one command may read from different keys of a shard. Reading copies them. */
@@ -44,12 +44,10 @@ export const SCRIPTS_KEPT_BYTES_MAX = 4 * 1024 * 1024;
 export const LIBRARIES_BYTES_MAX = 4 * 1024 * 1024;
 /** Roughly the operations in which a library registers its functions. It does so for every call. */
 export const LIBRARY_STEPS_MAX = 1_000_000;
-/** Roughly the operations of one run of a script: a tenth of a second, or two on a slow machine. */
-export const SCRIPT_STEPS_MAX = 20_000_000;
+/** Roughly the operations of one run of a script: about 200,000 short Redis commands. */
+export const SCRIPT_STEPS_MAX = 60_000_000;
 /** Text and tables that one run of a script may make, whether it still needs them or not. */
 export const SCRIPT_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
-/** Members that one command of a script may tell. Each that it looks for or changes counts as four. */
-export const SCRIPT_MEMBERS_MAX = 100_000;
 /** Permits of one semaphore. */
 export const LOCK_PERMITS_MAX = 1_000;
 /** Memory of the locks and their waiters in one shard. */

@@ -111,6 +111,7 @@ function assemble(
     ...shared,
     node: member,
     scripts: data.scripts,
+    capacity: data.capacity,
     random: random.router,
     above: slots.requests,
   });

@@ -7,7 +7,6 @@ import type { ShardMap } from "../placement/shard-map.ts";
 import type { Interpreters } from "../shard/cross-shard/scratch.ts";
 import type { KeySource } from "../shard/cross-shard/task.ts";
 import { Trial } from "../shard/cross-shard/trial.ts";
-import { unlimitedRules } from "../shard/current-entry.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { TransactionStep } from "../shard/shard-api.ts";
 import type { ReplicaCopy } from "./replica-copy.ts";
@@ -36,7 +35,8 @@ export function readAcrossCopy(
     random,
     source,
     wallMs: nowMs,
-    rules: unlimitedRules(CLUSTER_VERSION_MAX),
+    version: CLUSTER_VERSION_MAX,
+    growthBytesMax: 0,
     holdsAllShards: true,
   };
   const task = new Trial(deps).run({ steps, conditions: [] });

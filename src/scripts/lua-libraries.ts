@@ -4,12 +4,7 @@
  */
 
 import { keyOf } from "../base/databases.ts";
-import {
-  LIBRARY_STEPS_MAX,
-  SCRIPT_BYTES_MAX,
-  SCRIPT_MEMORY_BYTES_MAX,
-  SCRIPT_STEPS_MAX,
-} from "../base/limits.ts";
+import { LIBRARY_STEPS_MAX, SCRIPT_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX } from "../base/limits.ts";
 import type { LuaEngine, RunLimits, Script } from "../lua/engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
@@ -26,9 +21,9 @@ const CHUNK = "user_function";
 /** Libraries that are kept ready. Others are compiled again, which changes nothing but the time it takes. */
 const COMPILED_MAX = 200;
 const LIMITS = Object.freeze({ steps: LIBRARY_STEPS_MAX, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered: false });
-/** Those of a metered call. A library that cannot register its functions within them could never be called. */
+/** What every metered call has at least. A library must be able to register its functions within that. */
 const CALL_LIMITS = Object.freeze({
-  steps: SCRIPT_STEPS_MAX,
+  steps: 20_000_000,
   bytes: SCRIPT_MEMORY_BYTES_MAX,
   isMetered: true,
 });

@@ -4,12 +4,14 @@
 
 import { SINCE } from "../base/cluster-version.ts";
 import { keyOf } from "../base/databases.ts";
-import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "../base/limits.ts";
+import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX } from "../base/limits.ts";
 import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
+import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { type HashModulo, ShardMapCache } from "../placement/shard-map.ts";
 import type { EntryMeter } from "../shard/metering/entry-meter.ts";
+import { LimitExceeded, rolledBack } from "../shard/metering/limit-replies.ts";
 import { compileSteps } from "../shard/metering/prices.ts";
 import { ErrorReply, NEEDS_OTHER_SHARDS, type Reply, refusal } from "../shard/reply.ts";
 import type { Library, ScriptOrder, ScriptRunner } from "../shard/scripts/script-runner.ts";
@@ -30,12 +32,8 @@ import { headerOf, readHeader, type ScriptHeader } from "./shebang.ts";
 const CHUNK = "user_script";
 /** Compiled scripts that are kept. Others are compiled again, which changes nothing but the time it takes. */
 const COMPILED_MAX = 500;
-const LIMITS = Object.freeze({ steps: SCRIPT_STEPS_MAX, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered: false });
-const METERED_LIMITS = Object.freeze({ ...LIMITS, isMetered: true });
 
-const RESULT_TOO_LARGE = refusal(
-  `ERR the result of the script is too large: it may have ${COMMAND_BYTES_MAX} bytes. What the script wrote stays`,
-);
+const RESULT_TOO_LARGE = `ERR the result of the script is too large: it may have ${COMMAND_BYTES_MAX} bytes`;
 const SHORT_OF_MEMORY = refusal(
   "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'",
 );
@@ -136,26 +134,35 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     this.#run = run;
     const result = new ScriptResult(run);
     const { interpreter } = tools.engine;
-    const mayLeave =
-      order.shardCount > 1 && shard.entry.allows(SINCE.crossShardExecution) && order.execute === undefined;
-    // A transaction has a journal of its own, and cannot move to another shard.
+    const isAtomic = shard.entry.allows(SINCE.atomicLimits);
+    const mayLeave = order.shardCount > 1 && shard.entry.allows(SINCE.crossShardExecution);
+    // A transaction has a journal of its own, and cannot move to another shard. A trial is discarded instead of undone.
     const isInTransaction = hasOpenJournal(shard);
-    let journal = mayLeave && !isInTransaction && !limits.isReadOnly ? new UndoJournal(shard) : null;
+    const writesDirectly = !isInTransaction && !limits.isReadOnly && order.execute === undefined;
+    let journal = writesDirectly && (isAtomic || mayLeave) ? new UndoJournal(shard) : null;
+    const undo = (reply: ErrorReply): ErrorReply => {
+      journal?.rollBack();
+      journal = null;
+      return reply;
+    };
+    const { scriptSteps } = meter.budget;
+    const isMetered = shard.entry.allows(SINCE.meteredEntries);
     meter.beginScript(interpreter, lengthOf(order.keys) + lengthOf(order.args), order.keys.length);
     try {
-      const value = body(tools, shard.entry.allows(SINCE.meteredEntries) ? METERED_LIMITS : LIMITS);
+      const value = body(tools, { steps: scriptSteps, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered });
       result.begin(returnedErrorOf(value));
       result.add(value);
-      if (result.bytes > COMMAND_BYTES_MAX) return RESULT_TOO_LARGE;
-      return result.parts;
+      if (result.bytes <= COMMAND_BYTES_MAX) return result.parts;
+      return isAtomic
+        ? undo(rolledBack(RESULT_TOO_LARGE))
+        : refusal(`${RESULT_TOO_LARGE}. What the script wrote stays`);
     } catch (error) {
       if (error instanceof WrongShard && !isInTransaction) return error.parts;
-      if (error instanceof WrongShard || error instanceof OtherShardsNeeded) {
-        journal?.rollBack();
-        journal = null;
-        return NEEDS_OTHER_SHARDS;
-      }
+      if (error instanceof WrongShard || error instanceof OtherShardsNeeded) return undo(NEEDS_OTHER_SHARDS);
+      if (error instanceof LimitExceeded) return undo(error.reply);
       const text = failureTextOf(error, name);
+      if (isAtomic && (error instanceof LimitError || interpreter.hasOverflowed))
+        return undo(rolledBack(text));
       const isSilent = run.messages.length === 0 && run.sleepMs === 0 && run.report?.isEmpty !== false;
       if (isSilent) return refusal(text);
       result.begin(text);
@@ -164,7 +171,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     } finally {
       this.#run = null;
       journal?.commit();
-      const steps = SCRIPT_STEPS_MAX - Math.max(0, interpreter.steps) + result.parts.length;
+      const steps = scriptSteps - Math.max(0, interpreter.steps) + result.parts.length;
       meter.endScript(steps);
       shard.scriptCosts.note(name, steps);
     }

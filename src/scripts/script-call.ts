@@ -4,10 +4,17 @@ import type { ShardId } from "../base/ids.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import type { CommandContext } from "../commands/command-context.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
-import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
+import {
+  failureText,
+  faultText,
+  STRING_TOO_LONG,
+  valueTooLarge,
+  wrongArguments,
+} from "../commands/replies/error-text.ts";
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
+import { isLimitReply } from "../shard/metering/limit-replies.ts";
 import type { Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { Consistency } from "../shard/shard-api.ts";
@@ -28,6 +35,8 @@ export class ScriptCall implements CommandContext {
   value: Reply = null;
   /** The error to answer instead of a value. */
   errorText: string | null = null;
+  /** The error is that of a limit which Redis does not have. */
+  exceedsLimit = false;
   /** null: it takes one, as nearly all do. */
   #steps: (() => void)[] | null = null;
 
@@ -105,6 +114,7 @@ export class ScriptCall implements CommandContext {
   refuse(text: string): void {
     if (this.settled) return;
     this.errorText = text;
+    this.exceedsLimit ||= text === STRING_TOO_LONG;
     this.settled = true;
   }
 
@@ -114,12 +124,14 @@ export class ScriptCall implements CommandContext {
 
   valueFits(value: string): boolean {
     if (value.length <= VALUE_BYTES_MAX) return true;
+    this.exceedsLimit = true;
     this.refuse(valueTooLarge(value.length));
     return false;
   }
 
   reply(value: Reply): void {
     if (value instanceof ErrorReply) {
+      this.exceedsLimit ||= isLimitReply(value);
       this.refuse(faultText(value));
       return;
     }

@@ -19,6 +19,7 @@ import { parseInteger } from "../commands/shared/number-arguments.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
 import type { LuaValue } from "../lua/runtime/value.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
+import { LimitExceeded, rolledBack } from "../shard/metering/limit-replies.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../shard/metering/prices.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
@@ -73,6 +74,7 @@ export class ScriptRun {
   readonly report: CallReport | null;
   /** It has declared no key, and used none: it could as well begin anew on another shard. */
   #isUnbound: boolean;
+  #hasWritten = false;
   /** The one that its next command concerns. */
   #database: number;
   readonly #command: ScriptOrder;
@@ -139,9 +141,17 @@ export class ScriptRun {
     this.#shardApi.shard.entryMeter.prepay(searched);
     const call = new ScriptCall(spec, command.writes ? named.map(storable) : named, this.#shardApi, database);
     call.run(FURTHER_STEPS);
-    if (call.errorText !== null) return new ScriptFailure(call.errorText, "failed");
+    if (call.errorText !== null)
+      return new ScriptFailure(call.exceedsLimit ? this.#limit(call.errorText) : call.errorText, "failed");
+    this.#hasWritten ||= command.writes;
     this.#database = call.selected ?? database;
     return this.#told(call.form, call.value, interpreter);
+  }
+
+  /** Ends the script at the limit that `text` names. Returns `text`, as an ordinary error, if the entry's version has no rollback. */
+  #limit(text: string): string {
+    if (this.#shardApi.allows(SINCE.atomicLimits)) throw new LimitExceeded(rolledBack(text));
+    return text;
   }
 
   /** What scripts have besides the commands about data. */
@@ -210,8 +220,8 @@ export class ScriptRun {
     const [, channel = "", text = ""] = args;
     if (args.length !== 3) return new ScriptFailure(WRONG_NUMBER);
     if (this.#limits.isReadOnly) return new ScriptFailure(READ_ONLY);
-    if (channel.length > KEY_BYTES_MAX) return new ScriptFailure(channelTooLong(channel.length));
-    if (text.length > VALUE_BYTES_MAX) return new ScriptFailure(valueTooLarge(text.length));
+    if (channel.length > KEY_BYTES_MAX) return new ScriptFailure(this.#limit(channelTooLong(channel.length)));
+    if (text.length > VALUE_BYTES_MAX) return new ScriptFailure(this.#limit(valueTooLarge(text.length)));
     const denial = this.#denialOf(BUILT_IN_COMMANDS[name], args);
     if (denial !== null) return new ScriptFailure(denial);
     interpreter.spend(COMMAND_STEPS);
@@ -245,12 +255,14 @@ export class ScriptRun {
   #refusalOf(command: ScriptCommand, args: readonly string[], named: readonly string[]): string | null {
     const { spec } = command;
     const tooLarge = sizeRefusalOf(command, args, this.#database);
-    if (tooLarge !== null) return tooLarge;
+    if (tooLarge !== null) return this.#limit(tooLarge);
     if (command.isForbidden) return "ERR This Redis command is not allowed from script";
     if (spec.group === "stream" && spec.mayWait?.(args) === true)
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
-    if (!this.#limits.mayGrow && command.needsMemory) return SHORT_OF_MEMORY;
+    // Redis refuses a command for lack of memory only before the first write.
+    if (!this.#limits.mayGrow && command.needsMemory)
+      return this.#hasWritten ? this.#limit(SHORT_OF_MEMORY) : SHORT_OF_MEMORY;
     if (this.#command.execute !== undefined) return this.#denialOf(spec, args);
     if (spec.family === "keyspace" && this.#shardApi.shardMap.count > 1) {
       if (this.#shardApi.allows(SINCE.crossShardExecution)) throw new OtherShardsNeeded();

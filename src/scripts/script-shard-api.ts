@@ -6,7 +6,7 @@ import { ARGUMENTS_MAX, COMMAND_BYTES_MAX } from "../base/limits.ts";
 import { Random } from "../base/random.ts";
 import type { Interpreter } from "../lua/runtime/interpreter.ts";
 import type { ShardLayout, ShardMap, ShardMapCache } from "../placement/shard-map.ts";
-import { isTooLongForScript, TOO_LONG_FOR_SCRIPT } from "../shard/execution/effort.ts";
+import { refusalInScript } from "../shard/execution/effort.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import { logOpSpec } from "../shard/log-op-table.ts";
 import { amplifies } from "../shard/metering/amplifiers.ts";
@@ -108,8 +108,10 @@ export class ScriptShardApi implements ShardApi {
       return;
     }
     if (shard === ANY_SHARD && this.#onCopy === undefined) throw new OtherShardsNeeded();
-    if (this.#onCopy !== undefined || this.#isTooLong(command)) {
-      sink.reply(this.#onCopy === undefined ? TOO_LONG_FOR_SCRIPT : refusal(this.#onCopy.writeRefusal));
+    const refused =
+      this.#onCopy === undefined ? this.#refusalOf(command) : refusal(this.#onCopy.writeRefusal);
+    if (refused !== null) {
+      sink.reply(refused);
       return;
     }
     const rewritten = logOpSpec(command).rewrites?.(this.shard, command) ?? 0;
@@ -133,13 +135,16 @@ export class ScriptShardApi implements ShardApi {
     if (this.#execute !== undefined)
       sink.reply(this.#onCopy?.refusalOf(query) ?? this.#execute(shard, { command: null, query }));
     else if (shard === ANY_SHARD) throw new OtherShardsNeeded();
-    else if (this.#isTooLong(query)) sink.reply(TOO_LONG_FOR_SCRIPT);
-    else sink.reply(this.#onCopy?.refusalOf(query) ?? runStep(this, { command: null, query }, this.#index));
+    else
+      sink.reply(
+        this.#refusalOf(query) ??
+          this.#onCopy?.refusalOf(query) ??
+          runStep(this, { command: null, query }, this.#index),
+      );
   }
 
-  /** A script cannot pause, so what would take long has to come from elsewhere. */
-  #isTooLong(asked: LogOp | Query): boolean {
-    return asked.type === "call" && isTooLongForScript(this.shard, asked);
+  #refusalOf(op: LogOp | Query): ErrorReply | null {
+    return op.type === "call" ? refusalInScript(this.shard, op) : null;
   }
 
   get cursors(): ScanCursors {

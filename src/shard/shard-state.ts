@@ -360,7 +360,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
       const { key, entry } = cursor;
       if (databaseOf(key) !== database) continue;
       this.observers.beforeChange(this.keyspace, key, entry);
-      keyspace.remove(key, entry);
+      if (!this.observers.detach(keyspace, key, entry)) keyspace.remove(key, entry);
     }
   }
 

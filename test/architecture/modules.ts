@@ -184,7 +184,8 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/scripts/legacy/locked-key-check.ts": "src/scripts/script-run.ts",
   "src/shard/legacy/effect-recorder.ts": "src/shard/cache-machine.ts",
   "src/shard/legacy/stored-encoding.ts": "src/shard/queries/object.ts",
-  "src/shard/legacy/unmetered-budget.ts": "src/shard/metering/entry-meter.ts",
+  "src/shard/legacy/script-members.ts": "src/shard/execution/effort.ts",
+  "src/shard/legacy/budgets.ts": "src/shard/metering/entry-meter.ts",
 });
 
 export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {

@@ -220,3 +220,30 @@ test("a blocked move survives the death of a leader, and fails when its node clo
   nodes[0].router.close();
   expect(staying.replies).toMatchObject([{ code: "CREMA_CLOSED", ambiguous: false }]);
 });
+
+test.each([
+  ["memory", "string.rep('x', 2^28)", /all its memory/],
+  ["a value", "redis.pcall('setbit', KEYS[2], 2^30, 1)", /a string has at most/],
+  ["growth", "for day = 1, 1500 do redis.pcall('setbit', 'day:' .. day, 4e6, 1) end", /^OOM/],
+])(
+  "a script that exceeds the limit on %s changes no shard, and spares its batch",
+  async (_, source, error) => {
+    const { cluster, keys, call, script } = await fleet(1, { maxMemoryBytes: 8 * 2 ** 20 });
+    const push = "redis.call('rpush', KEYS[1], 'x')";
+    const scripts = [`return ${push}`, `${push} ${source}`, `return ${push}`];
+    const replies = await cluster.settle(Promise.all(scripts.map((each) => script(each, keys))));
+    expect(replies).toMatchObject([1, { text: expect.stringMatching(error) }, 2]);
+    expect(await call("llen", keys[0])).toBe(2);
+  },
+);
+
+test("a loop over SCAN finds each key once, with few queries", async () => {
+  const { cluster, nodes, script } = await fleet(1);
+  await cluster.settle(script("for i = 1, 3000 do redis.call('set', 'page:' .. i, 1) end", []));
+  const read = vi.spyOn(nodes[0].router, "readStep");
+  const loop = `local cursor, found = '0', 0
+    repeat local page = redis.call('scan', cursor) cursor, found = page[1], found + #page[2] until cursor == '0'
+    return found`;
+  expect(await cluster.settle(script(loop, []))).toBe(3_000);
+  expect(read.mock.calls.length).toBeLessThan(30);
+});

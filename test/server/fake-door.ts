@@ -41,6 +41,7 @@ import { Trial } from "../../src/shard/cross-shard/trial.ts";
 import { isSupported } from "../../src/shard/cross-shard/workspace.ts";
 import type { CommandInvocation } from "../../src/shard/execution/shard-context.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
+import { LimitExceeded } from "../../src/shard/metering/limit-replies.ts";
 import type { Query } from "../../src/shard/query.ts";
 import type { Reply } from "../../src/shard/reply.ts";
 import type {
@@ -219,7 +220,7 @@ export class FakeDoor implements RequestApi, ChangeApi {
     else {
       const reply =
         shard === ANY_SHARD
-          ? this.#execute([{ shard, command, query: null }], [])[0]
+          ? [this.#execute([{ shard, command, query: null }], [])].flat()[0]
           : this.#shard(shard).write(command, this.wallMs());
       this.#answer(() => sink.reply(reply));
     }
@@ -289,7 +290,8 @@ export class FakeDoor implements RequestApi, ChangeApi {
       copyHere: (shard, key) => this.#shard(shard).machine.copyOfKey(key, wallMs),
     };
     const trial = new Trial({
-      rules: NEWEST_RULES,
+      version: CLUSTER_VERSION_MAX,
+      growthBytesMax: Infinity,
       ...this.#interpreters,
       source,
       random: this.#random,
@@ -297,9 +299,15 @@ export class FakeDoor implements RequestApi, ChangeApi {
       holdsAllShards: true,
     });
     const task = trial.run({ steps, conditions });
-    let next = task.next([]);
-    while (!next.done)
-      next = task.next(next.value.map(({ shard, query }) => this.#shard(shard).read(query, wallMs)));
+    let next: ReturnType<typeof task.next>;
+    try {
+      next = task.next([]);
+      while (!next.done)
+        next = task.next(next.value.map(({ shard, query }) => this.#shard(shard).read(query, wallMs)));
+    } catch (error) {
+      if (error instanceof LimitExceeded) return error.reply;
+      throw error;
+    }
     for (const { shard, steps } of trial.parts())
       this.#decide(shard, { type: "transaction", steps, conditions: [] });
     return next.value;

@@ -5,7 +5,8 @@ import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import { UNTOLD } from "../../src/shard/change.ts";
-import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
+import { UNVERSIONED_RULES, unlimitedRules } from "../../src/shard/current-entry.ts";
+import { isLimitReply } from "../../src/shard/metering/limit-replies.ts";
 import { NEEDS_OTHER_SHARDS } from "../../src/shard/reply.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
@@ -21,7 +22,12 @@ const LEAVE = " redis.pcall('get', 'foreign')";
 
 function filledShard(limits = NEWEST_RULES) {
   const runner = new LuaScripts((key) => (key === "foreign" ? 1 : 0));
-  const machine = new CacheMachine({ changeHistoryMax: 10_000 }, null, runner, SHARD_COMMANDS);
+  const machine = new CacheMachine(
+    { changeHistoryMax: 20_000, changeHistoryBytesMax: 2 ** 26 },
+    null,
+    runner,
+    SHARD_COMMANDS,
+  );
   machine.clockMarks = { atMs: 0, epochMs: 0, nodes: [] };
   let index = 0;
   const apply = (command) => {
@@ -42,8 +48,8 @@ function filledShard(limits = NEWEST_RULES) {
   return { machine, apply, changes, notes, effects };
 }
 
-function script(source: string) {
-  const order = { ...SCRIPT_ORDER, name: sha1(source), keys: ["text"], shardCount: 2, atMs: 1_000 };
+function script(source: string, shardCount = 2) {
+  const order = { ...SCRIPT_ORDER, name: sha1(source), keys: ["text"], shardCount, atMs: 1_000 };
   return { type: "run-script", source, order };
 }
 
@@ -68,15 +74,84 @@ test.each([
     },
   ],
 ])("%s that meets a key of another shard leaves no trace", (_, command) => {
-  const { machine, apply, changes, notes, effects } = filledShard();
+  expect(replyWithoutTrace(command)).toBe(NEEDS_OTHER_SHARDS);
+});
+
+const transaction = (...commands) => ({
+  type: "transaction",
+  conditions: [],
+  steps: commands.map((command) => ({ command, query: null })),
+});
+const TOO_LONG = " redis.pcall('setbit', 'bits', 2^30, 1)";
+const tooLong = { type: "set-bit", key: "bits", offset: 2 ** 30, bit: 1 };
+
+test.each([
+  ["steps", "while true do end", /all its steps/],
+  ["memory", "pcall(string.rep, 'x', 2^28)", /all its memory/],
+  ["depth", "local function f() return 1 + f() end f()", /stack overflow/],
+  ["a stored value", TOO_LONG, /a string has at most/],
+  ["a bit field", "redis.pcall('bitfield', 'bits', 'set', 'u8', 2^30, 1)", /a string has at most/],
+  ["an offset", "redis.pcall('setrange', 'bits', 2^25, 'x')", /maximum allowed size/],
+  ["an argument", "redis.pcall('set', 'text', string.rep('x', 2^24 + 1))", /too large/],
+  ["a key", "redis.pcall('get', string.rep('k', 2^16))", /too long/],
+  ["the result", "local s = string.rep('x', 2^24) return {s, s}", /result of the script/],
+  ["growth", "for i = 1, 20 do redis.pcall('setbit', 'bits' .. i, 2^23, 1) end", /^OOM/],
+  [
+    "a value after FLUSHALL",
+    `redis.call('flushall') redis.call('set', 'text', 'x') redis.call('del', 'text')${TOO_LONG}`,
+    /at most/,
+  ],
+  ["a value after FLUSHDB", `redis.call('move', 'large', 1) redis.call('flushdb')${TOO_LONG}`, /at most/],
+])("a script that exceeds the limit on %s leaves no trace", (_, source, error) => {
+  const { text } = replyWithoutTrace(script(`${CHANGE} ${source}`, 1), {
+    ...NEWEST_RULES,
+    bytesMax: 2 ** 23,
+  });
+  expect(text).toMatch(error);
+  expect(text).toContain("rolled back");
+});
+
+test("a script on a full shard does not remove what it then cannot store", () => {
+  const move = script("redis.call('rpush', 'other', redis.call('lpop', 'list'))");
+  expect(replyWithoutTrace(move, { ...NEWEST_RULES, bytesMax: 1 }).text).toMatch(/^OOM/);
+});
+
+test.each([
+  ["a command", [increment.command, tooLong, increment.command]],
+  ["a script", [increment.command, script(CHANGE + TOO_LONG), increment.command]],
+  ["a command after a flush", [{ type: "clear-all" }, increment.command, tooLong]],
+  ["a command after SWAPDB", [{ type: "swap-databases", first: 0, second: 1 }, tooLong]],
+])("a transaction in which %s exceeds a limit leaves no trace", (_, commands) => {
+  expect(isLimitReply(replyWithoutTrace(transaction(...commands)))).toBe(true);
+});
+
+test.each([
+  ["its own error", 4, "error('x (rolled back: nothing was changed)')"],
+  ["an error that Redis has too", 4, "redis.call('incr', 'list')"],
+  ["a limit", 3, "string.rep('x', 2^28)"],
+])("a script that ends with %s at cluster version %i keeps its writes", (_, version, source) => {
+  const { machine, apply } = filledShard(unlimitedRules(version));
+  const [count, failure] = apply(
+    transaction(increment.command, script(`redis.call('set', 'text', 'new') ${source}`)),
+  );
+  expect([count, failure.code, machine.query({ type: "get", key: "text" }, null)]).toEqual([
+    1,
+    "refused",
+    "new",
+  ]);
+});
+
+function replyWithoutTrace(command, rules = NEWEST_RULES) {
+  const { machine, apply, changes, notes, effects } = filledShard(rules);
   const [before, { revision }] = [contentsOf(machine), machine];
-  expect(apply(command)).toBe(NEEDS_OTHER_SHARDS);
+  const reply = apply(command);
   expect(contentsOf(machine)).toEqual(before);
   expect([notes, effects]).toEqual([[], []]);
   expect(changes).toEqual(machine.changesSince(revision));
   expect(changes).toHaveLength(machine.revision - revision);
   expect(changes.filter(({ event, value }) => event !== UNTOLD || value !== null)).toEqual([]);
-});
+  return reply;
+}
 
 test("a script that stays is announced in order", () => {
   const { machine, apply, changes, notes } = filledShard();
@@ -91,4 +166,14 @@ test("in an entry of cluster version 2 the script continues, as in release 0.2.0
   const { machine, apply } = filledShard(UNVERSIONED_RULES);
   expect(apply(script(`redis.call('set', 'text', 'new')${LEAVE}`))).toEqual(["_", null]);
   expect(machine.query({ type: "get", key: "text" }, null)).toBe("new");
+});
+
+test("a script does not list the keys that it has removed, and pays for passing them again", () => {
+  const { machine, apply } = filledShard();
+  const listing = `${CHANGE} for i = 1, 1000 do assert(not redis.call('randomkey'):find('filler')) end
+    return table.concat(redis.call('keys', '*'), ' ')`;
+  expect(apply(script(listing, 1))).toEqual(["$", "text large gone added"]);
+  const firstSteps = machine.lastEntrySteps;
+  apply(script(listing, 1));
+  expect(firstSteps - machine.lastEntrySteps).toBeGreaterThan(1_000 * 3_000);
 });

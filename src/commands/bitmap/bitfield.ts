@@ -7,6 +7,7 @@ import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import { valueBytes } from "../../shard/growth.ts";
+import { BIT_OFFSET_TOO_LARGE } from "../../shard/metering/limit-replies.ts";
 import { copySteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
 import { stringKind } from "../../store/values/string.ts";
@@ -48,7 +49,10 @@ export const BITFIELD = defineCommand({
     };
   },
   run(context): Reply {
-    const steps = parseSteps(context.args);
+    const steps = parseSteps(
+      context.args,
+      context.allows(SINCE.atomicLimits) ? BIT_OFFSET_TOO_LARGE : OFFSET_INVALID,
+    );
     if (steps instanceof ErrorReply) return steps;
     const key = context.arg(1);
     const value = context.find(key, stringKind) ?? "";
@@ -101,7 +105,8 @@ interface Step {
   readonly overflow: Overflow;
 }
 
-function parseSteps(args: readonly string[]): readonly Step[] | ErrorReply {
+/** `tooLarge`: the error for a write beyond the largest string. */
+function parseSteps(args: readonly string[], tooLarge = OFFSET_INVALID): readonly Step[] | ErrorReply {
   const steps: Step[] = [];
   let overflow: Overflow = "WRAP";
   for (let at = 2; at < args.length; ) {
@@ -124,8 +129,8 @@ function parseSteps(args: readonly string[]): readonly Step[] | ErrorReply {
     const signed = type?.[1] === "i";
     if (type === null || width > (signed ? 64 : 63)) return TYPE_INVALID;
     const offset = parseOffset(position, width);
-    if (offset === null || (word !== "GET" && bytesUpTo(offset, width) > VALUE_BYTES_MAX))
-      return OFFSET_INVALID;
+    if (offset === null) return OFFSET_INVALID;
+    if (word !== "GET" && bytesUpTo(offset, width) > VALUE_BYTES_MAX) return tooLarge;
     const operand = parseInt64(number);
     if (operand === null) return FAULTS["not-an-integer"];
     steps.push({ operation: word, signed, width, offset, operand: BigInt(operand), overflow });

@@ -2,6 +2,7 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { BIT_OFFSET_TOO_LARGE } from "../../shard/metering/limit-replies.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import type { ReplyForm } from "../replies/reply-forms.ts";
 import { integerForm } from "../replies/reply-forms.ts";
@@ -25,7 +26,10 @@ export const SETBIT = defineCommand({
   run(context) {
     const offset = parseBitOffset(context.arg(2));
     const value = context.arg(3);
-    if (offset === null || offset >= VALUE_BYTES_MAX * 8) context.refuse(BIT_OFFSET_INVALID);
+    const isTooLarge = offset !== null && offset >= VALUE_BYTES_MAX * 8;
+    if (isTooLarge && context.isScripted === true && context.shardApi.allows(SINCE.atomicLimits))
+      context.reply(BIT_OFFSET_TOO_LARGE);
+    else if (offset === null || isTooLarge) context.refuse(BIT_OFFSET_INVALID);
     else if (value !== "0" && value !== "1") context.refuse("ERR bit is not an integer or out of range");
     else {
       const key = context.arg(1);

@@ -2,14 +2,10 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
+import { TOO_LARGE_TO_DUMP } from "../../shard/metering/limit-replies.ts";
 import { dumping } from "../../shard/rdb/dump-payload.ts";
-import { refusal } from "../../shard/reply.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-
-const TOO_LARGE = refusal(
-  `ERR the value is too large to be dumped: a collection may take ${VALUE_BYTES_MAX} bytes. Use 'crema backup', or read it in parts`,
-);
 
 /** To dump so many takes as long as to find a member. */
 const BYTES_PER_MEMBER = 64;
@@ -35,7 +31,7 @@ export const DUMP = defineCommand({
       const value = context.valueOf(context.arg(1));
       if (value === undefined) return null;
       return typeof value !== "string" && plainBytesOf(value) > VALUE_BYTES_MAX
-        ? TOO_LARGE
+        ? TOO_LARGE_TO_DUMP
         : yield* dumping(value);
     },
   ),

@@ -27,7 +27,7 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
   function run(closure: Closure, args: LuaValue[]): LuaResults {
     const caller = interpreter.frame;
     const reached = caller.depth + (interpreter.isMetered ? meteredDepth : depth);
-    if (reached > DEPTH_MAX) throw interpreter.error("stack overflow");
+    if (reached > DEPTH_MAX) throw interpreter.overflow();
     interpreter.steps -= cost;
     if (interpreter.steps < 0) interpreter.exhausted();
     if (slotSteps > 1) interpreter.charge(slotSteps);

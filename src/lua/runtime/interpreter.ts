@@ -51,6 +51,8 @@ export class Interpreter implements TailCall {
   stackValuesPaid = 0;
   /** See {@link NATIVE_DEPTH_MAX}. */
   nativeDepth = 0;
+  /** The script has reached a depth limit, whether it has caught the error or not. */
+  hasOverflowed = false;
   #unmetered: UnmeteredAllowance | null = null;
   /** The innermost call of a script's function. */
   frame: Frame;
@@ -91,6 +93,7 @@ export class Interpreter implements TailCall {
     this.#unmetered = limits.isMetered ? null : new UnmeteredAllowance();
     this.stackValuesPaid = FREE_STACK_VALUES;
     this.nativeDepth = 0;
+    this.hasOverflowed = false;
     this.line = 0;
     this.#bytesAtFirst = limits.bytes;
     this.seed(seed);
@@ -180,7 +183,7 @@ export class Interpreter implements TailCall {
 
   /** A codec is about to go `levels` deep. It keeps its own stack. */
   checkDepth(levels: number): void {
-    if (this.frame.depth + levels > DEPTH_MAX) throw this.error("stack overflow");
+    if (this.frame.depth + levels > DEPTH_MAX) throw this.overflow();
   }
 
   /** Calls a function from a library. */
@@ -199,7 +202,7 @@ export class Interpreter implements TailCall {
     if (target !== callee) args.unshift(callee);
     const { nativeDepth, isMetered } = this;
     if (isMetered || !(target instanceof Closure)) this.nativeDepth++;
-    if (this.nativeDepth > NATIVE_DEPTH_MAX) throw this.error("stack overflow");
+    if (this.nativeDepth > NATIVE_DEPTH_MAX) throw this.overflow();
     const results = target.invoke(args);
     this.nativeDepth = nativeDepth;
     this.line = before;
@@ -219,6 +222,12 @@ export class Interpreter implements TailCall {
   error(message: string, level = 1): LuaError {
     this.chargeBytes(message.length);
     return this.thrown(this.position(level) + message);
+  }
+
+  /** The error of a depth limit. A script can catch it, as in Lua. */
+  overflow(): LuaError {
+    this.hasOverflowed = true;
+    return this.error("stack overflow");
   }
 
   /** An error of an operation at `line` of the script; 0: of one that a library carries out, which names no place. */

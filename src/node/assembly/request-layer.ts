@@ -23,7 +23,6 @@ import { CrossShardExecutor } from "../../routing/cross-shard/executor.ts";
 import { Forwarding } from "../../routing/forwarding.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { Router } from "../../routing/router.ts";
-import { unlimitedRules } from "../../shard/current-entry.ts";
 import type { Channel } from "../../transport/channel.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { ServiceRegistry } from "../services/service-registry.ts";
@@ -59,6 +58,7 @@ export interface RequestLayerDeps {
     Pick<ConsensusLayer, "shards" | "knownLeaders">;
   readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "services">;
   readonly scripts: DataLayer["scripts"];
+  readonly capacity: DataLayer["capacity"];
   readonly random: Random;
   readonly resources: CloseStack;
   readonly above: ListenerSlot<RequestListener>;
@@ -69,6 +69,7 @@ export function createRequestLayer({
   node,
   ports,
   scripts,
+  capacity,
   random,
   resources,
   above,
@@ -143,7 +144,7 @@ export function createRequestLayer({
     random,
     commands: SHARD_COMMANDS,
     runner: scripts,
-    trialRules: () => unlimitedRules(version.current),
+    trialLimits: () => ({ version: version.current, growthBytesMax: capacity.gate.trialBytesMax }),
   });
   router.crossShard = crossShard;
   const backups = new Backups({

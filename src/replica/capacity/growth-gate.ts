@@ -26,6 +26,8 @@ import type { ShardHoldings } from "./shard-holdings.ts";
 /** The free memory of the process is divided among at most this many shards, and no share is smaller than the minimum. */
 const SHARERS_MAX = 16;
 const SHARE_BYTES_MIN = 4 * 1024 * 1024;
+/** Enough for a value of any size. */
+const TRIAL_BYTES_MIN = 32 * 1024 * 1024;
 /** A short key is accounted with several times the bytes that it has in the log. */
 const ACCOUNTED_PER_PENDING_BYTE = 4;
 
@@ -129,6 +131,11 @@ export class GrowthGate {
       keysMax: size.entryCount + Math.max(0, ceiling.entries - this.#held.entries),
       replyBytesMax,
     };
+  }
+
+  /** How much a cross-shard trial may write to its copies. This node holds them until the commit, wherever their shards are. */
+  get trialBytesMax(): number {
+    return Math.max(TRIAL_BYTES_MIN, Math.min(this.limits.ceiling.bytes, this.#processMemory.freeBytes / 2));
   }
 
   get #countsPending(): boolean {

@@ -9,7 +9,7 @@ import type { ShardService } from "../../replica/shard-service.ts";
 import type { Interpreters } from "../../shard/cross-shard/scratch.ts";
 import type { KeySource, Task } from "../../shard/cross-shard/task.ts";
 import { Trial } from "../../shard/cross-shard/trial.ts";
-import type { EntryRules } from "../../shard/current-entry.ts";
+import type { WorkspaceDeps } from "../../shard/cross-shard/workspace.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { Consistency } from "../../shard/shard-api.ts";
@@ -25,7 +25,7 @@ export interface AttemptDeps extends Interpreters {
   readonly clock: Clock;
   readonly random: Random;
   /** The cluster version and the limits for a trial that begins now. */
-  trialRules(): EntryRules;
+  trialLimits(): Pick<WorkspaceDeps, "version" | "growthBytesMax">;
 }
 
 export class Attempt {
@@ -62,7 +62,7 @@ export class Attempt {
       source,
       wallMs,
       holdsAllShards,
-      rules: deps.trialRules(),
+      ...deps.trialLimits(),
     });
   }
 

@@ -10,6 +10,7 @@ import { Restart } from "../../shard/cross-shard/task.ts";
 import { declaredKeys, type Job } from "../../shard/cross-shard/trial.ts";
 import { isSupported } from "../../shard/cross-shard/workspace.ts";
 import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
+import { LimitExceeded } from "../../shard/metering/limit-replies.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { ReplySink, TransactionStep, WaitingCall } from "../../shard/shard-api.ts";
 import { overloadError } from "../pending-request.ts";
@@ -136,6 +137,9 @@ export class CrossShardExecutor implements CrossShardApi {
         }
       } catch (error) {
         if (isSplitError(error)) continue;
+        // A larger batch fails, and its jobs are then tried singly.
+        if (error instanceof LimitExceeded && batch.length === 1)
+          return { replies: [error.reply], applied: null };
         if (!(error instanceof Restart)) throw error;
         if (error.reason === "all-shards") {
           locks = "all-shards";

@@ -6,7 +6,7 @@ import type { RequestApi } from "../../contracts/request-api.ts";
 import { limitError } from "../../replica/request-limits.ts";
 import type { Job } from "../../shard/cross-shard/trial.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
-import { needsOtherShards, type Reply } from "../../shard/reply.ts";
+import { needsOtherShards } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { isScript, keysOfSteps, type Step } from "../../shard/transactions/step.ts";
 import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
@@ -115,7 +115,7 @@ export function spreadStep(step: Step, sink: ReplySink): { readonly job: Job; re
   return {
     job: { steps: [{ ...step, shard: ANY_SHARD }], conditions: [] },
     sink: {
-      reply: (replies) => sink.reply((replies as readonly Reply[])[0] ?? null),
+      reply: (replies) => sink.reply(Array.isArray(replies) ? (replies[0] ?? null) : replies),
       fail: (error) => sink.fail(error),
     },
   };

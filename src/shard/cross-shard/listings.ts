@@ -12,6 +12,19 @@ import type { ShardState } from "../shard-state.ts";
 import type { Task } from "./task.ts";
 import type { WorkingSet } from "./working-set.ts";
 
+/** Scans of a trial that examine only as many keys as they ask for. */
+const EXACT_SCANS = 4;
+/** Lua can unpack at most 8,000 values, which scripts do with a page. */
+const ENLARGED_COUNT_MAX = 4_096;
+
+/** Each query restarts the script, so a loop over SCAN gets pages that double in size. COUNT is only a hint, as in Redis. */
+export function enlarged(listing: OfDatabaseQuery, earlierScans: number): OfDatabaseQuery {
+  const { query } = listing;
+  if (query.type !== "scan" || earlierScans < EXACT_SCANS) return listing;
+  const count = Math.max(query.count, Math.min(ENLARGED_COUNT_MAX, 2 ** earlierScans));
+  return { ...listing, query: { ...query, count } };
+}
+
 /** null if `query` is no listing. */
 export function asListing(query: Query): OfDatabaseQuery | null {
   if (query.type === "of-database") return query;

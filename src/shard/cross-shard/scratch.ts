@@ -1,7 +1,7 @@
 /** A private shard state in which commands run on copies of keys. Its machine time stands still, in milliseconds since 1970. */
 import { Hash } from "../../store/collections/hash.ts";
 import { UNTOLD } from "../change.ts";
-import type { EntryRules } from "../current-entry.ts";
+import { unlimitedRules } from "../current-entry.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
 import { DEFAULT_CACHE_OPTIONS } from "../options.ts";
 import type { ScriptRunner } from "../scripts/script-runner.ts";
@@ -16,21 +16,21 @@ export interface Interpreters {
 }
 
 /** All that runs in it shares the steps of one command. */
-export function createScratch(interpreters: Interpreters, wallMs: number, rules: EntryRules): ShardState {
-  return createScratchWith(interpreters, wallMs, rules, () => NO_COMPONENTS);
+export function createScratch(interpreters: Interpreters, wallMs: number, version: number): ShardState {
+  return createScratchWith(interpreters, wallMs, version, () => NO_COMPONENTS);
 }
 
 /** {@link createScratch} with components of its own. */
 export function createScratchWith<Components extends ShardComponents>(
   { commands, runner }: Interpreters,
   wallMs: number,
-  rules: EntryRules,
+  version: number,
   createComponents: (shard: ShardState) => Components,
 ): ShardState<Components> {
   const scratch = new ShardState(OPTIONS, createComponents, null, runner, commands);
   scratch.machineTimeMs = wallMs;
   scratch.clockMarks = { atMs: wallMs, epochMs: 0, nodes: [] };
-  scratch.beginEntry(rules);
+  scratch.beginEntry(unlimitedRules(version));
   return scratch;
 }
 

@@ -15,9 +15,10 @@ import { createScratch } from "./scratch.ts";
 import type { ShardRequest, Task } from "./task.ts";
 import { namedKeys, type Workspace } from "./workspace.ts";
 
-/** Guessing ends after this many operations in a row that name no new key, or with this many keys. */
+/** Guessing ends after this many operations in a row that name no new key, or with this many keys or written bytes. */
 const FRUITLESS_GUESSES_MAX = 32;
 const GUESSED_KEYS_MAX = 20_000;
+const GUESSED_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Ends a run whose result will not be used. */
 const ABANDONED = Symbol("abandoned");
@@ -35,7 +36,7 @@ export class ScriptTrials {
 
   constructor(workspace: Workspace) {
     this.#workspace = workspace;
-    this.#host = createScratch(workspace.deps, workspace.deps.wallMs, workspace.deps.rules);
+    this.#host = createScratch(workspace.deps, workspace.deps.wallMs, workspace.deps.version);
   }
 
   *run(op: ScriptOp): Task<Reply> {
@@ -59,7 +60,7 @@ export class ScriptTrials {
 
   #runOnce(start: (order: ScriptOrder) => Reply, order: ScriptOrder): Reply {
     const meter = this.#host.entryMeter;
-    this.#host.beginEntry(this.#workspace.deps.rules);
+    this.#host.beginEntry(this.#host.entry.rules);
     try {
       return start(order);
     } catch (error) {
@@ -137,7 +138,8 @@ class Run {
     const isOver = this.#fruitless > FRUITLESS_GUESSES_MAX || this.guessedKeys.size > GUESSED_KEYS_MAX;
     // If the script waits for something other than a missing key, guesses would hardly find one.
     if (isOver || keys.length === 0 || this.guessedKeys.size === 0) throw ABANDONED;
-    this.#guesses ??= { shard: createScratch(deps, deps.wallMs, deps.rules), cursors: new ScanCursors() };
+    this.#guesses ??= { shard: createScratch(deps, deps.wallMs, deps.version), cursors: new ScanCursors() };
+    if (this.#guesses.shard.keyspace.accountedBytes > GUESSED_BYTES_MAX) throw ABANDONED;
     return runStep(this.#guesses, step, 0);
   }
 }

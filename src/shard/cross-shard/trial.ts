@@ -1,5 +1,7 @@
 /** One attempt to run commands, scripts and transactions one after the other, on copies of their keys. It changes no shard. */
-import type { Reply } from "../reply.ts";
+
+import { isLimitReply, LimitExceeded } from "../metering/limit-replies.ts";
+import type { ErrorReply, Reply } from "../reply.ts";
 import type { TransactionCondition, TransactionStep } from "../shard-api.ts";
 import { ScriptTrials } from "./script-trial.ts";
 import type { Task } from "./task.ts";
@@ -33,7 +35,7 @@ export class Trial {
 
   /**
    * Returns the replies of the steps, or null if a condition does not hold. Conditions are about the stored keys, so only the first job may have
-   * any. After an exception the trial must be discarded.
+   * any. Throws {@link LimitExceeded} if a job that may write exceeds a limit. After an exception the trial must be discarded.
    */
   *run({ steps, conditions }: Job): Task<readonly Reply[] | null> {
     const workspace = this.#workspace;
@@ -43,6 +45,7 @@ export class Trial {
       if (copied?.version !== version || (expiresAtMs ?? copied.expiresAtMs) !== copied.expiresAtMs)
         return null;
     }
+    const mayWrite = workspace.deps.growthBytesMax > 0 && steps.some(({ command }) => command !== null);
     const replies: Reply[] = [];
     for (const step of steps) {
       const { shard, command } = step;
@@ -50,6 +53,8 @@ export class Trial {
         this.#scripts ??= new ScriptTrials(workspace);
         replies.push(yield* this.#scripts.run(command));
       } else replies.push(yield* workspace.run(shard, step, false));
+      const reply = replies.at(-1) ?? null;
+      if (mayWrite && isLimitReply(reply)) throw new LimitExceeded(reply as ErrorReply);
     }
     return replies;
   }

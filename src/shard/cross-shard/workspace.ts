@@ -15,14 +15,15 @@ import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
 import { kindOf, plainBytesOf } from "../../store/value-table.ts";
 import type { Change } from "../change.ts";
-import type { EntryRules } from "../current-entry.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand } from "../execution/command-table.ts";
-import { isLong, isTooLongForScript, TOO_LONG_FOR_SCRIPT } from "../execution/effort.ts";
+import { isLong, refusalInScript } from "../execution/effort.ts";
 import { Precomputations } from "../execution/precomputations.ts";
 import type { ShardCommand } from "../execution/shard-command.ts";
 import { ShardContext } from "../execution/shard-context.ts";
 import { DeferredCharges } from "../metering/call-charges.ts";
+import { OUT_OF_MEMORY } from "../metering/entry-meter.ts";
+import { LimitExceeded } from "../metering/limit-replies.ts";
 import type { CallOp } from "../ops/call.ts";
 import { leaseTakenBy } from "../ops/set.ts";
 import { ScanCursors } from "../queries/scan-cursors.ts";
@@ -32,7 +33,7 @@ import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 import { payloadBytes } from "../transactions/keys-of.ts";
 import { carryStep, isScript, runStep, type SingleOp, type Step } from "../transactions/step.ts";
 import type { Condition } from "../transactions/transaction.ts";
-import { asListing, list } from "./listings.ts";
+import { asListing, enlarged, list } from "./listings.ts";
 import { createScratchWith, type Interpreters } from "./scratch.ts";
 import { type KeySource, Restart, type Task } from "./task.ts";
 import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
@@ -47,8 +48,10 @@ export interface WorkspaceDeps extends Interpreters {
   readonly source: KeySource;
   readonly random: Random;
   readonly wallMs: number;
-  /** The trial runs like a log entry with these rules. */
-  readonly rules: EntryRules;
+  /** The trial runs like a log entry of this cluster version. */
+  readonly version: number;
+  /** How much its writes may add to the copies; 0 on a read replica, which runs no writes. */
+  readonly growthBytesMax: number;
   /** Nothing else can change any shard until the attempt ends. */
   readonly holdsAllShards: boolean;
 }
@@ -67,12 +70,14 @@ export class Workspace {
   readonly #scratch: ShardState<ShardComponents & { readonly precomputed: Precomputations }>;
   readonly #asked: { readonly shard: ShardState; readonly cursors: ScanCursors };
   readonly #writes = new Map<ShardId, { readonly steps: Step[]; bytes: number }>();
+  #grownBytes = 0;
+  #scans = 0;
   /** Set while the changes of an operation are collected. */
   #changes: Map<string, Change> | null = null;
 
   constructor(deps: WorkspaceDeps) {
     this.deps = deps;
-    const scratch = createScratchWith(deps, deps.wallMs, deps.rules, (shard) => ({
+    const scratch = createScratchWith(deps, deps.wallMs, deps.version, (shard) => ({
       ...NO_COMPONENTS,
       precomputed: new Precomputations(shard),
     }));
@@ -149,7 +154,8 @@ export class Workspace {
       return reply;
     }
     for (const [at, key] of named.entries()) if (!isOverwritten(spec, at)) yield* this.copies.copyWhole(key);
-    if (isScripted && isTooLongForScript(this.#scratch, call)) return TOO_LONG_FOR_SCRIPT;
+    const refused = isScripted ? refusalInScript(this.#scratch, call) : null;
+    if (refused !== null) return refused;
     if (hasPatterns) yield* this.#copyPatternKeys(call, spec);
     if ((shard === null || !writes) && isLong(this.#scratch, call)) yield* this.#precompute(call);
     const reply = this.#runOnCopies(step, shard);
@@ -222,12 +228,21 @@ export class Workspace {
     const { revision } = scratch;
     const seed = this.deps.random.nextU32();
     scratch.fixSeed(seed);
-    const reply = runStep(this.#asked, step, 0);
+    const reply = this.#write(step);
     scratch.fixSeed(null);
     // Other operations may change an expiry or end a load guard, which takes no revision.
     const hasEffect =
       scratch.revision !== revision || (command.type !== "call" && !(reply instanceof ErrorReply));
     if (hasEffect) this.#plan(shard, command, seed);
+    return reply;
+  }
+
+  #write(step: Step): Reply {
+    const { keyspace } = this.#scratch;
+    const bytesBefore = keyspace.accountedBytes;
+    const reply = runStep(this.#asked, step, 0);
+    this.#grownBytes += keyspace.accountedBytes - bytesBefore;
+    if (this.#grownBytes > this.deps.growthBytesMax) throw new LimitExceeded(OUT_OF_MEMORY);
     return reply;
   }
 
@@ -240,7 +255,7 @@ export class Workspace {
     const expiriesBefore = new Map(namedKeys(step, this.deps).map((key) => [key, expiryOf(key)]));
     const changes = new Map<string, Change>();
     this.#changes = changes;
-    const reply = runStep(this.#asked, step, 0);
+    const reply = this.#write(step);
     this.#changes = null;
     for (const [key, { event }] of changes) {
       const entry = keyspace.get(key);
@@ -266,7 +281,13 @@ export class Workspace {
     const listing = query === null ? null : asListing(query);
     if (listing === null && !isFlush(command)) throw unsupported(`'${(command ?? query)?.type}'`);
     if (!this.deps.holdsAllShards) throw new Restart("all-shards");
-    if (listing !== null) return yield* list(this.#scratch, this.copies, shard, listing);
+    if (listing !== null)
+      return yield* list(
+        this.#scratch,
+        this.copies,
+        shard,
+        listing.query.type === "scan" ? enlarged(listing, this.#scans++) : listing,
+      );
     this.copies.flush(shard, command?.type === "clear-database" ? command.database : null);
     this.#plan(shard, command as SingleOp, 0);
     return 0;

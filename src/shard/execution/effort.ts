@@ -1,6 +1,6 @@
-/** How long a call will take on a shard as it is now. */
-import { SCRIPT_MEMBERS_MAX } from "../../base/limits.ts";
-import { ErrorReply, refusal } from "../reply.ts";
+import { SINCE } from "../../base/cluster-version.ts";
+import { refusalOfMembers } from "../legacy/script-members.ts";
+import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { checkedCommand } from "./command-table.ts";
 import { EFFORT_AT_ONCE_MAX } from "./incremental.ts";
@@ -13,12 +13,9 @@ export function effortOf(shard: ShardState, call: CommandInvocation): number {
   return spec.effort(new ShardContext(shard, call, false));
 }
 
-export const TOO_LONG_FOR_SCRIPT = refusal(
-  `ERR one command of a script tells up to ${SCRIPT_MEMBERS_MAX} members, and looks for or changes a quarter of that: use ranges, or call it outside of the script`,
-);
-
-export function isTooLongForScript(shard: ShardState, call: CommandInvocation): boolean {
-  return effortOf(shard, call) > SCRIPT_MEMBERS_MAX;
+/** Why a script may not make `call`, apart from its price; null if it may. */
+export function refusalInScript(shard: ShardState, call: CommandInvocation): ErrorReply | null {
+  return shard.entry.allows(SINCE.largerScripts) ? null : refusalOfMembers(effortOf(shard, call));
 }
 
 /** Whether `call` is worth pauses. */

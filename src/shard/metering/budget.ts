@@ -1,11 +1,17 @@
 /** How much work and memory a log entry may use. These figures decide results, so changing one needs a new cluster version. */
-import { COMMAND_MEMORY_BYTES_MAX, COMMAND_STEPS_MAX, ENTRY_STEPS_MAX } from "../../base/limits.ts";
+import {
+  COMMAND_MEMORY_BYTES_MAX,
+  COMMAND_STEPS_MAX,
+  ENTRY_STEPS_MAX,
+  SCRIPT_STEPS_MAX,
+} from "../../base/limits.ts";
 
 export interface Budget {
   /** Weighted steps of one command or transaction. */
   readonly commandSteps: number;
   /** Weighted steps after which the entry starts no further work that has a price. */
   readonly entrySteps: number;
+  readonly scriptSteps: number;
   /** The meter cannot refuse the part of a transaction whose replies were predicted, so only parts up to this price are. */
   readonly predictedSteps: number;
   /** Work that cannot pause blocks the event loop, so each of its steps counts this many times. */
@@ -19,6 +25,7 @@ export const BLOCKING_WEIGHT = 4;
 export const BUDGET: Budget = {
   commandSteps: COMMAND_STEPS_MAX,
   entrySteps: ENTRY_STEPS_MAX,
+  scriptSteps: SCRIPT_STEPS_MAX,
   predictedSteps: 1_000_000,
   blockingWeight: BLOCKING_WEIGHT,
   replyBytes: () => COMMAND_MEMORY_BYTES_MAX,

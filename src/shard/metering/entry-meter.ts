@@ -8,9 +8,9 @@
  */
 
 import { SINCE } from "../../base/cluster-version.ts";
-import { COMMAND_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX } from "../../base/limits.ts";
+import { COMMAND_MEMORY_BYTES_MAX } from "../../base/limits.ts";
 import type { CurrentEntry } from "../current-entry.ts";
-import { UNMETERED_BUDGET } from "../legacy/unmetered-budget.ts";
+import { legacyBudgetOf } from "../legacy/budgets.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
 import { BUDGET, type Budget } from "./budget.ts";
 
@@ -25,7 +25,9 @@ export interface ScriptSteps {
   exhausted(): never;
 }
 
-/** What a script that has started may add in any case, beside twice its arguments: ending it early would leave its writes half done. */
+/** A script starts only while its command has this many steps left. */
+const SCRIPT_START_STEPS = 20_000_000;
+/** What a script that has started may add in any case, beside twice its arguments. */
 const SCRIPT_GROWTH_BYTES_MIN = 1024 * 1024;
 const SCRIPT_GROWTH_KEYS_MIN = 1_000;
 
@@ -96,7 +98,7 @@ export class EntryMeter {
 
   /** Starts to count for the shard's current entry. Between entries, each query is checked against the limits of one command. */
   reset(): void {
-    this.#budget = this.entry.allows(SINCE.meteredEntries) ? BUDGET : UNMETERED_BUDGET;
+    this.#budget = this.entry.allows(SINCE.largerScripts) ? BUDGET : legacyBudgetOf(this.entry);
     this.#steps = 0;
     this.#script = null;
   }
@@ -176,7 +178,7 @@ export class EntryMeter {
 
   /** Why a script cannot start; null if it can. A script starts with all its steps or not at all. */
   refusalOfScript(): ErrorReply | null {
-    return this.refusalOfSteps(SCRIPT_STEPS_MAX, false);
+    return this.refusalOfSteps(SCRIPT_START_STEPS, false);
   }
 
   /** From now on `script` pays for all work. `argumentBytes` and `keys` describe what the script was given. */

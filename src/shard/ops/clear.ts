@@ -7,6 +7,7 @@ import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { affordableOnce, STEPS_PER_LOOKUP } from "../metering/prices.ts";
+import { removedKeySteps } from "../scripts/undo-journal.ts";
 
 /** Removes every key of the shard. Reply: how many there were. */
 export interface ClearOp {
@@ -90,9 +91,12 @@ export const clearDatabaseOp: LogOpSpec<ClearDatabaseOp> = {
   read: (reader) => ({ type: "clear-database", database: readDatabase(reader) }),
   carry: () => {},
   growth: neverGrows,
-  price({ keyspace }, { database }) {
+  price(shard, { database }) {
+    const { keyspace } = shard;
     const keys = keyspace.sizeOf(database);
-    return keys === 0 || keys === keyspace.size ? 0 : affordableOnce(keyspace.size * STEPS_PER_LOOKUP);
+    return keys === 0 || keys === keyspace.size
+      ? 0
+      : affordableOnce(keyspace.size * STEPS_PER_LOOKUP + removedKeySteps(shard));
   },
   notifies: NO_EVENTS,
   replicates: BY_VALUE,

@@ -7,6 +7,7 @@ import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { affordableOnce, STEPS_PER_CHANGED, STEPS_PER_LOOKUP } from "../metering/prices.ts";
+import { removedKeySteps } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
 
 /** Gives each key of two databases, on this shard, to the other one. Reply: null. Takes as long as there are keys. Needs `SINCE.databases`. */
@@ -30,9 +31,12 @@ export const swapDatabasesOp: LogOpSpec<SwapDatabasesOp> = {
   read: (reader) => ({ type: "swap-databases", first: readDatabase(reader), second: readDatabase(reader) }),
   carry: () => {},
   growth: neverGrows,
-  price({ keyspace }, { first, second }) {
+  price(shard, { first, second }) {
+    const { keyspace } = shard;
     const moved = keyspace.sizeOf(first) + keyspace.sizeOf(second);
-    return affordableOnce(moved * STEPS_PER_CHANGED + keyspace.size * STEPS_PER_LOOKUP);
+    return affordableOnce(
+      moved * STEPS_PER_CHANGED + keyspace.size * STEPS_PER_LOOKUP + removedKeySteps(shard),
+    );
   },
   notifies: NO_EVENTS,
   replicates: BY_VALUE,

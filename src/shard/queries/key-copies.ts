@@ -5,7 +5,6 @@ import { readKey, readKeys, readList, writeKey, writeKeys } from "../../base/fie
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { copyOfKey, packCopy } from "../cross-shard/key-copy.ts";
 import { createScratch, loadCopy } from "../cross-shard/scratch.ts";
-import { unlimitedRules } from "../current-entry.ts";
 import { carryInvocation, readCall, writeArguments } from "../execution/command-codec.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
@@ -91,7 +90,7 @@ export const tryCallsQuery: QuerySpec<TryCallsQuery> = {
   answer({ shard }, { key, calls }, nowMs) {
     const copy = copyOfKey(shard, key, nowMs);
     // The query names no version, so it has that of its introduction.
-    const scratch = createScratch(shard, copy.copiedAtMs, unlimitedRules(SINCE.crossShardExecution));
+    const scratch = createScratch(shard, copy.copiedAtMs, SINCE.crossShardExecution);
     loadCopy(scratch, key, copy);
     let reply: Reply = null;
     let stepsBefore = 0;

@@ -13,6 +13,7 @@ import { expiryItemOf, isExpired } from "../key-lookup.ts";
 import { MeteredCharges } from "../metering/call-charges.ts";
 import { affordableOnce } from "../metering/prices.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
+import { removedKeySteps } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { ScanCursors } from "./scan-cursors.ts";
 
@@ -59,7 +60,7 @@ export function answerKeys(shard: ShardState, query: Listing, nowMs: number | nu
   const keys: string[] = [];
   if (query.limit <= 0) return keys;
   const pay = payerOf(shard);
-  const refused = pay(affordableOnce(shard.keyspace.size * STEPS_PER_KEY), 0);
+  const refused = pay(affordableOnce(shard.keyspace.size * STEPS_PER_KEY) + removedKeySteps(shard), 0);
   if (refused !== null) return refused;
   for (const cursor = shard.keyspace.cursor(); cursor.next(); ) {
     const { key, entry } = cursor;
@@ -120,7 +121,8 @@ export function answerScan(
     }
   }
   // One walk is limited by the size of the shard. The charge keeps a script or a transaction from repeating it.
-  const refused = pay(SEEK_STEPS + (looked + others) * STEPS_PER_KEY, 0);
+  const passed = removedKeySteps(shard, query.position, position || Number.POSITIVE_INFINITY);
+  const refused = pay(SEEK_STEPS + passed + (looked + others) * STEPS_PER_KEY, 0);
   if (refused !== null) return refused;
   if (expired.length > 0) return new ExpiredFirst(expired);
   if (position !== 0) cursors.stands(position, end);
@@ -164,6 +166,8 @@ export function answerRandomKey(
   let cursor = keyspace.cursor(position, database);
   let steps = pick % (exact ? size : position === 0 ? WANDER_START_MAX : WANDER_STEPS_MAX);
   const pay = payerOf(shard);
+  const unpaid = pay(removedKeySteps(shard), 0);
+  if (unpaid !== null) return unpaid;
   // Two turns: behind an expired key or the end there is always another to be met, unless all are expired.
   for (let looked = 0; looked <= 2 * keyspace.size; looked++) {
     const refused = looked % KEYS_PER_CHARGE === 0 ? pay(KEYS_PER_CHARGE * STEPS_PER_KEY, 0) : null;

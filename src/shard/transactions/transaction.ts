@@ -8,7 +8,8 @@ import { type Growth, NO_GROWTH } from "../growth.ts";
 import { watchedExpiryOf } from "../key-lookup.ts";
 import type { LogOpSpec, Payload } from "../log-op-spec.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
-import { NEEDS_OTHER_SHARDS, needsOtherShards, type Reply } from "../reply.ts";
+import { isLimitReply } from "../metering/limit-replies.ts";
+import { needsOtherShards, type Reply } from "../reply.ts";
 import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
 import {
@@ -40,13 +41,15 @@ export interface Part {
 
 /**
  * All steps at one moment, in their order, or none. Reply: theirs in an array, where a refused step has its fault and the others are
- * carried out; null when a condition does not hold. Needs `SINCE.transactions`.
+ * carried out; null when a condition does not hold; the fault alone if a limit has rolled all steps back. Needs `SINCE.transactions`.
  */
 export interface TransactionOp extends Part {
   readonly type: "transaction";
 }
 
 const TRANSACTION = 32;
+/** The journal of a command on a whole database takes heap for each key, so it is kept only up to this size of the shard. */
+const JOURNALED_KEYS_MAX = 250_000;
 
 export const transactionOp: LogOpSpec<TransactionOp> = {
   type: "transaction",
@@ -76,7 +79,8 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
       : NO_GROWTH;
     const refused = meter.refusalOfGrowth(bytes, entries);
     if (refused !== null) return refused;
-    return canUndoScripts(shard, part) ? runOrUndo(shard, part, index) : runSteps(shard, part.steps, index);
+    const isJournaled = rollsBackAtLimits(shard, part) || canUndoScripts(shard, part);
+    return isJournaled ? runOrUndo(shard, part, index) : runSteps(shard, part.steps, index);
   },
 };
 
@@ -90,16 +94,24 @@ function canUndoScripts({ entry, commands }: ShardState, { steps }: Part): boole
   );
 }
 
-/** Undoes all steps if a script among them needs another shard. */
+/** Whether a limit could leave the part half applied, and the journal can undo it. Replayed steps were checked by their trial. */
+function rollsBackAtLimits({ entry, keyspace }: ShardState, { steps }: Part): boolean {
+  if (steps.length < 2 || !entry.allows(SINCE.atomicLimits)) return false;
+  const changesDatabase = ({ command }: Step): boolean =>
+    command?.type === "clear-database" || command?.type === "swap-databases";
+  if (keyspace.size > JOURNALED_KEYS_MAX && steps.some(changesDatabase)) return false;
+  return steps.some(({ command, seed }) => command !== null && seed === undefined);
+}
+
+/** Undoes all steps if a script among them needs another shard, or one exceeds a limit. */
 function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
   const journal = new UndoJournal(shard);
   const replies = runSteps(shard, steps, index);
-  if (replies.some(needsOtherShards)) {
-    journal.rollBack();
-    return NEEDS_OTHER_SHARDS;
-  }
-  journal.commit();
-  return replies;
+  const isAtomic = shard.entry.allows(SINCE.atomicLimits);
+  const failure = replies.find((reply) => needsOtherShards(reply) || (isAtomic && isLimitReply(reply)));
+  if (failure === undefined) journal.commit();
+  else journal.rollBack();
+  return failure ?? replies;
 }
 
 /** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated. */

@@ -17,6 +17,8 @@ import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";
 
 const MOVE = "redis.call('DECR', KEYS[1]) return redis.call('INCR', ARGV[1])";
+/** Exceeds the memory of a script between its two writes. */
+const OVERSIZED_MOVE = "redis.call('DECR', KEYS[1]) string.rep('x', 2^30) return redis.call('INCR', ARGV[1])";
 const TAGS = ["{north}", "{east}", "{south}", "{west}"];
 const COUNTERS = ["tally-1", "tally-2", "tally-3", "tally-4", "tally-5"];
 const TIMEOUT_MS = 3_000;
@@ -46,8 +48,9 @@ export class ScriptWorkload implements CheckedWorkload {
   draw(random: Random): ProgramStep {
     const [tag = "", otherTag = ""] = random.shuffle([...TAGS]);
     const choice = random.nextBelow(10);
-    if (choice < 3) return (program) => runScript(program, tag);
-    if (choice < 4) return (program) => runScriptsTogether(program, [tag, otherTag]);
+    const source = random.nextBelow(5) === 0 ? OVERSIZED_MOVE : MOVE;
+    if (choice < 3) return (program) => runScript(program, tag, source);
+    if (choice < 4) return (program) => runScriptsTogether(program, [tag, otherTag], source);
     if (choice < 6) return async ({ cache }) => void (await outcomeOf(cache.consistentGet(`${tag}to`)));
     if (choice < 7) return async (program) => void (await outcomeOf(this.#audit(program)));
     const counters = random.shuffle([...COUNTERS]).slice(0, 3);
@@ -100,24 +103,25 @@ export class ScriptWorkload implements CheckedWorkload {
   }
 }
 
-async function runScript(program: Program, tag: string): Promise<void> {
-  const { shard, command } = moveStep(program, tag);
+async function runScript(program: Program, tag: string, source: string): Promise<void> {
+  const { shard, command } = moveStep(program, tag, source);
   await outcomeOf(promisedReply((sink) => program.source.router.write(shard, command, TIMEOUT_MS, sink)));
 }
 
 /** As MULTI does. */
-async function runScriptsTogether(program: Program, tags: readonly string[]): Promise<void> {
-  const steps = tags.map((tag) => moveStep(program, tag));
+async function runScriptsTogether(program: Program, tags: readonly string[], source: string): Promise<void> {
+  const steps = tags.map((tag) => moveStep(program, tag, source));
   await outcomeOf(program.source.cache.transactionWith([], steps, { timeoutMs: TIMEOUT_MS }));
 }
 
 function moveStep(
   { source: { router }, process }: Program,
   tag: string,
+  source: string,
 ): TransactionStep & { readonly command: RunScriptOp } {
   const shard = router.shardOf(tag);
   const order = {
-    name: sha1(MOVE),
+    name: sha1(source),
     keys: [`${tag}from`],
     args: [`${tag}to`],
     database: 0,
@@ -128,5 +132,5 @@ function moveStep(
     ...router.shardMap.layout,
     rights: "",
   };
-  return { shard, command: { type: "run-script", source: MOVE, order }, query: null };
+  return { shard, command: { type: "run-script", source, order }, query: null };
 }

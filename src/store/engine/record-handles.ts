@@ -27,6 +27,8 @@ import type { Segment } from "./segment.ts";
 export interface Records {
   readonly values: RecordValues;
   get(key: string): RecordEntry | undefined;
+  /** Whether the record is kept only so that its removal can be undone. */
+  isDetached(segment: Segment, at: number): boolean;
 }
 
 export class RecordEntry implements Entry {
@@ -149,6 +151,7 @@ export class RecordCursor implements KeyCursor {
       const createdRevision = baseRevision + revisionOffsetAt(view, at);
       if (createdRevision <= this.#passedRevision) continue;
       if (this.#database !== 0 && databaseAt(segment, at) !== this.#database) continue;
+      if (this.#records.isDetached(segment, at)) continue;
       this.#passedRevision = createdRevision;
       this.#segment = segment;
       this.key = keyAt(segment, at);

@@ -79,7 +79,8 @@ export class SegmentKeyspace implements Keyspace, Records {
   readonly #databaseKeys: number[] = new Array(DATABASES).fill(0);
   #otherKeys = 0;
   #lastCreated = 0;
-  #detachedKeys = 0;
+  /** The addresses of detached records. */
+  readonly #detached = new Set<number>();
 
   constructor(seed: HashSeed) {
     this.#seed = seed;
@@ -197,19 +198,24 @@ export class SegmentKeyspace implements Keyspace, Records {
   detach(key: string, entry: RecordEntry): DetachedKey {
     const segment = this.#unlink(key, entry);
     const { at } = entry;
-    this.#detachedKeys++;
+    const address = segment.addressOf(at);
+    this.#detached.add(address);
     return {
       reattach: () => {
-        this.#detachedKeys--;
+        this.#detached.delete(address);
         this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
         this.#count(key, databaseOf(key), this.values.bytesOf(segment, at), 1);
         this.computed.added(key, new RecordEntry(this, key, segment, at));
       },
       release: () => {
-        this.#detachedKeys--;
+        this.#detached.delete(address);
         this.#free(key, segment, at);
       },
     };
+  }
+
+  isDetached(segment: Segment, at: number): boolean {
+    return this.#detached.size !== 0 && this.#detached.has(segment.addressOf(at));
   }
 
   expiryOf(entry: RecordEntry): number {
@@ -370,8 +376,7 @@ export class SegmentKeyspace implements Keyspace, Records {
 
   #compact(): void {
     // The index could not follow a detached record that moves.
-    if (this.#detachedKeys !== 0) return;
-    this.#log.compact();
+    if (this.#detached.size === 0) this.#log.compact();
     this.values.compact();
   }
 

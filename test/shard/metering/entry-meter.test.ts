@@ -18,6 +18,7 @@ const TOO_LONG = expect.stringMatching(/^ERR the command would take too long/);
 const TOO_LARGE = expect.stringMatching(/^ERR the command would need too much memory/);
 const OOM = expect.stringMatching(/^OOM /);
 const NO_STEPS = expect.stringContaining("it has used all its steps");
+const VERSION_3 = { ...NEWEST_RULES, version: 3 };
 const MODES = [
   ["with limits", NEWEST_RULES],
   ["of cluster version 2", UNVERSIONED_RULES],
@@ -113,16 +114,16 @@ describe("a script", () => {
     ["a command that is rejected", "'nonsense'", 100_000],
   ] as const;
 
-  // Each takes seconds, because it uses all steps.
+  // Each takes seconds, because it uses all steps. Version 3 has the same prices, and fewer steps.
   it.each(LOOPS)("that loops over %s runs out of steps early", (_, args, loopsMax) => {
-    const shard = filled();
+    const shard = filled(VERSION_3);
     expect(shard.run(script(`for i = 1, ${loopsMax} do redis.pcall(${args}) end`))).toEqual(NO_STEPS);
   });
 
   it("keeps its result of release 0.2.0 in an entry of cluster version 2", () => {
     const source = "for i = 1, 130 do redis.call('bitcount', 'bits') end";
     expect(filled(UNVERSIONED_RULES).run(script(source))).not.toEqual(NO_STEPS);
-    expect(filled().run(script(source))).toEqual(NO_STEPS);
+    expect(filled(VERSION_3).run(script(source))).toEqual(NO_STEPS);
   });
 
   it.each([
@@ -137,12 +138,15 @@ describe("a script", () => {
     const bytesMax = shard.machine.accountedBytes + 3 * MIB;
     shard.limits = { ...NEWEST_RULES, bytesMax, keysMax: Infinity };
     expect(shard.run(script(`for i = 1, 2000 do ${body} end`))).toEqual(OOM);
+    expect(shard.machine.accountedBytes).toBe(bytesMax - 3 * MIB);
+    shard.limits = { ...VERSION_3, bytesMax };
+    expect(shard.run(script(`for i = 1, 2000 do ${body} end`))).toEqual(OOM);
     expect(shard.machine.accountedBytes).toBeLessThanOrEqual(bytesMax);
     expect(shard.machine.accountedBytes).toBeGreaterThan(bytesMax - 2 * MIB);
   });
 
   it("cannot add keys beyond the limit of its entry", () => {
-    const shard = new MeteredShard({ ...NEWEST_RULES, bytesMax: Infinity, keysMax: 2_000 });
+    const shard = new MeteredShard({ ...VERSION_3, keysMax: 2_000 });
     expect(shard.run(script("for i = 1, 5000 do redis.call('set', 'k' .. i, 1) end"))).toEqual(OOM);
     expect(shard.machine.entryCount).toBe(2_000);
   });
@@ -201,12 +205,12 @@ describe("the steps of an entry", () => {
     return shard;
   };
 
-  it("end a transaction's expensive steps, but not its cheap ones", () => {
-    const replies = (
-      large().run(
-        transaction([...expensive.steps.map(({ query }) => query), call("sadd", "set", "a")]),
-      ) as unknown[]
-    ).map(outcome);
+  it("roll a transaction back, and before version 4 end only its expensive steps", () => {
+    const shard = large();
+    const writing = transaction([...expensive.steps.map(({ query }) => query), call("sadd", "set", "a")]);
+    expect(shard.run(writing)).toEqual(TOO_LONG);
+    shard.limits = VERSION_3;
+    const replies = shard.run(writing).map(outcome);
     expect(replies[0]).toBe(1);
     expect(replies.slice(-2)).toEqual([TOO_LONG, 1]);
   });

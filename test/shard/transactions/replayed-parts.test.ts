@@ -51,7 +51,7 @@ test("a copy keeps the deadlines of hash fields, whatever the wall clocks say", 
   apply({ ...call("hpexpire", "hash", "500", "fields", "1", "short"), atMs: 1_001_000 });
   machine.clockMarks = { atMs: 0, epochMs: 9_000_000, nodes: [] };
   const fieldsAt = (machineMs: number) => {
-    const scratch = createScratch({ commands: SHARD_COMMANDS }, 77_000_000, NEWEST_RULES);
+    const scratch = createScratch({ commands: SHARD_COMMANDS }, 77_000_000, NEWEST_RULES.version);
     loadCopy(scratch, "hash", unpackCopy(packCopy(machine.copyOfKey("hash", machineMs), 1_000)));
     return runStep({ shard: scratch }, { command: null, query: call("hlen", "hash") }, 0);
   };

@@ -16,6 +16,28 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["scripts"],
   },
   {
+    name: "script-keeps-writes-at-a-limit",
+    what: "A script that exceeds a limit keeps the writes that it has made.",
+    edits: [
+      { file: "src/scripts/lua-scripts.ts", find: "undo(rolledBack(text))", replace: "rolledBack(text)" },
+    ],
+    world: "scripts",
+    caughtBy: ["scripts"],
+  },
+  {
+    name: "trial-commits-at-a-limit",
+    what: "Cross-shard execution commits what a script wrote before it exceeded a limit.",
+    edits: [
+      {
+        file: "src/shard/cross-shard/trial.ts",
+        find: "mayWrite && isLimitReply(reply)",
+        replace: "!mayWrite && isLimitReply(reply)",
+      },
+    ],
+    world: "scripts",
+    caughtBy: ["scripts"],
+  },
+  {
     name: "backup-ignores-prepared-parts",
     what: "A backup begins before its shard has applied its part of an acknowledged transaction.",
     edits: [

@@ -37,7 +37,7 @@ export class RespTestClient {
   #closed = false;
   #wake: () => void = () => {};
 
-  private constructor(socket: Socket) {
+  constructor(socket: Socket) {
     this.socket = socket;
     socket.setEncoding("latin1");
     socket.on("data", (text: string) => {

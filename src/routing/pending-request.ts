@@ -11,18 +11,14 @@ import type { RequestSpan } from "../contracts/tracing.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
-import type { ReplySink } from "../shard/shard-api.ts";
+import type { CommandNumber, ReplySink } from "../shard/shard-api.ts";
 import { textFromBinary } from "../wire/binary-text.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { encodeSessionOp } from "../wire/log-op-codec.ts";
 import { encodeQuery } from "../wire/query-codec.ts";
 import type { QuorumLoss } from "./group-quorum.ts";
 
-/** Which command of which session a write is. */
-export interface CommandNumber {
-  readonly session: number;
-  readonly sequence: number;
-}
+export type { CommandNumber };
 
 export type RequestKind = "write" | "read" | "local-read";
 
@@ -151,6 +147,7 @@ export class PendingRequest implements AttemptSink {
     this.round = round;
     this.inFlight++;
     this.uncertain++;
+    this.#sink.onAttempt?.({ session: this.session, sequence: this.sequence });
   }
 
   answered(reply: Reply, index: number): void {

@@ -92,6 +92,13 @@ export function needsOtherShards(reply: Reply): boolean {
   return reply instanceof ErrorReply && reply.text === NEEDS_OTHER_SHARDS.text;
 }
 
+/** The script has not run, because its predecessor in a pipeline may have to run again. No client sees this. */
+export const OUT_OF_TURN = refusal("TRYAGAIN an earlier script has not run yet: nothing was changed");
+
+export function isOutOfTurn(reply: Reply): boolean {
+  return reply instanceof ErrorReply && reply.text === OUT_OF_TURN.text;
+}
+
 export type Reply = null | number | bigint | string | ErrorReply | readonly Reply[];
 
 /** Of a command that waits in the state machine: a later entry brings its reply. */

@@ -11,10 +11,11 @@ import type { ExistsQuery } from "./queries/key-info.ts";
 import type { GetManyQuery } from "./queries/strings.ts";
 import type { Query } from "./query.ts";
 import type { Reply } from "./reply.ts";
+import type { CommandNumber } from "./sessions/session.ts";
 import type { Step } from "./transactions/step.ts";
 import type { Condition } from "./transactions/transaction.ts";
 
-export type { CommandInvocation, LocalStringSink };
+export type { CommandInvocation, CommandNumber, LocalStringSink };
 
 /** Where one answer goes. Exactly one of the two is called, exactly once, possibly before the request call returns. */
 export interface ReplySink {
@@ -25,6 +26,8 @@ export interface ReplySink {
    * error, and the write stays in line until `reply` or `fail` reports the outcome.
    */
   overdue?(error: CremaError): void;
+  /** Called for each attempt of a write that is sent to its shard outside a batch. */
+  onAttempt?(number: CommandNumber): void;
 }
 
 /**

@@ -6,9 +6,10 @@ import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { STEPS_PER_LOOKUP } from "../metering/prices.ts";
-import { ErrorReply, refusal } from "../reply.ts";
+import { ErrorReply, OUT_OF_TURN, refusal } from "../reply.ts";
 import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
 import { LibraryStore } from "../scripts/library-store.ts";
+import { isInTurn } from "../scripts/predecessor.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
 
 /** Calls a function of a library, as `run-script` runs a script. Needs `SINCE.functions`. */
@@ -37,6 +38,7 @@ export const callFunctionOp: LogOpSpec<CallFunctionOp> = {
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
   apply(shard, { order }, index) {
+    if (!isInTurn(shard, order)) return OUT_OF_TURN;
     const library = shard.libraries.withFunction(order.name);
     return library === undefined ? NO_FUNCTION : shard.runner.call(shard, order, library, index);
   },

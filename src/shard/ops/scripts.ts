@@ -7,8 +7,9 @@ import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { compileSteps } from "../metering/prices.ts";
-import { refusal } from "../reply.ts";
+import { OUT_OF_TURN, refusal } from "../reply.ts";
 import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
+import { isInTurn } from "../scripts/predecessor.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
 
 /** Makes a script known without running it. Reply: null, or a fault when it is none. Needs `SINCE.scripts`. */
@@ -85,6 +86,7 @@ export const runScriptOp: LogOpSpec<RunScriptOp> = {
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
   apply(shard, { source: sent, order }, index) {
+    if (!isInTurn(shard, order)) return OUT_OF_TURN;
     const { name } = order;
     const { scripts, runner } = shard;
     const source = sent ?? scripts.use(name);

@@ -17,6 +17,8 @@ import type { ShardState } from "../shard-state.ts";
 import type { ScriptOrder } from "./script-runner.ts";
 
 const TOLD = ["counts", "calls"] as const;
+/** Flag in the last byte: the number of the predecessor follows. */
+const HAS_PREDECESSOR = 0x80;
 
 export function writeOrder(writer: FieldWriter, order: ScriptOrder): void {
   const { keys, args, database, isReadOnly, seed, atMs, shard, shardCount, keyHash, rights } = order;
@@ -32,14 +34,20 @@ export function writeOrder(writer: FieldWriter, order: ScriptOrder): void {
   writer.bool(keyHash === "crc16");
   writer.latin1(rights);
   writer.bool(order.isShortOfMemory === true);
-  writer.u8(order.tells === undefined ? 0 : TOLD.indexOf(order.tells) + 1);
+  const { tells, after } = order;
+  writer.u8(
+    (tells === undefined ? 0 : TOLD.indexOf(tells) + 1) | (after === undefined ? 0 : HAS_PREDECESSOR),
+  );
+  if (after === undefined) return;
+  writer.varint(after.session);
+  writer.varint(after.sequence);
 }
 
 /** All fields at once: every replica makes one of these for every run. */
 export function readOrder(reader: FieldReader, name: string): ScriptOrder {
   const keys = readKeys(reader);
   const args = readList(reader, 1, readValue);
-  return {
+  const order: { -readonly [Field in keyof ScriptOrder]: ScriptOrder[Field] } = {
     name,
     keys,
     args,
@@ -52,13 +60,14 @@ export function readOrder(reader: FieldReader, name: string): ScriptOrder {
     keyHash: reader.bool() ? "crc16" : undefined,
     rights: reader.latin1(),
     isShortOfMemory: reader.bool() ? true : undefined,
-    tells: readTold(reader),
+    tells: undefined,
+    after: undefined,
   };
-}
-
-function readTold(reader: FieldReader): ScriptOrder["tells"] {
-  const at = reader.u8();
-  return at === 0 ? undefined : choiceAt(reader, TOLD, at - 1);
+  const flags = reader.u8();
+  const told = flags & ~HAS_PREDECESSOR;
+  if (told !== 0) order.tells = choiceAt(reader, TOLD, told - 1);
+  if (told !== flags) order.after = { session: reader.varint(), sequence: reader.varint() };
+  return order;
 }
 
 export function carryOrder({ keys, args }: ScriptOrder, payload: Payload): void {

@@ -5,6 +5,7 @@ import type { ShardId } from "../../base/ids.ts";
 import type { HashModulo, ShardMap } from "../../placement/shard-map.ts";
 import type { EntryMeter } from "../metering/entry-meter.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
+import type { CommandNumber } from "../sessions/session.ts";
 
 /** One run of a script. */
 export interface ScriptOrder {
@@ -32,6 +33,8 @@ export interface ScriptOrder {
   readonly isShortOfMemory?: true | undefined;
   /** What the node asked wants to know of its commands: how many there were, or each of them. Absent: nothing. */
   readonly tells?: "counts" | "calls" | undefined;
+  /** It runs only if this command has run, and otherwise replies `OUT_OF_TURN`. Needs `SINCE.chainedScripts`. */
+  readonly after?: CommandNumber | undefined;
   /** Set by a read replica, and never encoded. */
   readonly onCopy?: CopyRules;
   /** Set by cross-shard execution, and never encoded: runs each operation of the script. What it throws ends the script and is thrown again. */

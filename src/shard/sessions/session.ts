@@ -11,6 +11,12 @@ import { type LateReply, type Reply, replyMemoryBytes } from "../reply.ts";
 /** The shard count of a session whose sender cannot follow splits. Only the keys of its commands are checked. */
 export const ANY_SHARD_COUNT = SHARDS_MAX + 1;
 
+/** Which command of which session a write is. */
+export interface CommandNumber {
+  readonly session: number;
+  readonly sequence: number;
+}
+
 const RING_MIN = 16;
 /** The number of smaller replies is limited by the session window. */
 const LARGE_REPLY_BYTES_MIN = 1_024;

@@ -28,6 +28,15 @@ export function heirsOf(shard: ShardId, formerCount: number, count: number): Sha
   return Array.from({ length: count / formerCount }, (_, at) => shardId(shard + at * formerCount));
 }
 
+/** The last shard that had the keys of all `shards`, which descend from one shard and are among `count`; undefined for none. */
+export function commonAncestorOf(shards: readonly ShardId[], count: number): ShardId | undefined {
+  const [first] = shards;
+  if (first === undefined) return undefined;
+  let modulus = count;
+  while (modulus > 1 && shards.some((shard) => shard % modulus !== first % modulus)) modulus /= 2;
+  return shardId(first % modulus);
+}
+
 /** All shards, each followed by its descendants. Slot ranges and scans have this order, which a split only refines. */
 export function treeOrder(founding: number, count: number): readonly ShardId[] {
   let order = Array.from({ length: founding }, (_, shard) => shardId(shard));

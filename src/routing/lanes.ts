@@ -54,6 +54,7 @@ export class Lanes {
       layout,
       commands: node.commands,
       lane: (shard) => this.of(shard),
+      lanes: () => this.all(),
       submit: (request) => this.#submit(this.of(request.shard), request),
       transact: deps.transact,
       onHeld: () => this.#armSweep(),

@@ -43,6 +43,8 @@ import {
   type RoutedRequest,
 } from "./pending-request.ts";
 import type { RouterDeps } from "./router-deps.ts";
+import type { Handover } from "./splits/handover.ts";
+import { mergeOf } from "./splits/replan.ts";
 import { RoutingLayout } from "./splits/routing-layout.ts";
 import { CompletedTransactions } from "./transactions/completed-transactions.ts";
 import type { CrossShardApi } from "./transactions/cross-shard-api.ts";
@@ -75,6 +77,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   readonly writes: ShardWrites;
   /** The locks that this process holds or waits for. */
   readonly locks: ProcessLocks;
+  readonly handover: Handover;
   readonly prefixes: CrossShardPrefixes;
   /** Set on members. */
   crossShard: CrossShardApi | null = null;
@@ -108,9 +111,9 @@ export class Router implements EmbeddedApi, ByteRequests {
       layout: this.#layout,
       counters: this.counters,
       spanOf: (what, shard) => this.#spanOf(what, shard),
-      transact: (job, formerCount, deadlineMs, sink) =>
-        restartTransaction(this, job, formerCount, deadlineMs, sink),
+      transact: (...args) => restartTransaction(this, ...args),
     });
+    this.handover = this.#lanes.handover;
     const layout = this.#layout;
     this.writes = {
       get nowMs() {
@@ -233,7 +236,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
     this.counters.reads++;
     let refused = this.#refusal() ?? queryLimitError(query);
-    const isLocal = consistency === "local" && !this.#promised.concerns(query);
+    const isLocal = consistency === "local" && !this.#promised.concerns(shard, query);
     if (shard === ANY_SHARD)
       refused ??= this.#startSpread({ command: null, query }, isLocal, timeoutMs, sink);
     if (refused !== null) this.#refuse(refused, sink);
@@ -253,7 +256,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   ): void {
     const job = { steps, conditions };
     let refused = this.#refusal();
-    if (refused === null && !this.#lanes.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
+    if (refused === null && !this.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
       refused = startTransaction(this, job, timeoutMs, sink);
     if (refused !== null) this.#refuse(refused, sink);
   }
@@ -262,7 +265,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   readStep(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
     const refused = this.#refusal() ?? queryLimitError(query);
     if (refused !== null) this.#refuse(refused, sink);
-    else if (consistency !== "local" || this.#promised.concerns(query))
+    else if (consistency !== "local" || this.#promised.concerns(shard, query))
       this.#ask(shard, query, "read", timeoutMs, sink, false);
     else {
       this.counters.reads++;
@@ -275,7 +278,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   relay(request: Omit<RoutedRequest, "number" | "isOrdered">, formerCount: number): void {
     const refused = this.#refusal();
     if (refused !== null) this.#refuse(refused, request.sink);
-    else this.#lanes.handover.readdress({ ...request, number: null, isOrdered: true }, formerCount);
+    else this.handover.readdress({ ...request, number: null, isOrdered: true }, formerCount);
   }
 
   /** A shard has said that it is one of `count`. */
@@ -290,7 +293,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     const formerCount = this.#closed ? null : this.#layout.adopt();
     if (formerCount === null) return;
     this.#isPrepared = false;
-    this.#lanes.handover.begin(this.#lanes.all(), formerCount);
+    this.handover.begin(formerCount);
     this.locks.followSplit();
   }
 
@@ -334,8 +337,8 @@ export class Router implements EmbeddedApi, ByteRequests {
       this.counters.failures++;
       throw refused;
     }
-    if (this.#promised.concerns(query)) return undefined;
-    const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
+    if (this.#promised.concerns(shard, query)) return undefined;
+    const reply = this.#readIfHere(shard, query);
     if (reply === undefined) return undefined;
     this.counters.reads++;
     this.counters.localReads++;
@@ -398,9 +401,19 @@ export class Router implements EmbeddedApi, ByteRequests {
     return lane === undefined ? 0 : lane.localReads.floor.index;
   }
 
+  #readIfHere(shard: ShardId, query: Query): Reply | undefined {
+    const { shards } = this.#node;
+    const { splitCount } = this.#layout;
+    // A replica that has yet to split still has the keys of its child.
+    const needsSplit =
+      splitCount !== 0 && query.type !== "get" && mergeOf({ command: null, query }) !== undefined;
+    if (needsSplit && shards.machine(shard)?.splitCount !== splitCount) return undefined;
+    return shards.readIfHere(shard, query, this.floorOf(shard));
+  }
+
   /** Returns whether the replica on this node has answered. */
   #answerHere(shard: ShardId, query: Query, sink: ReplySink): boolean {
-    const reply = this.#node.shards.readIfHere(shard, query, this.floorOf(shard));
+    const reply = this.#readIfHere(shard, query);
     if (reply === undefined) return false;
     this.counters.localReads++;
     if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
@@ -442,7 +455,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** Starts one command or query for `ANY_SHARD`, or returns why it cannot. */
   #startSpread(step: Step, mayBeStale: boolean, timeoutMs: number, sink: ReplySink): CremaError | null {
     const { job, sink: ofJob } = spreadStep(step, sink);
-    if (!mayBeStale && this.#lanes.handover.holdsJob(job, this.nowMs() + timeoutMs, ofJob)) return null;
+    if (!mayBeStale && this.handover.holdsJob(job, this.nowMs() + timeoutMs, ofJob)) return null;
     return execute(this, job, mayBeStale, timeoutMs, ofJob);
   }
 

@@ -2,7 +2,7 @@
 
 import { CremaError } from "../../base/errors.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { isRepeatable, isReversible } from "../../shard/blocking/blocked-clients.ts";
+import { isRepeatable, isReversible, readsFromNow } from "../../shard/blocking/blocked-clients.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import type { Reply } from "../../shard/reply.ts";
@@ -26,7 +26,8 @@ export interface WaitingLine {
 }
 
 export class BlockedClient implements WaitingCall, ReplySink {
-  readonly call: CommandInvocation;
+  /** After a split it has the positions that the shard has resolved. */
+  call: CommandInvocation;
   /** For the shard to answer. */
   readonly timeoutMs: number;
   ticket = 0;
@@ -69,8 +70,11 @@ export class BlockedClient implements WaitingCall, ReplySink {
   /** Begins the call again by cross-shard execution, which only members have. No shard has it any more. */
   continueAcross(crossShard: Pick<CrossShardApi, "wait"> | null): void {
     const { commands } = this.line;
+    const { args } = this.call;
     if (this.#end !== "none") this.endedEmpty(true);
-    else if (crossShard === null || !isRepeatable(commands, this.call.args)) this.fail(splitError());
+    else if (this.waits && this.mayBeDropped && !isRepeatable(commands, args))
+      this.fail(droppedError(commands, this.call));
+    else if (crossShard === null || (this.waits && readsFromNow(commands, args))) this.fail(splitError());
     else
       this.#across = crossShard.wait(this.call, 0, this.timeoutMs, {
         reply: (value) => this.answered(value),

@@ -1,9 +1,10 @@
 /** The blocked calls of one node or client, by shard. After a split, a call follows its keys and keeps its place in their queue. */
 import type { CremaError } from "../../base/errors.ts";
-import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { commonAncestorOf } from "../../placement/shard-tree.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { RouterDeps } from "../router-deps.ts";
-import { ownerOf } from "../splits/replan.ts";
+import { ownersOf } from "../splits/replan.ts";
 import type { CrossShardApi } from "../transactions/cross-shard-api.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import type { BlockedClient } from "./blocked-client.ts";
@@ -45,12 +46,21 @@ export class BlockingCalls implements WaitingLines {
   relocate(shard: ShardId, client: BlockedClient, mayStillWait: boolean): boolean {
     const { shardMap } = this.#writes;
     if (shardMap.layout.foundingShards === undefined) return false;
-    const command = { type: "call", ...client.call } as const;
-    const owner = ownerOf({ shard, command, query: null }, shardMap, this.#node.commands);
-    if (owner === shard || (owner === ANY_SHARD && mayStillWait)) return false;
-    if (owner === ANY_SHARD) client.continueAcross(this.#crossShard());
-    else this.of(owner).adopt(client);
+    const owners = ownersOf(
+      { shard, command: { type: "call", ...client.call }, query: null },
+      shardMap,
+      this.#node.commands,
+    );
+    // The call has moved with its keys for as long as they stayed together, and may have been answered there.
+    const holder = commonAncestorOf([...owners], shardMap.count) ?? shard;
+    if (holder !== shard) this.of(holder).adopt(client);
+    else if (owners.size > 1 && !mayStillWait) this.continueAcross(client);
+    else return false;
     return true;
+  }
+
+  continueAcross(client: BlockedClient): void {
+    client.continueAcross(this.#crossShard());
   }
 
   close(error: CremaError): void {

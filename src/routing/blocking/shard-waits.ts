@@ -15,7 +15,7 @@ import { isReversible, UNKNOWN_TICKET, undoing } from "../../shard/blocking/bloc
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import type { LogOp } from "../../shard/log-op.ts";
-import { ErrorReply, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, isShardSplit, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
@@ -46,6 +46,8 @@ export interface WaitingLines {
    * shards now stays if the shard `mayStillWait` for it.
    */
   relocate(shard: ShardId, client: BlockedClient, mayStillWait: boolean): boolean;
+  /** Begins a call again whose keys a split has separated. */
+  continueAcross(client: BlockedClient): void;
 }
 
 export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
@@ -122,7 +124,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
       reply: (value) => {
         const isCurrent = this.#waiting.get(ticket) === client;
         if (value !== null) this.#waiting.delete(ticket);
-        if (value !== null || isCurrent) client.reply(value);
+        if (isShardSplit(value)) this.#lines.continueAcross(client);
+        else if (value !== null || isCurrent) client.reply(value);
         // Its time was over before the shard said that it waits, and the shard may not have heard.
         const isMoved = value === null && isCurrent && !this.#ending.has(ticket) && this.#handOver(client);
         if (value === null && isCurrent && !isMoved && !client.isAwaited) this.fetch(client);
@@ -144,7 +147,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#ask();
   }
 
-  /** A split may have sent the call to a child, or kept it from being registered at all. */
+  /** A split may have sent the call to a child. */
   #handOver(client: BlockedClient): boolean {
     const isMoved = this.#lines.relocate(this.#shard, client, true);
     if (isMoved) this.#waiting.delete(client.ticket);
@@ -173,7 +176,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     command: LogOp,
     clients: readonly BlockedClient[],
     timeoutMs: number,
-    sink: Required<ReplySink>,
+    sink: Required<Omit<ReplySink, "onAttempt">>,
   ): void {
     const settle = (): void => {
       for (const client of clients) this.#unanswered.delete(client);
@@ -269,12 +272,12 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   #fetched(ticket: number, client: BlockedClient | undefined, reply: Reply): void {
     this.#ending.delete(ticket);
     this.#waiting.delete(ticket);
-    if (Array.isArray(reply)) client?.answered((reply as readonly Reply[])[0] ?? null);
-    else if (
-      client !== undefined &&
-      (reply !== UNKNOWN_TICKET || !this.#lines.relocate(this.#shard, client, false))
-    )
-      client.endedEmpty(reply !== UNKNOWN_TICKET);
+    if (client === undefined) return;
+    const [answer = null, resolved] = Array.isArray(reply) ? (reply as readonly Reply[]) : [];
+    if (resolved !== undefined) client.call = { ...client.call, args: resolved as readonly string[] };
+    const wasKnown = reply !== UNKNOWN_TICKET && resolved === undefined;
+    if (answer !== null) client.answered(answer);
+    else if (wasKnown || !this.#lines.relocate(this.#shard, client, false)) client.endedEmpty(wasKnown);
   }
 
   /** If the fetch changed nothing, the shard will have news of this ticket again. */

@@ -30,6 +30,8 @@ const APPLY_WAIT_MS = 100;
 
 interface QueuedJob extends Job {
   readonly keys: readonly string[];
+  /** The number of shards by which its steps are addressed. */
+  readonly shardCount: number;
   /** A local read, whose copies need no check. */
   readonly mayBeStale: boolean;
   readonly deadlineMs: number;
@@ -59,9 +61,10 @@ export class CrossShardExecutor implements CrossShardApi {
       sink.fail(overloadError(QUEUED_JOBS_MAX));
       return;
     }
-    const { clock } = this.#deps;
+    const { clock, router } = this.#deps;
+    const shardCount = router.shardMap.count;
     const keys = declaredKeys(job, this.#deps);
-    const queued = { ...job, keys, mayBeStale, deadlineMs: clock.nowMs() + timeoutMs, sink };
+    const queued = { ...job, keys, shardCount, mayBeStale, deadlineMs: clock.nowMs() + timeoutMs, sink };
     const family = familyOf(keys[0] ?? "");
     this.#queued++;
     const queue = this.#queues.get(family);
@@ -158,21 +161,20 @@ export class CrossShardExecutor implements CrossShardApi {
 
   async #try(attempt: Attempt, batch: QueuedJob[], keys: readonly string[]): Promise<Reply[]> {
     const { trial } = attempt;
+    const { shardMap } = this.#deps.router;
     await attempt.drive(trial.prefetch(keys));
     const replies: Reply[] = [];
-    for (const job of batch) {
-      replies.push(await attempt.drive(trial.run(this.#readdressed(job))));
+    for (const queued of batch) {
+      const plan =
+        shardMap.layout.foundingShards === undefined
+          ? null
+          : replanJob(queued, queued.shardCount, shardMap, this.#deps.commands);
+      const reply = await attempt.drive(trial.run(plan?.job ?? queued));
+      replies.push(plan === null || reply === null ? reply : plan.merge(reply));
       if (trial.isFull) break;
     }
     batch.length = replies.length;
     return replies;
-  }
-
-  /** The shards may have split since `job` was made. */
-  #readdressed(job: Job): Job {
-    const { shardMap } = this.#deps.router;
-    if (shardMap.layout.foundingShards === undefined) return job;
-    return replanJob(job, 0, shardMap, this.#deps.commands).job;
   }
 
   #wantedLocks(keys: Iterable<string>, allShards: boolean): WantedLocks {

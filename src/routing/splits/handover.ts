@@ -4,6 +4,7 @@
  *
  * Invariants:
  * - Ordered requests to a shard and its descendants are decided in the order in which they were made.
+ * - A transaction that a split has interrupted begins again only behind the requests that are held here.
  * - A routed request is sent to a shard only when that shard has confirmed the number of shards by which it was addressed. Otherwise a
  *   count would include the keys of a child twice, and a transaction could hold the parent while it waits for the child.
  * @see docs/decisions/0062-shard-splits.md
@@ -13,12 +14,12 @@ import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Job } from "../../shard/cross-shard/trial.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
-import { isMisplaced, isShardSplit, type Reply, SHARD_SPLIT } from "../../shard/reply.ts";
+import { isMisplaced, isShardSplit, OUT_OF_TURN, type Reply, SHARD_SPLIT } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { isRouted } from "../../shard/split/split-routing.ts";
 import { misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
 import type { ShardLane } from "../shard-lane.ts";
-import { type Merge, ownerOf, replan } from "./replan.ts";
+import { type Merge, mergeOf, ownerOf, replan } from "./replan.ts";
 import type { RoutingLayout } from "./routing-layout.ts";
 import { gathered, spreadJob } from "./spread-requests.ts";
 
@@ -31,12 +32,13 @@ export interface HandoverDeps {
   readonly layout: RoutingLayout;
   readonly commands: ShardCommands;
   lane(shard: ShardId): ShardLane;
+  lanes(): Iterable<ShardLane>;
   /** Puts `request` into its lane. */
   submit(request: RoutedRequest): void;
   /** A request is held, and its deadline has to be checked. */
   onHeld(): void;
-  /** Starts a transaction whose requests do not wait for those that are held here. */
-  transact(job: Job, formerCount: number, deadlineMs: number, sink: ReplySink): void;
+  /** Starts a transaction. `isExclusive`: earlier writes have ended and later requests wait for it, so it must not be held here again. */
+  transact(job: Job, formerCount: number, deadlineMs: number, sink: ReplySink, isExclusive: boolean): void;
 }
 
 /** A transaction that waits for earlier requests. */
@@ -66,6 +68,8 @@ export class Handover {
   readonly #confirming = new Map<ShardId, Timer | null>();
   #isDraining = false;
   #isDrainDue = false;
+  /** A held request waits for writes that are in their lanes. */
+  #awaitsLanes = false;
 
   constructor(deps: HandoverDeps) {
     this.#deps = deps;
@@ -92,9 +96,11 @@ export class Handover {
     return true;
   }
 
-  /** As {@link holds} for a transaction. */
+  /** As {@link holds} for a transaction on several shards. One on a single shard is held as a write. */
   holdsJob(job: Job, deadlineMs: number, sink: ReplySink): boolean {
     if (this.#held.length === 0) return false;
+    const shards = new Set([...job.steps, ...job.conditions].map(({ shard }) => shard));
+    if (shards.size === 1 && !shards.has(ANY_SHARD)) return false;
     const held = { job, deadlineMs, sink };
     if (!this.#isDraining && !this.#familiesOf(held).some((family) => this.#blocked.has(family)))
       return false;
@@ -103,15 +109,15 @@ export class Handover {
   }
 
   /** Takes a request that was addressed by `count` shards, which may be fewer than there are. */
-  readdress(request: RoutedRequest, count: number): void {
+  readdress(request: RoutedRequest | HeldJob, count: number): void {
     this.#hold(request, count);
   }
 
-  /** The layout has changed from `formerCount` shards. Takes over the routed requests of `lanes`, which are older than all held ones. */
-  begin(lanes: Iterable<ShardLane>, formerCount: number): void {
+  /** The layout has changed from `formerCount` shards. Takes over the routed requests of the lanes, which are older than all held ones. */
+  begin(formerCount: number): void {
     const taken: Held[] = [];
     const unsent: (readonly [ShardLane, PendingRequest])[] = [];
-    for (const lane of lanes)
+    for (const lane of this.#deps.lanes())
       for (const pending of lane.unanswered()) {
         if (this.#sent.has(pending) || (pending.command !== null && !isRouted(pending.command))) continue;
         const held: Held = { request: pending.asRouted(), count: formerCount, state: "sent" };
@@ -120,11 +126,7 @@ export class Handover {
         if (pending.kind !== "write" || pending.uncertain === 0) unsent.push([lane, pending]);
       }
     if (this.#held.length === 0) this.#familyCount = formerCount;
-    this.#held = [
-      ...this.#held.filter(isInFlight),
-      ...taken,
-      ...this.#held.filter((held) => !isInFlight(held)),
-    ];
+    this.#held = [...taken, ...this.#held];
     for (const held of taken) this.#block(held);
     for (const [lane, pending] of unsent) lane.withdraw(pending, SHARD_SPLIT);
     this.#drainSoon();
@@ -132,6 +134,7 @@ export class Handover {
 
   /** `pending` has left its lane with `reply`. Returns whether it will be sent again, so that its caller must not be answered. */
   retries(pending: PendingRequest, reply: Reply): boolean {
+    if (this.#awaitsLanes) this.#drainSoon();
     const held = this.#sent.size === 0 ? undefined : this.#sent.get(pending);
     if (held === undefined) return isMisplaced(reply) && this.#followsKeys(pending);
     this.#sent.delete(pending);
@@ -198,6 +201,7 @@ export class Handover {
   #drain(): void {
     this.#isDrainDue = false;
     this.#isDraining = true;
+    this.#awaitsLanes = false;
     this.#blocked = new Set();
     const kept: Held[] = [];
     const busyShards = new Set([...this.#sent.keys()].map(({ shard }) => shard));
@@ -213,7 +217,7 @@ export class Handover {
     let parts: readonly RoutedRequest[] = [];
     if (held.state === "waiting" && !this.#isBehind(request)) {
       held.state = "done";
-      if ("job" in request) this.#deps.transact(request.job, count, request.deadlineMs, request.sink);
+      if ("job" in request) this.#deps.transact(request.job, count, request.deadlineMs, request.sink, false);
       else if (count !== layout.map.count) parts = this.#replan(held, request);
       else this.#sendIfConfirmed(held, request, busyShards);
     }
@@ -248,10 +252,20 @@ export class Handover {
       return [];
     }
     const { requests, merge } = replan(request, held.count, layout.map, commands);
-    if (requests[0]?.shard !== ANY_SHARD && request.command?.type !== "transaction")
+    const { command } = request;
+    const script = command !== null && "order" in command ? command.order : null;
+    // Only its former shard knows the predecessor.
+    if (script?.after !== undefined) {
+      request.sink.reply(OUT_OF_TURN);
+      return [];
+    }
+    // The sender of a script for the only shard has relied on it to stay there.
+    const mayLeave = held.count === 1 && script !== null;
+    if (requests[0]?.shard !== ANY_SHARD && command?.type !== "transaction" && !mayLeave)
       return this.#withSinks(requests, merge, request.sink);
-    held.state = "running";
-    this.#runSpread(held, request);
+    // A blocking command cannot be a step. Its owner begins it again across shards.
+    if (command?.type === "wait") request.sink.reply(SHARD_SPLIT);
+    else this.#runSpread(held, request);
     return [];
   }
 
@@ -261,15 +275,27 @@ export class Handover {
     return requests.map((request, at) => ({ ...request, sink: sinks[at] as ReplySink }));
   }
 
-  /** Later requests of the family wait until it has ended. */
+  /** Runs `request` alone in its family. A further split could otherwise send an earlier write again after it. */
   #runSpread(held: Held, request: RoutedRequest): void {
+    if (this.#hasWritesInLanes(request.shard % this.#familyCount)) {
+      held.state = "waiting";
+      this.#awaitsLanes = true;
+      return;
+    }
+    held.state = "running";
     const { job, sink } = spreadJob(request, () => {
       held.state = "done";
       this.#drainSoon();
     });
-    // Its owner finds that the shard does not know the call, and begins it again across shards.
-    if (job === null) sink.reply(null);
-    else this.#deps.transact(job, held.count, request.deadlineMs, sink);
+    this.#deps.transact(job, held.count, request.deadlineMs, sink, true);
+  }
+
+  #hasWritesInLanes(family: number): boolean {
+    const isWrite = ({ isOrdered, command }: PendingRequest): boolean =>
+      isOrdered && command !== null && isRouted(command);
+    return [...this.#deps.lanes()].some(
+      (lane) => lane.shard % this.#familyCount === family && lane.unanswered().some(isWrite),
+    );
   }
 
   /** Tells the shard of `lane` the number of shards, until it has split into as many. */
@@ -336,19 +362,16 @@ function isOrdered(request: RoutedRequest | HeldJob): boolean {
   return "job" in request || request.isOrdered;
 }
 
-function isInFlight({ state }: Held): boolean {
-  return state === "sent";
-}
-
-/** A local read is never stale by more than its replica, and has no order among writes in flight. */
-function waitsForSplits({ kind, command }: RoutedRequest): boolean {
-  return kind !== "local-read" && (command === null || isRouted(command));
+/** A local read of keys has no order among writes in flight. One of a whole shard must not include the keys of a child. */
+function waitsForSplits(request: RoutedRequest): boolean {
+  if (request.kind === "local-read") return mergeOf(request) !== undefined;
+  return request.command === null || isRouted(request.command);
 }
 
 function unsplitError(): CremaError {
   return new CremaError(
     "CREMA_NO_LEADER",
-    "the shard did not finish its split within the deadline; nothing was changed",
+    "no leader could be reached within the deadline; nothing was changed",
     {
       retryable: true,
     },

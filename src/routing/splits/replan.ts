@@ -6,11 +6,13 @@ import type { Job } from "../../shard/cross-shard/trial.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { logOpSpec } from "../../shard/log-op-table.ts";
+import type { VersionsQuery } from "../../shard/queries/versions.ts";
 import type { Query } from "../../shard/query.ts";
 import { querySpec } from "../../shard/query-table.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { TransactionStep } from "../../shard/shard-api.ts";
 import { heirOf } from "../../shard/split/split-routing.ts";
+import { isScript } from "../../shard/transactions/step.ts";
 
 /** Exactly one of `command` and `query` is set. */
 export interface Addressed {
@@ -22,13 +24,14 @@ export interface Addressed {
 export type Merge = (replies: readonly Reply[]) => Reply;
 
 export interface Plan<Request extends Addressed> {
-  /** At least one. A request whose keys are on several shards has `ANY_SHARD`. */
+  /** A request whose keys are on several shards has `ANY_SHARD`. */
   readonly requests: readonly Request[];
   readonly merge: Merge;
 }
 
 const first: Merge = ([reply = null]) => reply;
 const sum: Merge = (replies) => replies.reduce<number>((total, reply) => total + Number(reply), 0);
+const concat: Merge = (replies) => (replies as readonly (readonly Reply[])[]).flat();
 const max: Merge = (replies) => Math.max(...replies.map(Number));
 
 /** Merges lists by position. The last of `merges` serves all further positions. */
@@ -58,7 +61,7 @@ const MERGES: Readonly<Partial<Record<LogOp["type"] | Query["type"], Merge>>> = 
   count: sum,
   "key-counts": columns(sum),
   "expiry-counts": columns(columns(sum, sum, max)),
-  keys: (replies) => (replies as readonly (readonly Reply[])[]).flat(),
+  keys: concat,
   stats: columns(sum, sum, max, max, sum),
 };
 
@@ -75,6 +78,7 @@ export function replan<Request extends Addressed>(
   map: ShardMap,
   commands: ShardCommands,
 ): Plan<Request> {
+  if (request.query?.type === "versions") return divideVersions(request, request.query, formerCount, map);
   const merge = mergeOf(request);
   if (merge === undefined)
     return { requests: [readdress(request, formerCount, map, commands)], merge: first };
@@ -83,8 +87,30 @@ export function replan<Request extends Addressed>(
       ...request,
       shard,
     })),
-    merge: (replies) => replies.find((reply) => reply instanceof ErrorReply) ?? merge(replies),
+    merge: unlessRefused(merge),
   };
+}
+
+function unlessRefused(merge: Merge): Merge {
+  return (replies) => replies.find((reply) => reply instanceof ErrorReply) ?? merge(replies);
+}
+
+/** The copies of cross-shard execution have versions of their own, so each run of keys on one shard is read there. */
+function divideVersions<Request extends Addressed>(
+  request: Request,
+  query: VersionsQuery,
+  formerCount: number,
+  map: ShardMap,
+): Plan<Request> {
+  const runs: { readonly shard: ShardId; readonly keys: string[] }[] = [];
+  for (const key of query.keys) {
+    const shard = heirOf(map, request.shard, key, formerCount);
+    const last = runs.at(-1);
+    if (last?.shard === shard) last.keys.push(key);
+    else runs.push({ shard, keys: [key] });
+  }
+  const requests = runs.map(({ shard, keys }) => ({ ...request, shard, query: { ...query, keys } }));
+  return { requests: runs.length === 0 ? [request] : requests, merge: unlessRefused(concat) };
 }
 
 /** `request` for the shard that has its keys now. */
@@ -113,7 +139,9 @@ export function replanJob(
   map: ShardMap,
   commands: ShardCommands,
 ): { readonly job: Job; readonly merge: Merge } {
-  const plans = steps.map((step) => replan<TransactionStep>(step, formerCount, map, commands));
+  const plans = withoutRevisions(
+    steps.map((step) => replan<TransactionStep>(step, formerCount, map, commands)),
+  );
   return {
     job: {
       steps: plans.flatMap(({ requests }) => requests),
@@ -132,6 +160,15 @@ export function replanJob(
   };
 }
 
+/** Cross-shard execution knows no revisions. If the transaction may need it now, its `stats` steps are left out and reply null. */
+function withoutRevisions(plans: readonly Plan<TransactionStep>[]): readonly Plan<TransactionStep>[] {
+  const maySpread = (step: TransactionStep): boolean => step.shard === ANY_SHARD || isScript(step);
+  if (!plans.some(({ requests }) => requests.some(maySpread))) return plans;
+  return plans.map((plan) =>
+    plan.requests[0]?.query?.type === "stats" ? { requests: [], merge: first } : plan,
+  );
+}
+
 /** The shard among the request's own and its descendants that has all its keys; `ANY_SHARD` if they are apart, or may be. */
 export function ownerOf(
   { shard, command, query }: Addressed,
@@ -139,6 +176,21 @@ export function ownerOf(
   commands: ShardCommands,
   formerCount = 0,
 ): ShardId {
+  const owners = ownersOf({ shard, command, query }, map, commands, formerCount);
+  const called = command ?? query;
+  const patterns =
+    called?.type === "call" ? commands.find(called.args[0] ?? "")?.findPatterns?.(called.args) : [];
+  const [owner = shard] = owners;
+  return owners.size > 1 || (patterns?.length ?? 0) > 0 ? ANY_SHARD : owner;
+}
+
+/** The shards among the request's own and its descendants that have the keys which it names. */
+export function ownersOf(
+  { shard, command, query }: Addressed,
+  map: ShardMap,
+  commands: ShardCommands,
+  formerCount = 0,
+): ReadonlySet<ShardId> {
   const owners = new Set<ShardId>();
   const payload = {
     key: (key: string) => void owners.add(heirOf(map, shard, key, formerCount)),
@@ -147,9 +199,5 @@ export function ownerOf(
   if (command?.type === "acquire-lock") payload.key(command.name);
   else if (command !== null) logOpSpec(command).carry(command, payload, commands);
   else if (query !== null) querySpec(query).carry(query, payload, commands);
-  const called = command ?? query;
-  const patterns =
-    called?.type === "call" ? commands.find(called.args[0] ?? "")?.findPatterns?.(called.args) : [];
-  const [owner = shard] = owners;
-  return owners.size > 1 || (patterns?.length ?? 0) > 0 ? ANY_SHARD : owner;
+  return owners;
 }

@@ -36,13 +36,12 @@ export function gathered(
 }
 
 /**
- * `request` as a transaction on its former shard, and the sink for that transaction, which calls `onEnd` first. null for a blocking
- * command, which cannot be a step.
+ * `request` as a transaction on its former shard, and the sink for that transaction, which calls `onEnd` first.
  */
 export function spreadJob(
   { shard, command, query, sink, kind }: RoutedRequest,
   onEnd: () => void,
-): { readonly job: Job | null; readonly sink: ReplySink } {
+): { readonly job: Job; readonly sink: ReplySink } {
   const ending = (replyOf: (reply: Reply) => Reply): ReplySink => ({
     reply(reply) {
       onEnd();
@@ -54,7 +53,6 @@ export function spreadJob(
       sink.fail(isUnchanged ? new CremaError(error.code, error.message, { retryable: true }) : error);
     },
   });
-  if (command?.type === "wait") return { job: null, sink: ending((reply) => reply) };
   if (command?.type === "transaction") {
     const steps = command.steps.map((step) => ({ ...step, shard }));
     const conditions = command.conditions.map((condition) => ({ ...condition, shard }));

@@ -3,7 +3,7 @@
  * wants to read such a key from one has to ask the leader, where he waits for the part.
  */
 
-import type { ShardId } from "../../base/ids.ts";
+import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { Query } from "../../shard/query.ts";
@@ -20,8 +20,8 @@ export class PromisedParts {
   readonly #writes: Pick<ShardWrites, "send" | "nowMs" | "done">;
   readonly #clock: Pick<Clock, "setTimer">;
   readonly #commands: ShardCommands;
-  /** By key, how many parts concern it. */
-  readonly #keys = new Map<string, number>();
+  /** By key, how many parts concern it. A part that may concern any key is counted under its shard and `ANY_SHARD`. */
+  readonly #keys = new Map<string | ShardId, number>();
   #closed = false;
 
   constructor(
@@ -35,8 +35,9 @@ export class PromisedParts {
   }
 
   /** Whether a replica may lack what callers of this node were told of the keys in `query`. */
-  concerns(query: Query): boolean {
+  concerns(shard: ShardId, query: Query): boolean {
     if (this.#keys.size === 0) return false;
+    if (this.#keys.has(shard)) return true;
     if (query.type === "get") return this.#keys.has(query.key);
     const keys = keysOfSteps([{ command: null, query }], this.#commands);
     return keys === null || keys.some((key) => this.#keys.has(key));
@@ -55,7 +56,7 @@ export class PromisedParts {
     };
     if (left === 0) done();
     for (const { shard, steps } of parts) {
-      const keys = keysOfSteps(steps, this.#commands) ?? [];
+      const keys = keysOfSteps(steps, this.#commands) ?? [shard, ANY_SHARD];
       this.#count(keys, 1);
       this.#end(shard, transaction, () => {
         this.#count(keys, -1);
@@ -79,7 +80,7 @@ export class PromisedParts {
     });
   }
 
-  #count(keys: readonly string[], by: 1 | -1): void {
+  #count(keys: readonly (string | ShardId)[], by: 1 | -1): void {
     for (const key of keys) {
       const count = (this.#keys.get(key) ?? 0) + by;
       if (count === 0) this.#keys.delete(key);

@@ -11,6 +11,7 @@ import type { ReplySink } from "../../shard/shard-api.ts";
 import { isScript, keysOfSteps, type Step } from "../../shard/transactions/step.ts";
 import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
 import { needsUpgrade } from "../pending-request.ts";
+import type { Handover } from "../splits/handover.ts";
 import { replanJob } from "../splits/replan.ts";
 import type { CrossShardApi } from "./cross-shard-api.ts";
 import { partsOf, wholeOf } from "./shard-parts.ts";
@@ -20,18 +21,19 @@ import { TwoPhaseCoordinator } from "./two-phase-coordinator.ts";
 export interface RouteDeps extends Pick<RequestApi, "allows" | "write"> {
   readonly commands: ShardCommands;
   readonly writes: ShardWrites;
+  readonly handover: Pick<Handover, "readdress">;
   readonly crossShard: CrossShardApi | null;
   readonly prefixes: CrossShardPrefixes;
   readonly counters: { writes: number };
 }
 
-/** Starts `job`, or returns why it cannot. */
+/** Starts `job`, or returns why it cannot. `isExclusive`: see `HandoverDeps.transact`. */
 export function startTransaction(
   router: RouteDeps,
   job: Job,
   timeoutMs: number,
   sink: ReplySink,
-  isOrdered = true,
+  isExclusive = false,
 ): CremaError | null {
   if (!router.allows(SINCE.transactions)) return needsUpgrade();
   const { steps, conditions } = job;
@@ -53,9 +55,14 @@ export function startTransaction(
       fail: (error) => sink.fail(error),
     };
     const own = mayLeave ? checking : sink;
-    if (isOrdered) router.write(first.shard, wholeOf(first), timeoutMs, own);
+    if (!isExclusive) router.write(first.shard, wholeOf(first), timeoutMs, own);
     else
-      router.writes.send(first.shard, wholeOf(first), deadlineMs, overSplits(router, job, deadlineMs, own));
+      router.writes.send(
+        first.shard,
+        wholeOf(first),
+        deadlineMs,
+        overSplits(router, job, deadlineMs, own, true),
+      );
   } else if (mayLeave) {
     return execute(router, job, false, timeoutMs, sink);
   } else {
@@ -66,19 +73,20 @@ export function startTransaction(
     router.counters.writes++;
     router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
     const deadlineMs = router.writes.nowMs + timeoutMs;
-    const retrying = overSplits(router, job, deadlineMs, sink);
+    const retrying = overSplits(router, job, deadlineMs, sink, isExclusive);
     new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying).begin();
   }
   return null;
 }
 
-/** As {@link startTransaction} for a job that was addressed by `formerCount` shards. It waits for no request that a split holds back. */
+/** As {@link startTransaction} for a job that was addressed by `formerCount` shards. */
 export function restartTransaction(
   router: RouteDeps,
   former: Job,
   formerCount: number,
   deadlineMs: number,
   sink: ReplySink,
+  isExclusive: boolean,
 ): void {
   const { shardMap, nowMs } = router.writes;
   const { job, merge } = replanJob(former, formerCount, shardMap, router.commands);
@@ -86,12 +94,18 @@ export function restartTransaction(
     reply: (reply) => sink.reply(Array.isArray(reply) ? merge(reply) : reply),
     fail: (error) => sink.fail(error),
   };
-  const refused = startTransaction(router, job, Math.max(1, deadlineMs - nowMs), merging, false);
+  const refused = startTransaction(router, job, Math.max(1, deadlineMs - nowMs), merging, isExclusive);
   if (refused !== null) sink.fail(refused);
 }
 
 /** A sink that starts `job` again if a split has made a shard refuse it. */
-function overSplits(router: RouteDeps, job: Job, deadlineMs: number, sink: ReplySink): ReplySink {
+function overSplits(
+  router: RouteDeps,
+  job: Job,
+  deadlineMs: number,
+  sink: ReplySink,
+  isExclusive: boolean,
+): ReplySink {
   const { writes, commands } = router;
   const { count } = writes.shardMap;
   const hasMoved = (): boolean => {
@@ -103,9 +117,9 @@ function overSplits(router: RouteDeps, job: Job, deadlineMs: number, sink: Reply
   return {
     reply: (reply) => sink.reply(reply),
     fail(error) {
-      if (error.code === "CREMA_MISPLACED" && hasMoved())
-        restartTransaction(router, job, count, deadlineMs, sink);
-      else sink.fail(error);
+      if (error.code !== "CREMA_MISPLACED" || !hasMoved()) sink.fail(error);
+      else if (isExclusive) restartTransaction(router, job, count, deadlineMs, sink, true);
+      else router.handover.readdress({ job, deadlineMs, sink }, count);
     },
   };
 }

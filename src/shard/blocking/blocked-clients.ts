@@ -90,7 +90,9 @@ export class BlockedClients implements WaitLine, ShardObserver {
     const answers = all.map((ticket) => this.#end(nameOf(owner, ticket)));
     if (givesBack) this.#giveBack(answers);
     return answers.map((answered) => {
-      if (answered === undefined || isShardSplit(answered.answer)) return UNKNOWN_TICKET;
+      if (answered === undefined) return UNKNOWN_TICKET;
+      if (isShardSplit(answered.answer))
+        return this.#isResumable(answered) ? [null, answered.args] : UNKNOWN_TICKET;
       return answered.answer === null ? null : [answered.answer];
     });
   }
@@ -160,6 +162,13 @@ export class BlockedClients implements WaitLine, ShardObserver {
       [...waiters].some((waiter) => waiter.waiting.isServed(this.#callOf(waiter, key, false), key)),
     );
     for (const key of claimed.map(([key]) => key).sort()) this.#changed.add(key);
+  }
+
+  /** Whether the owner needs the resolved arguments to begin the call again. Only members send such calls. */
+  #isResumable({ args }: WaitRecord): boolean {
+    const spec = checkedCommand(this.#shard.commands, args);
+    if (spec instanceof ErrorReply || spec.waits?.kept === undefined) return false;
+    return keyPositions(spec, args).length > 1 && this.#shard.entry.allows(SINCE.resumedStreamReads);
   }
 
   #add(record: WaitRecord): void {
@@ -280,9 +289,12 @@ export function undoing(
  * entries would stay pending unseen, and for XREAD from `$`, which would skip what was added in between.
  */
 export function isRepeatable(commands: ShardCommands, args: readonly string[]): boolean {
-  return (
-    isReversible(commands, args) && !(waitingOf(commands, args)?.kept !== undefined && args.includes("$"))
-  );
+  return isReversible(commands, args) && !readsFromNow(commands, args);
+}
+
+/** Whether `args` names a position that the shard resolves when the call begins, as `$` of XREAD. */
+export function readsFromNow(commands: ShardCommands, args: readonly string[]): boolean {
+  return waitingOf(commands, args)?.kept !== undefined && args.includes("$");
 }
 
 /** Whether the shard can put back everything that the call `args` takes. True for calls that only read. */

@@ -49,7 +49,7 @@ export const waitOp: LogOpSpec<WaitOp> = {
 
 /**
  * Ends calls that wait, and forgets their answers. Reply for each: null if it had none, 0 if the shard does not know it, else its answer as the only
- * member of an array. Needs `SINCE.blocking`.
+ * member of an array. With `SINCE.resumedStreamReads` also `[null, args]`: as 0, and the call continues with these arguments. Needs `SINCE.blocking`.
  */
 export interface EndWaitsOp {
   readonly type: "end-waits";

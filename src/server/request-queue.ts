@@ -5,12 +5,15 @@
  * order they were asked, and answers a read only after the writes asked before it. What is left is done here: a write
  * waits while an earlier read of the same key is unanswered, lest that read see it; whatever names a key of a write to
  * several shards waits for its answer, for it is decided in several steps; and a request about the whole key space waits for everything before it. So a connection sees of itself what it would see if each request had waited for the one before.
+ * A script may use any key, so it waits for all earlier reads, and later requests wait for it. @see scripts/script-chain.ts
  * Others may see writes to different shards in another order, unless the connection asked for more. @see start-rule.ts
  */
 import { familyOf } from "../base/key-family.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { forEachKey, hasOneKey } from "../commands/command-facts.ts";
+import { shardOfCall } from "../commands/shared/scatter-gather.ts";
 import type { Request, RequestOwner } from "./request.ts";
+import { ScriptChain } from "./scripts/script-chain.ts";
 import type { StartRule } from "./start-rule.ts";
 import { requestSteps, TurnAllowance, turnTimeMs } from "./turn-allowance.ts";
 
@@ -72,6 +75,7 @@ export class RequestQueue implements RequestOwner {
   /** Unanswered requests of cross-shard execution, and the family of their first keys. */
   #crossShard = 0;
   #family = "";
+  readonly #scripts = new ScriptChain(() => this.advance());
   /**
    * By key, the youngest unanswered request that others have to wait for: a read, or a write to several shards. Older reads of the same key are in
    * front of it in the line. null: no write has come while there were any, so nobody had to know. Most clients that read in a pipeline do nothing
@@ -159,7 +163,7 @@ export class RequestQueue implements RequestOwner {
     if (this.#advancing) return;
     this.#advancing = true;
     do this.#deliverSettled();
-    while (this.#startNext());
+    while (this.#resumeScript() || this.#startNext());
     this.#advancing = false;
   }
 
@@ -201,9 +205,14 @@ export class RequestQueue implements RequestOwner {
       if (request === this.#alone) this.#alone = null;
       if (this.#wide > 0 && request.order === "wide") this.#wide--;
       if (this.#crossShard > 0 && request.order === "cross-shard") this.#crossShard--;
+      if (request.chain !== null) request.chain.size--;
       this.#release(request, this.#holders);
       this.#handler.deliver(request);
     }
+  }
+
+  #resumeScript(): boolean {
+    return this.#head?.chain?.resume(this.#head) === true;
   }
 
   /** Starts the next request if it may start; whether it did. */
@@ -211,6 +220,7 @@ export class RequestQueue implements RequestOwner {
     const request = this.#cursor;
     if (request === null || this.#alone !== null || !this.#hasRoom(this.#running) || !this.#turnHasTime())
       return false;
+    request.refreshOrder();
     const { rule } = this;
     const isFirst = request === this.#head;
     if (rule !== null && !isFirst && !rule.mayJoin(request, this.#writing > 0)) return false;
@@ -224,7 +234,14 @@ export class RequestQueue implements RequestOwner {
       if (!isFirst && (this.#crossShard !== this.#running || family !== this.#family)) return false;
       this.#crossShard++;
       this.#family = family;
-    } else if (order !== "free" && (this.#crossShard > 0 || this.#mustWait(request))) {
+    } else if (order === "script") {
+      if (this.#crossShard > 0 || this.#mustWait(request) || !this.#mayFollowScripts(request)) return false;
+      request.chain = this.#scripts;
+      this.#scripts.size++;
+    } else if (
+      order !== "free" &&
+      (this.#crossShard > 0 || this.#scripts.size > 0 || this.#mustWait(request))
+    ) {
       return false;
     }
     this.#cursor = request.next;
@@ -236,6 +253,11 @@ export class RequestQueue implements RequestOwner {
     if (order === "wide") this.#wide++;
     if (this.#holders !== null && isHolding(request)) hold(request, this.#holders);
     return true;
+  }
+
+  #mayFollowScripts(request: Request): boolean {
+    const { size, last } = this.#scripts;
+    return size === 0 || (last !== null && last.shard === shardOfCall(request));
   }
 
   #turnHasTime(): boolean {
@@ -268,7 +290,7 @@ export class RequestQueue implements RequestOwner {
     const holders = this.#holders;
     if (holders.size === 0) return false;
     // A script may find further keys.
-    if (this.#wide > 0 && spec.group === "scripting") return true;
+    if (spec.group === "scripting" && request.scriptRoute !== "declared") return true;
     const isHeld = (key: string): boolean => {
       const holder = holders.get(key);
       return holder !== undefined && (writes || holder.order === "wide");

@@ -12,6 +12,7 @@ import { argumentsIn } from "../commands/database-arguments.ts";
 import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
 import { shardOfCall } from "../commands/shared/scatter-gather.ts";
+import type { ShardMap } from "../placement/shard-map.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
@@ -19,16 +20,22 @@ import type { CommandInvocation, Consistency, ShardApi } from "../shard/shard-ap
 import type { Client } from "./client.ts";
 import { scanFilter } from "./cluster/served-slots.ts";
 import type { CommandEntry, ServerCommand } from "./command-table.ts";
-import { routeOfScript, type ScriptRoute } from "./scripts/script-routes.ts";
+import type { ScriptChain } from "./scripts/script-chain.ts";
+import { knownShardMap, routeOfScript, type ScriptRoute } from "./scripts/script-routes.ts";
 
 /** How a request ended, for the metrics: answered, refused for what it asked, or failed for no fault of its own. */
 export type Outcome = "ok" | "refused" | "failed";
 
 const SCRIPT_ORDERS = Object.freeze({
-  "one-shard": "keys",
+  declared: "keys",
+  confined: "keys",
+  "one-shard": "script",
   unknown: "alone",
   "cross-shard": "cross-shard",
 } as const);
+
+/** `wide`: it changes several shards at one moment. `script`: it starts on one shard, and may have to run again across shards. */
+export type RequestOrder = Exclude<CommandOrder, "shard"> | "wide" | "script";
 
 /** Where a settled request reports. */
 export interface RequestOwner {
@@ -54,8 +61,12 @@ export class Request implements CommandContext {
   #scriptRoute: ScriptRoute | null = null;
   /** Whether the cluster had cross-shard execution when that first mattered. */
   #isUpgraded: boolean | null = null;
+  /** At the last {@link refreshOrder}. */
+  #shardMap: ShardMap | null = null;
   /** The next younger request of the connection; the queue's own business. */
   next: Request | null = null;
+  /** Set by the queue while the request runs with the order `script`. */
+  chain: ScriptChain | null = null;
   /** CLIENT REPLY OFF or SKIP: the answer is not written. */
   silent = false;
   outcome: Outcome = "ok";
@@ -124,8 +135,8 @@ export class Request implements CommandContext {
     return this.client.services.requestTimeoutMs;
   }
 
-  /** That of its command; but what is taken in steps runs beside nothing else. `wide`: it changes several shards at one moment. */
-  get order(): Exclude<CommandOrder, "shard"> | "wide" {
+  /** That of its command; but what is taken in steps runs beside nothing else. */
+  get order(): RequestOrder {
     const { order, mayWait, group } = this.entry.spec;
     if (mayWait !== undefined && this.client.transaction === null && mayWait(this.args)) return "alone";
     if (order === "free" || order === "alone") return order;
@@ -135,6 +146,17 @@ export class Request implements CommandContext {
     if (!this.#isWide()) return "keys";
     this.#isUpgraded ??= this.shardApi.allows(SINCE.crossShardExecution);
     return order === "cross-shard" && this.#isUpgraded ? order : "wide";
+  }
+
+  /** Makes {@link order} look at the shards again if they may have changed while the request waited. Only before it starts. */
+  refreshOrder(): void {
+    if (this.#keysApart === null && this.#scriptRoute === null) return;
+    const shardMap = knownShardMap(this.shardApi);
+    if (shardMap === this.#shardMap) return;
+    this.#shardMap = shardMap;
+    this.#keysApart = null;
+    this.#scriptRoute = null;
+    this.#isUpgraded = null;
   }
 
   /** Of EVAL, FCALL and their variants. It is chosen once, so that it runs as it was scheduled. */

@@ -40,6 +40,6 @@ export class StrictOrder implements StartRule {
 
 /** Whether its shard puts it in its place behind what was asked before. */
 function isOrdered({ order, entry: { spec, writes }, args, client }: Request): boolean {
-  if (order !== "keys" || !arityAllows(spec.arity, args.length)) return false;
+  if ((order !== "keys" && order !== "script") || !arityAllows(spec.arity, args.length)) return false;
   return writes || client.consistency === "linearizable";
 }

@@ -88,7 +88,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // Servers know the requests and replies of a shard, never its state.
   server: system(
     `node/logging/request-log.ts changes routing/current-request-api.ts contracts config net/accepting.ts
-     net/shared-input.ts transport/logins.ts pubsub scheduler scripts/script-commands.ts scripts/script-rights.ts commands access wire
+     net/shared-input.ts transport/logins.ts pubsub scheduler scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
      shard/execution/command-metadata.ts shard/execution/command-table.ts ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),
   "crema-cache": deterministic("api changes contracts"),

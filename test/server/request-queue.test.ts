@@ -67,7 +67,7 @@ function turn(): void {
 /** The queue looks at nothing else of a client: keys with other first letters are on other shards. */
 const CLIENT = {
   shardApi: { shardOf: (key: string) => key.charCodeAt(0), allows: () => true, shardMap: { count: 256 } },
-  services: { scripts: { routes: { routeOf: () => "one-shard" } } },
+  services: { scripts: { routes: { routeOf: () => "one-shard" }, usesOnlyDeclaredKeys: () => false } },
 } as unknown as Client;
 
 function push(text: string): Request {

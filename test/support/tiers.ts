@@ -49,7 +49,7 @@ const FULL = [
     changes/stream/change-stream cluster/founding-schedules commands/set/set local/kernel local/kill local/model local/threads
     node/faults node/growing-fleet node/lifecycle/restart node/reshard/split-calls node/reshard/split-faults node/reshard/split-losses
     node/status/port-watch node/storm read-replica/splits replica/backups replica/capacity/capacity scripts/bounds
-    shard/eviction/hit-ratio shard/execution/precomputations shard/metering/entry-meter sim/checkers/mutants
+    server/split-pipelines shard/eviction/hit-ratio shard/execution/precomputations shard/metering/entry-meter sim/checkers/mutants
     sim/checkers/quiet-cluster sim/swim-fleet/ store/collections/sorted-set swim/large-group
   `),
 ];

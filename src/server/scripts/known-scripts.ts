@@ -7,6 +7,7 @@ import type { ShardId } from "../../base/ids.ts";
 import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../../base/limits.ts";
 import { sha1 } from "../../base/sha1.ts";
 import { type CommandCount, countsOf } from "../../commands/replies/script-reply.ts";
+import { usesOnlyDeclaredKeys } from "../../scripts/key-analysis.ts";
 import { ScriptRoutes } from "./script-routes.ts";
 
 interface KnownScript {
@@ -14,6 +15,8 @@ interface KnownScript {
   readonly source: string;
   /** Shards that should know it. */
   readonly shards: Set<ShardId>;
+  /** Absent until it is first needed. */
+  usesOnlyDeclaredKeys?: boolean;
 }
 
 export class KnownScripts {
@@ -47,6 +50,14 @@ export class KnownScripts {
       this.#forget(oldest);
     }
     return script.name;
+  }
+
+  /** `text`: the source, or with `isNamed` the SHA-1. False for a script that this node does not know. */
+  usesOnlyDeclaredKeys(text: string, isNamed: boolean): boolean {
+    const script = isNamed ? this.#byName.get(text) : this.#bySource.get(text);
+    if (script === undefined) return false;
+    script.usesOnlyDeclaredKeys ??= usesOnlyDeclaredKeys(script.source);
+    return script.usesOnlyDeclaredKeys;
   }
 
   /** The text that `shard` has to be told with the script called `name`; null: it should know it, or nobody does. */

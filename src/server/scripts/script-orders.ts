@@ -1,5 +1,6 @@
 /** What EVAL and FCALL have in common: how a script is ordered, and what becomes of its answer. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { ANY_SHARD, NO_SHARD, type ShardId, shardId } from "../../base/ids.ts";
 import type { CommandSpec } from "../../commands/command-spec.ts";
 import { defineCommand } from "../../commands/define-command.ts";
@@ -8,7 +9,8 @@ import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { commonShard, targetShard } from "../../commands/shared/scatter-gather.ts";
 import { withDebug } from "../../scripts/script-rights.ts";
 import type { LogOp } from "../../shard/log-op.ts";
-import { ErrorReply, needsOtherShards, type Reply } from "../../shard/reply.ts";
+import { ErrorReply, isOutOfTurn, needsOtherShards, type Reply } from "../../shard/reply.ts";
+import type { CommandNumber } from "../../shard/shard-api.ts";
 import type { Request } from "../request.ts";
 import { keysReadBy } from "../tracking/script-reads.ts";
 import { rightsInScripts } from "./script-rights.ts";
@@ -84,34 +86,95 @@ export function sendScript(request: Request, sending: ScriptSending): void {
   // The cluster may have been upgraded since the route was chosen.
   const areApart = order.keys.length > 1 && commonShard(request.shardApi, order.keys) === null;
   const isSpread = order.shard !== NO_SHARD && (areApart || request.scriptRoute === "cross-shard");
-  send(request, sending, isSpread ? ANY_SHARD : order.shard, true);
+  const { chain, shardApi } = request;
+  const shard = isSpread ? ANY_SHARD : order.shard;
+  const number = send(request, sending, shard, true, chain?.last?.number);
+  if (chain !== null)
+    chain.last = number !== null && shardApi.allows(SINCE.chainedScripts) ? { request, shard, number } : null;
 }
 
-function send(request: Request, sending: ScriptSending, shard: ShardId, mayMove: boolean): void {
+/** Returns the number of the command if it is on its way to the shard now. */
+function send(
+  request: Request,
+  sending: ScriptSending,
+  shard: ShardId,
+  mayMove: boolean,
+  after?: CommandNumber,
+): CommandNumber | null {
   const { order, commandOf, heard } = sending;
-  const { shardApi } = request;
-  shardApi.write(shard, commandOf(order, shard), request.timeoutMs, {
-    reply(value) {
-      const news = newsOf(value);
-      const hasLeft = needsOtherShards(value);
-      // A transaction is over when its steps are answered, and may have run elsewhere.
-      const isOver = shardApi.transact === null || shard === ANY_SHARD;
-      if (shard !== ANY_SHARD) heard?.(shard, value);
-      if (!isOver && !(value instanceof ErrorReply && !hasLeft))
-        request.client.services.scripts.routes.note(request.args, hasLeft);
-      try {
-        if (!isOver && hasLeft) send(request, sending, ANY_SHARD, false);
-        else if (isOver || news.movesTo === null || !mayMove) answerScript(request, value, news);
-        else {
-          const moved = shardId(news.movesTo);
-          send(request, { ...sending, order: { ...order, shard: moved } }, moved, false);
+  const { shardApi, chain } = request;
+  let inFlight: CommandNumber | null = null;
+  shardApi.write(
+    shard,
+    commandOf(after === undefined ? order : { ...order, after }, shard),
+    request.timeoutMs,
+    {
+      onAttempt(number) {
+        inFlight = number;
+      },
+      reply(value) {
+        inFlight = null;
+        chain?.responded(request);
+        if (after !== undefined && isOutOfTurn(value)) {
+          retry(request, () => sendAgain(request, sending));
+          return;
         }
-      } catch (error) {
-        request.threw(error);
-      }
+        const news = newsOf(value);
+        const hasLeft = needsOtherShards(value);
+        // A transaction is over when its steps are answered, and may have run elsewhere.
+        const isOver = shardApi.transact === null || shard === ANY_SHARD;
+        if (shard !== ANY_SHARD) heard?.(shard, value);
+        if (!isOver && !(value instanceof ErrorReply && !hasLeft))
+          request.client.services.scripts.routes.note(request.args, hasLeft);
+        try {
+          if (!isOver && hasLeft) retry(request, () => send(request, sending, ANY_SHARD, false));
+          else if (isOver || news.movesTo === null) answerScript(request, value, news);
+          // A split has moved its first key on.
+          else if (!mayMove && shardApi.allows(SINCE.crossShardExecution))
+            send(request, sending, ANY_SHARD, false);
+          else if (!mayMove) answerScript(request, value, news);
+          else {
+            const moved = shardId(news.movesTo);
+            send(
+              request,
+              { ...sending, order: { ...order, ...shardApi.shardMap.layout, shard: moved } },
+              moved,
+              false,
+            );
+          }
+        } catch (error) {
+          request.threw(error);
+        }
+      },
+      fail(error) {
+        inFlight = null;
+        chain?.responded(request);
+        request.fail(error);
+      },
     },
-    fail: (error) => request.fail(error),
-  });
+  );
+  return inFlight;
+}
+
+/** Sends a script with declared keys to where these are now. */
+function sendAgain(request: Request, sending: ScriptSending): void {
+  const { shardApi } = request;
+  const { keys } = sending.order;
+  const order = { ...sending.order, ...shardApi.shardMap.layout, shard: shardApi.shardOf(keys[0] as string) };
+  send(request, { ...sending, order }, commonShard(shardApi, keys) ?? ANY_SHARD, false);
+}
+
+/** Calls `resend` when it can overtake no earlier request of the connection. */
+function retry(request: Request, resend: () => void): void {
+  const attempt = (): void => {
+    try {
+      resend();
+    } catch (error) {
+      request.threw(error);
+    }
+  };
+  if (request.chain === null) attempt();
+  else request.chain.retryInTurn(request, attempt);
 }
 
 /** Answers what the shard has said, when the script has slept as long as it wanted. */

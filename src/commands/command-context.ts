@@ -52,6 +52,11 @@ export interface CommandContext extends ReplySink {
   select(database: number | null): void;
   /** Goes on with `step` when others had their turn; a read only if somebody still waits for it. */
   later(step: () => void): void;
+  /**
+   * Makes later requests of the connection on the same keys wait for this write command, because it reads first or sends its write later.
+   * Must be called before `run` returns. {@link readOn} and {@link later} imply it.
+   */
+  holdKeys?(): void;
   /** Selects the keys that SCAN returns to a cluster client. Left out, or null: all. */
   scanFilter?(isFirstPage: boolean): ((key: string) => boolean) | null;
   /** In a script: pays for work that is about to be done and that the size of the arguments does not bound. May end the script. */

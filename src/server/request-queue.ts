@@ -126,7 +126,7 @@ export class RequestQueue implements RequestOwner {
     else this.#tail.next = request;
     this.#tail = request;
     this.#running++;
-    if (request.entry.writes) this.#writing++;
+    if (request.writes) this.#writing++;
   }
 
   /** Whether a request may start outside the queue, beside `running` others. If so, the turn is charged for it. */
@@ -201,7 +201,7 @@ export class RequestQueue implements RequestOwner {
       this.#size--;
       this.#running--;
       this.#answerBytes -= request.answerBytes;
-      if (request.entry.writes) this.#writing--;
+      if (request.writes) this.#writing--;
       if (request === this.#alone) this.#alone = null;
       if (this.#wide > 0 && request.order === "wide") this.#wide--;
       if (this.#crossShard > 0 && request.order === "cross-shard") this.#crossShard--;
@@ -247,10 +247,11 @@ export class RequestQueue implements RequestOwner {
     this.#cursor = request.next;
     this.#running++;
     this.#spendOn(request);
-    if (request.entry.writes) this.#writing++;
-    if (rule !== null) rule.starts(request, isFirst);
+    if (request.writes) this.#writing++;
     this.#handler.start(request);
-    if (order === "wide") this.#wide++;
+    // Its order may have changed. @see CommandContext.holdKeys
+    if (request.order === "wide") this.#wide++;
+    if (rule !== null) rule.starts(request, isFirst);
     if (this.#holders !== null && isHolding(request)) hold(request, this.#holders);
     return true;
   }
@@ -284,7 +285,7 @@ export class RequestQueue implements RequestOwner {
 
   /** Whether `request` writes a key that a request before it still reads, or names one that such a request writes with keys of other shards. */
   #mustWait(request: Request): boolean {
-    const { spec, writes } = request.entry;
+    const { spec, writes } = request;
     if (this.#wide === 0 && (!writes || this.#running === this.#writing)) return false;
     this.#holders ??= this.#findHolders();
     const holders = this.#holders;
@@ -338,7 +339,7 @@ function isHolding(request: Request): boolean {
   return !request.settled && holdsKeys(request);
 }
 
-function holdsKeys({ order, entry: { writes } }: Request): boolean {
+function holdsKeys({ order, writes }: Request): boolean {
   return order === "wide" || (order === "keys" && !writes);
 }
 

@@ -13,6 +13,7 @@ import { failureText, faultText, valueTooLarge, wrongArguments } from "../comman
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
 import { shardOfCall } from "../commands/shared/scatter-gather.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
+import { arityAllows } from "../shard/execution/command-metadata.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
@@ -34,7 +35,7 @@ const SCRIPT_ORDERS = Object.freeze({
   "cross-shard": "cross-shard",
 } as const);
 
-/** `wide`: it changes several shards at one moment. `script`: it starts on one shard, and may have to run again across shards. */
+/** `wide`: a write that no single shard keeps in order, such as one to several shards. `script`: it starts on one shard, and may have to run again across shards. */
 export type RequestOrder = Exclude<CommandOrder, "shard"> | "wide" | "script";
 
 /** Where a settled request reports. */
@@ -61,6 +62,9 @@ export class Request implements CommandContext {
   #scriptRoute: ScriptRoute | null = null;
   /** Whether the cluster had cross-shard execution when that first mattered. */
   #isUpgraded: boolean | null = null;
+  /** False also for a write command whose arguments make it a read, such as GEORADIUS without STORE. */
+  readonly writes: boolean;
+  #holdsKeys = false;
   /** At the last {@link refreshOrder}. */
   #shardMap: ShardMap | null = null;
   /** The next younger request of the connection; the queue's own business. */
@@ -94,6 +98,7 @@ export class Request implements CommandContext {
   ) {
     this.client = client;
     this.entry = entry;
+    this.writes = entry.writes && !isQuery(entry, args);
     this.sent = args;
     this.args = args;
     this.startedMs = startedMs;
@@ -141,7 +146,7 @@ export class Request implements CommandContext {
     if (mayWait !== undefined && this.client.transaction === null && mayWait(this.args)) return "alone";
     if (order === "free" || order === "alone") return order;
     if (this.args.length > KEYS_AT_ONCE_MAX) return "alone";
-    if (order === "keys") return order;
+    if (order === "keys") return this.#holdsKeys ? "wide" : order;
     if (group === "scripting") return SCRIPT_ORDERS[this.scriptRoute];
     if (!this.#isWide()) return "keys";
     this.#isUpgraded ??= this.shardApi.allows(SINCE.crossShardExecution);
@@ -199,7 +204,8 @@ export class Request implements CommandContext {
 
   readOn(shard: ShardId, query: Query, form: ReplyForm): void {
     this.form = form;
-    this.shardApi.read(shard, query, this.consistency, this.timeoutMs, this);
+    this.holdKeys();
+    this.shardApi.read(shard, query, this.writes ? "linearizable" : this.consistency, this.timeoutMs, this);
   }
 
   /** Sends a command for `key` and answers in `form`. */
@@ -244,7 +250,12 @@ export class Request implements CommandContext {
 
   /** Goes on with `step` in the next turn of the event loop; a read only if its client is still there. */
   later(step: () => void): void {
+    this.holdKeys();
     this.client.connection.later(this, step);
+  }
+
+  holdKeys(): void {
+    this.#holdsKeys = this.writes;
   }
 
   momentOf(key: string, remainingMs: number, askedMs: number): number {
@@ -323,6 +334,11 @@ export class Request implements CommandContext {
     this.settled = true;
     this.#owner.settled(this);
   }
+}
+
+function isQuery({ spec, arity }: CommandEntry, args: readonly string[]): boolean {
+  const asQuery = spec.inShard?.asQuery;
+  return asQuery !== undefined && arityAllows(arity, args.length) && asQuery(args) !== null;
 }
 
 function bytesOf(values: readonly Reply[]): number {

@@ -16,7 +16,7 @@ export interface StartRule {
 
 /** After READONLY: the replica here is asked, and knows nothing yet of writes that are under way. */
 export const LOCAL_READS: StartRule = Object.freeze({
-  mayJoin: (request: Request, writing: boolean) => !writing || request.entry.writes,
+  mayJoin: (request: Request, writing: boolean) => !writing || request.writes,
   starts: () => {},
 });
 
@@ -33,13 +33,13 @@ export class StrictOrder implements StartRule {
   }
 
   starts(request: Request, first: boolean): void {
-    if (!request.entry.writes || !isOrdered(request)) this.#writesTo = null;
+    if (!request.writes || !isOrdered(request)) this.#writesTo = null;
     else if (first) this.#writesTo = shardOfCall(request);
   }
 }
 
 /** Whether its shard puts it in its place behind what was asked before. */
-function isOrdered({ order, entry: { spec, writes }, args, client }: Request): boolean {
+function isOrdered({ order, spec, writes, args, client }: Request): boolean {
   if ((order !== "keys" && order !== "script") || !arityAllows(spec.arity, args.length)) return false;
   return writes || client.consistency === "linearizable";
 }

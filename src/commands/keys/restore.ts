@@ -157,6 +157,7 @@ function lookFirst(context: CommandContext, { replaces }: RestoreOptions, step: 
     step();
     return;
   }
+  context.holdKeys?.();
   shardApi.read(
     shardApi.shardOf(key),
     uncounted(shardApi, { type: "exists", keys: [key] }),

@@ -119,6 +119,7 @@ export const GETEX = defineCommand({
 function refuseIfPresent(context: CommandContext, text: string): void {
   const { shardApi, timeoutMs } = context;
   const key = context.arg(1);
+  context.holdKeys?.();
   shardApi.read(
     shardApi.shardOf(key),
     uncounted(shardApi, { type: "exists", keys: [key] }),

@@ -20,7 +20,6 @@ import { ROOT, readSource } from "./imports.ts";
 import { MODULES } from "./modules.ts";
 import { optionsPage } from "./options-page.ts";
 
-const readme = readSource("README.md");
 describe("docs/reference/errors.md", () => {
   it("explains every error code under a heading of its own, and no other, in order", () => {
     const headings = [...readSource("docs/reference/errors.md").matchAll(/^## (\S+)$/gm)].map(
@@ -129,9 +128,10 @@ describe("docs/guides/scenarios.md", () => {
   });
 });
 
-describe("README.md", () => {
+describe("docs/reference/command-line.md", () => {
   it("names every command of crema", () => {
-    for (const { name } of COMMANDS) expect(readme).toContain(`npx crema ${name}`);
+    const page = readSource("docs/reference/command-line.md");
+    for (const { name } of COMMANDS) expect(page).toContain(`npx crema ${name}`);
   });
 });
 
